@@ -15,6 +15,14 @@ impl State {
         self.follow.reports.get(cluster)
     }
 
+    /// Whether a cluster may be empty only because its inventory was not read yet. A reading that fails ends the wait, too.
+    pub(crate) fn awaits_inventory(&self, cluster: &Name) -> bool {
+        let spec = self.object(Kind::Cluster, cluster).and_then(|object| object.spec.get::<Cluster>());
+        spec.is_some_and(|it| it.inventory.is_some())
+            && self.follow_report(cluster).is_none()
+            && self.nodes_of(cluster).next().is_none()
+    }
+
     pub(crate) fn note_follow(
         &mut self,
         cluster: &Name,

@@ -1,5 +1,8 @@
 //! What belonged to an object is kept for a day after a change has taken it away, so that [`rscaler_command::Command::Undo`] can give
-//! it back. Nothing else reads it: another object that gets the same name inherits nothing.
+//! it back. Another object that gets the same name inherits nothing.
+//!
+//! The leader sends that command, too, for a node that an inventory lists again. Nobody then vouches for the machine, which may have
+//! been installed anew. So the node gets neither its host keys back, nor the releases that it had.
 //!
 //! Such a change deletes an object, gives a node another cluster or address, or lets a job be no release any more.
 
@@ -66,6 +69,8 @@ pub(super) struct Returning {
     kept: Kept,
     /// Whether a node comes into a cluster, and does not only get its address back.
     joins: bool,
+    /// Whether a person has asked for it, so that a node's machine is the one that it had.
+    is_vouched_for: bool,
 }
 
 impl State {
@@ -78,6 +83,13 @@ impl State {
     pub fn deleted_object(&self, kind: Kind, name: &Name, at: Timestamp) -> Option<&Arc<Object>> {
         let found = self.kept_under(kind, name).find(|(_, kept)| kept.is_deleted && kept.at == at);
         found.map(|(_, kept)| &kept.object)
+    }
+
+    /// The deleted objects of a kind that are kept, oldest first, with the times of their deletions. Their names may have been taken again.
+    pub fn deleted_objects(&self, kind: Kind) -> impl Iterator<Item = (&Name, &Arc<Object>, Timestamp)> {
+        let all = self.objects.kept.iter().map(|(_, kept)| kept);
+        let deleted = all.filter(move |kept| kept.is_deleted && kept.object.spec.kind() == kind);
+        deleted.map(|kept| (&kept.name, &kept.object, kept.at))
     }
 
     /// Whether an undo comes too late for what belonged to an object. It would give this `spec` to the object with this uid.
@@ -108,14 +120,22 @@ impl State {
     }
 
     /// Takes the rows of the objects that an undo brings back, and gives each deleted object its identity again.
-    pub(super) fn take_returning(&mut self, preview: &mut Preview, uids: &[Option<u64>]) -> Vec<Returning> {
+    pub(super) fn take_returning(
+        &mut self,
+        preview: &mut Preview,
+        uids: &[Option<u64>],
+        is_vouched_for: bool,
+    ) -> Vec<Returning> {
         let mut all = Vec::new();
         for ((changed, (before, after)), uid) in
             preview.changed.iter_mut().zip(&mut preview.objects).zip(uids)
         {
             let (Some(uid), Some(after)) = (uid, after) else { continue };
             let number = self.find_kept(&changed.name, *uid, &after.spec);
-            let Some(kept) = number.and_then(|number| self.remove_kept(number)) else { continue };
+            let Some(mut kept) = number.and_then(|number| self.remove_kept(number)) else { continue };
+            if !is_vouched_for {
+                kept.belongings.host_keys = None;
+            }
             if kept.is_deleted {
                 let Meta { version, created, .. } = kept.object.meta;
                 let meta = &mut Arc::make_mut(after).meta;
@@ -129,7 +149,7 @@ impl State {
                 }
             }
             let joins = before.as_ref().and_then(|it| cluster_of(&it.spec)) != cluster_of(&after.spec);
-            all.push(Returning { kept, joins });
+            all.push(Returning { kept, joins, is_vouched_for });
         }
         all
     }
@@ -201,7 +221,7 @@ impl State {
         if all.is_empty() {
             return;
         }
-        for Returning { kept, joins } in &all {
+        for Returning { kept, joins, .. } in &all {
             self.give_back_own(kept);
             if *joins {
                 self.return_samples(&kept.name, &kept.belongings.departures);
@@ -211,9 +231,9 @@ impl State {
         for Returning { kept, .. } in &all {
             self.unshelve_releases(kept.object.spec.kind(), &kept.name);
         }
-        for Returning { kept, joins } in &all {
+        for Returning { kept, joins, is_vouched_for } in &all {
             if let Some(stay) = kept.belongings.stay.as_ref().filter(|_| *joins) {
-                self.continue_stay(&kept.name, stay, kept.is_deleted);
+                self.continue_stay(&kept.name, stay, kept.is_deleted, *is_vouched_for);
             }
         }
         // A policy counts the nodes that serve.

@@ -30,9 +30,14 @@ fn remove(driver: &mut Driver, objects: &[(Kind, &str)]) -> Earlier {
 }
 
 fn undo(driver: &mut Driver, all: &Earlier) {
+    undo_as(driver, Actor::User(name("ada")), all);
+}
+
+fn undo_as(driver: &mut Driver, actor: Actor, all: &Earlier) {
     let changes = all.iter().map(|(object, was)| put(object, was.spec.clone())).collect();
     let uids = all.iter().map(|(_, was)| Some(was.meta.uid)).collect();
-    driver.apply(Command::Undo { changes, uids }).unwrap();
+    let command = Command::Undo { changes, uids };
+    driver.propose(rscaler_command::Proposal { request: None, origin: actor.into(), command }).unwrap();
     driver.restart();
 }
 
@@ -181,6 +186,18 @@ fn a_host_that_has_missed_a_release_gets_it_before_it_serves() {
     assert!(!driver.state.is_in_service(&name("a")));
     assert_eq!(only(&work(&mut driver, "nothing"), "a: install"), ["a: install 2"]);
     assert!(driver.state.is_in_service(&name("a")));
+}
+
+#[test]
+fn a_host_that_an_inventory_brings_back_is_not_believed_to_have_the_release() {
+    let mut driver = cluster_of(0, |_| ());
+    driver.put("a", node("web"));
+    start_release(&mut driver, "1");
+    work(&mut driver, "nothing");
+    assert!(!driver.state.releases_on(&name("a")).is_empty());
+    let host = remove(&mut driver, &[(Kind::Node, "a")]);
+    undo_as(&mut driver, Actor::System, &host);
+    assert!(driver.state.releases_on(&name("a")).is_empty());
 }
 
 #[test]

@@ -93,7 +93,7 @@ impl State {
     ) -> Outcome {
         self.check_machines(changes)?;
         let (mut preview, keys) = self.draft(index, changes)?;
-        let returning = self.take_returning(&mut preview, uids);
+        let returning = self.take_returning(&mut preview, uids, origin.actor.is_client());
         self.record_batch(origin, |state| {
             for (changed, objects) in preview.changed.iter().zip(&preview.objects) {
                 state.record_change(origin, changed, objects);

@@ -567,3 +567,31 @@ fn no_machine_is_deleted_by_an_expression_without_series_or_behind_the_back_of_i
     let start = rscaler_command::StartRun { scope: Scope::default(), steps: vec![step] };
     assert!(driver.apply(Command::StartRun(start)).unwrap_err().message.contains("dry_run"));
 }
+
+#[test]
+fn a_new_cluster_waits_for_its_inventory_before_it_orders_machines() {
+    let mut driver = cluster_of(0, |_| ());
+    let web = name("web");
+    let (username, password, token, headers, ca) = Default::default();
+    let url = "http://127.0.0.1:1/hosts".to_string();
+    let inventory = FollowedInventory {
+        source: InventorySource::Url { url, username, password, token, headers, ca },
+        group: None,
+        keep_labels: Vec::new(),
+        ssh_profile: None,
+        interval: secs(60),
+        timeout: secs(60),
+    };
+    driver.put("web", Spec::Cluster(Cluster { inventory: Some(Box::new(inventory)), ..Cluster::default() }));
+    let policy = ScalingPolicy { min: 2, ..driver.state.scaling_policy(&web).unwrap().clone() };
+    driver.put("web", Spec::ScalingPolicy(Box::new(policy)));
+    driver.pass(2_000);
+    assert_eq!(driver.state.machines().count(), 0);
+
+    let meta = &driver.state.object(Kind::Cluster, &web).unwrap().meta;
+    let report = Box::new(FollowReport { listed: Some(0), ..FollowReport::default() });
+    let note = Command::NoteFollow { cluster: web, version: (meta.uid, meta.version), report };
+    driver.apply(note).unwrap();
+    driver.pass(2_000);
+    assert_eq!(driver.state.machines().count(), 2);
+}

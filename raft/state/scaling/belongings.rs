@@ -70,14 +70,20 @@ impl State {
         })
     }
 
-    /// A node that has missed a release meanwhile catches up before it serves, like one that was dead.
-    pub(crate) fn continue_stay(&mut self, node: &Name, stay: &Stay, was_deleted: bool) {
+    /// A node that has missed a release meanwhile catches up before it serves, like one that was dead. Without `has_releases`,
+    /// it gets them as a new node does.
+    pub(crate) fn continue_stay(&mut self, node: &Name, stay: &Stay, was_deleted: bool, has_releases: bool) {
         // A node that only moves keeps its cordon, which may have ended since.
         if let Some(cordon) = stay.cordon.as_ref().filter(|_| was_deleted) {
             self.scaling.cordons.insert(node.clone(), cordon.clone());
         }
         let Some(cluster) = self.node(node).map(|it| it.cluster.clone()) else { return };
         if self.object(Kind::Cluster, &cluster).is_none_or(|it| it.meta.uid != stay.cluster_uid) {
+            return;
+        }
+        if !has_releases {
+            self.scaling.change_host(node, |host| host.stranding.clone_from(&stay.stranding));
+            self.notify(Notice::Scaling(cluster));
             return;
         }
         let mut releases = stay.releases.clone();

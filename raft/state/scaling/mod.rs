@@ -167,6 +167,9 @@ impl State {
                 format!("cluster `{cluster}` follows its rules again"),
             );
         }
+        if self.awaits_inventory(cluster) {
+            return false;
+        }
         let Some(name) = self.scaling.policies.get(cluster).cloned() else { return false };
         let Some(object) = self.object(Kind::ScalingPolicy, &name).map(Arc::clone) else { return false };
         let Some(policy) = object.spec.get::<ScalingPolicy>() else { return false };

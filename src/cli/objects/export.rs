@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use rscaler_client::Client;
+use rscaler_model::FollowedInventory;
 use rscaler_types::{Kind, Time};
 use serde_json::{Value, json};
 
@@ -25,6 +26,7 @@ pub(crate) async fn print(
     lists: Vec<(Kind, Vec<Value>)>,
     omits_launched: bool,
 ) -> Done {
+    let followed = if omits_launched { followed_hosts(&lists) } else { BTreeSet::new() };
     let mut objects = Vec::new();
     for (kind, items) in lists {
         let launched = if kind == Kind::Node && omits_launched {
@@ -41,7 +43,7 @@ pub(crate) async fn print(
                 eprintln!("left out: token/{name}, which has expired");
                 continue;
             }
-            if launched.contains(&name) {
+            if launched.contains(&name) || kind == Kind::Node && followed.contains(&name) {
                 continue;
             }
             if kind::is_shortened_in_lists(kind) {
@@ -77,6 +79,20 @@ pub(crate) async fn print(
     Ok(())
 }
 
+/// The hosts that come and go with the inventory of a cluster in these lists.
+fn followed_hosts(lists: &[(Kind, Vec<Value>)]) -> BTreeSet<String> {
+    let all =
+        |wanted: Kind| lists.iter().filter(move |(kind, _)| *kind == wanted).flat_map(|(_, items)| items);
+    let has_inventory =
+        |cluster: &&Value| ["url", "script"].iter().any(|source| !cluster["follow"][source].is_null());
+    let clusters: BTreeSet<String> =
+        all(Kind::Cluster).filter(has_inventory).map(|it| field(it, "name")).collect();
+    let is_followed = |host: &&Value| {
+        host["labels"][FollowedInventory::HOST].is_string() && clusters.contains(&field(host, "cluster"))
+    };
+    all(Kind::Node).filter(is_followed).map(|host| field(host, "name")).collect()
+}
+
 /// What the document of an object lacks, and what another control plane needs instead.
 fn missing(kind: Kind, object: &Value) -> Option<String> {
     let name = field(object, "name");
@@ -87,8 +103,11 @@ fn missing(kind: Kind, object: &Value) -> Option<String> {
         Kind::User => Some("the password; for another control plane, add `password`".to_string()),
         Kind::Token => Some("its text; another control plane makes a new one".to_string()),
         _ => {
-            let sealed = object.as_object()?.iter().filter(|(_, value)| **value == json!({"set": true}));
-            let fields = sealed.map(|(name, _)| format!("`{name}`")).collect::<Vec<_>>().join(", ");
+            let own = object.as_object()?.iter().map(|(name, value)| (format!("`{name}`"), value));
+            let of_follow = object["follow"].as_object().into_iter().flatten();
+            let all = own.chain(of_follow.map(|(name, value)| (format!("`follow.{name}`"), value)));
+            let sealed = all.filter(|(_, value)| **value == json!({"set": true}));
+            let fields = sealed.map(|(name, _)| name).collect::<Vec<_>>().join(", ");
             (!fields.is_empty()).then(|| {
                 format!("{fields}; for another control plane, replace `set: true` by `secret: NAME`")
             })

@@ -25,7 +25,7 @@ pub struct GetArgs {
     /// Do not fail if a named object does not exist
     #[arg(long)]
     ignore_not_found: bool,
-    /// In an export, leave out the hosts that rscaler has launched, because scaling adds and removes them
+    /// In an export, leave out the hosts that rscaler has launched or has from an inventory, because they come and go
     #[arg(long)]
     omit_launched: bool,
     #[command(flatten)]

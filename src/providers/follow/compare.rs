@@ -8,7 +8,7 @@ use std::sync::Arc;
 use rscaler_command::{Change, Expect};
 use rscaler_host_lists::followed::{Answer, Listed};
 use rscaler_host_lists::{GROUP_LABEL, LABELS_MAX, Notes};
-use rscaler_model::{FollowReport, FollowedInventory, Kind, Name, Node, Object, Spec, SshProfile};
+use rscaler_model::{FollowReport, FollowedInventory, Kind, Meta, Name, Node, Object, Spec, SshProfile};
 use rscaler_state::State;
 use rscaler_types::lowercase_without_accents;
 
@@ -25,6 +25,8 @@ const LABEL_KEYS_MAX: usize = 1024;
 pub(super) struct Fleet {
     cluster: Name,
     nodes: BTreeMap<Name, Arc<Object>>,
+    /// The nodes that inventories had until less than a day ago, by their names there, oldest first.
+    gone: BTreeMap<String, Vec<(Name, Arc<Object>)>>,
     /// The nodes whose machines the control plane has made, or is making.
     machines: BTreeSet<Name>,
     ssh_profiles: BTreeMap<Name, Arc<Object>>,
@@ -35,6 +37,8 @@ pub(super) struct Fleet {
 pub(super) struct Plan {
     pub(super) deletions: Vec<Change>,
     pub(super) others: Vec<Change>,
+    /// The uids of the deleted nodes that `others` bring back.
+    pub(super) returning: BTreeMap<Name, u64>,
     pub(super) report: FollowReport,
 }
 
@@ -59,8 +63,15 @@ impl Fleet {
         let all = |kind| -> BTreeMap<Name, Arc<Object>> {
             state.objects_of(kind).map(|(name, object)| (name.clone(), Arc::clone(object))).collect()
         };
+        let mut gone: BTreeMap<String, Vec<_>> = BTreeMap::new();
+        for (name, object, _) in state.deleted_objects(Kind::Node) {
+            if let Some(key) = object.meta.labels.get(FollowedInventory::HOST) {
+                gone.entry(key.to_lowercase()).or_default().push((name.clone(), Arc::clone(object)));
+            }
+        }
         Fleet {
             cluster: cluster.clone(),
+            gone,
             nodes: all(Kind::Node),
             machines: state.machines().map(|(name, _)| name.clone()).collect(),
             ssh_profiles: all(Kind::SshProfile),
@@ -70,6 +81,27 @@ impl Fleet {
 
     pub(super) fn jump_of(&self, profile: Option<&Name>) -> Option<&Name> {
         self.ssh_profile(profile)?.jump.as_ref()
+    }
+
+    fn is_taken(&self, name: &Name) -> bool {
+        self.nodes.contains_key(name) || self.machines.contains(name)
+    }
+
+    fn is_in_cluster(&self, object: &Object) -> bool {
+        object.spec.get::<Node>().is_some_and(|node| node.cluster == self.cluster)
+    }
+
+    /// The node that a host had here, or at the same address in another cluster.
+    fn earlier(&self, key: &str, host: &Listed) -> Option<&(Name, Arc<Object>)> {
+        let is_same = |object: &Object| {
+            let has_address = |node: &Node| node.hostname == host.hostname && node.port == host.port;
+            self.is_in_cluster(object) || object.spec.get().is_some_and(has_address)
+        };
+        self.gone
+            .get(key)?
+            .iter()
+            .rfind(|(_, object)| is_same(object))
+            .filter(|(name, _)| !self.is_taken(name))
     }
 
     fn ssh_profile(&self, name: Option<&Name>) -> Option<&SshProfile> {
@@ -89,13 +121,20 @@ pub(super) fn compare(
     let mut taken = BTreeSet::new();
     let mut created = Vec::new();
     let mut updated = Vec::new();
+    let mut returning = BTreeMap::new();
     for (key, host) in &answer.hosts {
         if let Some(member) = listed.get(key.as_str()) {
             updated.extend(comparison.update(*member, key, host));
         } else if let Some(why) = comparison.obstacle(key, host, &others) {
             notes.leave_out(key, &why);
+        } else if let Some((name, was)) = fleet.earlier(key, host).filter(|(name, _)| !taken.contains(name)) {
+            taken.insert(name.clone());
+            returning.insert(name.clone(), was.meta.uid);
+            // Which labels another cluster's inventory has set is not known here.
+            let meta = fleet.is_in_cluster(was).then_some(&was.meta);
+            created.push(comparison.create(name.clone(), key, host, meta));
         } else {
-            created.push(comparison.create(key, host, &mut taken));
+            created.push(comparison.create(comparison.take_name(key, &mut taken), key, host, None));
         }
     }
     let doubt = comparison.doubt(had, missing.len(), created.len());
@@ -115,7 +154,12 @@ pub(super) fn compare(
             expect: Expect::Version(member.object.meta.version),
         };
         created.extend(updated);
-        return Plan { deletions: missing.iter().map(deletion).collect(), others: created, report };
+        return Plan {
+            deletions: missing.iter().map(deletion).collect(),
+            others: created,
+            returning,
+            report,
+        };
     }
     // An answer that was cut may lack the addresses of the hosts that it still lists. One with only new hosts may be another fleet's.
     if missing.len() == had {
@@ -125,7 +169,7 @@ pub(super) fn compare(
     report.missing = names.into_iter().take(MISSING_MAX).cloned().collect();
     report.doubt = doubt;
     report.ssh_profile.clone_from(&before.ssh_profile);
-    Plan { deletions: Vec::new(), others: created, report }
+    Plan { deletions: Vec::new(), others: created, returning, report }
 }
 
 struct Comparison<'a> {
@@ -234,16 +278,22 @@ impl<'a> Comparison<'a> {
         (is_here && !namesake.meta.labels.contains_key(FollowedInventory::HOST)).then(by_hand)
     }
 
-    fn create(&self, key: &str, host: &Listed, taken: &mut BTreeSet<Name>) -> Change {
-        let fleet = self.fleet;
+    fn take_name(&self, key: &str, taken: &mut BTreeSet<Name>) -> Name {
         let mut number = 1;
         let mut name = node_name(key, number);
-        while taken.contains(&name) || fleet.nodes.contains_key(&name) || fleet.machines.contains(&name) {
+        while taken.contains(&name) || self.fleet.is_taken(&name) {
             // Names in another script all become the same, so counting one by one could take long.
             number = if number < 10 { number + 1 } else { number.max(taken.len()) + 1 };
             name = node_name(key, number);
         }
         taken.insert(name.clone());
+        name
+    }
+
+    /// `earlier` has the labels and the description that people gave the host before it was gone.
+    fn create(&self, name: Name, key: &str, host: &Listed, earlier: Option<&Meta>) -> Change {
+        let fleet = self.fleet;
+        let Meta { labels, description, .. } = earlier.cloned().unwrap_or_default();
         let node = Node {
             cluster: fleet.cluster.clone(),
             hostname: host.hostname.clone(),
@@ -252,14 +302,8 @@ impl<'a> Comparison<'a> {
             jvms: fleet.jvms.iter().cloned().collect(),
             peer_labels: BTreeSet::new(),
         };
-        let labels = self.labels(&BTreeMap::new(), key, host);
-        Change::Put {
-            name,
-            spec: Spec::Node(node),
-            labels,
-            description: String::new(),
-            expect: Expect::Absent,
-        }
+        let labels = self.labels(&labels, key, host);
+        Change::Put { name, spec: Spec::Node(node), labels, description, expect: Expect::Absent }
     }
 
     /// `None` if the node is as it should be.
@@ -306,10 +350,13 @@ impl<'a> Comparison<'a> {
         labels
     }
 
-    /// The labels of this answer, and those of earlier ones that a node still has. Its change may be refused.
+    /// The labels of this answer, and those of earlier ones that a node still has. Its change may be refused, or it may return.
     fn label_keys(&self, listed: &BTreeMap<&str, Member<'_>>, missing: &[Member<'_>]) -> BTreeSet<String> {
         let new = self.answer.hosts.values().flat_map(|host| host.labels.keys());
-        let present = listed.values().chain(missing).flat_map(|member| member.object.meta.labels.keys());
+        let gone = self.fleet.gone.values().flatten().map(|(_, object)| &**object);
+        let objects = listed.values().chain(missing).map(|member| member.object);
+        let objects = objects.chain(gone.filter(|object| self.fleet.is_in_cluster(object)));
+        let present = objects.flat_map(|object| object.meta.labels.keys());
         let old = present.filter(|label| self.before.label_keys.contains(*label));
         let keys: BTreeSet<&String> =
             new.chain(old).filter(|label| !label.starts_with(GROUP_LABEL)).collect();

@@ -24,13 +24,14 @@ pub(super) async fn follow(
 ) -> Result<FollowReport, String> {
     let mut reader = Reader { round, inventory, secrets: Secrets::default() };
     let planned = reader.plan(before).await;
-    let Plan { deletions, others, mut report } = planned.map_err(|why| reader.secrets.clean_text(&why))?;
+    let Plan { deletions, others, returning, mut report } =
+        planned.map_err(|why| reader.secrets.clean_text(&why))?;
     for remark in &mut report.remarks {
         *remark = reader.secrets.clean_text(remark);
     }
     // Deletions go first and apart: a new host with the address of an old one must not get its host keys.
     report.refused = round.change(&deletions).await;
-    report.refused.extend(round.change(&others).await);
+    report.refused.extend(round.change_and_bring_back(&others, &returning).await);
     Ok(report)
 }
 

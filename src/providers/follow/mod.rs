@@ -5,6 +5,7 @@
 
 mod compare;
 mod inventory;
+mod mutes;
 mod tag;
 #[cfg(test)]
 mod tests;
@@ -18,7 +19,7 @@ use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
 use rscaler_command::{Change, Command, SubmitError};
 use rscaler_handle::Handle;
-use rscaler_model::{Actor, Cluster, CounterSource, FollowReport, Kind, Name, Object, level};
+use rscaler_model::{Actor, Cluster, CounterSource, FollowReport, Kind, Name, Object, Spec, level};
 use rscaler_state::State;
 use tokio::time::{Instant, timeout};
 use tracing::{debug, warn};
@@ -163,14 +164,22 @@ impl Round<'_> {
 
     /// Makes all changes that are possible, and returns why the others are not.
     async fn change(&self, changes: &[Change]) -> Vec<String> {
+        self.change_and_bring_back(changes, &BTreeMap::new()).await
+    }
+
+    /// As [`Round::change`]. `returning` has the uids of deleted nodes that the changes put again.
+    async fn change_and_bring_back(
+        &self,
+        changes: &[Change],
+        returning: &BTreeMap<Name, u64>,
+    ) -> Vec<String> {
         let mut refused = Vec::new();
         let mut batches: Vec<&[Change]> = changes.chunks(BATCH_MAX).rev().collect();
         while let Some(batch) = batches.pop().filter(|_| self.is_current()) {
+            let whole = self.handle.read(|state| mutes::with_mutes(state, batch, returning));
             // A change that is refused in every round must not fill the log.
-            let done = match self.handle.read(|state| state.preview(batch).map(drop)) {
-                Ok(()) => {
-                    self.handle.submit(Actor::System, Command::Configure(batch.to_vec())).await.map(drop)
-                }
+            let done = match self.handle.read(|state| state.preview(&whole).map(drop)) {
+                Ok(()) => self.handle.submit(Actor::System, command(whole, returning)).await.map(drop),
                 Err(rejection) => Err(SubmitError::Rejected(rejection)),
             };
             match done {
@@ -205,6 +214,19 @@ impl Round<'_> {
         if let Err(error) = self.handle.submit(Actor::System, note).await {
             debug!(%error, "what a cluster follows could not be noted");
         }
+    }
+}
+
+fn command(changes: Vec<Change>, returning: &BTreeMap<Name, u64>) -> Command {
+    let uid = |change: &Change| match change {
+        Change::Put { name, spec: Spec::Node(_), .. } => returning.get(name).copied(),
+        _ => None,
+    };
+    let uids: Vec<Option<u64>> = changes.iter().map(uid).collect();
+    if uids.iter().any(Option::is_some) {
+        Command::Undo { changes, uids }
+    } else {
+        Command::Configure(changes)
     }
 }
 

@@ -8,7 +8,8 @@ use parking_lot::Mutex;
 use rscaler_command::{Change, Command, Expect};
 use rscaler_inventory::testing::{World, name};
 use rscaler_model::{
-    Actor, Cluster, FollowReport, FollowedInventory, InventorySource, Kind, Name, Node, Spec, SshProfile,
+    Actor, Cluster, FollowReport, FollowedInventory, InventorySource, Kind, MaintenanceWindow, Name, Node,
+    Spec, SshProfile, WindowScope,
 };
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpListener;
@@ -230,4 +231,67 @@ async fn a_host_that_is_in_use_stays_and_keeps_no_other_from_going() {
 
     site.world.put("web", Spec::Cluster(Cluster::default())).await;
     assert_eq!((site.report(), site.names().len()), (None, 7));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_host_that_is_listed_again_is_the_same_one_but_its_machine_may_be_new() {
+    let site = Site::start().await;
+    let handle = &site.world.handle;
+    let web3 = name("web3");
+    let uid = || handle.read(|state| state.object(Kind::Node, &web3).unwrap().meta.uid);
+    site.follow("[all]\nweb[1:2]\nweb3 rack=7").await;
+    site.put("web3", site.node("web3"), &format!("{} canary=yes", site.labels("web3"))).await;
+    let cordon = Command::Cordon { node: web3.clone(), reason: "new disk".to_string(), length: None };
+    let keys = Command::SetHostKeys { node: web3.clone(), keys: vec!["old".to_string()] };
+    for command in [cordon, keys] {
+        handle.submit(Actor::System, command).await.unwrap();
+    }
+    let first = uid();
+    for _ in 0..2 {
+        site.follow("web[1:2]").await;
+    }
+    assert_eq!(site.names(), ["web1", "web2"]);
+
+    site.follow("web[1:3]").await;
+    assert!(handle.read(|state| state.cordon(&web3).is_some()), "it must not serve yet");
+    assert_eq!((uid(), site.labels("web3").as_str()), (first, "canary=yes inventory-host=web3"));
+    assert_eq!(handle.read(|state| state.host_keys(&web3)), [""; 0]);
+
+    site.follow("web[1:2]").await;
+    let inventory = Some(Box::new(site.inventory.clone()));
+    site.world.put("db", Spec::Cluster(Cluster { inventory, ..Cluster::default() })).await;
+    *site.answer.lock() = "HTTP/1.1 200 OK\r\n\r\nweb3".to_string();
+    follow_now(&site.world, &site.providers, "db").await;
+    assert_eq!(site.node("web3").cluster, name("db"));
+    assert!(handle.read(|state| state.cordon(&web3).is_some()), "a host that moves stays cordoned");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_mute_goes_and_returns_with_its_host() {
+    let mut site = Site::start().await;
+    site.put_ssh_profile("ops", None).await;
+    site.inventory.ssh_profile = Some(name("ops"));
+    site.save().await;
+    let handle = &site.world.handle;
+    site.follow("web[1:9]").await;
+    let now = handle.read(|state| state.clock().wall);
+    for host in ["web8", "web9"] {
+        let window = MaintenanceWindow {
+            scope: WindowScope::Node(name(host)),
+            from: now,
+            to: now + Duration::from_secs(3600),
+            reason: String::new(),
+            only: None,
+            recurrence: None,
+        };
+        site.world.put(&format!("mute-{host}"), Spec::MaintenanceWindow(window)).await;
+    }
+    site.put_ssh_profile("behind", Some("web8")).await;
+    let mutes =
+        || handle.read(|state| Vec::from_iter(state.maintenance_windows().map(|(it, _)| it.to_string())));
+    site.follow("web[1:7]").await;
+    assert_eq!(site.names()[7..], ["web8"]);
+    assert_eq!(mutes(), ["mute-web8"], "a host that must stay keeps its mute");
+    site.follow("web[1:9]").await;
+    assert_eq!(mutes(), ["mute-web8", "mute-web9"]);
 }

@@ -135,7 +135,10 @@ async fn only_an_admin_of_everything_sets_a_url_or_a_script() {
     }
     assert_eq!(patch(json!({"description": "ours"})), "");
     hosts(&plane, 1).await;
+    let export = plane.cli_ok(&["get", "all", "-o", "yaml", "--omit-launched"]);
+    assert!(!export.contains("kind: node") && export.contains("Not exported: `follow.token`"), "{export}");
     assert_eq!(patch(json!({"follow": null})), "");
+    assert!(plane.cli_ok(&["get", "all", "-o", "yaml", "--omit-launched"]).contains("kind: node"));
 
     for (follow, why) in [
         (json!({}), "give a `url`, a `script`, or a `tag`"),

@@ -15,7 +15,7 @@ use super::removed_hosts::RemovedHosts;
 use super::reply;
 use super::ssh_keys;
 use super::write::{at_document, present};
-use super::{consequences, convert};
+use super::{consequences, convert, followed_hosts};
 use crate::blocking;
 use crate::request::{Request, labels};
 use crate::routes::endpoint::{Answer, Endpoint};
@@ -37,7 +37,8 @@ pub(super) fn endpoints() -> Vec<Endpoint> {
                  a document with `version` 0 can only create its object. With \
                  `dry_run`, nothing is changed, and the answer has the differences. With `prune`, objects that no document names \
                  are deleted; users, tokens, groups, identity providers, mutes that have not ended, and hosts \
-                 that the control plane has launched are never deleted, and secrets only if the documents contain secrets.",
+                 that the control plane has launched are never deleted, and secrets only if the documents contain secrets. Hosts \
+                 from an inventory or a tag stay while their cluster follows that.",
             )
             .query("dry_run", "`true`: only return what would change.")
             .query("prune", "`true`: delete objects that no document names.")
@@ -195,6 +196,7 @@ async fn plan(request: &Request, wanted: &[Wanted], prune: Option<LabelSelector>
     request.authorize(&mut plan.changes)?;
     if let Some(selector) = prune {
         plan.changes.extend(deletions(request, wanted, &selector));
+        request.ctx.handle().read(|state| followed_hosts::spare(state, &mut plan.changes));
     }
     for (position, error) in ssh_keys::errors(&request.ctx, &plan.changes) {
         errors.extend(at_document(position, vec![error]));

@@ -7,6 +7,7 @@ mod credentials;
 mod dashboard_level;
 mod difference;
 mod documents;
+mod followed_hosts;
 #[cfg(any(test, feature = "fuzz"))]
 mod fuzz;
 mod grafana;

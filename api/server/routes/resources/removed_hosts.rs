@@ -1,40 +1,49 @@
-//! An old export has hosts that scaling has removed since. Applied again, they would be members without a machine.
+//! An old export has hosts that scaling or an inventory has removed since. Applied again, they would be members without a machine.
 //! A document with `version: 0` is no export: it asks for a new host, as `rscaler create` does.
 
 use rscaler_access::VIEW;
-use rscaler_model::{Kind, Name, Spec};
+use rscaler_model::{Cluster, FollowedInventory, Kind, Name, Spec};
 use rscaler_types::{Applied, Fields, Problem, ResourceRef};
 
 use super::convert;
 use super::documents::Wanted;
 use crate::request::Request;
 
-/// The documents that are passed over, each with its position among all.
-pub(super) struct RemovedHosts(Vec<(usize, Name)>);
+/// The documents that are passed over, each with its position among all and the reason.
+pub(super) struct RemovedHosts(Vec<(usize, &'static str, Name)>);
 
 impl RemovedHosts {
     pub(super) fn take_from(request: &Request, documents: &mut Vec<Wanted>) -> Result<RemovedHosts, Problem> {
         let caller = request.caller()?;
-        let is_removed = |Wanted { kind, name, body }: &Wanted| {
+        let why_removed = |Wanted { kind, name, body }: &Wanted| {
+            // `true` hands a host over to the inventory, so a person has written it.
+            let key = body["labels"][FollowedInventory::HOST].as_str();
+            let was_listed = key.is_some_and(|key| key != "true");
             // Machines are named after their cluster. Other documents need not be read twice.
-            let may_be = *kind == Kind::Node
-                && body["version"] != 0
-                && body["cluster"].as_str().is_some_and(|it| name.as_str().starts_with(&format!("{it}-")));
+            let was_launched =
+                body["cluster"].as_str().is_some_and(|it| name.as_str().starts_with(&format!("{it}-")));
+            let may_be = *kind == Kind::Node && body["version"] != 0 && (was_listed || was_launched);
             let draft = may_be.then(|| convert::read(*kind, body.clone()).ok()).flatten();
-            let Some(Fields::Ready(Spec::Node(node))) = draft.map(|draft| draft.spec) else { return false };
+            let Some(Fields::Ready(Spec::Node(node))) = draft.map(|draft| draft.spec) else { return None };
             let cluster = ResourceRef::Object(Kind::Cluster, node.cluster.clone());
-            request
-                .ctx
-                .handle()
-                .read(|state| state.was_removed(name, &node) && caller.has_for(state, VIEW, &cluster))
+            request.ctx.handle().read(|state| {
+                let spec = state.spec(Kind::Cluster, &node.cluster).and_then(Spec::get::<Cluster>);
+                let follows = spec.is_some_and(|it| it.inventory.is_some());
+                let why = if state.was_removed(name, &node) {
+                    Some("scaling has removed it")
+                } else {
+                    (was_listed && follows && state.node(name).is_none())
+                        .then_some("its cluster's inventory decides whether it exists")
+                };
+                why.filter(|_| caller.has_for(state, VIEW, &cluster))
+            })
         };
         let removed: Vec<_> = documents
             .iter()
             .enumerate()
-            .filter(|(_, it)| is_removed(it))
-            .map(|(at, it)| (at, it.name.clone()))
+            .filter_map(|(at, it)| Some((at, why_removed(it)?, it.name.clone())))
             .collect();
-        removed.iter().rev().for_each(|(at, _)| drop(documents.remove(*at)));
+        removed.iter().rev().for_each(|(at, ..)| drop(documents.remove(*at)));
         Ok(RemovedHosts(removed))
     }
 
@@ -44,10 +53,9 @@ impl RemovedHosts {
             problem.errors.iter_mut().for_each(|error| error.pointer = self.pointer(&error.pointer));
             problem
         })?;
-        for (at, name) in self.0 {
-            let warning = format!(
-                "host `{name}` is left out, because scaling has removed it. If you do want it, use `rscaler create`"
-            );
+        for (at, why, name) in self.0 {
+            let warning =
+                format!("host `{name}` is left out, because {why}. If you do want it, use `rscaler create`");
             let passed = Applied {
                 kind: Kind::Node.as_str().to_string(),
                 name: name.to_string(),
@@ -66,7 +74,7 @@ impl RemovedHosts {
         let first = pointer.split('/').nth(1).unwrap_or_default();
         let Ok(position) = first.parse::<usize>() else { return pointer.to_string() };
         let position =
-            self.0.iter().fold(position, |position, (at, _)| position + usize::from(*at <= position));
+            self.0.iter().fold(position, |position, (at, ..)| position + usize::from(*at <= position));
         format!("/{position}{}", &pointer[1 + first.len()..])
     }
 }

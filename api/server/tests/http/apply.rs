@@ -292,3 +292,59 @@ async fn an_edit_that_leaves_hosts_unwatched_or_a_rule_guessing_gets_a_warning()
         client.patch_with_warnings(Kind::Counter, "all", &json!({"clusters": ["web"]})).await.unwrap();
     assert!(warnings[0].contains("no longer read"), "{warnings:?}");
 }
+
+const FOLLOWER: &str = "- {kind: cluster, name: shop, follow: {url: 'http://127.0.0.1:1/hosts'}}\n";
+
+fn followed(host: &str) -> String {
+    format!(
+        "- {{kind: node, name: {host}, cluster: shop, hostname: {host}, labels: {{inventory-host: {host}}}}}\n"
+    )
+}
+
+/// The cluster `shop`, whose inventory has added `shop1`.
+async fn following() -> Fixture {
+    let fixture = start().await;
+    fixture.handle.submit(Actor::System, Command::UseLevel(FEATURE_LEVEL)).await.unwrap();
+    effects(&apply(&fixture, "", FOLLOWER).await);
+    let labels = json!({"inventory-host": "shop1"});
+    let host = json!({"name": "shop1", "cluster": "shop", "hostname": "shop1", "labels": labels});
+    assert_eq!(fixture.post("/api/v1/nodes", host).await.status, 201);
+    fixture
+}
+
+#[tokio::test]
+async fn pruning_leaves_the_hosts_of_an_inventory_while_their_cluster_follows_it() {
+    let fixture = following().await;
+    effects(&apply(&fixture, "", "{kind: node, name: mine, cluster: shop, hostname: mine}").await);
+    for (documents, expected) in [
+        (FOLLOWER, &["mine"][..]),
+        ("{kind: cluster, name: shop}", &["mine", "shop1"]),
+        ("{kind: cluster, name: other}", &["mine", "shop", "shop1"]),
+    ] {
+        let all = effects(&apply(&fixture, "?prune=true&dry_run=true", documents).await);
+        let mut deleted = Vec::from_iter(all.iter().filter(|it| it.1 == "deleted").map(|it| it.0.as_str()));
+        deleted.sort_unstable();
+        assert_eq!(deleted, expected, "{documents}");
+    }
+}
+
+#[tokio::test]
+async fn an_old_export_adds_no_host_that_has_left_its_inventory() {
+    let fixture = following().await;
+    let export = format!("{FOLLOWER}{}{}", followed("shop1"), followed("shop2"));
+    let answer = apply(&fixture, "", &export).await;
+    assert!(effects(&answer).iter().all(|(_, effect)| effect == "unchanged"), "{}", answer.text());
+    assert!(
+        answer.text().contains("`shop2` is left out, because its cluster's inventory"),
+        "{}",
+        answer.text()
+    );
+    assert_eq!(fixture.get("/api/v1/nodes/shop2").await.status, 404);
+}
+
+#[tokio::test]
+async fn undoing_a_new_cluster_takes_the_hosts_of_its_inventory_along() {
+    let fixture = following().await;
+    let answer = fixture.post("/api/v1/undo", json!({"kind": "cluster", "name": "shop"})).await;
+    assert_eq!(effects(&answer), ["shop", "shop1"].map(|name| (name.to_string(), "deleted".to_string())));
+}

@@ -14,6 +14,7 @@ use crate::routes::endpoint::Answer;
 use crate::routes::plane::events::newest_matches;
 use crate::routes::reply;
 use crate::routes::resources::apply::apply_undo;
+use crate::routes::resources::followed_hosts;
 
 /// How far back the changes of one object are searched for a version.
 const CHANGES_MAX: usize = 10_000;
@@ -72,6 +73,11 @@ pub(super) async fn undo(mut request: Request) -> Answer {
             }
             Err(why) => left.push(unchanged(&request, kind, &name, &why)),
         }
+    }
+    for (host, deletion) in request.ctx.handle().read(|state| followed_hosts::going_along(state, &changes)) {
+        changes.push(deletion);
+        uids.push(None);
+        objects.push(format!("{} `{host}`", Kind::Node));
     }
     request.authorize(&mut changes)?;
     let mut applied = Vec::new();

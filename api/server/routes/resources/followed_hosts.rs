@@ -1,0 +1,70 @@
+//! The hosts that come and go with an inventory or a tag belong to their cluster. They are in nobody's files.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rscaler_command::{Change, Expect};
+use rscaler_model::{Cluster, FollowedInventory, FollowedTag, Kind, Name, Node, Spec};
+use rscaler_state::State;
+
+/// Whether a host with these labels comes and goes with what its cluster follows.
+fn is_followed(cluster: &Cluster, labels: &BTreeMap<String, String>) -> bool {
+    cluster.inventory.is_some() && labels.contains_key(FollowedInventory::HOST)
+        || cluster.follow.is_some() && labels.contains_key(FollowedTag::INSTANCE)
+}
+
+/// Takes back the deletions of hosts that their cluster, as it will be, would only add again.
+pub(super) fn spare(state: &State, changes: &mut Vec<Change>) {
+    let mut clusters: BTreeMap<&Name, &Cluster> = state
+        .objects_of(Kind::Cluster)
+        .filter_map(|(name, object)| Some((name, object.spec.get()?)))
+        .collect();
+    for change in changes.iter() {
+        match change {
+            Change::Put { name, spec: Spec::Cluster(cluster), .. } => _ = clusters.insert(name, cluster),
+            Change::Delete { kind: Kind::Cluster, name, .. } => _ = clusters.remove(name),
+            _ => {}
+        }
+    }
+    let is_spared = |host: &Name| {
+        let object = state.object(Kind::Node, host)?;
+        let cluster = clusters.get(&object.spec.get::<Node>()?.cluster)?;
+        Some(is_followed(cluster, &object.meta.labels))
+    };
+    let spared: BTreeSet<Name> =
+        deleted(changes, Kind::Node).filter(|host| is_spared(host) == Some(true)).cloned().collect();
+    changes
+        .retain(|it| !matches!(it, Change::Delete { kind: Kind::Node, name, .. } if spared.contains(name)));
+}
+
+/// The hosts that must go with the clusters that these changes delete, each with its deletion.
+pub(super) fn going_along(state: &State, changes: &[Change]) -> Vec<(Name, Change)> {
+    let named: BTreeSet<&Name> = changes
+        .iter()
+        .filter_map(|change| match change {
+            Change::Put { name, spec: Spec::Node(_), .. } | Change::Delete { kind: Kind::Node, name, .. } => {
+                Some(name)
+            }
+            _ => None,
+        })
+        .collect();
+    let mut all = Vec::new();
+    for name in deleted(changes, Kind::Cluster) {
+        let Some(cluster) = state.spec(Kind::Cluster, name).and_then(Spec::get::<Cluster>) else { continue };
+        for host in state.nodes_of(name).filter(|host| !named.contains(host)) {
+            if let Some(object) =
+                state.object(Kind::Node, host).filter(|it| is_followed(cluster, &it.meta.labels))
+            {
+                let expect = Expect::Version(object.meta.version);
+                all.push((host.clone(), Change::Delete { kind: Kind::Node, name: host.clone(), expect }));
+            }
+        }
+    }
+    all
+}
+
+fn deleted(changes: &[Change], wanted: Kind) -> impl Iterator<Item = &Name> {
+    changes.iter().filter_map(move |change| match change {
+        Change::Delete { kind, name, .. } if *kind == wanted => Some(name),
+        _ => None,
+    })
+}
