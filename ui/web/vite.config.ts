@@ -32,7 +32,14 @@ const peer = process.env["RSCALER_API"]?.split(",")[0] ?? "http://127.0.0.1:7700
 
 export default defineConfig({
   plugins: [react(), compressed()],
-  build: { emptyOutDir: true, target: "es2023", chunkSizeWarningLimit: 800, assetsInlineLimit: 0 },
+  build: {
+    emptyOutDir: true,
+    target: "es2023",
+    chunkSizeWarningLimit: 1000,
+    assetsInlineLimit: 0,
+    // The first page needs all of these modules, and one file compresses better than forty.
+    rolldownOptions: { output: { codeSplitting: { groups: [{ name: "first", tags: ["$initial"] }] } } },
+  },
   // Files find each other under the sub-path of a proxy. Only the start page has absolute paths, which a peer rewrites.
   experimental: { renderBuiltUrl: (_, { hostType }) => (hostType === "html" ? undefined : { relative: true }) },
   server: {

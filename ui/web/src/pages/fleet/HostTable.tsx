@@ -1,5 +1,5 @@
 import { Button } from "@mantine/core";
-import { useState } from "react";
+import { lazy, Suspense, useState } from "react";
 import type { Schemas } from "../../api/client";
 import { useMay } from "../../api/rights";
 import { useFilter } from "../../components/hooks/useQueryString";
@@ -12,8 +12,9 @@ import { countText } from "../../lib/graphs/value";
 import { sorted } from "../../lib/sort";
 import { ClusterHead } from "./ClusterHead";
 import { CLUSTER_COLUMN, hostColumns } from "./columns";
-import { Ticked } from "./Ticked";
 import { useDetailColumns, useUsageColumns } from "./usage";
+
+const Ticked = lazy(async () => ({ default: (await import("./Ticked")).Ticked }));
 
 const ROWS = 60;
 
@@ -82,7 +83,9 @@ export function HostTable({ all, shown, clusters }: Props) {
         </p>
       )}
       {ticked.length > 0 && (
-        <Ticked hosts={ticked} hidden={ticked.length - tickedOf(shown).length} onClear={() => onSelect(new Set())} />
+        <Suspense>
+          <Ticked hosts={ticked} hidden={ticked.length - tickedOf(shown).length} onClear={() => onSelect(new Set())} />
+        </Suspense>
       )}
     </>
   );

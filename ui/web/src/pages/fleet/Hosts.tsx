@@ -1,16 +1,18 @@
 import { TextInput } from "@mantine/core";
-import { useMemo } from "react";
+import { lazy, Suspense, useMemo } from "react";
 import type { Schemas } from "../../api/client";
 import { useMay } from "../../api/rights";
 import { useFilter } from "../../components/hooks/useQueryString";
 import { useHosts } from "../../components/hosts/useHosts";
-import { Mute } from "../../components/mutes/Mute";
 import { Pick } from "../../components/Pick";
 import { isLike, STATES, worstFirst } from "../../lib/fleet/nodes";
 import { plural } from "../../lib/graphs/value";
 import { needToChange } from "../../lib/plane/rights";
 import { selectorIn } from "../../lib/triggers/mute";
 import { HostTable } from "./HostTable";
+
+// Its form is large, and this page is part of the first load.
+const Mute = lazy(async () => ({ default: (await import("../../components/mutes/Mute")).Mute }));
 
 /** The filters, and the hosts that fit them, the most urgent first. */
 export function Hosts({ clusters, nodes }: { clusters: Schemas["Cluster"][]; nodes: Schemas["Node"][] }) {
@@ -49,7 +51,7 @@ export function Hosts({ clusters, nodes }: { clusters: Schemas["Cluster"][]; nod
           width={140}
         />
         <Pick label="State" data={STATES} value={state} onPick={(value) => set("state", value)} width={140} />
-        {selector && mayMute && <Mute scope={{ field: "node_labels", value: selector }} />}
+        <Suspense>{selector && mayMute && <Mute scope={{ field: "node_labels", value: selector }} />}</Suspense>
         {shown.length < all.length && <span className="quiet small push">{plural(shown.length, "host")}</span>}
       </div>
       <HostTable all={all} shown={shown} clusters={clusters.filter(isListed)} />
