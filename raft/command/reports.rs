@@ -1,0 +1,87 @@
+//! What an executor reports about a task.
+
+use rscaler_model::{MachineReport, Name, OutputChunk, Question, TaskFile, TaskId, level, stored};
+use serde::{Deserialize, Serialize};
+
+/// An executor's report on a task. Refused unless it belongs to the task's current attempt and session.
+#[stored(fields = 4)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct TaskReport {
+    /// The task that the executor is working on.
+    pub task: TaskId,
+    /// Must equal the task's current [`rscaler_model::Task::attempt`].
+    pub attempt: u32,
+    /// The executor's session epoch.
+    pub session: u64,
+    /// The news about the attempt, such as output or its end.
+    pub progress: Progress,
+}
+
+/// What happened to a task.
+#[stored(variants = 7, fields = 2)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub enum Progress {
+    /// The executor is about to run it. It must not act before this report is committed and accepted.
+    Started,
+    /// The task printed something.
+    Output {
+        /// The output, in order.
+        chunks: Vec<OutputChunk>,
+        /// Number of bytes that the executor had to drop before these chunks.
+        missed_bytes: u64,
+    },
+    /// The task asks a person something, or no longer waits for an answer.
+    Asks(Option<Question>),
+    /// The task has come this far. The next attempt continues there.
+    Reached(String),
+    /// The task leaves a file behind. It replaces one with the same name.
+    Leaves(TaskFile),
+    /// The attempt has ended.
+    Finished(Ending),
+    /// The machine of the task's node has come further.
+    Machine(MachineReport),
+}
+
+/// How an attempt ended.
+#[stored(fields = 4)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Ending {
+    /// Decides whether the task ends or may be tried again.
+    pub result: EndingResult,
+    /// Exit code, if there is one.
+    pub exit_code: Option<i32>,
+    /// The reason as text, if there is one; at most 1 KiB is kept.
+    pub reason: Option<String>,
+    /// The node that the attempt has added to the fleet.
+    pub added_node: Option<Name>,
+}
+
+/// The result of an attempt.
+#[stored(variants = 6)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum EndingResult {
+    /// The action ran to its end without an error.
+    Succeeded,
+    /// The action reported an error, such as an exit code that is not 0.
+    Failed,
+    /// The executor stopped it because the task was cancelled.
+    Cancelled,
+    /// It was stopped because it exceeded its timeout.
+    TimedOut,
+    /// The connection broke while it ran, so its result is not known.
+    Unknown,
+    /// The executor did not start it, and another peer may take it. Does not count as a try for [`rscaler_model::Retry`].
+    HandedBack,
+    /// The receiver of a message will never take it. It has failed, and is not tried again.
+    #[since(level::DELIVERIES)]
+    Refused,
+    /// The receiver of a message asks for a pause. For some hours, this does not count as a try for [`rscaler_model::Retry`].
+    #[since(level::DELIVERIES, fields = 1)]
+    Postponed {
+        /// The pause. 0 if the receiver names none.
+        seconds: u32,
+    },
+    /// The first task of its step runs the Fabric script for this node, too. The task waits for that one, and gets its result.
+    #[since(level::FOLLOWERS)]
+    Follows,
+}
