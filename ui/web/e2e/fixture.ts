@@ -69,10 +69,6 @@ export const test = base.extend<{ complaints: string[] }>({
         if (isLoggedOut && message.text().includes("status of 401")) {
           return;
         }
-        // Other tests add network devices to this machine. The browser then drops its requests, and the page repeats them.
-        if (message.text().includes("ERR_NETWORK_CHANGED")) {
-          return;
-        }
         if (message.type() === "error" || message.type() === "warning") {
           complaints.push(`${message.type()}: ${message.text()} (${message.location().url}, on ${page.url()})`);
         }
