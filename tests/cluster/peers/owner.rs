@@ -34,7 +34,8 @@ async fn root_leaves_only_files_of_the_owner() {
     let mut plane = Plane::start(1).await;
     let data = plane.peers[0].data.clone();
     let dir = data.to_str().unwrap();
-    let (backup, key) = (plane.path("backup"), plane.path("key"));
+    let backup = plane.path("backup");
+    let key = plane.path("key");
     fs::write(&key, plane.cli_ok(&["recovery-key", "create"])).unwrap();
     fs::set_permissions(&key, Permissions::from_mode(0o600)).unwrap();
     plane.cli_ok(&["backup", backup.to_str().unwrap()]);
