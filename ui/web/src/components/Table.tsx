@@ -34,7 +34,7 @@ interface Props<T> {
   label: string;
   /** For a page that offers further rows itself: only so many are drawn, after all were sorted. */
   limit?: number;
-  /** For a page that keeps the order itself, for example in its address. */
+  /** For a page that sorts the `items` itself, for example by an order in its address. */
   order?: Order | null;
   onOrder?: (order: Order) => void;
   /** Drawn in place of the `items`, each below its head. */
@@ -50,8 +50,8 @@ export function Table<T>(props: Props<T>) {
   const [ownOrder, setOrder] = useState<Order | null>(null);
   const { order = ownOrder, onOrder = setOrder } = props;
   const [drawn, setDrawn] = useState(ROWS_AT_ONCE);
-  const by = columns.find((column) => column.title === order?.title)?.sort;
-  const rows = (by ? sorted(items, by, order?.isDown ?? false) : items).slice(0, limit ?? drawn);
+  const by = columns.find((column) => column.title === ownOrder?.title)?.sort;
+  const rows = (by ? sorted(items, by, ownOrder?.isDown ?? false) : items).slice(0, limit ?? drawn);
   const isNarrow = useMediaQuery("(max-width: 860px)", false, { getInitialValueInEffect: false });
   const tick = (name: string, some: readonly T[]) =>
     selected &&

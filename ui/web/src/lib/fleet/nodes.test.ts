@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import type { Schemas } from "../../api/client";
-import { healthOf, hostsOf, isLike, standText, troubleText, worstFirst } from "./nodes";
+import { healthOf, hostsOf, isLike, labelPatch, standText, troubleText, worstFirst } from "./nodes";
 
 const stand = (state: string, more = {}) =>
   ({ node: "web01", state, counters: 5, failing: 0, ...more }) as Schemas["NodeState"];
@@ -64,4 +64,9 @@ it("puts a host with a critical plugin before one with a warning", () => {
     { states: ["critical", "failing"], why: "disk: critical" },
     { states: ["failing"], why: "1 plugin reports a problem" },
   ]);
+});
+
+it("sets and takes off labels, and guesses nothing", () => {
+  expect(labelPatch(" role = db, rack=row 4,", ["zone", "role"])).toEqual({ role: "db", rack: "row 4", zone: null });
+  expect(["db", "role=", "a=1 b=2"].map((typed) => labelPatch(typed, []))).toEqual([null, null, null]);
 });

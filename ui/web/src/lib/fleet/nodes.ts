@@ -121,6 +121,19 @@ export function labelsOf({ labels }: Schemas["Node"]): string[] {
   return Object.entries(labels ?? {}).map(([key, value]) => `${key}=${value}`);
 }
 
+/** The merge patch that sets labels such as `a=1, b=2` and takes off others; `null` if one is not written like that. */
+export function labelPatch(typed: string, dropped: readonly string[]): Record<string, string | null> | null {
+  const patch = new Map<string, string | null>(dropped.map((key) => [key, null]));
+  for (const label of typed.split(",").filter((one) => one.trim())) {
+    const [, key, value] = /^\s*([^\s=]+)\s*=([^=]+)$/.exec(label) ?? [];
+    if (!key || !value?.trim()) {
+      return null;
+    }
+    patch.set(key, value.trim());
+  }
+  return Object.fromEntries(patch);
+}
+
 /** Whether each of the typed words occurs in a host's name, description, cluster, address or labels. */
 export function isLike({ node }: Host, typed: string): boolean {
   const texts = [node.name, node.description, node.cluster, node.hostname, ...labelsOf(node)];

@@ -20,6 +20,8 @@ export interface Concern {
   acknowledged?: Schemas["Acknowledgement"] | null | undefined;
   /** Since when no reading has shown whether it lasts. */
   unmeasured?: string | null | undefined;
+  /** Whether reclaiming machines ends it. */
+  isDisowned?: boolean;
   /** Its incident, if it has exactly one. */
   incident?: Schemas["Incident"] | undefined;
 }

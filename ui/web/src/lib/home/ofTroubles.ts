@@ -59,6 +59,7 @@ function ofCause(troubles: [Trouble, ...Trouble[]]): Row {
     what: objectName(first) ?? peer ?? cluster ?? TITLES[check] ?? "Control plane",
     to: pageOfTrouble(first),
     act: "Open",
+    ...(cause === "disowned" && { isDisowned: true }),
   };
   if (cause === "keyring") {
     // Only the command line handles keys, so no page says what to do.

@@ -1,5 +1,5 @@
 import { Button } from "@mantine/core";
-import { useState } from "react";
+import { lazy, Suspense, useState } from "react";
 import { Link } from "react-router";
 import { useMay } from "../../api/rights";
 import { AcknowledgedBadge } from "../../components/AcknowledgedBadge";
@@ -14,6 +14,8 @@ import { Advice } from "./Advice";
 import { useConcerns } from "./useConcerns";
 import { useDismissed } from "./useDismissed";
 import "./Concerns.css";
+
+const Reclaim = lazy(() => import("../../components/hosts/Reclaim"));
 
 const SHOWN_MAX = 12;
 
@@ -67,19 +69,21 @@ export function Concerns({ clusters, nodes }: { clusters: number; nodes: number 
           )}
         </ul>
       )}
-      {gaps
-        .filter((gap) => gap !== main)
-        .map(({ text, act }) => (
-          <p key={text}>
-            {text}{" "}
-            {mayConfigure && act && (
-              <Link className="link" to={act.to}>
-                {act.text}
-              </Link>
-            )}
-          </p>
-        ))}
-      {nodes > 0 && <Advice advice={advice} />}
+      <div>
+        {gaps
+          .filter((gap) => gap !== main)
+          .map(({ text, act }) => (
+            <p key={text}>
+              {text}{" "}
+              {mayConfigure && act && (
+                <Link className="link" to={act.to}>
+                  {act.text}
+                </Link>
+              )}
+            </p>
+          ))}
+        {nodes > 0 && <Advice advice={advice} />}
+      </div>
       {all.length > concerns.length && (
         <p className="quiet small">
           {all.length - concerns.length} dismissed in this browser.{" "}
@@ -112,6 +116,7 @@ function Row({ concern, onDismiss }: { concern: Concern; onDismiss: () => void }
           </button>
         )}
         {since && <When at={since} />}
+        <Suspense>{concern.isDisowned && <Reclaim />}</Suspense>
         {incident && <AcknowledgeIncident incident={incident} />}
       </span>
       <Button component={Link} to={to} aria-label={`${act}: ${what}`}>

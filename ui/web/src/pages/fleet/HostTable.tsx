@@ -37,16 +37,23 @@ export function HostTable({ all, shown, clusters }: Props) {
   const mayAct = useMay("operator", "somewhere");
   const [limit, setLimit] = useState(ROWS);
   const [selected, onSelect] = useState(new Set<string>());
-  const tickedOf = (hosts: Host[]) => hosts.map(({ node }) => node.name).filter((name) => selected.has(name));
+  const tickedOf = (hosts: Host[]) => hosts.map(({ node }) => node).filter(({ name }) => selected.has(name));
   const ticked = tickedOf(all);
   const order = sort ? { title: sort.replace(/^-/, ""), isDown: sort.startsWith("-") } : null;
-  const columns = [...hostColumns((label) => set("filter", label), windows, usage.columns), CLUSTER_COLUMN];
-  const by = columns.find(({ title }) => title === order?.title)?.sort;
-  const groups = byCluster(clusters, shown, limit);
-  const drawn = by ? sorted(shown, by, order?.isDown ?? false).slice(0, limit) : groups.flatMap(({ hosts }) => hosts);
+  const { first, last } = hostColumns((label) => set("filter", label), windows);
+  const by = [...first, ...usage.columns, ...last, CLUSTER_COLUMN].find(({ title }) => title === order?.title)?.sort;
+  const items = by ? sorted(shown, by, order?.isDown ?? false) : shown;
+  const groups = by ? [] : byCluster(clusters, shown, limit);
+  const drawn = by ? items.slice(0, limit) : groups.flatMap(({ hosts }) => hosts);
+  // These two ask only about the hosts that are drawn, so they can't sort.
   const { trend, busiest } = useDetailColumns(drawn);
-  const [cpu, ...others] = usage.columns;
-  const middle = [...(cpu ? [cpu] : []), trend, ...others, busiest];
+  const columns = [
+    ...first,
+    ...usage.columns.toSpliced(1, 0, trend),
+    busiest,
+    ...last,
+    ...(by ? [CLUSTER_COLUMN] : []),
+  ];
   const sections = groups.map(({ cluster, hosts, more }) => {
     const size = all.filter(({ node }) => node.cluster === cluster.name).length;
     return { key: cluster.name, head: <ClusterHead cluster={cluster} size={size} more={more} />, items: hosts };
@@ -59,9 +66,9 @@ export function HostTable({ all, shown, clusters }: Props) {
       ) : (
         <Table
           label="Hosts"
-          items={shown}
+          items={items}
           id={({ node }) => node.name}
-          columns={[...hostColumns((label) => set("filter", label), windows, middle), ...(by ? [CLUSTER_COLUMN] : [])]}
+          columns={columns}
           limit={limit}
           order={order}
           onOrder={({ title, isDown }) => set("sort", isDown ? `-${title}` : title)}
@@ -84,7 +91,7 @@ export function HostTable({ all, shown, clusters }: Props) {
       )}
       {ticked.length > 0 && (
         <Suspense>
-          <Ticked hosts={ticked} hidden={ticked.length - tickedOf(shown).length} onClear={() => onSelect(new Set())} />
+          <Ticked nodes={ticked} hidden={ticked.length - tickedOf(shown).length} onClear={() => onSelect(new Set())} />
         </Suspense>
       )}
     </>

@@ -1,6 +1,9 @@
 import { Button } from "@mantine/core";
+import { useState } from "react";
 import { Link } from "react-router";
+import type { Schemas } from "../../api/client";
 import { useRights } from "../../api/rights";
+import { CHANGES, type Change, ChangeHosts } from "../../components/hosts/ChangeHosts";
 import { Icon } from "../../components/Icon";
 import { MuteHosts } from "../../components/mutes/MuteHosts";
 import { countText, listText, plural } from "../../lib/graphs/value";
@@ -8,8 +11,11 @@ import { runOnHostsPath } from "../../lib/runs/target";
 import "./Ticked.css";
 
 /** What can be done with the ticked hosts. `hidden` counts those that the filters don't show. */
-export function Ticked({ hosts, hidden, onClear }: { hosts: string[]; hidden: number; onClear: () => void }) {
+export function Ticked({ nodes, hidden, onClear }: { nodes: Schemas["Node"][]; hidden: number; onClear: () => void }) {
   const may = useRights();
+  const [change, setChange] = useState<Change | null>(null);
+  const hosts = nodes.map(({ name }) => name);
+  const mayChange = hosts.every((node) => may("admin", { node }));
   const forbidden = hosts.filter((node) => !may("operator", { node }));
   return (
     <div className="card row ticked" role="group" aria-label="Selected hosts">
@@ -30,6 +36,13 @@ export function Ticked({ hosts, hidden, onClear }: { hosts: string[]; hidden: nu
           <MuteHosts hosts={hosts} />
         </>
       )}
+      {mayChange &&
+        CHANGES.map((verb) => (
+          <Button key={verb} onClick={() => setChange(verb)}>
+            {verb}…
+          </Button>
+        ))}
+      {change && <ChangeHosts verb={change} hosts={nodes} onClose={() => setChange(null)} />}
       <button type="button" className="linkish push" onClick={onClear}>
         Clear
       </button>

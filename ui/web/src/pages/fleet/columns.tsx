@@ -17,13 +17,9 @@ export const CLUSTER_COLUMN: Column<Host> = {
   cell: ({ node }) => <Link to={clusterPath(node.cluster)}>{node.cluster}</Link>,
 };
 
-/** The columns of the list of hosts. A click on a label shows all hosts with that label. `windows` are those in force. */
-export function hostColumns(
-  onLabel: (label: string) => void,
-  windows: readonly Window[],
-  usage: Column<Host>[],
-): Column<Host>[] {
-  return [
+/** The columns before and after those of the usage. A click on a label shows all hosts with that label. `windows` are those in force. */
+export function hostColumns(onLabel: (label: string) => void, windows: readonly Window[]) {
+  const first: Column<Host>[] = [
     {
       title: "Host",
       sort: ({ node }) => node.name,
@@ -39,7 +35,8 @@ export function hostColumns(
       sort: ({ health }) => severity(health),
       cell: (host) => <State host={host} muted={covering(windows, host.node.cluster, [host.node])[0]} />,
     },
-    ...usage,
+  ];
+  const last: Column<Host>[] = [
     {
       title: "Address",
       minor: true,
@@ -57,6 +54,7 @@ export function hostColumns(
         )),
     },
   ];
+  return { first, last };
 }
 
 function State({ host: { stand, health }, muted }: { host: Host; muted: Window | undefined }) {

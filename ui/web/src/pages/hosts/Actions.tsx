@@ -3,6 +3,7 @@ import { useState } from "react";
 import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
 import { useRights } from "../../api/rights";
+import { CHANGES, type Change, ChangeHosts } from "../../components/hosts/ChangeHosts";
 import { Icon } from "../../components/Icon";
 import { EndWindow } from "../../components/mutes/EndWindow";
 import { MuteForm } from "../../components/mutes/MuteForm";
@@ -20,9 +21,12 @@ interface Props {
 }
 
 /** Run, Terminal, and a menu with all else. A mute or a cordon has a button that ends it, so that nobody forgets it. */
-export function Actions({ node: { name, cluster, ssh_profile: profile, jvms = [] }, stand, onTest, onLook }: Props) {
+export function Actions({ node, stand, onTest, onLook }: Props) {
+  const { name, cluster, ssh_profile: profile, jvms = [] } = node;
   const may = useRights();
   const mayRun = may("operator", { node: name });
+  const mayChange = may("admin", { node: name });
+  const [change, setChange] = useState<Change | null>(null);
   const scope: Scope = { field: "node", value: name };
   const mute = useWindows().find((one) => one.name === muteName(scope));
   const [dialog, setDialog] = useState<"mute" | "cordon" | null>(null);
@@ -63,9 +67,16 @@ export function Actions({ node: { name, cluster, ssh_profile: profile, jvms = []
           {profile && may("admin", { cluster }) && <Menu.Item onClick={onLook}>Look for services</Menu.Item>}
           {may("admin") && link(addJvmPath({ node: name }), "Add a JVM")}
           {link(historyPath("node", name), "History")}
-          {may("admin", { node: name }) && link(`/admin/nodes/${encodeURIComponent(name)}`, "Edit")}
+          {link(`/admin/nodes/${encodeURIComponent(name)}`, mayChange ? "Edit" : "Configuration")}
+          {mayChange &&
+            CHANGES.map((verb) => (
+              <Menu.Item key={verb} onClick={() => setChange(verb)}>
+                {verb}…
+              </Menu.Item>
+            ))}
         </Menu.Dropdown>
       </Menu>
+      {change && <ChangeHosts verb={change} hosts={[node]} onClose={() => setChange(null)} />}
       <Modal opened={dialog === "mute"} onClose={close} title={`Mute ${mutedText(scope)}`}>
         <MuteForm scopes={[scope]} onDone={close} />
       </Modal>

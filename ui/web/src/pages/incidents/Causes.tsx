@@ -1,6 +1,7 @@
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { troubles } from "../../api/troubles";
+import Reclaim from "../../components/hosts/Reclaim";
 import { Words } from "../../components/parts";
 import type { Incident } from "../../lib/incidents/incidents";
 import { explains, pageOfTrouble } from "../../lib/incidents/troubles";
@@ -18,6 +19,7 @@ export function Causes({ incident }: { incident: Incident }) {
       <p>
         What to do: <Words text={one.advice} />
       </p>
+      {one.cause === "disowned" && <Reclaim />}
     </div>
   ));
 }
