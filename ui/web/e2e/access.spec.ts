@@ -275,7 +275,13 @@ test("an operator of one cluster sees and does only that, and nothing is refused
   await page.getByRole("button", { name: "Uncordon" }).click();
   await expect(page.getByRole("button", { name: "Uncordon" })).toBeHidden();
   await page.getByRole("button", { name: "Menu of web00" }).click();
-  await expect(page.getByRole("menuitem")).toHaveText(["Mute…", "Cordon…", "Test connection", "History"]);
+  await expect(page.getByRole("menuitem")).toHaveText([
+    "Mute…",
+    "Cordon…",
+    "Test connection",
+    "History",
+    "Configuration",
+  ]);
   await page.keyboard.press("Escape");
   const own = ["/clusters/web", "/clusters/web?view=scaling", "/hosts/web00", "/admin/actions/relieve"];
   expect(await browse(page, [...PAGES, ...own, "/clusters/db", "/hosts/db00", "/triggers/slow"])).toEqual([]);
@@ -288,7 +294,12 @@ test("a viewer of some labels sees those hosts and their cluster, and nothing is
   await expect(page.getByRole("tab")).toHaveText(["Graphs", "Runs"]);
   await visit(page, "/triggers");
   await expect(page.getByText("Triggers can't be seen with your role.")).toBeVisible();
-  const own = ["/clusters/db?view=scaling", "/hosts/db00", "/monitor?cluster=db&counter=queries", "/admin/clusters/db"];
+  const own = [
+    "/clusters/db?view=scaling",
+    "/hosts/db00?view=tasks",
+    "/monitor?cluster=db&counter=queries",
+    "/admin/clusters/db",
+  ];
   expect(await browse(page, [...PAGES, ...own])).toEqual([]);
   const refusals = await (await ask("GET", "events?type=refused&actor=user/zoe")).json();
   expect(refusals.items).toEqual([]);

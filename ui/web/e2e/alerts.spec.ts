@@ -214,5 +214,5 @@ test("a mute says which steps will not run, and its end which run at once", asyn
   await page.getByRole("button", { name: "Unmute", exact: true }).click();
   await expect(dialog).toContainText("al-wait will run now");
   await dialog.getByRole("button", { name: "Unmute" }).click();
-  await expect(page.locator(".feed")).toContainText("al-wait succeeded");
+  await expect(page.getByRole("table", { name: "Runs of al-held" })).toContainText(/al-wait.*succeeded/);
 });

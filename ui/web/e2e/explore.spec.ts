@@ -86,7 +86,7 @@ test("PromQL is completed, a wrong query leaves the others drawn, and a graph le
   await page.getByRole("button", { name: "Alert on this" }).click();
   await expect(page.getByRole("menuitem").first()).toHaveAttribute("href", /triggers\/\+new\?query=vector/);
 
-  await visit(page, `/monitor?cluster=web&filter=${METRIC}`);
+  await visit(page, `/monitor?cluster=web&counter=${METRIC}`);
   await expect(page.getByText("Only the 200 series with the highest peaks")).toBeVisible();
   await page.getByRole("button", { name: `Menu of ${METRIC}` }).click();
   await expect(page.getByRole("menuitem", { name: "Alert on this" })).toHaveAttribute(
@@ -109,7 +109,7 @@ test("the address of a counter fills the query, which can then be changed like a
   await expect(page.locator(".legend button")).toHaveText(["web014"]);
   expect([...new URL(page.url()).searchParams.keys()]).toEqual(["from", "show", "q"]);
   await page.getByRole("button", { name: "Remove query A" }).click();
-  await expect(page.getByRole("link", { name: "memory", exact: true })).toBeVisible();
+  await expect(page.locator(".legend button")).toHaveCount(0);
 });
 
 test("a host's dashboard marks its own firings, in one request, until they are hidden", async ({ page }) => {

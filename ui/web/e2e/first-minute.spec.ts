@@ -147,7 +147,6 @@ test("from Fleet to a cluster that scales it takes at most 10 clicks and 8 field
   const effort = await counted(page);
   await logIn(page, "admin");
   Object.assign(effort, { click: 0, input: 0 });
-  await page.getByRole("navigation", { name: "Related pages" }).getByRole("link", { name: "Scaling" }).click();
   await page.getByRole("link", { name: "Set up scaling" }).click();
   await page.getByRole("textbox", { name: "Standby hosts" }).fill(`${host.hostname}:${host.port}`);
   await page.getByRole("button", { name: /record first keys/ }).click();
@@ -166,5 +165,5 @@ test("from Fleet to a cluster that scales it takes at most 10 clicks and 8 field
   await expect(page.getByRole("table", { name: "Machines in service" })).toContainText("default-1", {
     timeout: 60_000,
   });
-  expect(effort).toEqual({ click: 5, input: 3 });
+  expect(effort).toEqual({ click: 4, input: 3 });
 });

@@ -145,15 +145,10 @@ test("a JVM that does not answer says so, and may not be looked into by all", as
   await accessible(page);
 });
 
-test("JVMs are picked in monitoring, by cluster and by node", async ({ page }) => {
-  await logIn(page, "vera", 0, "/monitor?cluster=web");
-  const picker = page
-    .getByRole("combobox", { name: "JVM" })
-    .or(page.getByLabel("JVM", { exact: true }))
-    .first();
-  await picker.click();
-  await page.getByRole("option", { name: "shop" }).click();
-  await expect(page).toHaveURL(/jvm=shop/);
+test("the graphs of a JVM include its own counters, also at their old address", async ({ page }) => {
+  await logIn(page, "vera", 0, "/monitor?node=web00&jvm=shop");
+  await expect(page).toHaveURL(/\/jvms\/shop\?view=graphs$/);
+  await page.locator(".graphs").scrollIntoViewIfNeeded();
   await expect(page.getByRole("link", { name: "threads", exact: true })).toBeVisible();
   await expect(page.getByRole("link", { name: "load", exact: true })).toHaveCount(0);
   await expect(page.locator(".graph", { hasText: "threads" }).locator(".legend button").first()).toBeVisible();

@@ -1,4 +1,4 @@
-import { accessible, ask, counted, expect, logIn, peer, shot, test } from "./fixture";
+import { accessible, ask, counted, expect, logIn, PASSWORD, peer, shot, test } from "./fixture";
 
 test("a schedule is written with a preview, shows all mistakes at once, and is run by hand", async ({
   page,
@@ -47,7 +47,7 @@ test("a schedule is written with a preview, shows all mistakes at once, and is r
   await expect(page.getByRole("link", { name: /ada .*ran schedule sweep/ })).toBeVisible();
   await page.getByRole("link", { name: "sweep", exact: true }).click();
   await expect(page.getByRole("list", { name: "Used by" })).toContainText("Schedule sweep");
-  await expect(page.getByRole("region", { name: "Statistics" })).toContainText("Success rate100 %");
+  await expect(page.getByRole("region", { name: "Statistics" })).toContainText("100 % succeeded");
   await accessible(page);
   // The browser reports each refusal of the mistyped times.
   expect(complaints.splice(0).filter((text) => !/422.*schedules\/preview/.test(text))).toEqual([]);
@@ -131,4 +131,14 @@ test("a release is written without a dialog, stops at its first failure, and sho
 
   await page.getByRole("link", { name: "shipping", exact: true }).click();
   await expect(page.getByRole("table", { name: "Runs of shipping" })).toContainText(/version=2\.5.*failed/);
+
+  await page.getByRole("link", { name: "Add a user for only this job" }).click();
+  await page.getByRole("textbox", { name: "Name" }).fill("shipper");
+  await page.getByRole("textbox", { name: "Password" }).fill(PASSWORD);
+  await page.getByRole("button", { name: "Create user" }).click();
+  await expect(page).toHaveURL(/users\/shipper$/);
+  await page.goto("about:blank");
+  await logIn(page, "shipper");
+  await expect(page.getByRole("table", { name: "Jobs" }).getByRole("button", { name: /^Run/ })).toHaveCount(1);
+  await expect(page.getByRole("button", { name: "Run shipping" })).toBeVisible();
 });

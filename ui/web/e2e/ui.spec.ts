@@ -16,22 +16,20 @@ import {
 
 const PAGES: [string, string, string | RegExp][] = [
   ["fleet", "/", "Fleet"],
-  ["monitoring", "/monitor?cluster=web&from=-15m", "Explore"],
+  ["monitoring", "/monitor?from=-15m", "Explore"],
   ["counter", "/monitor?cluster=web&counter=load&from=-5m", "Explore"],
   ["host", "/hosts/web00", "web00"],
   ["cluster", "/clusters/web", "web"],
   ["scaling", "/clusters/web?view=scaling", "web"],
-  ["policies", "/scaling", "Scaling"],
   ["set-up-scaling", "/scaling/+new", "Set up scaling"],
   ["checks", "/outputs", "Last readings"],
   ["incidents", "/alerts", "Incidents"],
   ["triggers", "/triggers", "Rules"],
   ["trigger", "/triggers/busy", "busy"],
   ["runs", "/runs", "Runs"],
-  ["tasks", "/tasks", "Tasks"],
+  ["tasks", "/tasks?node=web00", "web00"],
   ["new-run", "/run", "Run a command"],
   ["jobs", "/jobs", "Jobs"],
-  ["schedules", "/schedules", "Schedules"],
   ["events", "/events", "Audit log"],
   ["peers", "/peers", "Control plane"],
   ["admin", "/admin", "All configuration"],
@@ -126,7 +124,8 @@ test("a graph shows how fast values grow, also in a range that needs no steps", 
   await expect(page.getByText(/3 series · rate over/)).toBeVisible();
   await expect(page.locator(".legend")).toContainText("/s");
   await shot(page, "rate");
-  await page.getByRole("button", { name: "All counters" }).click();
+  await page.getByRole("link", { name: "All graphs of web" }).click();
+  await expect(page).toHaveURL(/\/clusters\/web\?from=-5m$/);
   await page.getByRole("link", { name: "load", exact: true }).click();
   await expect(page.getByRole("combobox", { name: "Show" }), "the rate is left behind").toHaveValue("Value");
 });
@@ -196,6 +195,7 @@ test("a trigger is seen to wait, to fire and to recover, and is tested against t
   await visit(page, "/triggers/busy");
   await expect(page.locator("h1 .badge")).toHaveText(/pending|firing/);
   await expect(page.locator("h1 .badge")).toHaveText("firing");
+  await expect(page.getByRole("table", { name: "Alerts" }).locator("tbody tr")).toHaveText([/^web02firing/]);
   await shot(page, "trigger-firing");
   await visit(page, "/");
   const needs = page.getByRole("list", { name: "Needs attention" });
@@ -209,7 +209,7 @@ test("a trigger is seen to wait, to fire and to recover, and is tested against t
   expect((await ask("POST", "nodes/web02/run", { command: 'touch "$RSCALER_DIR/seen"' })).ok).toBe(true);
   await visit(page, "/triggers/busy");
   await expect(page.locator("h1 .badge")).toHaveText("ok", { timeout: 30_000 });
-  await expect(page.locator(".feed")).toContainText("recovered");
+  await expect(page.getByRole("list", { name: "Incidents" })).toContainText("recovered");
   await page.getByRole("button", { name: "Test", exact: true }).click();
   await expect(page.getByText(/It would have fired/)).toBeVisible();
   await accessible(page);
@@ -231,9 +231,7 @@ test("a trigger is seen to wait, to fire and to recover, and is tested against t
   expect(await newestRun(), "a click only shows the run").toBe(before);
 });
 
-test("a host is found by its words, and shows its health, graphs, runs, outputs and configuration", async ({
-  page,
-}) => {
+test("a host is found by its words, and shows its health, graphs, runs and outputs", async ({ page }) => {
   await logIn(page, "ada", 0, "/admin/nodes");
   await expect(page).toHaveURL(`${peer(0)}/`);
   const hosts = page.getByRole("table", { name: "Hosts" });
@@ -243,7 +241,7 @@ test("a host is found by its words, and shows its health, graphs, runs, outputs 
   await hosts.getByRole("link", { name: "web01" }).click();
   await expect(page.getByRole("heading", { name: "web01" })).toBeVisible();
   await expect(page.getByText("are not collected yet")).toBeVisible();
-  await expect(page.locator("section", { hasText: /^Configuration/ })).toContainText(/Address127\.0\.0\.\d+:/);
+  await expect(page.locator(".host-facts")).toContainText(/127\.0\.0\.\d+:/);
   // An address that names a part puts it first.
   await visit(page, "/hosts/web01?view=outputs");
   await expect(page.locator("main h2").first()).toHaveText("Last readings");
@@ -254,6 +252,63 @@ test("a host is found by its words, and shows its health, graphs, runs, outputs 
   await visit(page, "/hosts/web01");
   await page.getByRole("link", { name: "load", exact: true }).click();
   await expect(page).toHaveURL(/\/monitor\?cluster=web&node=web01&counter=load$/);
+});
+
+test("ticked hosts are labelled, moved and removed, and a refusal names its host", async ({ page, complaints }) => {
+  const spare = (name: string) => ({ kind: "node", name, cluster: "spare", hostname: "127.0.0.1", labels: { a: "1" } });
+  const made = [{ kind: "cluster", name: "spare" }, { kind: "cluster", name: "store" }, spare("s1"), spare("s2")];
+  expect((await ask("POST", "apply", made)).ok).toBe(true);
+  await logIn(page, "ada", 0, "/?cluster=spare");
+  await page.getByRole("checkbox", { name: "Select all" }).check();
+  const dialog = page.getByRole("dialog");
+  const choose = async (field: string, option: string) => {
+    await dialog.getByRole("combobox", { name: field }).click();
+    await page.getByRole("option", { name: option, exact: true }).click();
+  };
+  await page.getByRole("button", { name: "Label…" }).click();
+  await choose("Take off labels", "a");
+  await dialog.getByLabel("Set labels").fill("zone=b");
+  await dialog.getByLabel("Set labels").press("Enter");
+  await expect(page.getByRole("table", { name: "Hosts" }).locator(".tag")).toHaveText(["zone=b", "zone=b"]);
+  await page.getByRole("button", { name: "Move…" }).click();
+  await choose("To the cluster", "store");
+  await dialog.getByRole("button", { name: "Move", exact: true }).click();
+  await expect(page.getByText("2 hidden by the filter")).toBeVisible();
+
+  const steps = [{ script: "true", target: { node: "s2" } }];
+  expect((await ask("POST", "jobs", { name: "holds-s2", steps })).ok).toBe(true);
+  await page.getByRole("button", { name: "Remove…" }).click();
+  await dialog.getByRole("button", { name: "Remove", exact: true }).click();
+  await expect(dialog).toContainText(/Not changed: s2.*holds-s2/);
+  await accessible(page);
+  expect(complaints.splice(0)).toEqual([expect.stringContaining("nodes/s2")]);
+  await ask("DELETE", "jobs/holds-s2");
+  await expect(dialog).toHaveAccessibleName("Remove s2");
+  await dialog.getByRole("button", { name: "Remove", exact: true }).click();
+  await expect(page.getByRole("group", { name: "Selected hosts" })).toBeHidden();
+  for (const name of ["spare", "store"]) {
+    expect((await ask("DELETE", `clusters/${name}`)).ok, "it has no hosts").toBe(true);
+  }
+});
+
+test("after a restore, Fleet names the machines before it takes them back", async ({ page }) => {
+  // The tests of backups make a real restore. Here the answers stand in for one.
+  const trouble = { check: "scaling", cause: "disowned", status: "warning", cluster: "web", message: "m", advice: "a" };
+  const asked: unknown[] = [];
+  await page.route("**/api/v1/troubles*", (route) =>
+    route.fulfill({ json: { items: asked.length < 2 ? [{ ...trouble, trigger: "rscaler.needs-care" }] : [] } }),
+  );
+  await page.route("**/api/v1/machines/reclaim", (route) => {
+    asked.push(route.request().postDataJSON());
+    return route.fulfill({ json: { owners: ["old"], machines: [{ node: "web-7" }] } });
+  });
+  await logIn(page, "ada");
+  await page.getByRole("button", { name: "Reclaim…" }).click();
+  await expect(page.getByRole("dialog")).toContainText("web-7");
+  expect(asked).toEqual([{ dry_run: true }]);
+  await page.getByRole("button", { name: "Take them back" }).click();
+  await expect(page.getByRole("button", { name: "Reclaim…" })).toBeHidden();
+  expect(asked).toEqual([{ dry_run: true }, { forget: false }]);
 });
 
 test("objects are made, refused at the field that is wrong, edited as YAML, and deleted", async ({

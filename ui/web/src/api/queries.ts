@@ -70,13 +70,6 @@ export const loginProviders = queryOptions({
   queryFn: () => must(api.GET("/api/v1/login/providers")),
 });
 
-export function events(filter: Record<string, string | undefined> = {}, limit = 50) {
-  return queryOptions({
-    queryKey: ["event", filter, limit],
-    queryFn: () => page<Schemas["Event"]>("/api/v1/events", filter, limit),
-  });
-}
-
 /** One page of a list. */
 export async function page<T>(
   path: string,

@@ -3,6 +3,7 @@ import { type ComponentType, lazy } from "react";
 import { Navigate, useLocation } from "react-router";
 import type { IconName } from "../components/Icon";
 import type { Findable } from "../lib/navigation/find";
+import { type Destination, movedTo } from "../lib/navigation/moved";
 import type { Need } from "../lib/plane/rights";
 import { useArrival } from "./TypedAhead";
 
@@ -73,9 +74,9 @@ export function later<M>(load: () => Promise<M>, pick: (module: M) => ComponentT
 }
 
 /** Redirects from the old path of a page to its new one. */
-export function moved(pathname: string): ComponentType {
+export function moved(destination: Destination): ComponentType {
   return function Moved() {
     const { search } = useLocation();
-    return <Navigate replace to={{ pathname, search }} />;
+    return <Navigate replace to={movedTo(destination, search)} />;
   };
 }

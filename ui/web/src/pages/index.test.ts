@@ -1,5 +1,6 @@
 import { matchRoutes } from "react-router";
 import { expect, it, vi } from "vitest";
+import { MOVED, movedTo, placePage } from "../lib/navigation/moved";
 
 vi.stubGlobal("location", { hash: "", origin: "http://here", hostname: "here", pathname: "/", search: "" });
 const { MENU, PAGES } = await import(".");
@@ -12,8 +13,32 @@ it("leads from each entry of the menu to a page, and gives each a key of its own
   expect(keys).toEqual([...new Set(keys)]);
 });
 
-it("has a page at the address above that of a cluster", () => {
-  expect(PAGES.flatMap((page) => page.routes.map(({ path }) => path))).toContain("/clusters");
+it.each([
+  ["/hosts?cluster=web&sort=-CPU", "/?cluster=web&sort=-CPU"],
+  ["/admin/nodes", "/"],
+  ["/clusters", "/"],
+  ["/scaling", "/"],
+  ["/incidents?trigger=busy", "/alerts?trigger=busy"],
+  ["/admin/triggers", "/triggers"],
+  ["/admin/jobs", "/jobs?kind=job"],
+  ["/schedules", "/jobs?kind=schedule"],
+  ["/admin/schedules", "/jobs?kind=schedule"],
+  ["/actions?search=tidy", "/jobs?kind=action&search=tidy"],
+  ["/tasks", "/runs"],
+  ["/tasks?action=tidy", "/runs?action=tidy"],
+  ["/tasks?run=7&node=web01", "/runs/7?view=tasks&node=web01"],
+  ["/tasks?node=web01&state=lost", "/hosts/web01?view=tasks&state=lost"],
+  ["/tasks?peer=2", "/peers?view=tasks&peer=2"],
+  ["/monitor?cluster=web&from=-6h", "/clusters/web?from=-6h"],
+  ["/monitor?cluster=web&node=web01", "/hosts/web01"],
+  ["/monitor?node=web01&jvm=shop&from=-6h", "/nodes/web01/jvms/shop?view=graphs&from=-6h"],
+])("leads from the old address %s to the page %s", (old, now) => {
+  const [path = "", search = ""] = old.split("?");
+  expect(movedTo(MOVED[path] ?? placePage, search)).toBe(now);
+  const routes = PAGES.flatMap((page) => page.routes.map(({ path }) => ({ path })));
+  const routeOf = (address: string) => matchRoutes(routes, address)?.[0]?.route.path;
+  expect(routeOf(old)).toBe(path);
+  expect([undefined, ...Object.keys(MOVED)]).not.toContain(routeOf(now));
 });
 
 it("has six entries, and each other page as a tab of one of them", () => {

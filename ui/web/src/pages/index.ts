@@ -1,3 +1,5 @@
+import { moved, type Page } from "../app/page";
+import { MOVED } from "../lib/navigation/moved";
 import { page as actions } from "./actions/page";
 import { page as admin } from "./admin/page";
 import { page as clusters } from "./clusters/page";
@@ -22,7 +24,7 @@ import { page as terminals } from "./terminals/page";
 import { page as triggers } from "./triggers/page";
 
 /** All pages, in the order of the menu. To add one, create a folder with a `page.ts` and add it here. */
-export const PAGES = [
+export const PAGES: Page[] = [
   fleet,
   hosts,
   clusters,
@@ -45,6 +47,7 @@ export const PAGES = [
   events,
   outputs,
   admin,
+  { routes: Object.entries(MOVED).map(([path, to]) => ({ path, Content: moved(to) })) },
 ];
 
 export const MENU = PAGES.flatMap((page) => page.menu ?? []);

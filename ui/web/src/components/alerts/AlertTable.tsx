@@ -1,7 +1,7 @@
 import { Link } from "react-router";
 import { useRights } from "../../api/rights";
 import { countText, valueText } from "../../lib/graphs/value";
-import { incidentPath } from "../../lib/navigation/paths";
+import { hostPath, incidentPath, pathAt } from "../../lib/navigation/paths";
 import { type Alert, labelsToMute, ownLabels, pageOf, runbookOf } from "../../lib/triggers/alerts";
 import { MuteAlert } from "../mutes/MuteAlert";
 import { Badge, When } from "../parts";
@@ -14,8 +14,8 @@ export const ALERTS_SHOWN = 200;
 const HOST: Column<Alert> = {
   title: "Host",
   sort: ({ node }) => node ?? "",
-  cell: ({ node, cluster }) =>
-    node ? <Link to={`/hosts/${encodeURIComponent(node)}`}>{node}</Link> : cluster ? `cluster ${cluster}` : "–",
+  cell: ({ node, cluster, since }) =>
+    node ? <Link to={pathAt(hostPath(node), since, null)}>{node}</Link> : cluster ? `cluster ${cluster}` : "–",
 };
 
 const TRIGGER: Column<Alert> = {

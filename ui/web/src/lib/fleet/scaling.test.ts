@@ -11,7 +11,6 @@ import {
   ruleText,
   type Scaling,
   shrinkWarnings,
-  stageText,
   stateOf,
   waitingText,
   wantText,
@@ -100,7 +99,6 @@ it("words ready measures and expressions", () => {
 
 it("does not count a machine that was never made as being removed", () => {
   const machines = [machine("web-1", { stage: "leaving" }), machine("web-2", { stage: "leaving", instance: "i-2" })];
-  expect(machines.map(stageText)).toEqual(["it was not launched", "it is being removed"]);
   expect(removing({ leaving: 2, machines } as Scaling)).toBe(1);
   expect(removing({ leaving: 2, machines, given_up: ["web-2"] } as Scaling)).toBe(0);
 });

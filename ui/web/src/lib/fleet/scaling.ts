@@ -30,28 +30,9 @@ export function unitOf({ measure, counter }: Measuring, units: Record<string, st
   return (measure ? MEASURES[measure]?.unit : units[counter ?? ""]) ?? "";
 }
 
-/** How far a machine has come, as the end of a sentence about its host. */
-const STAGES: Record<Stage, string> = {
-  reserved: "its machine is about to be requested",
-  requested: "its machine is requested",
-  started: "its machine has booted, and SSH does not answer yet",
-  reachable: "SSH answers, and it is being set up",
-  configured: "it is configured, and goes into service",
-  "in-service": "it is in service",
-  leaving: "it is being removed",
-};
-
 /** Whether the order of a machine has ended without one. It is listed until the provider has confirmed that. */
 export function wasNeverMade({ stage, instance }: Machine): boolean {
   return stage === "leaving" && !instance;
-}
-
-export function stageText(machine: Machine): string {
-  const { stage, waiting } = machine;
-  if (wasNeverMade(machine)) {
-    return "it was not launched";
-  }
-  return waiting ? `${stage === "leaving" ? STAGES.leaving : "it is being added"}; ${waiting.reason}` : STAGES[stage];
 }
 
 /** What a machine waits for and for how long; `null` if it does not wait. */

@@ -3,7 +3,7 @@
 import type { Schemas } from "../../api/client";
 import { listText, plural } from "../graphs/value";
 import { type AskingTask, NEEDS_ANSWER } from "../runs/questions";
-import { awaited, doneText, identityOf, NEEDS_APPROVAL, placeText, stepPlace, stepText } from "../runs/runs";
+import { awaited, doneText, identityOf, jobText, NEEDS_APPROVAL, placeText, stepPlace, stepText } from "../runs/runs";
 import { groupsOf } from "../sort";
 import { mishapsOf } from "../triggers/triggers";
 import type { Concern } from "./concern";
@@ -43,7 +43,7 @@ export function ofFailedRuns([run, ...others]: [Run, ...Run[]]): Concern {
     const cause = run.reason ? where + run.reason : `${stepText(run)} on ${place}`;
     return {
       id: JSON.stringify(["run", run.id]),
-      what: `Run ${run.id}`,
+      what: run.job ? jobText(run) : `Run ${run.id}`,
       to: `/runs/${run.id}`,
       state: run.state,
       cause: cause + by,

@@ -12,7 +12,7 @@ const PAGES_OF_CHECKS: Record<string, string> = {
   receivers: "/notifications",
   triggers: "/triggers",
   backups: "/admin/backup-plans",
-  schedules: "/schedules",
+  schedules: "/jobs?kind=schedule",
 };
 
 /** The name of the object that it is about: `load` of `counter/load`. */

@@ -1,3 +1,5 @@
+import { around, searchOf } from "../graphs/range";
+
 const name = encodeURIComponent;
 
 export const ALERTS = "/alerts";
@@ -16,6 +18,12 @@ export function hostPath(node: string): string {
   return `/hosts/${name(node)}`;
 }
 
+/** A page with graphs, around the time of something that has happened. Without an end it still lasts. */
+export function pathAt(path: string, begin: string, end: string | null | undefined): string {
+  const now = Date.now();
+  return `${path}?${searchOf(around(Date.parse(begin), end ? Date.parse(end) : now, now))}`;
+}
+
 /** The page that shows the MBeans of a JVM. */
 export function mbeansPath({ node, jvm }: { node: string; jvm: string }): string {
   return `/nodes/${name(node)}/jvms/${name(jvm)}`;
@@ -30,7 +38,6 @@ export function clusterPath(cluster: string): string {
   return `/clusters/${name(cluster)}`;
 }
 
-export const SCALING = "/scaling";
 export const SET_UP_SCALING = "/scaling/+new";
 
 /** How many hosts a cluster has and should have, and why. */
@@ -41,11 +48,6 @@ export function scalingPath(cluster: string): string {
 /** The page with a terminal on a host. */
 export function terminalPath(node: string): string {
   return `${hostPath(node)}/terminal`;
-}
-
-/** The graphs of a JVM. */
-export function jvmGraphsPath({ node, jvm }: { node: string; jvm: string }): string {
-  return `/monitor?node=${name(node)}&jvm=${name(jvm)}`;
 }
 
 export function schedulePath(schedule: string): string {

@@ -7,7 +7,6 @@ export const COUNTER_KEYS = ["counter", "cluster", "node", "jvm", "agg", "tab"];
 
 /**
  * What Explore's address asks for. A counter may be named by `counter` or by a query: both give the same `queries` and `focus`.
- * Without either, the graphs of `place` are shown.
  */
 export function exploredIn(params: URLSearchParams, fleet: Fleet) {
   const node = params.get("node");

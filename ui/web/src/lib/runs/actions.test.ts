@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { durationsOf, isFound, successRate, usesOf } from "./actions";
+import { isFound, successRate, usesOf } from "./actions";
 
 it.each([
   [0, 0, null],
@@ -36,12 +36,6 @@ it("lists everything that names an action", () => {
     "grow: step 2",
     "Receivers: default receiver",
   ]);
-});
-
-it("does not count the time of other steps, or of a run that goes on", () => {
-  const run = { created: "2026-01-01T00:00:00Z", finished: "2026-01-01T00:00:02Z", steps: [{}] };
-  const runs = [run, { ...run, steps: [{}, {}] }, { ...run, finished: null }];
-  expect(durationsOf(runs as never).map(({ ms }) => ms)).toEqual([2000]);
 });
 
 it("finds an action among the balancers of a policy, and as the heartbeat", () => {

@@ -1,6 +1,7 @@
 /** An action as its page shows it: how its runs went, and what uses it. */
 
 import type { Schemas } from "../../api/client";
+import type { Document } from "../../api/kinds";
 import { clusterPath, jobPath, scalingPath, schedulePath } from "../navigation/paths";
 
 export type Action = Schemas["Action"];
@@ -18,8 +19,8 @@ export function successRate({ succeeded, failed }: { succeeded: number; failed: 
   return Math.max(succeeded > 0 ? 1 : 0, Math.min(failed > 0 ? 99 : 100, percent));
 }
 
-/** Whether each typed word is in the name, type, description or labels of an action. */
-export function isFound({ name, type, description = "", labels = {} }: Action, search: string): boolean {
+/** Whether each typed word is in the name, type, description or labels of an object. */
+export function isFound({ name, type, description = "", labels = {} }: Document, search: string): boolean {
   const text = [name, type, description, ...Object.entries(labels).map((pair) => pair.join("="))].join(" ");
   return search
     .toLowerCase()
@@ -93,11 +94,4 @@ export function usesOf(
       heartbeat === action && "heartbeat",
     ]),
   ].filter(({ how }) => how !== "");
-}
-
-/** How long the ended runs took that have no other step. Lists don't have the times of single steps. */
-export function durationsOf(runs: readonly Schemas["Run"][]) {
-  return runs.flatMap(({ id, state, created, finished, steps }) =>
-    finished && steps.length === 1 ? [{ id, state, created, ms: Date.parse(finished) - Date.parse(created) }] : [],
-  );
 }

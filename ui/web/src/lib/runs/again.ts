@@ -87,11 +87,13 @@ export function filledForm(run: Run): Partial<Wanted> | null {
     typeof script !== "string" ||
     /… \(\d+ bytes more\)$/.test(script) ||
     hasMore ||
+    // The form knows only groups.
+    details.parallelism ||
     (health && typeof health !== "string")
   ) {
     return null;
   }
-  const isPaced = Boolean(details.parallelism || details.batch);
+  const isPaced = Boolean(details.batch);
   const failures = details.max_failures ?? "100%";
   return {
     ...hosts,
@@ -99,7 +101,6 @@ export function filledForm(run: Run): Partial<Wanted> | null {
     command: script,
     sudo: details.sudo ?? false,
     timeout: parseSpan(details.timeout ?? "") === TIMEOUT_MS ? "" : (details.timeout ?? ""),
-    parallelism: details.parallelism || "",
     batch: details.batch || "",
     failures: failures === (isPaced ? FIRST_FAILURE : "100%") ? "" : failures,
     canary: details.canary || "",

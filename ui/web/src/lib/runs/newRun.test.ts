@@ -25,7 +25,6 @@ it("saves all that was typed as an action", () => {
     ...asked("cluster=web&command=uptime"),
     sudo: true,
     timeout: "5s",
-    parallelism: 4,
     batch: 2,
   } as const;
   expect(actionOf({ ...wanted, failures: "25%" })).toEqual({
@@ -33,7 +32,6 @@ it("saves all that was typed as an action", () => {
     script: "uptime",
     sudo: true,
     timeout: "5s",
-    parallelism: 4,
     batch: 2,
     max_failures: "25%",
   });

@@ -11,7 +11,6 @@ export interface Wanted extends Chosen {
   sudo: boolean;
   timeout: string;
   /** Counts are texts while they are empty or mistyped. Their inputs keep a mistyped one from being sent. */
-  parallelism: number | string;
   batch: number | string;
   failures: string;
   canary: number | string;
@@ -39,7 +38,6 @@ export function wantedFrom(params: URLSearchParams): Wanted {
     action: params.get("action") ?? "",
     sudo: false,
     timeout: "",
-    parallelism: "",
     batch: "",
     failures: "",
     canary: "",
@@ -63,7 +61,7 @@ export const FIRST_FAILURE = "0%";
 
 /** Whether a command goes through its hosts a few at a time. Unless a share is entered, it then stops at the first failure. */
 export function isPaced(wanted: Wanted): boolean {
-  return isSpread(wanted) && Boolean(wanted.parallelism || wanted.batch);
+  return isSpread(wanted) && Boolean(wanted.batch);
 }
 
 /** The request. Empty fields are left out, so that the defaults of the API apply. */
@@ -92,12 +90,11 @@ export function missingValue({ values }: Wanted, parameters: readonly Schemas["P
 
 /** How a command runs. Runs and actions have the same fields for it. */
 function optionsOf(wanted: Wanted) {
-  const { sudo, timeout, parallelism, batch, canary, pause, order, health } = wanted;
+  const { sudo, timeout, batch, canary, pause, order, health } = wanted;
   const failures = wanted.failures || (isPaced(wanted) ? FIRST_FAILURE : "");
   return {
     ...(sudo ? { sudo } : {}),
     ...(timeout ? { timeout } : {}),
-    ...(isSpread(wanted) && parallelism !== "" ? { parallelism } : {}),
     ...(isSpread(wanted) && batch !== "" ? { batch } : {}),
     ...(isSpread(wanted) && failures ? { max_failures: failures } : {}),
     ...(isSpread(wanted) && canary !== "" ? { canary } : {}),

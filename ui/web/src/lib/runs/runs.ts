@@ -29,6 +29,18 @@ export function stepText(run: Run): string {
   return isTerminal(run) && text !== "terminal" ? `terminal: ${text}` : text;
 }
 
+const VALUE_MAX = 24;
+
+export function shortened(text: string, max = VALUE_MAX): string {
+  return text.length > max ? `${text.slice(0, max - 1).trimEnd()}…` : text;
+}
+
+/** The job of a run with its first values, such as `release 1.4.2`. */
+export function jobText({ job, started_with: request }: Run): string {
+  const values = Object.values(request?.with ?? {}).filter((value) => typeof value === "string");
+  return [job, ...values.slice(0, 2).map((value) => shortened(value))].join(" ");
+}
+
 /** Whether a run is what a person did in a terminal. The session with the same number has its recording. */
 export function isTerminal({ steps }: Run): boolean {
   return steps[0]?.type === "terminal";

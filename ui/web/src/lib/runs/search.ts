@@ -27,12 +27,14 @@ export const CAUSES = [
   { value: "schedule", label: "Schedules" },
   { value: "webhook", label: "Webhooks" },
   { value: "scaling", label: "Scaling" },
-  { value: "notification", label: "Messages" },
 ];
 
 const USUAL_CAUSES = "person,trigger,execute,schedule,webhook";
 
-/** Scaling and messages would fill the plain list. Any search includes them, so that it misses nothing. */
+/** The API keeps each message as a run with this cause. The page lists them apart. */
+export const MESSAGES = "notification";
+
+/** Scaling would fill the plain list. Any search includes it, so that it misses nothing. */
 export function isPlain(search: Search): boolean {
   return !Object.values(search).some(Boolean);
 }
@@ -48,7 +50,7 @@ export function filterOf(wanted: Search, zone: Zone): Search {
   return {
     ...others,
     text: search?.trim(),
-    cause: isPlain(wanted) ? USUAL_CAUSES : cause === "all" ? undefined : cause,
+    cause: isPlain(wanted) ? USUAL_CAUSES : cause && cause !== "all" ? cause : `${USUAL_CAUSES},scaling`,
     from: moment(from, "00:00:00"),
     to: moment(to, "23:59:59.999"),
   };

@@ -21,6 +21,7 @@ it("begins a run where one comes from", () => {
   expect(runFrom("/hosts/web01", "?view=runs")).toBe("/run?node=web01");
   expect(runFrom("/nodes/web01/jvms/shop", "")).toBe("/run?node=web01");
   expect(runFrom("/admin/clusters/web", "")).toBe("/run?cluster=web");
+  expect(runFrom("/clusters/web", "")).toBe("/run?cluster=web");
   expect(runFrom("/monitor", "?cluster=web&counter=load")).toBe("/run?cluster=web");
   expect(runFrom("/monitor", "?cluster=web&node=web01")).toBe("/run?node=web01");
 });

@@ -17,10 +17,10 @@ const QUERY_LENGTH_MAX = 2000;
 /** The path of the form for a new run, with the host or cluster of the present page chosen. */
 export function runFrom(pathname: string, search: string): string {
   const query = new URLSearchParams(search);
-  const [, kind, name] = /^\/(hosts|nodes|admin\/nodes|admin\/clusters)\/([^/+][^/]*)/.exec(pathname) ?? [];
+  const [, kind, name] = /^(?:\/admin)?\/(hosts|nodes|clusters)\/([^/+][^/]*)/.exec(pathname) ?? [];
   const isOfPlace = pathname === "/monitor" || pathname === "/run";
-  const nodes = kind ? (kind === "admin/clusters" ? [] : [name ?? ""]) : isOfPlace ? query.getAll("node") : [];
-  const cluster = kind === "admin/clusters" ? name : isOfPlace ? query.get("cluster") : null;
+  const nodes = kind ? (kind === "clusters" ? [] : [name ?? ""]) : isOfPlace ? query.getAll("node") : [];
+  const cluster = kind === "clusters" ? name : isOfPlace ? query.get("cluster") : null;
   if (nodes.length > 0) {
     // Names in a path are encoded already.
     return `/run?${nodes.map((node) => `node=${kind ? node : encodeURIComponent(node)}`).join("&")}`;

@@ -4,7 +4,6 @@ import {
   bandsOf,
   byCause,
   conditionText,
-  heldPart,
   lastMishap,
   mishapsOf,
   thresholdsOf,
@@ -169,10 +168,4 @@ it("draws where a trigger fires, and where it recovers if that is another value"
     { value: 3, label: "recovers at 3", soft: true },
   ]);
   expect(thresholdsOf(both, "disk", "%", "full")).toEqual([{ value: 90, label: "full > 90 %" }]);
-});
-
-it("says how much of the required time has passed", () => {
-  const subject = (state: string, held: string) => ({ state, held }) as Schemas["TriggerSubject"];
-  expect(["5s", "1m"].map((held) => heldPart(trigger, subject("pending", held)))).toEqual([0.5, 1]);
-  expect(["ok", "firing"].map((state) => heldPart({ ...trigger, for: "0s" }, subject(state, "0s")))).toEqual([0, 1]);
 });

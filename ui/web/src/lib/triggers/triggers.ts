@@ -335,9 +335,3 @@ export function troublesByNode(states: readonly Schemas["TriggerState"][]): Map<
 export function troublesOn(states: readonly Schemas["TriggerState"][], node: string): Objection[] {
   return troublesByNode(states).get(node) ?? [];
 }
-
-/** The part of the required time for which the condition has held: 0 to 1. */
-export function heldPart(trigger: Trigger, subject: Schemas["TriggerSubject"]): number {
-  const whole = parseSpan(trigger.for ?? "0s") ?? 0;
-  return whole > 0 ? Math.min(1, (parseSpan(subject.held) ?? 0) / whole) : subject.state === "ok" ? 0 : 1;
-}

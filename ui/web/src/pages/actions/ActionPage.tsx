@@ -13,7 +13,7 @@ import { choosesHosts } from "../../lib/schedules/form";
 import { Figures } from "./Figures";
 import { UsedBy } from "./UsedBy";
 
-const CRUMBS = [{ to: "/actions", text: "Actions" }];
+const CRUMBS = [{ to: "/jobs", text: "Jobs" }];
 
 /** One action: how its runs went, what it does, and what uses it. */
 export function ActionPage() {
@@ -29,6 +29,7 @@ export function ActionPage() {
             <>
               {action.description && <p>{action.description}</p>}
               <Figures name={name} />
+              <LastRuns of="action" name={name} limit={5} />
               <div className="columns">
                 <Section title="What it does" more={<span className="tag">{action.type}</span>}>
                   <Definition action={action} />
@@ -37,9 +38,6 @@ export function ActionPage() {
                   <UsedBy name={name} />
                 </Section>
               </div>
-              <Section title="Last runs">
-                <LastRuns of="action" name={name} />
-              </Section>
             </>
           ) : (
             <Empty title="There is no such action. It may have been deleted.">

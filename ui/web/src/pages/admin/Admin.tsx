@@ -31,20 +31,6 @@ export function Admin() {
             </div>
           </Section>
         ))}
-        <Section title="The control plane">
-          <div className="card">
-            {[
-              { to: "/admin/settings", text: "Settings", more: "how long samples and the audit trail are kept" },
-              { to: "/peers", text: "Control plane", more: "join, promote, remove, backup" },
-              { to: "/events", text: "Audit log", more: "who did what" },
-            ].map((one) => (
-              <Link key={one.to} to={one.to} className="kind">
-                <span>{one.text}</span>
-                <span className="quiet small push">{one.more}</span>
-              </Link>
-            ))}
-          </div>
-        </Section>
       </div>
     </>
   );

@@ -25,7 +25,6 @@ export function DeleteButton({
   name,
   version,
   onDelete,
-  list,
 }: {
   kind: Kind;
   name: string;
@@ -33,8 +32,6 @@ export function DeleteButton({
   version: number | undefined;
   /** Called with `true` before the object is deleted, and with `false` if that failed. */
   onDelete?: (isGone: boolean) => void;
-  /** The page to open afterwards, if not the usual list. */
-  list?: string;
 }) {
   const navigate = useNavigate();
   const [isAsking, setAsking] = useState(false);
@@ -51,7 +48,7 @@ export function DeleteButton({
       const headers: Record<string, string> = version ? { "if-match": `"${version}"` } : {};
       await send("DELETE", `/api/v1/${path}/${encodeURIComponent(name)}`, undefined, headers);
       say(`${name} is deleted.`);
-      void navigate(list ?? `/admin/${path}`, DONE);
+      void navigate(`/admin/${path}`, DONE);
     } catch (problem) {
       onDelete?.(false);
       sayProblem(problem);

@@ -4,10 +4,9 @@ import { Link } from "react-router";
 import { type Document, KINDS, type Kind } from "../../api/kinds";
 import { useRights } from "../../api/rights";
 import { HistoryButton } from "../../components/HistoryButton";
-import { Icon } from "../../components/Icon";
 import { Empty, Head } from "../../components/parts";
 import { placeOf } from "../../lib/navigation/menu";
-import { clusterPath, jobPath, mbeansPath, projectPath, scalingPath } from "../../lib/navigation/paths";
+import { scalingPath } from "../../lib/navigation/paths";
 import { needToChange } from "../../lib/plane/rights";
 import { MESSAGE_TYPES } from "../../lib/triggers/messages";
 import { MENU } from "..";
@@ -37,27 +36,18 @@ export function NotShown({ kind }: { kind: Kind }) {
   );
 }
 
+const WITH_PAGE: Kind[] = ["cluster", "node", "trigger", "job", "schedule", "action", "project"];
+
 /** Where else an object is seen or used, and how to copy it. */
 export function ObjectLinks({ kind, object, isDirty }: { kind: Kind; object: Document; isDirty: boolean }) {
   const may = useRights();
   const name = encodeURIComponent(object.name);
-  const jvms = (object["jvms"] as string[] | undefined) ?? [];
   return (
     <>
-      {kind === "cluster" && <LinkButton to={clusterPath(object.name)}>Cluster page</LinkButton>}
-      {kind === "project" && <LinkButton to={projectPath(object.name)}>Files and versions</LinkButton>}
-      {kind === "scaling-policy" && <LinkButton to={scalingPath(String(object["cluster"]))}>State</LinkButton>}
-      {kind === "node" && <LinkButton to={`/hosts/${name}`}>Host page</LinkButton>}
-      {kind === "node" &&
-        may("operator", { node: object.name }) &&
-        jvms.map((jvm) => (
-          <LinkButton key={jvm} to={mbeansPath({ node: object.name, jvm })} icon={<Icon name="jvm" size={14} />}>
-            {jvm}
-          </LinkButton>
-        ))}
-      {kind === "action" && <LinkButton to={`/actions/${name}`}>Action page</LinkButton>}
-      {kind === "job" && <LinkButton to={jobPath(object.name)}>Job page</LinkButton>}
-      {kind === "trigger" && <LinkButton to={`/triggers/${name}`}>State</LinkButton>}
+      {WITH_PAGE.includes(kind) && (
+        <LinkButton to={`/${kind === "node" ? "hosts" : KINDS[kind].path}/${name}`}>Its page</LinkButton>
+      )}
+      {kind === "scaling-policy" && <LinkButton to={scalingPath(String(object["cluster"]))}>Its page</LinkButton>}
       {kind === "action" && may("operator") && MESSAGE_TYPES.includes(String(object["type"])) && (
         <TestMessage name={object.name} isDirty={isDirty} />
       )}
@@ -70,9 +60,9 @@ export function ObjectLinks({ kind, object, isDirty }: { kind: Kind; object: Doc
   );
 }
 
-function LinkButton({ to, icon, children }: { to: string; icon?: ReactNode; children: string }) {
+function LinkButton({ to, children }: { to: string; children: string }) {
   return (
-    <Button component={Link} to={to} leftSection={icon}>
+    <Button component={Link} to={to}>
       {children}
     </Button>
   );

@@ -1,9 +1,10 @@
-import { Button, TextInput } from "@mantine/core";
+import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link, useParams } from "react-router";
 import { type Document, KINDS, type Kind, kindOfPath } from "../../api/kinds";
 import { objects } from "../../api/queries";
 import { useMay, useRights } from "../../api/rights";
+import { Filter } from "../../components/Filter";
 import { useQueryString } from "../../components/hooks/useQueryString";
 import { NewButton } from "../../components/NewButton";
 import { Empty, Head, Loaded } from "../../components/parts";
@@ -56,13 +57,10 @@ function ObjectList({ kind }: { kind: Kind }) {
         />
       )}
       <div className="bar">
-        <TextInput
-          size="xs"
-          w={220}
-          aria-label="Filter"
-          placeholder="Filter"
-          value={filter}
-          onChange={(event) => change({ filter: event.currentTarget.value }, true)}
+        <Filter
+          hint="Name, description, type or cluster"
+          typed={filter}
+          onType={(text) => change({ filter: text }, true)}
         />
         {kind === "token" && (
           <Button onClick={() => change({ sessions: sessions ? null : "true", filter: null })}>

@@ -3,10 +3,8 @@ import { type Document, KINDS, type Kind } from "../../api/kinds";
 import { When } from "../../components/parts";
 import type { Column } from "../../components/Table";
 import { machinesText } from "../../lib/fleet/scaling";
-import { bytesText, listText } from "../../lib/graphs/value";
-import { type Work, workOf } from "../../lib/jobs/jobs";
-import { jobPath, scalingPath, schedulePath } from "../../lib/navigation/paths";
-import { type Schedule, timesText } from "../../lib/runs/schedules";
+import { bytesText } from "../../lib/graphs/value";
+import { scalingPath } from "../../lib/navigation/paths";
 import { Roles } from "./kinds/Roles";
 
 const SHOWN_MAX = 80;
@@ -48,11 +46,6 @@ const OWN: Partial<Record<Kind, Column<Document>[]>> = {
       },
     },
   ],
-  schedule: [
-    { title: "Times", cell: (one) => <Link to={schedulePath(one.name)}>{timesText(one as Partial<Schedule>)}</Link> },
-    { title: "Enabled", cell: (one) => (one["enabled"] === false ? "no" : "yes") },
-  ],
-  job: [{ title: "Steps", cell: (one) => <Link to={jobPath(one.name)}>{listText(workOf(one as Work))}</Link> }],
   action: [{ title: "Type", cell: (one) => String(one["type"]) }, SCRIPT],
   "scaling-policy": [
     { title: "Cluster", cell: ({ cluster }) => <Link to={scalingPath(String(cluster))}>{String(cluster)}</Link> },

@@ -11,17 +11,18 @@ import { useView } from "../../components/graph/view";
 import { HistoryButton } from "../../components/HistoryButton";
 import { useFilter } from "../../components/hooks/useQueryString";
 import { HostCauses } from "../../components/hosts/HostCauses";
-import { HostSquares } from "../../components/hosts/HostSquares";
 import { useHosts } from "../../components/hosts/useHosts";
 import { Icon } from "../../components/Icon";
 import { Empty, Head, Loaded } from "../../components/parts";
 import { LastRuns } from "../../components/runs/LastRuns";
 import { Tabs } from "../../components/Tabs";
+import { troubleText } from "../../lib/fleet/nodes";
 import { plural } from "../../lib/graphs/value";
+import { fleetPath } from "../../lib/navigation/paths";
 import { Following } from "./Following";
 import { Scaling } from "./Scaling";
 
-const CRUMBS = [{ to: "/admin/clusters", text: "Clusters" }];
+const CRUMBS = [{ to: "/", text: "Fleet" }];
 
 /** One cluster: its hosts, graphs, scaling and runs. */
 export function ClusterPage() {
@@ -37,7 +38,7 @@ export function ClusterPage() {
       <Loaded query={query}>
         {() => (
           <Empty title="There is no such cluster. It may have been deleted.">
-            <Link to="/admin/clusters">All clusters</Link>
+            <Link to="/">All clusters</Link>
           </Empty>
         )}
       </Loaded>
@@ -62,8 +63,10 @@ function One({ cluster: { name, description, follow } }: { cluster: Schemas["Clu
   return (
     <>
       <Head title={name} crumbs={CRUMBS} actions={<Actions name={name} />} />
-      {description && <p className="quiet">{description}</p>}
-      <Hosts cluster={name} />
+      <p className="quiet">
+        <Hosts cluster={name} />
+        {description && ` · ${description}`}
+      </p>
       {follow && seesAll && <Following cluster={name} follow={follow} />}
       <HostCauses cluster={name} />
       <Tabs
@@ -93,13 +96,12 @@ function Graphs({ name }: { name: string }) {
 function Hosts({ cluster }: { cluster: string }) {
   const nodes = useQuery(objects("node")).data?.filter((node) => node.cluster === cluster) ?? [];
   const hosts = useHosts(nodes);
+  const trouble = troubleText(hosts);
   return (
-    <div className="row wide">
-      <Link className="link" to={`/?cluster=${encodeURIComponent(cluster)}`}>
-        {plural(hosts.length, "host")}
-      </Link>
-      <HostSquares cluster={cluster} hosts={hosts} />
-    </div>
+    <Link className="link" to={fleetPath({ cluster })}>
+      {plural(hosts.length, "host")}
+      {trouble && `: ${trouble}`}
+    </Link>
   );
 }
 

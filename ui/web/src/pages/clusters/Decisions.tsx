@@ -1,10 +1,10 @@
 import { useState } from "react";
 import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
-import { decisionText, reasonText } from "../../lib/plane/wording";
-import "../../components/Feed.css";
 import { Badge, Empty, When, Words } from "../../components/parts";
 import { inputsText, type Scaling } from "../../lib/fleet/scaling";
+import { decisionText, reasonText } from "../../lib/plane/wording";
+import "./Decisions.css";
 
 const SHOWN_MAX = 10;
 

@@ -1,26 +1,16 @@
 import type { Schemas } from "../../api/client";
 import { objects } from "../../api/queries";
-import { later, moved, type Page, things } from "../../app/page";
+import { later, type Page, things } from "../../app/page";
 import { clusterPath } from "../../lib/navigation/paths";
 
 export const page: Page = {
   routes: [
-    { path: "/clusters", Content: moved("/admin/clusters") },
     {
       path: "/clusters/:name",
       Content: later(
         () => import("."),
         (m) => m.ClusterPage,
       ),
-    },
-  ],
-  menu: [
-    {
-      to: "/admin/clusters",
-      text: "Clusters",
-      tabOf: "/",
-      key: "c",
-      under: ["/clusters"],
     },
   ],
   things: [

@@ -5,7 +5,7 @@ import { useNames } from "../../components/hooks/useNames";
 import { useFilter } from "../../components/hooks/useQueryString";
 import { Icon } from "../../components/Icon";
 import { Pick } from "../../components/Pick";
-import { CAUSES, isPlain, PARTS } from "../../lib/runs/search";
+import { CAUSES, isPlain, MESSAGES, PARTS } from "../../lib/runs/search";
 
 const STATES = ["running", "succeeded", "failed", "cancelled"];
 const PLACES = { cluster: "Cluster", node: "Host", trigger: "Trigger", schedule: "Schedule" };
@@ -41,7 +41,7 @@ export function RunSearch({ people }: { people: string[] }) {
       {shows("state") && <Pick label="State" width={130} data={STATES} {...picked("state")} />}
       {shows("from") && <Day name="from" label="From" />}
       {shows("to") && <Day name="to" label="To" />}
-      {showsRare("cause") && <Pick label="Cause" data={CAUSES} {...picked("cause")} />}
+      {showsRare("cause") && filter["cause"] !== MESSAGES && <Pick label="Cause" data={CAUSES} {...picked("cause")} />}
       {(Object.keys(PLACES) as (keyof typeof PLACES)[]).filter(showsRare).map((kind) => (
         <Named key={kind} kind={kind} label={PLACES[kind]} />
       ))}

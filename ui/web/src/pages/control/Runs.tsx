@@ -9,10 +9,11 @@ import { usePrefs } from "../../app/prefs";
 import { useFilter } from "../../components/hooks/useQueryString";
 import { Icon } from "../../components/Icon";
 import { Empty, Head, Loaded, Wait } from "../../components/parts";
+import { MessageTable } from "../../components/receivers/Messages";
 import { RunTable } from "../../components/runs/RunTable";
 import { ShowMore } from "../../components/ShowMore";
 import { personOf } from "../../lib/plane/rights";
-import { filterOf, isPlain, PARTS, type Search } from "../../lib/runs/search";
+import { filterOf, isPlain, MESSAGES, PARTS, type Search } from "../../lib/runs/search";
 import { RunSearch } from "./RunSearch";
 
 export type Run = Schemas["Run"];
@@ -43,36 +44,32 @@ export function Runs() {
   const people = new Set(items.flatMap(({ cause }) => (cause.actor ? personOf(cause.actor) : [])));
   const nothing = isPlain(filter) ? "No person, trigger or schedule has run anything yet." : "No run matches.";
   const mayRun = useMay("operator", "somewhere");
+  const areMessages = filter["cause"] === MESSAGES;
+  const newRun = (
+    <Button component={Link} to="/run" variant="filled" leftSection={<Icon name="run" size={14} />}>
+      Run a command
+    </Button>
+  );
   return (
     <>
-      <Head
-        title="Runs"
-        actions={
-          <>
-            <Button component={Link} to="/tasks">
-              Tasks
-            </Button>
-            {mayRun && (
-              <Button component={Link} to="/run" variant="filled" leftSection={<Icon name="run" size={14} />}>
-                Run a command
-              </Button>
-            )}
-          </>
-        }
-      />
+      {areMessages ? (
+        <Head title="Messages" crumbs={[{ to: "/notifications", text: "Receivers" }]} />
+      ) : (
+        <Head title="Runs" actions={mayRun && newRun} />
+      )}
       <div className="stack">
         <RunSearch people={[...people].sort()} />
         {isPlain(filter) && (
           <p className="quiet small prose">
-            This list leaves out <Link to="?cause=scaling">scaling</Link> and{" "}
-            <Link to="?cause=notification">messages</Link>. <Link to="?cause=all">Show all runs</Link>
+            This list leaves out <Link to="?cause=scaling">scaling</Link>. <Link to="?cause=all">Show all runs</Link>
           </p>
         )}
       </div>
       <Loaded query={query} lines={8}>
         {() => (
           <>
-            {items.length > 0 && <RunTable label="Runs" items={items} />}
+            {items.length > 0 &&
+              (areMessages ? <MessageTable items={items} /> : <RunTable label="Runs" items={items} />)}
             {items.length === 0 && !isSearching && (
               <Empty title={query.hasNextPage ? "None of the newest runs matches." : nothing}>
                 {filter["search"] && "The output of runs is not searched here, but on the page of each run."}

@@ -4,6 +4,7 @@ import { peers, task as taskQuery } from "../../api/queries";
 import { Badge, Head, Loaded, Section, When } from "../../components/parts";
 import { Took } from "../../components/runs/Took";
 import { Table } from "../../components/Table";
+import { hostPath, pathAt } from "../../lib/navigation/paths";
 import { peerName } from "../../lib/plane/peers";
 import { summaryText } from "../../lib/plane/wording";
 import { taskState } from "../../lib/runs/questions";
@@ -42,37 +43,18 @@ export function TaskPage() {
 }
 
 function Facts({ task }: { task: Task }) {
-  const all = useQuery(peers).data ?? [];
   return (
-    <dl className="facts">
-      <dt>Action</dt>
-      <dd>
-        {task.action && `${task.action}: `}
-        <code>{summaryText(task.summary)}</code>
-      </dd>
-      <dt>On</dt>
-      <dd>
-        {task.node ? (
-          <Link className="link" to={`/monitor?node=${encodeURIComponent(task.node)}`}>
-            {task.node}
-          </Link>
-        ) : (
-          hostText(task)
-        )}
-      </dd>
-      <dt>Peer</dt>
-      <dd>{peerName(all, task.peer)}</dd>
-      <dt>Started</dt>
-      <dd>
-        <When at={task.started} as="moment" /> · took <Took begin={task.started} end={task.finished} />
-      </dd>
-      {task.reason && (
-        <>
-          <dt>Why</dt>
-          <dd>{task.reason}</dd>
-        </>
+    <p className="anywhere">
+      {task.action && `${task.action}: `}
+      <code>{summaryText(task.summary)}</code> on{" "}
+      {task.node ? (
+        <Link className="link" to={pathAt(hostPath(task.node), task.created, task.finished)}>
+          {task.node}
+        </Link>
+      ) : (
+        hostText(task)
       )}
-    </dl>
+    </p>
   );
 }
 

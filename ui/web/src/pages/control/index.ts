@@ -3,4 +3,3 @@ export { NewRun } from "./newRun/NewRun";
 export { Runs } from "./Runs";
 export { RunPage } from "./run/RunPage";
 export { TaskPage } from "./TaskPage";
-export { Tasks } from "./Tasks";

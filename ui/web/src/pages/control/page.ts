@@ -7,7 +7,6 @@ export const page: Page = {
     { path: "/run", Content: later(all, (m) => m.NewRun) },
     { path: "/runs", Content: later(all, (m) => m.Runs) },
     { path: "/runs/:id", Content: later(all, (m) => m.RunPage) },
-    { path: "/tasks", Content: later(all, (m) => m.Tasks) },
     { path: "/tasks/:id", Content: later(all, (m) => m.TaskPage) },
   ],
   menu: [
@@ -16,12 +15,9 @@ export const page: Page = {
       text: "Runs",
       icon: "runs",
       key: "r",
-      more: "activity commands executions",
+      more: "activity commands executions tasks",
       under: ["/run", "/tasks"],
     },
   ],
-  found: [
-    { to: "/tasks", text: "Tasks", what: "page" },
-    { to: "/run", text: "Run a command", what: "page", needs: ["operator", "somewhere"] },
-  ],
+  found: [{ to: "/run", text: "Run a command", what: "page", needs: ["operator", "somewhere"] }],
 };

@@ -8,6 +8,7 @@ import { useFilter } from "../../components/hooks/useQueryString";
 import { AddJvmButton } from "../../components/hosts/AddJvmButton";
 import { Icon } from "../../components/Icon";
 import { Empty, Head, Trouble, Wait } from "../../components/parts";
+import { SET_UP_SCALING } from "../../lib/navigation/paths";
 import { needToChange } from "../../lib/plane/rights";
 import { addHostsPath } from "../../lib/setup/paths";
 import { Concerns } from "./Concerns";
@@ -46,6 +47,11 @@ function Overview() {
   const isWelcomed = isAdmin && !hasHosts;
   const actions = (
     <>
+      {isAdmin && clusters.data.length > 0 && (
+        <Button component={Link} to={SET_UP_SCALING + (cluster ? `?cluster=${encodeURIComponent(cluster)}` : "")}>
+          Set up scaling
+        </Button>
+      )}
       {hasHosts && <AddJvmButton cluster={cluster} />}
       {mayAdd && !isWelcomed && <AddHosts to={isAdmin ? addHostsPath(cluster) : "/admin/nodes/+new"} />}
     </>

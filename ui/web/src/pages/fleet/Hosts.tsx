@@ -1,7 +1,7 @@
-import { TextInput } from "@mantine/core";
 import { lazy, Suspense, useMemo } from "react";
 import type { Schemas } from "../../api/client";
 import { useMay } from "../../api/rights";
+import { Filter } from "../../components/Filter";
 import { useFilter } from "../../components/hooks/useQueryString";
 import { useHosts } from "../../components/hosts/useHosts";
 import { Pick } from "../../components/Pick";
@@ -35,14 +35,7 @@ export function Hosts({ clusters, nodes }: { clusters: Schemas["Cluster"][]; nod
   return (
     <>
       <div className="bar">
-        <TextInput
-          size="xs"
-          w={260}
-          aria-label="Filter"
-          placeholder="Name, address or label: app=shop"
-          value={typed}
-          onChange={(event) => set("filter", event.currentTarget.value)}
-        />
+        <Filter hint="Name, address or label: app=shop" typed={typed} onType={(text) => set("filter", text)} />
         <Pick
           label="Cluster"
           data={clusters.map(({ name }) => name)}

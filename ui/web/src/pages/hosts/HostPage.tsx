@@ -1,6 +1,6 @@
 import { useQuery } from "@tanstack/react-query";
 import { Fragment, type ReactNode, useState } from "react";
-import { Link, useParams, useSearchParams } from "react-router";
+import { Link, Navigate, useParams, useSearchParams } from "react-router";
 import { alerts } from "../../api/alerts";
 import type { Schemas } from "../../api/client";
 import { checks, nodeState, oneNode, triggerStates } from "../../api/queries";
@@ -23,6 +23,7 @@ import { useWindows } from "../../components/mutes/useWindows";
 import { Badge, Head, Loaded, Section } from "../../components/parts";
 import { LastRuns } from "../../components/runs/LastRuns";
 import { SessionTable } from "../../components/runs/SessionTable";
+import { TaskTable } from "../../components/runs/TaskTable";
 import { hostsOf, standText } from "../../lib/fleet/nodes";
 import { plural } from "../../lib/graphs/value";
 import { incidentPath } from "../../lib/navigation/paths";
@@ -30,7 +31,6 @@ import { type Alert, pageOf } from "../../lib/triggers/alerts";
 import { covering } from "../../lib/triggers/maintenance";
 import { FindServices } from "../setup/FindServices";
 import { Actions } from "./Actions";
-import { Configuration } from "./Configuration";
 import { Facts } from "./Facts";
 import { Health } from "./Health";
 import "./HostPage.css";
@@ -75,6 +75,9 @@ function One({ node }: { node: Schemas["Node"] }) {
   const isUntrusted = useMay("operator", { node: name }) && stand?.failure?.code === "host-key";
   // The part that the address names stands first, and open.
   const asked = view.params.get("view");
+  if (asked === "configuration") {
+    return <Navigate replace to={`/admin/nodes/${encodeURIComponent(name)}`} />;
+  }
   const rare = (key: string, title: string, content: ReactNode) =>
     key === asked ? <Section title={title}>{content}</Section> : <Fold title={title}>{content}</Fold>;
   const parts = Object.entries({
@@ -86,18 +89,14 @@ function One({ node }: { node: Schemas["Node"] }) {
         <LastRuns of="node" name={name} limit={asked === "runs" ? undefined : RUNS_SHOWN} />
       </Section>
     ),
-    configuration: (
-      <div className="columns even">
-        <Section title="Health">
-          <Health node={node} stand={stand} seesTriggers={seesTriggers} />
-        </Section>
-        <Section title="Configuration">
-          <Configuration node={node} />
-        </Section>
-      </div>
+    health: (
+      <Section title="Health">
+        <Health node={node} stand={stand} seesTriggers={seesTriggers} />
+      </Section>
     ),
     alerts: own && own.items.length > 0 && rare("alerts", "Alerts", <AlertTable list={own} by="trigger" />),
     outputs: rare("outputs", "Last readings", <Loaded query={readings}>{(all) => <CheckList items={all} />}</Loaded>),
+    tasks: rare("tasks", "Tasks, also of runs on its cluster", <TaskTable node={name} />),
     sessions: rare("sessions", "Sessions", <SessionTable node={name} />),
   });
   const actions = (

@@ -60,7 +60,7 @@ function Text({ entry, startsOpen }: { entry: Entry; startsOpen: boolean }) {
       </p>
       {typeof run === "number" && (
         <Link className="link small" to={`/runs/${run}`}>
-          Run {run}
+          {entry.type === "message" ? "Delivery" : `Run ${run}`}
         </Link>
       )}
       {output && isOpen && (

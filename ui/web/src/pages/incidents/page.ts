@@ -1,4 +1,4 @@
-import { later, moved, type Page } from "../../app/page";
+import { later, type Page } from "../../app/page";
 import { ALERTS } from "../../lib/navigation/paths";
 
 export const page: Page = {
@@ -10,7 +10,6 @@ export const page: Page = {
         (m) => m.Incidents,
       ),
     },
-    { path: "/incidents", Content: moved(ALERTS) },
     {
       path: "/incidents/:id",
       Content: later(

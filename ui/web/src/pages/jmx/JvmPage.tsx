@@ -1,14 +1,14 @@
-import { Button, Select } from "@mantine/core";
+import { Select } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link, useNavigate, useParams } from "react-router";
 import { objects } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { suggestions } from "../../api/suggestions";
+import { PlaceGraphs } from "../../components/graph/PlaceGraphs";
 import { useView } from "../../components/graph/view";
-import { Icon } from "../../components/Icon";
 import { Empty, Head } from "../../components/parts";
 import { Tabs } from "../../components/Tabs";
-import { jvmGraphsPath, mbeansPath } from "../../lib/navigation/paths";
+import { mbeansPath } from "../../lib/navigation/paths";
 import { watchJvmPath } from "../../lib/setup/paths";
 import { Browser } from "./Browser";
 import { JvmGraphs } from "./JvmGraphs";
@@ -52,26 +52,21 @@ export function JvmPage() {
       title={jvm}
       crumbs={[{ to: `/hosts/${encodeURIComponent(node)}`, text: node }]}
       actions={
-        <>
-          {others.length > 1 && (
-            <Select
-              size="xs"
-              w={190}
-              aria-label="JVM"
-              searchable
-              limit={100}
-              data={others}
-              value={`${node} / ${jvm}`}
-              onChange={(value) => {
-                const [other = "", its = ""] = (value ?? "").split(" / ");
-                void navigate(mbeansPath({ node: other, jvm: its }) + (isGraphs ? `?${params}` : ""));
-              }}
-            />
-          )}
-          <Button component={Link} to={jvmGraphsPath({ node, jvm })} leftSection={<Icon name="monitor" size={14} />}>
-            Explore
-          </Button>
-        </>
+        others.length > 1 && (
+          <Select
+            size="xs"
+            w={190}
+            aria-label="JVM"
+            searchable
+            limit={100}
+            data={others}
+            value={`${node} / ${jvm}`}
+            onChange={(value) => {
+              const [other = "", its = ""] = (value ?? "").split(" / ");
+              void navigate(mbeansPath({ node: other, jvm: its }) + (isGraphs ? `?${params}` : ""));
+            }}
+          />
+        )
       }
     />
   );
@@ -79,6 +74,7 @@ export function JvmPage() {
     <div className="stack">
       {here && <Unwatched node={node} cluster={here.cluster} jvm={jvm} />}
       <JvmGraphs node={node} jvm={jvm} />
+      {here && <PlaceGraphs cluster={here.cluster} node={node} jvm={jvm} />}
     </div>
   );
   if (!may) {

@@ -1,27 +1,20 @@
 import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
-import { Link, useNavigate } from "react-router";
+import { Link } from "react-router";
 import { objects, selectedNodes } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { useSettled } from "../../components/hooks/useSettled";
 import { Section } from "../../components/parts";
-import { LastRun } from "../../components/runs/LastRun";
-import { lastRuns } from "../../components/runs/LastRuns";
 import { listText, plural } from "../../lib/graphs/value";
-import { choicesOf, type Job, startedWith } from "../../lib/jobs/jobs";
+import type { Job } from "../../lib/jobs/jobs";
 import { batchSizes, hostsOfJob, isPaced } from "../../lib/jobs/pace";
 import { schedulePath } from "../../lib/navigation/paths";
 import { needToRead } from "../../lib/plane/rights";
-import { runState } from "../../lib/runs/questions";
-import { duration, tookText } from "../../lib/runs/runs";
 import { targetText } from "../../lib/runs/steps";
 import { choiceOf, stepsOf } from "../../lib/schedules/form";
-import { toneOf } from "../../lib/tone";
 import { Batches } from "./Batches";
 import { Runners } from "./Runners";
 import "./Job.css";
-
-const BARS = 20;
 
 interface Props {
   /** It may be half typed. */
@@ -32,11 +25,11 @@ interface Props {
   children?: ReactNode;
 }
 
-/** Beside a job: where it runs, what starts it, how its last runs went, and who may run it. */
+/** Beside a job: where it runs, what starts it, and who may run it. */
 export function Aside({ job, name, children }: Props) {
   const seesPeople = useMay(...needToRead("user"));
   return (
-    <aside className="stack" aria-label="Plan, starts and last runs">
+    <aside className="stack" aria-label="Plan and starts">
       <Section title="Plan">
         <div className="card pad stack">
           <Hosts job={job} />
@@ -46,8 +39,7 @@ export function Aside({ job, name, children }: Props) {
       <Section title="Started by">
         <Starts job={job} name={name} />
       </Section>
-      {name && <Bars name={name} />}
-      {seesPeople && <Runners job={job} />}
+      {seesPeople && <Runners job={job} isStored={name !== undefined} />}
     </aside>
   );
 }
@@ -120,40 +112,5 @@ function Starts({ job, name }: Pick<Props, "job" | "name">) {
         </li>
       ))}
     </ul>
-  );
-}
-
-/** The last runs, the newest at the right. The height of a bar is its duration. The list of runs has the same for keyboards. */
-function Bars({ name }: { name: string }) {
-  const navigate = useNavigate();
-  const runs = useQuery(lastRuns("job", name)).data?.items.slice(0, BARS) ?? [];
-  const bars = runs.map((run) => ({ run, ms: duration(run.created, run.finished, Date.now()) ?? 0 })).reverse();
-  const longest = Math.max(1, ...bars.map(({ ms }) => ms));
-  const failed = runs.filter(({ state }) => state === "failed").length;
-  const all = (
-    <Link className="more" to={`/runs?job=${encodeURIComponent(name)}`}>
-      All runs
-    </Link>
-  );
-  return (
-    runs.length > 0 && (
-      <Section title={runs.length > 1 ? `The last ${runs.length} runs` : "The last run"} more={all}>
-        <div className="card pad stack">
-          <div className="job-bars" role="img" aria-label={`${failed} of ${plural(runs.length, "run")} failed`}>
-            {bars.map(({ run, ms }) => (
-              <span
-                key={run.id}
-                aria-hidden="true"
-                className={`tone-${toneOf(runState(run))}`}
-                style={{ height: `${25 + (75 * ms) / longest}%` }}
-                title={[`#${run.id} ${run.state}`, ...choicesOf(startedWith(run)), tookText(ms)].join(" · ")}
-                onClick={() => void navigate(`/runs/${run.id}`)}
-              />
-            ))}
-          </div>
-          <LastRun run={runs[0]} />
-        </div>
-      </Section>
-    )
   );
 }

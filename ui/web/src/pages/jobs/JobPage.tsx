@@ -8,28 +8,30 @@ import { say } from "../../app/toast";
 import { HistoryButton } from "../../components/HistoryButton";
 import { Icon } from "../../components/Icon";
 import { Empty, Head, Loaded, Section } from "../../components/parts";
-import { Notified } from "../../components/receivers/Notified";
 import { LastRuns } from "../../components/runs/LastRuns";
-import { JOB_OVERLAP, type Job } from "../../lib/jobs/jobs";
+import { RunBars } from "../../components/runs/RunBars";
+import type { Job } from "../../lib/jobs/jobs";
 import { hostsOfJob, isPaced, paceText } from "../../lib/jobs/pace";
-import { parametersOfJob } from "../../lib/jobs/start";
 import { BASE_PATH } from "../../lib/plane/basePath";
-import { needToChange } from "../../lib/plane/rights";
+import { needToChange, placeOfJob } from "../../lib/plane/rights";
 import { actionPath } from "../../lib/runs/actions";
 import { definitionOf } from "../../lib/runs/details";
-import { optionsOf, parameterText, stepLine, targetText, textOf } from "../../lib/runs/steps";
-import { DeleteButton } from "../admin/DeleteButton";
+import { optionsOf, stepLine, targetText, textOf } from "../../lib/runs/steps";
 import { Aside } from "./Aside";
 import { RunJob } from "./RunJob";
 
 const CRUMBS = [{ to: "/jobs", text: "Jobs" }];
 
-/** One job: what it does, what it asks for, and its last runs. */
+const RUNS_SHOWN = 5;
+
+/** One job: how its last runs went, and what it does. */
 export function JobPage() {
   const { name = "" } = useParams();
   const query = useQuery(objects("job"));
   const job = query.data?.find((one) => one.name === name);
   const mayConfigure = useMay(...needToChange("job", job));
+  const mayRun = useMay("operator", placeOfJob(job ?? { name }));
+  const maySchedule = useMay(...needToChange("schedule"));
   return (
     <>
       <Head
@@ -39,10 +41,14 @@ export function JobPage() {
           job && (
             <>
               <HistoryButton kind="job" name={name} />
+              {maySchedule && (
+                <Button component={Link} to="/admin/schedules/+new" state={{ start: { name, job: name } }}>
+                  Schedule
+                </Button>
+              )}
               <Button component={Link} to={`/admin/jobs/${encodeURIComponent(name)}`}>
                 {mayConfigure ? "Edit" : "YAML"}
               </Button>
-              {mayConfigure && <DeleteButton kind="job" name={name} version={job.version} list="/jobs" />}
               <RunJob key={name} job={job} variant="filled" />
             </>
           )
@@ -53,25 +59,19 @@ export function JobPage() {
           job ? (
             <div className="job-screen">
               <div className="stack" style={{ gap: 22 }}>
+                {job.description && <p>{job.description}</p>}
+                {!mayRun && <p className="quiet">To run it, you need the role operator for this job or its cluster.</p>}
+                <Section title="Runs" more={<RunBars of="job" name={name} />}>
+                  <LastRuns of="job" name={name} limit={RUNS_SHOWN} />
+                </Section>
                 <Section title="Steps">
                   <Scripts job={job} />
                 </Section>
-                <div className="columns even">
-                  <Section title="Parameters">
-                    <Parameters job={job} />
-                  </Section>
-                  <Section title="Options">
-                    <Facts job={job} />
-                  </Section>
-                </div>
                 {job.webhook && (
                   <Section title="Webhook">
                     <Webhook name={name} webhook={job.webhook} />
                   </Section>
                 )}
-                <Section title="Runs">
-                  <LastRuns of="job" name={name} />
-                </Section>
               </div>
               <Aside job={job} name={name} />
             </div>
@@ -131,50 +131,6 @@ function Scripts({ job }: { job: Job }) {
         );
       })}
     </div>
-  );
-}
-
-function Facts({ job: { overlap, refs, notify, description } }: { job: Job }) {
-  return (
-    <dl className="facts card pad">
-      <dt>If still running</dt>
-      <dd>{JOB_OVERLAP[overlap ?? "queue"]}</dd>
-      {refs && (
-        <>
-          <dt>Refs to choose</dt>
-          <dd>{refs.join(", ") || "none"}</dd>
-        </>
-      )}
-      <dt>Notifies</dt>
-      <dd>
-        <Notified notify={notify} />
-        <div className="desc">Only of approvals, and of failed runs that its webhook has started.</div>
-      </dd>
-      {description && (
-        <>
-          <dt>About</dt>
-          <dd>{description}</dd>
-        </>
-      )}
-    </dl>
-  );
-}
-
-function Parameters({ job }: { job: Job }) {
-  const parameters = parametersOfJob(job, useQuery(objects("action")).data ?? []);
-  return parameters.length === 0 ? (
-    <p className="card pad quiet">A start asks for no values.</p>
-  ) : (
-    <dl className="facts card pad">
-      {parameters.map((one) => (
-        <Fragment key={one.name}>
-          <dt>
-            <code>{one.name}</code>
-          </dt>
-          <dd>{parameterText(one)}</dd>
-        </Fragment>
-      ))}
-    </dl>
   );
 }
 

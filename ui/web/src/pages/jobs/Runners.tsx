@@ -4,6 +4,7 @@ import { useState } from "react";
 import { Link } from "react-router";
 import { KINDS } from "../../api/kinds";
 import { objects } from "../../api/queries";
+import { useMay } from "../../api/rights";
 import { Section, Trouble, Wait } from "../../components/parts";
 import type { Job } from "../../lib/jobs/jobs";
 import { holdersOf, placeOfJob } from "../../lib/plane/rights";
@@ -11,8 +12,10 @@ import { holdersOf, placeOfJob } from "../../lib/plane/rights";
 const AT_FIRST = 6;
 
 /** Who may start a job. It reads users and their rights, so it is only for viewers of everything. */
-export function Runners({ job: { name = "", cluster } }: { job: Partial<Job> }) {
+export function Runners({ job: { name = "", cluster }, isStored }: { job: Partial<Job>; isStored: boolean }) {
   const [showsAll, setShowsAll] = useState(false);
+  const mayAdd = useMay("admin") && isStored;
+  const grants = [{ role: "operator", jobs: [name] }];
   const users = useQuery(objects("user"));
   const groups = useQuery(objects("group"));
   const tokens = useQuery(objects("token"));
@@ -48,9 +51,12 @@ export function Runners({ job: { name = "", cluster } }: { job: Partial<Job> }) 
         {!showsAll && holders.length > AT_FIRST && (
           <Button onClick={() => setShowsAll(true)}>Show all {holders.length}</Button>
         )}
-        <p className="quiet small">
-          A role must cover the hosts of all steps. To allow only this job, give an operator role that names it.
-        </p>
+        <p className="quiet small">A role must cover the hosts of all steps.</p>
+        {mayAdd && (
+          <Button component={Link} to="/admin/users/+new" state={{ start: { role: undefined, grants } }}>
+            Add a user for only this job
+          </Button>
+        )}
       </div>
     </Section>
   );

@@ -22,8 +22,9 @@ export const page: Page = {
       to: "/jobs",
       text: "Jobs",
       icon: "job",
-      more: "releases pipelines webhooks",
-      under: ["/admin/jobs"],
+      key: "ja",
+      more: "releases pipelines webhooks schedules cron times actions scripts playbooks",
+      under: ["/admin/jobs", "/schedules", "/admin/schedules", "/actions", "/admin/actions"],
     },
   ],
   things: [

@@ -1,5 +1,6 @@
 import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
+import { Link, Navigate } from "react-router";
 import { objects } from "../../api/queries";
 import { actionsOf, GraphCard } from "../../components/graph/GraphCard";
 import { GraphButtons } from "../../components/graph/GraphMenu";
@@ -10,21 +11,22 @@ import { useHiddenInAddress } from "../../components/graph/useHiddenInAddress";
 import { movesOf, useGraphContext, useView } from "../../components/graph/view";
 import { HostCauses } from "../../components/hosts/HostCauses";
 import { Icon } from "../../components/Icon";
-import { Head, Trouble, Wait } from "../../components/parts";
+import { Empty, Head, Trouble, Wait } from "../../components/parts";
 import { Choice } from "../../components/promql/Choice";
-import { unitsOf } from "../../lib/fleet/fleet";
+import { isReadOn, unitsOf } from "../../lib/fleet/fleet";
+import { searchOf } from "../../lib/graphs/range";
 import type { Stack } from "../../lib/graphs/stack";
 import { UNITS } from "../../lib/graphs/value";
+import { movedTo, placePage } from "../../lib/navigation/moved";
 import type { Query } from "../../lib/promql/address";
 import { likelyTitle, likelyUnit } from "../../lib/promql/builder";
 import { exploredIn } from "../../lib/promql/explored";
 import { counterQuery, type Fleet, type Focus } from "../../lib/promql/ofCounter";
 import { parseSpan, spanText } from "../../lib/time";
-import { Overview } from "./Overview";
-import { PlaceButtons } from "./Pickers";
+import { Examples } from "./Examples";
 import { QueryRows } from "./QueryRows";
 import { CounterSummary, PointsSummary } from "./Summary";
-import { Tables } from "./Tables";
+import { LastReadings, Tables } from "./Tables";
 
 const COMPARED = {
   "": "No comparison",
@@ -40,7 +42,7 @@ const UNIT_TEXTS = {
   ratio: "0 to 1 as %",
 };
 
-/** Explore: queries above their graph and its numbers. Until there is a query, it shows the counters of a cluster. */
+/** Explore: queries above their graph and its numbers. */
 export function Monitor() {
   const view = useView();
   const lists = {
@@ -52,6 +54,11 @@ export function Monitor() {
   const clusters = lists.clusters.data;
   const nodes = lists.nodes.data;
   const fleet = counters && clusters && nodes && { counters, clusters, nodes };
+  const { params } = view;
+  const isOfPlace = (params.get("node") || params.get("cluster")) && !params.get("counter");
+  if (isOfPlace && (!params.has("q") || params.get("tab") === "counters")) {
+    return <Navigate replace to={movedTo(placePage, String(params))} />;
+  }
   const failed = Object.values(lists).find((one) => one.error);
   return (
     <>
@@ -106,7 +113,10 @@ function Explored({ fleet, view }: { fleet: Fleet; view: View }) {
         )}
       </QueryRows>
       {exprs.length === 0 ? (
-        <Overview fleet={fleet} place={place} view={view} />
+        <>
+          <Examples range={range} />
+          <Unplotted name={params.get("counter")} counters={fleet.counters} {...place} />
+        </>
       ) : focus && !needsPromql ? (
         <OfCounter focus={focus} queries={drawn} view={view} />
       ) : (
@@ -116,20 +126,43 @@ function Explored({ fleet, view }: { fleet: Fleet; view: View }) {
   );
 }
 
+/** What stands for a counter that the address names, if it has no graph of its own. */
+function Unplotted({
+  name,
+  counters,
+  cluster,
+  node,
+}: { name: string | null } & Pick<Fleet, "counters"> & Pick<Focus, "cluster" | "node">) {
+  const counter = counters.find((one) => one.name === name && isReadOn(one, cluster));
+  if (!counter) {
+    return name && <Empty title={`There is no counter ${name} on ${cluster}.`} />;
+  }
+  return (
+    <>
+      <Empty title={`There are many metrics in ${name}.`}>Choose one above to draw it.</Empty>
+      {!["remote-write", "peers", "record"].includes(counter.type) && (
+        <LastReadings counter={counter} cluster={cluster} node={node} />
+      )}
+    </>
+  );
+}
+
 /** One counter by itself. Its stored samples are more exact than the steps of PromQL, and its triggers can be drawn. */
 function OfCounter({ focus, queries, view }: { focus: Focus; queries: Query[]; view: View }) {
   const { counter, agg, ...place } = focus;
   const context = { ...useGraphContext(view, place), agg };
   const graph = useGraph(counter, context, true);
-  const showAll = () => view.change({ ...place, q: null, legend: null, counter: null, agg: null, only: null });
+  const all = movedTo(
+    placePage,
+    `cluster=${place.cluster}&node=${place.node ?? ""}&jvm=${place.jvm ?? ""}&${searchOf(view.range)}`,
+  );
   const name = `${counter.name}${agg === "rate" ? "-per-second" : ""}`;
   return (
     <>
       <div className="row">
-        <Button onClick={showAll} leftSection={<Icon name="left" size={14} />}>
-          All counters of {place.node ?? place.cluster}
+        <Button component={Link} to={all} leftSection={<Icon name="left" size={14} />}>
+          All graphs of {place.node ?? place.cluster}
         </Button>
-        <PlaceButtons {...place} />
       </div>
       <HostCauses {...place} />
       <GraphCard counter={counter} context={context} big />

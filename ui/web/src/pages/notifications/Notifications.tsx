@@ -60,7 +60,7 @@ export function Notifications() {
           )
         }
       </Loaded>
-      <Messages filter={{ cause: "notification" }} count={15} />
+      <Messages />
       <NewReceiver opened={isAdding} onClose={() => setAdding(false)} />
     </>
   );

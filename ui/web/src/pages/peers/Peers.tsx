@@ -8,6 +8,7 @@ import { RangeBar } from "../../components/graph/RangeBar";
 import { useView } from "../../components/graph/view";
 import { Icon } from "../../components/Icon";
 import { Head, Loaded, Section } from "../../components/parts";
+import { TaskTable } from "../../components/runs/TaskTable";
 import { Table } from "../../components/Table";
 import { BASE_PATH } from "../../lib/plane/basePath";
 import { ACTIONS, COLUMNS } from "./columns";
@@ -19,8 +20,9 @@ export function Peers() {
   const query = useQuery(peers);
   const mayChange = useMay("admin");
   const seesAll = useMay("viewer");
-  const { range, refresh, change } = useView();
-  const leader = query.data?.find((peer) => peer.role === "leader");
+  const { params, range, refresh, change } = useView();
+  const peer = query.data?.find(({ id }) => String(id) === params.get("peer"));
+  const leader = query.data?.find(({ role }) => role === "leader");
   return (
     <>
       <Head
@@ -48,14 +50,14 @@ export function Peers() {
       />
       <Loaded query={query}>
         {(all) => (
-          <Table
-            label="Peers"
-            items={all}
-            id={(peer) => peer.id}
-            columns={mayChange ? [...COLUMNS, ACTIONS] : COLUMNS}
-          />
+          <Table label="Peers" items={all} id={({ id }) => id} columns={mayChange ? [...COLUMNS, ACTIONS] : COLUMNS} />
         )}
       </Loaded>
+      {params.get("view") === "tasks" && (
+        <Section title={`Tasks of ${peer?.name ?? "all peers"}`}>
+          <TaskTable />
+        </Section>
+      )}
       <Disturbances />
       {seesAll && (
         <Section title="Metrics">

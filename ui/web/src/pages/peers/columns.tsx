@@ -25,7 +25,7 @@ export const COLUMNS: Column<Peer>[] = [
   { title: "Applied", minor: true, number: true, cell: ({ applied }) => (applied ? countText(applied) : "–") },
   { title: "Behind by", number: true, cell: ({ lag = null }) => (lag === null ? "–" : countText(lag)) },
   { title: "Hosts", number: true, cell: ({ nodes }) => nodes },
-  { title: "Tasks", number: true, cell: ({ id, tasks }) => <Link to={`/tasks?peer=${id}`}>{tasks}</Link> },
+  { title: "Tasks", number: true, cell: ({ id, tasks }) => <Link to={`?view=tasks&peer=${id}`}>{tasks}</Link> },
   { title: "Version", minor: true, cell: ({ version }) => version },
   { title: "Joined", minor: true, tight: true, cell: ({ joined }) => <When at={joined} /> },
 ];

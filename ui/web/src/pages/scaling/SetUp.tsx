@@ -13,7 +13,7 @@ import "../../components/form/form.css";
 import { Empty, Head, Loaded, Trouble } from "../../components/parts";
 import { Notified } from "../../components/receivers/Notified";
 import { PolicyPreview, usePreview } from "../../components/scaling/PolicyPreview";
-import { SCALING, scalingPath } from "../../lib/navigation/paths";
+import { scalingPath } from "../../lib/navigation/paths";
 import {
   documentsOf,
   type Existing,
@@ -53,7 +53,7 @@ export function SetUp() {
   const existing = Object.fromEntries(Object.keys(LISTS).map((name, at) => [name, lists[at]?.data]));
   return (
     <>
-      <Head title="Set up scaling" crumbs={[{ to: SCALING, text: "Scaling" }]} />
+      <Head title="Set up scaling" crumbs={[{ to: "/", text: "Fleet" }]} />
       {!may ? (
         <Empty title="Only admins of everything can add machines and the actions that set them up.">
           {mayWriteOne && <Link to="/admin/scaling-policies/+new">Create a policy with an existing action</Link>}

@@ -13,13 +13,13 @@ import { LastRuns } from "../../components/runs/LastRuns";
 import { WorkList } from "../../components/runs/WorkList";
 import { plural } from "../../lib/graphs/value";
 import { needToChange } from "../../lib/plane/rights";
-import { blockingRun, MISSED, OVERLAP, type Schedule, timesText } from "../../lib/runs/schedules";
+import { blockingRun, type Schedule, timesText } from "../../lib/runs/schedules";
 import { RunNow } from "./RunNow";
 import { TimeList } from "./TimeList";
 
-const CRUMBS = [{ to: "/schedules", text: "Schedules" }];
+const CRUMBS = [{ to: "/jobs", text: "Jobs" }];
 
-/** One schedule: what it does, its next times and its last runs. */
+/** One schedule: its last runs, what it does, and its next times. */
 export function SchedulePage() {
   const { name = "" } = useParams();
   const query = useQuery(objects("schedule"));
@@ -46,20 +46,21 @@ export function SchedulePage() {
         {() =>
           schedule ? (
             <>
+              {schedule.description && <p>{schedule.description}</p>}
               <Skipping schedule={schedule} />
+              <Section title="Last runs">
+                <LastRuns of="schedule" name={name} limit={5} />
+              </Section>
               <div className="columns">
                 <Section title="What it does">
                   <Facts schedule={schedule} />
                 </Section>
                 <NextTimes schedule={schedule} />
               </div>
-              <Section title="Last runs">
-                <LastRuns of="schedule" name={name} />
-              </Section>
             </>
           ) : (
             <Empty title="There is no such schedule.">
-              <Link to="/schedules">All schedules</Link>
+              <Link to="/jobs?kind=schedule">All schedules</Link>
             </Empty>
           )
         }
@@ -114,16 +115,6 @@ function Facts({ schedule }: { schedule: Schedule }) {
       <dd>
         notifies <Notified notify={schedule.notify} />
       </dd>
-      <dt>Missed times</dt>
-      <dd>{MISSED[schedule.missed ?? "once"]}</dd>
-      <dt>If still running</dt>
-      <dd>{OVERLAP[schedule.overlap ?? "skip"]}</dd>
-      {schedule.description && (
-        <>
-          <dt>About</dt>
-          <dd>{schedule.description}</dd>
-        </>
-      )}
     </dl>
   );
 }

@@ -3,11 +3,10 @@ import { objects } from "../../api/queries";
 import { later, type Page, things } from "../../app/page";
 import { schedulePath } from "../../lib/navigation/paths";
 
-const all = () => import(".");
+const all = () => import("./SchedulePage");
 
 export const page: Page = {
   routes: [
-    { path: "/schedules", Content: later(all, (m) => m.Schedules) },
     { path: "/schedules/:name", Content: later(all, (m) => m.SchedulePage) },
     {
       path: "/admin/schedules/:name",
@@ -15,15 +14,6 @@ export const page: Page = {
         () => import("./form/ScheduleForm"),
         (m) => m.ScheduleEditor,
       ),
-    },
-  ],
-  menu: [
-    {
-      to: "/schedules",
-      text: "Schedules",
-      tabOf: "/jobs",
-      more: "cron times",
-      under: ["/admin/schedules"],
     },
   ],
   things: [

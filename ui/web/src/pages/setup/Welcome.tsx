@@ -32,7 +32,7 @@ export default function Welcome() {
             </Button>
           </div>
           <p className="quiet small">
-            In a terminal: <code>rscaler nodes add ops@10.0.0.11</code>
+            In a terminal: <code>rscaler hosts add ops@10.0.0.11</code>
           </p>
         </div>
       )}

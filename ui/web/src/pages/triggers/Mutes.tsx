@@ -1,8 +1,8 @@
-import { TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { muteWindows } from "../../api/mutes";
 import { useMay } from "../../api/rights";
 import { useNow } from "../../app/prefs";
+import { Filter } from "../../components/Filter";
 import { useTypedSearch } from "../../components/hooks/useQueryString";
 import { MuteTable } from "../../components/mutes/ActiveWindows";
 import { NewMute } from "../../components/mutes/NewMute";
@@ -29,14 +29,7 @@ export function Mutes() {
             </Empty>
           ) : (
             <>
-              <TextInput
-                size="xs"
-                maw={320}
-                aria-label="Filter"
-                placeholder="Filter"
-                value={typed}
-                onChange={(event) => setTyped(event.currentTarget.value)}
-              />
+              <Filter hint="Name, place, reason or label" typed={typed} onType={setTyped} />
               {shown.length === 0 ? <Empty title="No mute fits this filter." /> : <MuteTable windows={shown} />}
             </>
           )

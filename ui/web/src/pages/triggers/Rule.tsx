@@ -12,31 +12,38 @@ import type { Window } from "../../lib/triggers/maintenance";
 import { conditionText, countersOf, type Trigger } from "../../lib/triggers/triggers";
 import { Receivers } from "./Receivers";
 
-/** When a trigger fires, and what it does then. `windows` are the mutes that cover it now. */
-export function Rule({ trigger, windows }: { trigger: Trigger; windows: Window[] }) {
+/** What a trigger is for, and when it fires. */
+export function Condition({ trigger }: { trigger: Trigger }) {
   const counters = useQuery(objects("counter")).data ?? [];
-  const units = unitsOf(counters);
   const kept = parseSpan(trigger.keep_firing_for ?? "0s") ?? 0;
-  const cooldown = parseSpan(trigger.cooldown ?? "0s") ?? 0;
-  const { steps = [] } = trigger;
-  const evidence = steps.filter((step) => step.evidence);
+  const queries = counters.filter(({ name }) => countersOf(trigger).includes(name));
   return (
-    <dl className="facts">
-      <dt>Fires when</dt>
-      <dd>
-        <span className="mono anywhere">{conditionText(trigger, units)}</span> on {clustersText(trigger)}
+    <div className="anywhere">
+      {trigger.description && <p>{trigger.description}</p>}
+      <p className="quiet">
+        Fires when <span className="mono">{conditionText(trigger, unitsOf(counters))}</span> on {clustersText(trigger)}
         {trigger.per === "node" ? ", each host by itself" : ""}
         {kept > 0 && `, and keeps firing for ${spanText(kept)} afterwards`}
-        {counters.map(
-          (counter) =>
-            counter.type === "query" &&
-            countersOf(trigger).includes(counter.name) && (
-              <p key={counter.name} className="quiet small">
-                {counter.name} is <code>{counter.query}</code>
-              </p>
-            ),
-        )}
-      </dd>
+      </p>
+      {queries.map(
+        (counter) =>
+          counter.type === "query" && (
+            <p key={counter.name} className="quiet small">
+              {counter.name} is <code>{counter.query}</code>
+            </p>
+          ),
+      )}
+    </div>
+  );
+}
+
+/** What a trigger does when it fires. `windows` are the mutes that cover it now. */
+export function Rule({ trigger, windows }: { trigger: Trigger; windows: Window[] }) {
+  const { steps = [] } = trigger;
+  const evidence = steps.filter((step) => step.evidence);
+  const brakes = brakesText(trigger);
+  return (
+    <dl className="facts card pad">
       {evidence.length > 0 && (
         <>
           <dt>Evidence</dt>
@@ -52,33 +59,31 @@ export function Rule({ trigger, windows }: { trigger: Trigger; windows: Window[]
             <WorkList work={{ ...trigger, steps: steps.slice(evidence.length) }} cluster={onlyCluster(trigger)} />{" "}
             <Held of={trigger} windows={windows} part="steps" text="does not run" />
           </dd>
-          <dt>Brakes</dt>
-          <dd>{brakesText(trigger)}</dd>
         </>
       )}
       <dt>Notifies</dt>
       <dd>
         <Receivers trigger={trigger} /> <Held of={trigger} windows={windows} part="messages" text="no messages" />
       </dd>
-      <dt>Cooldown</dt>
-      <dd>{cooldown > 0 ? spanText(cooldown) : "none"}</dd>
-      {trigger.description && (
+      {brakes && (
         <>
-          <dt>About</dt>
-          <dd>{trigger.description}</dd>
+          <dt>Brakes</dt>
+          <dd>{brakes}</dd>
         </>
       )}
     </dl>
   );
 }
 
-function brakesText({ at_once, give_up }: Trigger): string {
+function brakesText({ at_once, give_up, cooldown }: Trigger): string {
+  const pause = parseSpan(cooldown ?? "0s") ?? 0;
   const brakes = [
+    pause > 0 && `a cooldown of ${spanText(pause)}`,
     at_once && `${plural(at_once, "run")} at a time`,
     give_up &&
       `gives up after ${plural(give_up.after, "run")}${give_up.per_node ? " on a host" : ""} within ${spanText(parseSpan(give_up.within) ?? 0)}`,
   ];
-  return brakes.filter(Boolean).join(" · ") || "none";
+  return brakes.filter(Boolean).join(" · ");
 }
 
 function Held({ of, windows, part, text }: { of: Trigger; windows: Window[]; part: Window["only"]; text: string }) {

@@ -11,28 +11,28 @@ import { ALERTS_SHOWN, AlertTable } from "../../components/alerts/AlertTable";
 import { RecentIncidents } from "../../components/alerts/RecentIncidents";
 import { RangeBar } from "../../components/graph/RangeBar";
 import { useView } from "../../components/graph/view";
+import { HistoryButton } from "../../components/HistoryButton";
 import { useUnseenTriggers } from "../../components/hooks/useUnseenTriggers";
 import { HostCauses } from "../../components/hosts/HostCauses";
 import { ActiveWindows } from "../../components/mutes/ActiveWindows";
 import { Mute } from "../../components/mutes/Mute";
 import { Muted } from "../../components/mutes/Muted";
 import { useWindows } from "../../components/mutes/useWindows";
-import { Badge, Empty, Head, Loaded, Section, When, Words } from "../../components/parts";
-import { Messages } from "../../components/receivers/Messages";
+import { Badge, Empty, Head, Loaded, Section, Trouble, When, Words } from "../../components/parts";
+import { LastRuns } from "../../components/runs/LastRuns";
 import { absolute, refreshOf } from "../../lib/graphs/range";
+import { listText } from "../../lib/graphs/value";
 import { repairsOf } from "../../lib/jobs/jobs";
 import { ALERTS } from "../../lib/navigation/paths";
 import { placesOfTrigger } from "../../lib/plane/rights";
 import { isBuiltIn } from "../../lib/triggers/alerts";
 import { clustersText, onlyCluster } from "../../lib/triggers/clusters";
 import { coveringTrigger, heldUntil, mutesAll } from "../../lib/triggers/maintenance";
-import { mishapsOf, type Trigger } from "../../lib/triggers/triggers";
+import { mishapsOf, subjectsOf, type Trigger } from "../../lib/triggers/triggers";
 import { Acknowledge } from "./Acknowledge";
 import { Execute } from "./Execute";
-import { History } from "./History";
 import { Mishaps } from "./Mishaps";
-import { Rule } from "./Rule";
-import { Subjects } from "./Subjects";
+import { Condition, Rule } from "./Rule";
 import { Test } from "./Test";
 import { START, TriggerGraph } from "./TriggerGraph";
 
@@ -59,7 +59,7 @@ export function TriggerPage() {
   return trigger ? <Content key={trigger.name} trigger={trigger} /> : <Loaded query={query}>{() => null}</Loaded>;
 }
 
-/** The rule of a trigger, its state now, and a test against the past. */
+/** What is wrong now, the graph and the incidents of a trigger, and then its rule. */
 function Content({ trigger }: { trigger: Trigger }) {
   const query = useQuery(triggerState(trigger.name));
   const state = query.data;
@@ -70,6 +70,9 @@ function Content({ trigger }: { trigger: Trigger }) {
   const cluster = onlyCluster(trigger);
   const shown = trigger.enabled === false ? "disabled" : state?.state;
   const mishaps = state ? mishapsOf(state) : [];
+  const silent = (state ? subjectsOf(state) : []).flatMap((one) =>
+    one.state === "no-data" ? (one.node ?? "the cluster") : [],
+  );
   // The alerts of one host that are held back for the same reason share a line.
   const heldBack = new Map(
     state?.firings.filter((one) => one.held_back).map((one) => [`${one.node}/${one.active}/${one.held_back}`, one]),
@@ -81,7 +84,7 @@ function Content({ trigger }: { trigger: Trigger }) {
         {state?.acknowledged && <AcknowledgedBadge by={state.acknowledged} />}
         {muted && <Muted by={muted} />}
       </Head>
-      <Rule trigger={trigger} windows={active} />
+      <Condition trigger={trigger} />
       {state?.problem && (
         <p className="problem anywhere" role="alert">
           No new alert can fire: <Words text={state.problem} />
@@ -97,21 +100,20 @@ function Content({ trigger }: { trigger: Trigger }) {
           <When at={heldUntil(firing, windows)} as="moment" />
         </p>
       ))}
-      {trigger.expr && trigger.enabled !== false && <Alerts name={trigger.name} />}
+      {trigger.enabled !== false && <Alerts name={trigger.name} />}
+      {silent.length > 0 && <p className="notice">It has no data on {listText([...new Set(silent)], 12)}.</p>}
+      {query.isError && <Trouble error={query.error} again={() => void query.refetch()} />}
       <ActiveWindows windows={active} scope={{ field: "trigger", value: trigger.name }} />
       {cluster && <HostCauses cluster={cluster} />}
       <Graph trigger={trigger} />
       <RecentIncidents trigger={trigger.name} />
-      <Messages filter={{ messages_of: trigger.name }} count={6} />
-      {trigger.expr ? (
-        <History name={trigger.name} />
-      ) : (
-        <div className="columns">
-          <Section title="Now">
-            <Loaded query={query}>{(data) => <Subjects trigger={trigger} state={data} />}</Loaded>
-          </Section>
-          <History name={trigger.name} />
-        </div>
+      <Section title="When it fires">
+        <Rule trigger={trigger} windows={active} />
+      </Section>
+      {Boolean(trigger.job || trigger.steps?.length) && (
+        <Section title="Runs">
+          <LastRuns of="trigger" name={trigger.name} limit={5} />
+        </Section>
       )}
       <Test key={trigger.version} trigger={trigger} />
     </>
@@ -121,13 +123,9 @@ function Content({ trigger }: { trigger: Trigger }) {
 function Alerts({ name }: { name: string }) {
   const query = useQuery(alerts({ trigger: name }, ALERTS_SHOWN));
   return (
-    <Section title="Alerts">
-      <Loaded query={query}>
-        {(list) =>
-          list.items.length > 0 ? <AlertTable list={list} by="host" /> : <p className="quiet">None at present.</p>
-        }
-      </Loaded>
-    </Section>
+    <Loaded query={query} lines={1}>
+      {(list) => list.items.length > 0 && <AlertTable list={list} by="host" />}
+    </Loaded>
   );
 }
 
@@ -141,6 +139,7 @@ function Actions({ trigger }: { trigger: Trigger }) {
       {mayRun && Boolean(trigger.job || trigger.steps?.length) && (
         <Execute trigger={trigger} verb={repairsOf(trigger).length > 0 ? "Run steps" : "Collect evidence"} />
       )}
+      <HistoryButton kind="trigger" name={trigger.name} />
       {mayConfigure && (
         <Button component={Link} to={`/admin/triggers/${trigger.name}`}>
           Edit

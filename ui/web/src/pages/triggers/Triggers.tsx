@@ -1,13 +1,12 @@
-import { TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { muteWindows } from "../../api/mutes";
 import { objects, triggerStates } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { useNow } from "../../app/prefs";
+import { Filter } from "../../components/Filter";
 import { useTypedSearch } from "../../components/hooks/useQueryString";
 import { useUnseenTriggers } from "../../components/hooks/useUnseenTriggers";
-import { ActiveWindows } from "../../components/mutes/ActiveWindows";
 import { NewButton } from "../../components/NewButton";
 import { Empty, Head, Loaded } from "../../components/parts";
 import { Table } from "../../components/Table";
@@ -18,7 +17,7 @@ import { mutesAll } from "../../lib/triggers/maintenance";
 import { fitsWords, WORST_FIRST } from "../../lib/triggers/triggers";
 import { triggerColumns } from "./columns";
 
-/** All triggers, those that fire first, and their mutes. */
+/** All triggers, those that fire first. */
 export function Triggers() {
   const query = useQuery(objects("trigger"));
   const units = unitsOf(useQuery(objects("counter")).data ?? []);
@@ -36,7 +35,6 @@ export function Triggers() {
     })
     .filter(({ trigger, state }) => fitsWords(trigger, state?.state, typed))
     .sort((a, b) => WORST_FIRST.indexOf(a.state?.state ?? "ok") - WORST_FIRST.indexOf(b.state?.state ?? "ok"));
-  const open = windows.filter((one) => Date.parse(one.to) > now);
   return (
     <>
       <Head title="Rules" actions={mayConfigure && <NewButton kind="trigger" />} />
@@ -51,14 +49,7 @@ export function Triggers() {
             </Empty>
           ) : (
             <>
-              <TextInput
-                size="xs"
-                maw={320}
-                aria-label="Filter"
-                placeholder="Filter by name, state, cluster or label"
-                value={typed}
-                onChange={(event) => setTyped(event.currentTarget.value)}
-              />
+              <Filter hint="Name, state, cluster or label" typed={typed} onType={setTyped} />
               {rows.length === 0 ? (
                 <Empty title="No trigger fits this filter." />
               ) : (
@@ -74,7 +65,6 @@ export function Triggers() {
         }
       </Loaded>
       {unseen && rows.length > 0 && <p className="quiet">{unseen}</p>}
-      <ActiveWindows windows={open} />
     </>
   );
 }

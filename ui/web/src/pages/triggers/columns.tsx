@@ -2,12 +2,13 @@ import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
 import { AcknowledgedBadge } from "../../components/AcknowledgedBadge";
 import { Muted } from "../../components/mutes/Muted";
-import { Badge, Meter, When, Words } from "../../components/parts";
+import { Badge, When, Words } from "../../components/parts";
 import type { Column } from "../../components/Table";
 import { valueText } from "../../lib/graphs/value";
+import { pathAt } from "../../lib/navigation/paths";
 import { clustersText } from "../../lib/triggers/clusters";
 import type { Window } from "../../lib/triggers/maintenance";
-import { conditionText, heldPart, type Trigger } from "../../lib/triggers/triggers";
+import { conditionText, type Trigger } from "../../lib/triggers/triggers";
 import "./columns.css";
 import { LastMishap } from "./Mishaps";
 
@@ -26,10 +27,10 @@ export function triggerColumns(units: Units): Column<Row>[] {
     {
       title: "Trigger",
       sort: ({ trigger }) => trigger.name,
-      cell: ({ trigger: { name, description } }) => (
+      cell: ({ trigger }) => (
         <>
-          <Link to={`/triggers/${name}`}>{name}</Link>
-          {description && <div className="desc">{description}</div>}
+          <Link to={`/triggers/${trigger.name}`}>{trigger.name}</Link>
+          <div className="desc trigger-brief">{trigger.description || conditionText(trigger, units)}</div>
         </>
       ),
     },
@@ -39,11 +40,6 @@ export function triggerColumns(units: Units): Column<Row>[] {
       minor: true,
       sort: ({ trigger }) => clustersText(trigger),
       cell: ({ trigger }) => clustersText(trigger),
-    },
-    {
-      title: "Fires when",
-      minor: true,
-      cell: ({ trigger }) => <span className="mono trigger-brief">{conditionText(trigger, units)}</span>,
     },
     { title: "Latest value", cell: (row) => <Latest row={row} units={units} /> },
     {
@@ -85,20 +81,18 @@ function Latest({ row: { trigger, state }, units }: { row: Row; units: Units }) 
     <span className="num">
       {valueText(worst.value, units[worst.counter ?? ""])}{" "}
       {(worst.node || !trigger.expr) && <span className="quiet">on {worst.node ?? "the cluster"}</span>}
-      {worst.state === "pending" && (
-        <span style={{ display: "block", maxWidth: 140 }}>
-          <Meter part={heldPart(trigger, worst)} tone="pending" label="How much of the pending time has passed" />
-        </span>
-      )}
     </span>
   ) : null;
 }
 
-function LastFired({ state: { firings } }: { state: Schemas["TriggerState"] }) {
+function LastFired({ state: { trigger, firings } }: { state: Schemas["TriggerState"] }) {
   const [last] = [...firings].sort((a, b) => (b.fired ?? "").localeCompare(a.fired ?? ""));
   if (!last?.fired) {
     return <span className="quiet">never</span>;
   }
-  const when = <When at={last.fired} />;
-  return last.run ? <Link to={`/runs/${last.run}`}>{when}</Link> : when;
+  return (
+    <Link to={pathAt(`/triggers/${trigger}`, last.fired, last.fired)}>
+      <When at={last.fired} />
+    </Link>
+  );
 }

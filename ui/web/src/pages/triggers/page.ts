@@ -1,6 +1,6 @@
 import type { Schemas } from "../../api/client";
 import { objects } from "../../api/queries";
-import { later, moved, type Page, things } from "../../app/page";
+import { later, type Page, things } from "../../app/page";
 import { ALERTS } from "../../lib/navigation/paths";
 
 const all = () => import(".");
@@ -10,7 +10,6 @@ export const page: Page = {
     { path: "/triggers", Content: later(all, (m) => m.Triggers) },
     { path: "/triggers/:name", Content: later(all, (m) => m.TriggerPage) },
     { path: "/admin/maintenance-windows", Content: later(all, (m) => m.Mutes) },
-    { path: "/admin/triggers", Content: moved("/triggers") },
     {
       path: "/admin/triggers/:name",
       Content: later(

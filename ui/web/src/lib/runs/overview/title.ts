@@ -2,20 +2,14 @@
 
 import type { Schemas } from "../../../api/client";
 import { countText, listText, plural } from "../../graphs/value";
-import { isMessage } from "../../triggers/messages";
 import { isAsking } from "../questions";
-import { awaited, doneText, FAILURES, hasEnded, isTerminal, stepText } from "../runs";
+import { awaited, doneText, FAILURES, hasEnded, isTerminal, jobText, shortened, stepText } from "../runs";
 import { firstFailure } from "./grid";
 
 type Run = Schemas["Run"];
 type Task = Schemas["Task"];
 
 const SUBJECT_MAX = 40;
-const VALUE_MAX = 24;
-
-function shortened(text: string, max: number): string {
-  return text.length > max ? `${text.slice(0, max - 1).trimEnd()}…` : text;
-}
 
 const NAMELESS = "script";
 /** These say nothing about what a script is for. */
@@ -27,7 +21,7 @@ const COMMON_WORDS = new Set(
 export function stepName(step: Schemas["RunStep"]): string {
   const { action, type, details, summary, when } = step;
   if (action || type !== "command") {
-    return action ?? { verify: "check", reboot: "reboot" }[type] ?? shortened(doneText(step), VALUE_MAX);
+    return action ?? { verify: "check", reboot: "reboot" }[type] ?? shortened(doneText(step));
   }
   const script = details?.type === "command" && typeof details.script === "string" ? details.script : "";
   const comment = /^(?:#!.*\n)?\s*# +(\S.*)/.exec(script)?.[1];
@@ -35,17 +29,16 @@ export function stepName(step: Schemas["RunStep"]): string {
   const [, program, words = ""] =
     /^(?:\S*\/)?([\w.-]+)(?![^\s;…])((?: [a-z][\w.-]*(?![^\s;…])){0,2})/.exec(command) ?? [];
   const name = comment ?? (program && !COMMON_WORDS.has(program) ? program + words : null);
-  return shortened(name ?? (when === "failed" ? "rollback" : NAMELESS), VALUE_MAX);
+  return shortened(name ?? (when === "failed" ? "rollback" : NAMELESS));
 }
 
 /** What has run: a job with its first values, an action or a command. */
 function subjectOf(run: Run): string {
   if (run.job) {
-    const values = Object.values(run.started_with?.with ?? {}).filter((value) => typeof value === "string");
-    return [run.job, ...values.slice(0, 2).map((value) => shortened(value, VALUE_MAX))].join(" ");
+    return jobText(run);
   }
   const { type, schedule, trigger } = run.cause;
-  const isOwnText = type === "scaling" || isMessage(run) || isTerminal(run);
+  const isOwnText = type === "scaling" || isTerminal(run);
   return isOwnText
     ? stepText(run)
     : (run.steps.length > 1 && (schedule ?? trigger)) || shortened(stepText(run), SUBJECT_MAX);

@@ -3,7 +3,7 @@ import { Link } from "react-router";
 import { Icon } from "../../../components/Icon";
 import { Badge } from "../../../components/parts";
 import { countText, listText, plural } from "../../../lib/graphs/value";
-import { hostPath } from "../../../lib/navigation/paths";
+import { hostPath, pathAt } from "../../../lib/navigation/paths";
 import { type Cell, type Fold, folded, NO_TASK, type Row, type Shown } from "../../../lib/runs/overview/grid";
 import { stepName } from "../../../lib/runs/overview/title";
 import { toneOf } from "../../../lib/tone";
@@ -146,7 +146,11 @@ function Single({ row, run, shown, onShow }: Props & { row: Row }) {
   return (
     <tr>
       <th scope="row">
-        {row.isHost ? <Link to={hostPath(row.name)}>{row.name}</Link> : <span className="quiet">{row.name}</span>}
+        {row.isHost ? (
+          <Link to={pathAt(hostPath(row.name), run.created, run.finished)}>{row.name}</Link>
+        ) : (
+          <span className="quiet">{row.name}</span>
+        )}
       </th>
       {row.cells.map((cell, at) => (
         <Square

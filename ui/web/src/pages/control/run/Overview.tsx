@@ -2,6 +2,7 @@ import { SegmentedControl, TextInput } from "@mantine/core";
 import { useMemo, useState } from "react";
 import { Link } from "react-router";
 import { useQueryString } from "../../../components/hooks/useQueryString";
+import { TaskTable } from "../../../components/runs/TaskTable";
 import { countText } from "../../../lib/graphs/value";
 import { firstShown, passes, rowsOf, type Shown, TASKS_AT_ONCE, UNFOLDED_MAX } from "../../../lib/runs/overview/grid";
 import { isAsking } from "../../../lib/runs/questions";
@@ -73,6 +74,7 @@ export function Overview({ run, tasks }: { run: Run; tasks: Task[] }) {
           {asking.length > 1 && ` · ${countText(asking.length - 1)} more wait for an answer.`}
         </p>
       )}
+      {params.get("view") === "tasks" && <TaskTable run={String(run.id)} />}
       <div className={hasGrid ? "run-overview" : "run-overview alone"}>
         {hasGrid && (
           <div className="stack">
@@ -104,7 +106,7 @@ export function Overview({ run, tasks }: { run: Run; tasks: Task[] }) {
             {tasks.length >= TASKS_AT_ONCE && total > tasks.length && (
               <p className="quiet small">
                 The grid has {countText(tasks.length)} of {countText(total)} tasks.{" "}
-                <Link className="link" to={`/tasks?run=${run.id}`}>
+                <Link className="link" to="?view=tasks">
                   All tasks
                 </Link>
               </p>

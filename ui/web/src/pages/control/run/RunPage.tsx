@@ -12,7 +12,7 @@ import { placesOfRun } from "../../../lib/plane/rights";
 import { titleOf } from "../../../lib/runs/overview/title";
 import { runState } from "../../../lib/runs/questions";
 import { isTerminal } from "../../../lib/runs/runs";
-import { isMessage } from "../../../lib/triggers/messages";
+import { deliveryOf, isMessage, receiverOf } from "../../../lib/triggers/messages";
 import type { Run } from "../Runs";
 import { Approval } from "./Approval";
 import { CancelRun, PauseRun } from "./actions";
@@ -51,8 +51,8 @@ function OneRun({ id }: { id: number }) {
   return (
     <>
       <Head
-        title={titleOf(run, list)}
-        crumbs={CRUMBS}
+        title={isMessage(run) ? `Message to ${receiverOf(run)}` : titleOf(run, list)}
+        crumbs={isMessage(run) ? [{ to: "/notifications", text: "Receivers" }] : CRUMBS}
         actions={
           <>
             {isTerminal(run) && (
@@ -68,7 +68,7 @@ function OneRun({ id }: { id: number }) {
           </>
         }
       >
-        <Badge state={state} text={`Run ${run.id}`} />
+        <Badge state={state} text={isMessage(run) ? deliveryOf(run, list[0]).text : `Run ${run.id}`} />
       </Head>
       <span className="sr" role="status">
         {state.replaceAll("-", " ")}

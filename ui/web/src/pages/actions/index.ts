@@ -1,2 +1,0 @@
-export { ActionPage } from "./ActionPage";
-export { Actions } from "./Actions";

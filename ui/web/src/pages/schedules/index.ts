@@ -1,2 +1,0 @@
-export { SchedulePage } from "./SchedulePage";
-export { Schedules } from "./Schedules";
