@@ -16,6 +16,7 @@ mod host_keys;
 mod ids;
 mod incident;
 pub mod level;
+pub mod measures;
 mod name;
 mod notification;
 mod object;

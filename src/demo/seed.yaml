@@ -33,17 +33,6 @@ interval: 3s
 clusters: ["*"]
 ---
 kind: counter
-name: cpu
-description: How busy the cores are, computed with PromQL from the counter "linux"
-type: query
-query: |-
-  100 * sum by (node) (rate(node_cpu_seconds_total{mode!="idle"}[10s]))
-      / sum by (node) (rate(node_cpu_seconds_total[10s]))
-interval: 3s
-unit: "%"
-clusters: [web, shop]
----
-kind: counter
 name: memory
 description: Memory in use, read with a classic shell pipeline
 type: ssh
@@ -230,7 +219,8 @@ min: 1
 max: 4
 deploy: add-shop-host
 rules:
-  - {type: target, counter: cpu, value: 50}
+  - {type: target, measure: cpu, value: 50%}
+interval: 3s
 cooldown_out: 15s
 cooldown_in: 30s
 warm_up: 10s

@@ -43,7 +43,7 @@ impl From<ScalingMeasure> for ScalingMeasureFields {
     }
 }
 
-/// The text that peers of 0.2.0 evaluate for a measure. Later ones don't read it, so it stays when a formula is corrected.
+/// The text that peers of 0.2.0 evaluate for a measure. Later ones don't evaluate it, so it stays when a formula is corrected.
 fn text_for_old_peers(measure: HostMeasure) -> &'static str {
     match measure {
         HostMeasure::Cpu => {
@@ -56,16 +56,23 @@ fn text_for_old_peers(measure: HostMeasure) -> &'static str {
     }
 }
 
-pub(super) fn encode(mut policy: Box<ScalingPolicy>) -> EncodedSpec {
-    let mut expressions: BTreeMap<_, _> =
-        policy.expressions().map(|(purpose, text)| (purpose, text.to_string())).collect();
-    for (position, rule) in policy.rules.iter().enumerate() {
-        if let Some(MeasureSource::Host(measure)) = rule.measure().map(|measure| &measure.source) {
-            expressions.insert(Purpose::of_rule(position), text_for_old_peers(*measure).to_string());
+impl ScalingPolicy {
+    /// Its PromQL as it is stored. Unlike [`ScalingPolicy::expressions`], this is the same in all releases, so `apply` may compare it.
+    pub fn stored_expressions(&self) -> BTreeMap<Purpose, String> {
+        let mut expressions: BTreeMap<_, _> =
+            self.expressions().map(|(purpose, text)| (purpose, text.to_string())).collect();
+        for (position, rule) in self.rules.iter().enumerate() {
+            if let Some(MeasureSource::Host(measure)) = rule.measure().map(|measure| &measure.source) {
+                expressions.insert(Purpose::of_rule(position), text_for_old_peers(*measure).to_string());
+            }
         }
+        expressions
     }
+}
+
+pub(super) fn encode(mut policy: Box<ScalingPolicy>) -> EncodedSpec {
     let options = Options {
-        expressions,
+        expressions: policy.stored_expressions(),
         interval: policy.interval,
         unhealthy_for: policy.unhealthy_for,
         balancers: take(&mut policy.balancers),

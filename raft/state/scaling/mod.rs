@@ -449,7 +449,8 @@ impl State {
         let Some(old) = before else { return };
         let cluster = &old.cluster;
         let after = after.filter(|new| new.cluster == old.cluster);
-        let has_same_expressions = after.is_some_and(|new| new.expressions().eq(old.expressions()));
+        let has_same_expressions =
+            after.is_some_and(|new| new.stored_expressions() == old.stored_expressions());
         if !has_same_expressions {
             self.scaling.readings.remove(cluster);
         }

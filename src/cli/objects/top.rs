@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use clap::Args;
 use rscaler_client::Client;
+use rscaler_model::measures;
 use rscaler_types::{Kind, PromqlResult};
 use serde_json::{Value, json};
 
@@ -14,28 +15,8 @@ use crate::failure::{Done, Failure};
 use crate::list::{List, ListOptions};
 use crate::output::{self, Column, Format, field};
 
-/// The fields of a row, each with its expression. They are those of the list of hosts on the web page.
-const USAGES: [(&str, &str); 3] = [
-    (
-        "cpu",
-        r#"100 * clamp_min(1 - avg by (node) (irate(node_cpu_seconds_total{mode="idle"}[3m]))
-           / (sum by (node) (avg by (node, mode) (irate(node_cpu_seconds_total{cpu="0"}[3m])))
-              and on (node) node_cpu_seconds_total{mode="user", cpu="0"}
-              or group by (node) (node_cpu_seconds_total{mode="idle", cpu="0"}))
-           and on (node) node_cpu_seconds_total{mode="idle", cpu="0"}, 0)"#,
-    ),
-    (
-        "memory",
-        // The kernel counts the cache of ZFS as used, although it gives way.
-        "100 * (1 - sum by (node) (node_memory_MemAvailable_bytes + clamp_min(node_zfs_arc_size - node_zfs_arc_c_min, 0) \
-         or node_memory_MemAvailable_bytes) / sum by (node) (node_memory_MemTotal_bytes))",
-    ),
-    (
-        "disk",
-        "max by (node) (100 / (1 + node_filesystem_avail_bytes / (node_filesystem_size_bytes - node_filesystem_free_bytes)) >= 0 \
-         unless node_filesystem_readonly == 1)",
-    ),
-];
+/// The fields of a row that are named measures.
+const USAGES: [&str; 3] = ["cpu", "memory", "disk"];
 
 const COLUMNS: &[Column<Value>] = &[
     ("name", |it| field(it, "name")),
@@ -86,8 +67,8 @@ pub(crate) async fn top(client: &Client, format: Format, mut args: TopArgs) -> D
         live::add(client, Kind::Node, &mut hosts).await?;
         let row = |it: &Value| json!({"name": it["name"], "cluster": it["cluster"], "state": it["state"], "stage": it["status"]["stage"], "out_of_service": it["status"]["out_of_service"]});
         let mut rows: Vec<Value> = hosts.iter().map(row).collect();
-        for (usage, expression) in USAGES {
-            let values = by_label(client, expression, "node").await?;
+        for usage in USAGES {
+            let values = by_label(client, &measures::latest(usage, "3m"), "node").await?;
             for row in &mut rows {
                 row[usage] = json!(values.get(&field(row, "name")));
             }

@@ -338,21 +338,51 @@ mod tests {
     #![allow(clippy::unwrap_used)]
 
     use rscaler_labels::Labels;
+    use rscaler_model::HostMeasure;
     use rscaler_promql::{Memory, Options, Query, Value};
 
-    #[test]
-    fn a_host_that_stores_only_idle_time_does_not_count_as_idle() {
-        let mut store = Memory::default();
-        for (node, mode, seconds) in [("all", "idle", 1.0), ("all", "user", 3.0), ("idle-only", "idle", 1.0)]
-        {
-            let labels = [("__name__", "node_cpu_seconds_total"), ("node", node), ("mode", mode)];
-            store.add(Labels::new(labels), [(0, 0.0), (4000, seconds)]);
-        }
-        let query = Query::parse(rscaler_model::HostMeasure::Cpu.expression()).unwrap();
-        let Value::Vector(_, series) = query.instant(&store, 4000, &Options::default()).unwrap().value else {
+    fn values_of(measure: HostMeasure, store: &Memory) -> Vec<String> {
+        let query = Query::parse(measure.expression()).unwrap();
+        let Value::Vector(_, series) = query.instant(store, 4000, &Options::default()).unwrap().value else {
             panic!("the result is no vector");
         };
-        let values = Vec::from_iter(series.iter().map(|(labels, value)| (labels.get("node"), *value)));
-        assert_eq!(values, [("all", 75.0)]);
+        let mut values =
+            Vec::from_iter(series.iter().map(|(it, value)| format!("{} {value}", it.get("node"))));
+        values.sort();
+        values
+    }
+
+    #[test]
+    fn a_host_whose_agent_drops_modes_or_processors_does_not_count_as_idle() {
+        let mut store = Memory::default();
+        for (node, cpu, mode, seconds) in [
+            ("all", "0", "idle", 1.0),
+            ("all", "0", "user", 3.0),
+            ("idle-only", "0", "idle", 1.0),
+            ("sum", "", "idle", 4.0),
+            ("sum", "", "user", 12.0),
+            ("sum-of-idle", "", "idle", 4.0),
+        ] {
+            let labels =
+                [("__name__", "node_cpu_seconds_total"), ("node", node), ("cpu", cpu), ("mode", mode)];
+            store.add(Labels::new(labels), [(0, 0.0), (4000, seconds)]);
+        }
+        assert_eq!(values_of(HostMeasure::Cpu, &store), ["all 75", "idle-only 75", "sum 75"]);
+    }
+
+    #[test]
+    fn the_cache_of_zfs_is_no_used_memory() {
+        let mut store = Memory::default();
+        for (node, metric, bytes) in [
+            ("plain", "node_memory_MemTotal_bytes", 8.0),
+            ("plain", "node_memory_MemAvailable_bytes", 2.0),
+            ("zfs", "node_memory_MemTotal_bytes", 8.0),
+            ("zfs", "node_memory_MemAvailable_bytes", 2.0),
+            ("zfs", "node_zfs_arc_size", 3.0),
+            ("zfs", "node_zfs_arc_c_min", 1.0),
+        ] {
+            store.add(Labels::new([("__name__", metric), ("node", node)]), [(4000, bytes)]);
+        }
+        assert_eq!(values_of(HostMeasure::Memory, &store), ["plain 75", "zfs 50"]);
     }
 }

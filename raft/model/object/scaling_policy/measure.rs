@@ -1,11 +1,12 @@
 //! What a scaling policy measures: counters, and expressions that a peer evaluates.
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
 use serde::{Deserialize, Serialize};
 
 use crate::level::SCALING;
-use crate::{Aggregate, Name, old_forms, stored};
+use crate::{Aggregate, Name, measures, old_forms, stored};
 
 /// What a rule measures: one value for the cluster.
 #[stored(fields = 2, form = old_forms::ScalingMeasure)]
@@ -60,19 +61,16 @@ impl HostMeasure {
         }
     }
 
-    /// Its formula. A correction here reaches all saved policies. It must not change what [`is_share`] says of the text.
+    /// Its formula. A correction of that reaches all saved policies, and must leave it a share for [`is_share`].
     pub fn expression(self) -> &'static str {
-        match self {
-            // `irate` fits any interval of the counter. Its range would keep the last value of a silent host, so `and` drops that.
-            // It also drops a host that stores only idle time, which would always read 0 %.
-            HostMeasure::Cpu => {
-                r#"100 * (1 - sum by (node) (irate(node_cpu_seconds_total{mode="idle"}[5m])) / sum by (node) (irate(node_cpu_seconds_total[5m]))) and on (node) node_cpu_seconds_total{mode="user"}"#
-            }
-            HostMeasure::Memory => {
-                "100 * (1 - max by (node) (node_memory_MemAvailable_bytes) / max by (node) (node_memory_MemTotal_bytes))"
-            }
-            HostMeasure::Load => "max by (node) (node_load1)",
-        }
+        static FORMULAS: LazyLock<[String; 3]> = LazyLock::new(|| {
+            // The window fits any interval of the counter.
+            let formulas = HostMeasure::ALL.map(|measure| measures::latest(measure.as_str(), "5m"));
+            // Policies have always worked with agents that add up all processors, and so drop the label. One cluster can afford the
+            // slower search. The last selector keeps the label, because a sum of idle time alone tells nothing.
+            formulas.map(|formula| formula.replacen(r#"cpu="0""#, r#"cpu=~"0|""#, 2))
+        });
+        &FORMULAS[self as usize]
     }
 }
 
@@ -161,6 +159,13 @@ pub fn is_share(expression: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn each_measure_of_hosts_is_a_share_in_all_releases() {
+        for measure in HostMeasure::ALL {
+            assert!(is_share(measure.expression()) && !measure.expression().contains('$'), "{measure:?}");
+        }
+    }
 
     #[test]
     fn only_an_average_or_a_ratio_is_a_share() {

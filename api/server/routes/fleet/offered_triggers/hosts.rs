@@ -2,14 +2,6 @@
 
 use super::{HOST_DOWN, Offer, USUAL, evidence};
 
-/// In percent, as `df` computes it. Images are always full.
-macro_rules! disk_used {
-    () => {
-        r#"100 * (node_filesystem_size_bytes{fstype!~"iso9660|udf|squashfs|erofs|cramfs"} - node_filesystem_free_bytes)
-  / (node_filesystem_size_bytes - node_filesystem_free_bytes + node_filesystem_avail_bytes > 0)"#
-    };
-}
-
 macro_rules! disk_left {
     () => {
         r#"{{ with printf "node_filesystem_avail_bytes{node=%q,mountpoint=%q}" $labels.node $labels.mountpoint | query }}, {{ . | first | value | humanize1024 }}B left{{ end }}"#
@@ -67,8 +59,8 @@ pub(crate) const OF_HOSTS: &[Offer] = &[
         title: "Disk filling",
         description: "A file system has been more than 90 % full for 5 minutes.",
         expr: concat!(
-            disk_used!(),
-            " > 90",
+            // Not `$disk`: an alert must not end because its disk has become read-only.
+            "$filesystem > 90",
             once_for_each_disk!(),
             unless_told_by!("disk-full", "node, mountpoint")
         ),
@@ -80,10 +72,7 @@ pub(crate) const OF_HOSTS: &[Offer] = &[
         id: "memory",
         title: "Memory running out",
         description: "More than 90 % of a host's memory has been in use for 5 minutes.",
-        // The kernel counts the cache of ZFS as used, although it gives way.
-        expr:
-            "100 * (1 - (node_memory_MemAvailable_bytes + clamp_min(node_zfs_arc_size - node_zfs_arc_c_min, 0)
-  or node_memory_MemAvailable_bytes) / node_memory_MemTotal_bytes) > 90",
+        expr: "$memory > 90",
         summary: r#"{{ printf "%.0f" $value }} % of the memory is in use{{ with printf "node_memory_MemTotal_bytes{node=%q} * (1 - %.6f / 100)" $labels.node $value | query }}, {{ . | first | value | humanize1024 }}B left{{ end }}"#,
         evidence: Some(evidence::largest_programs),
         ..USUAL
@@ -93,7 +82,7 @@ pub(crate) const OF_HOSTS: &[Offer] = &[
         title: "Disk full",
         description: "A file system has been more than 98 % full for a minute.",
         severity: "critical",
-        expr: concat!(disk_used!(), " > 98", once_for_each_disk!()),
+        expr: concat!("$filesystem > 98", once_for_each_disk!()),
         summary: concat!("{{ $labels.mountpoint }} is full", disk_left!()),
         evidence: Some(evidence::largest_directories),
         hold: "1m",
@@ -255,7 +244,7 @@ pub(crate) const OF_HOSTS: &[Offer] = &[
         id: "cpu",
         title: "CPU saturated",
         description: "The processors of a host have been more than 95 % busy for 30 minutes.",
-        expr: r#"100 * (1 - avg by (node, cluster) (rate(node_cpu_seconds_total{mode="idle"}[2m]))) > 95"#,
+        expr: "$cpu > 95",
         summary: r#"the processors are {{ printf "%.0f" $value }} % busy"#,
         hold: "30m",
         interval: "1m",

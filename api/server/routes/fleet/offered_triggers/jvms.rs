@@ -62,7 +62,7 @@ pub(crate) const OF_JVMS: &[Offer] = &[
         id: "jvm-heap",
         title: "Heap running out",
         description: "More than 90 % of a JVM's heap has been in use for 5 minutes.",
-        expr: r#"100 * jvm_memory_used_bytes{area="heap"} / (jvm_memory_max_bytes{area="heap"} > 0) > 90"#,
+        expr: "$heap > 90",
         summary: r#"JVM {{ $labels.instance }} uses {{ printf "%.0f" $value }} % of its heap{{ with printf "jvm_memory_max_bytes{area='heap',instance=%q}" $labels.instance | query }} of {{ . | first | value | humanize1024 }}B{{ end }}"#,
         ..USUAL
     },

@@ -11,6 +11,7 @@ pub(super) use self::jvms::{OF_JVMS, with_thread_dump};
 pub(super) const HOST_DOWN: &str = "host-down";
 
 /// In its texts, `$linux` and `$jvm` keep the series of the counters of that type, and `$name` is the name of the trigger.
+/// The name of a measure, such as `$cpu`, is its formula.
 pub(crate) struct Offer {
     pub(super) id: &'static str,
     pub(super) title: &'static str,
@@ -29,6 +30,7 @@ pub(crate) struct Offer {
 /// A text of an offer, for the trigger of this name.
 pub(super) fn fill(text: &str, name: &str) -> String {
     let of_type = |kind: &str| format!("and on (job) rscaler_counter_info{{type='{kind}'}}");
+    let text = rscaler_model::measures::expand(text, "2m");
     text.replace("$linux", &of_type("linux")).replace("$jvm", &of_type("jvm")).replace("$name", name)
 }
 
