@@ -398,6 +398,11 @@ fn graphs_keep_their_style_axis_and_legend() {
         (series(json!({"drawStyle": "points"})), "draw", json!("points")),
         (json!({"type": "status-history"}), "draw", json!("states")),
         (json!({"type": "barchart", "targets": [{"expr": "up", "instant": true}]}), "type", json!("bars")),
+        (json!({"type": "stat"}), "draw", json!("lines")),
+        (json!({"type": "stat", "options": {"graphMode": "none"}}), "draw", Value::Null),
+        (json!({"type": "stat", "targets": [{"expr": "up", "instant": true}]}), "draw", Value::Null),
+        (json!({"type": "singlestat"}), "draw", Value::Null),
+        (json!({"type": "singlestat", "sparkline": {"show": true}}), "draw", json!("lines")),
         (json!({"type": "stat", "timeShift": "1d"}), "shift", json!("1d")),
         (
             json!({"type": "stat", "transformations": rename}),

@@ -132,6 +132,7 @@ fn singlestat(old: &Value, notes: &mut Notes) -> Value {
         "options": {
             "reduceOptions": {"calcs": [calculation(text(&old["valueName"]))], "fields": old["tableColumn"]},
             "colorMode": if is_colored { "value" } else { "none" },
+            "graphMode": if old["sparkline"]["show"] == true { "area" } else { "none" },
             "textMode": if old["valueName"] == "name" { "name" } else { "auto" },
         },
         "fieldConfig": {"defaults": defaults},
@@ -156,7 +157,11 @@ fn field_options(old: &Value) -> Value {
     });
     let overrides = old["fieldConfig"].get("overrides").unwrap_or(&given["overrides"]);
     json!({
-        "options": {"reduceOptions": {"calcs": given["calcs"]}, "colorMode": old["options"]["colorMode"]},
+        "options": {
+            "reduceOptions": {"calcs": given["calcs"]},
+            "colorMode": old["options"]["colorMode"],
+            "graphMode": old["options"]["graphMode"],
+        },
         "fieldConfig": {"defaults": defaults, "overrides": overrides},
     })
 }

@@ -77,6 +77,14 @@ fn content(source: &Value, notes: &mut Notes) -> Result<Panel, String> {
             }
         }
     }
+    // Grafana draws a trend unless it is switched off, or there is only one point. That of a name would say nothing.
+    if source["type"] == "stat"
+        && source["options"]["graphMode"] != "none"
+        && panel.shows != Some(NumberContent::Name)
+        && targets.iter().any(|it| !it.query.instant && !it.is_table)
+    {
+        panel.draw = Some(DrawStyle::Lines);
+    }
     let sums_points = panel.statistics.iter().chain(&panel.reduce).any(|it| *it == Reduction::Sum);
     panel.step = queries::step(source, &targets, sums_points, notes);
     panel.queries = targets.into_iter().map(|it| it.query).collect();

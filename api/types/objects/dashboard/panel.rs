@@ -45,7 +45,7 @@ pub struct Panel {
     pub max: Option<f64>,
     /// For a graph: draws the series on top of each other.
     pub stack: Option<Stacking>,
-    /// For a graph: how it draws its series. Default: `lines`.
+    /// For a graph: how it draws its series. Default: `lines`. With `lines`, a number has a trend line behind its value.
     pub draw: Option<DrawStyle>,
     /// For a graph: whether its left axis is logarithmic. Values of 0 and below are then drawn at the lower end.
     #[serde(default, skip_serializing_if = "Not::not")]
