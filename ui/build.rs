@@ -17,11 +17,14 @@ fn main() {
         "package.json",
         "package-lock.json",
         "openapi.json",
-        "generate-kinds.js",
+        "generate.js",
         "tsconfig.json",
         "vite.config.ts",
         // The page looks for JVMs with the script of the command line.
         "../../src/cli/fleet/add_nodes/find_jvms.sh",
+        // It offers the named measures, and those of the packs.
+        "../../raft/model/measures/measures.txt",
+        "../../api/documents/packs",
     ] {
         println!("cargo::rerun-if-changed=web/{watched}");
     }

@@ -1,6 +1,7 @@
 import type { Page } from "@playwright/test";
 import { BUILT_IN } from "../src/lib/dashboards/builtIn";
-import { diskUsed } from "../src/lib/dashboards/builtIn/linux";
+import { MEASURES } from "../src/lib/promql/builder";
+import { formulaOf, measured, NAMED } from "../src/lib/promql/measures";
 import { accessible, ask, expect, logIn, PASSWORD, peer, plan, test, visit } from "./fixture";
 
 const panel = (page: Page, name: string) => page.getByRole("region", { name, exact: true });
@@ -96,7 +97,8 @@ test("variables follow each other and the address, and only panels in sight are 
 test("a panel of the host's dashboard is shown large, and added to another", async ({ page }) => {
   await ask("POST", "dashboards", { name: "pinned" });
   await logIn(page, "ada", 0, "/dashboards/built-in/host?from=-5m&var-node=web00");
-  await expect(panel(page, "Memory used")).toContainText("%");
+  await expect(page).toHaveURL(/\/hosts\/web00\?from=-5m$/);
+  await expect(panel(page, "Memory")).toContainText("total");
   await accessible(page);
   await button(page, "Menu of Memory").click();
   await page.getByRole("menuitem", { name: "View large" }).click();
@@ -144,21 +146,28 @@ test("the admin of one cluster makes a trigger of a panel, and is told which clu
 }) => {
   await ask("POST", "users", { name: "wanda", password: PASSWORD, grants: [{ role: "admin", clusters: ["web"] }] }, 0);
   await logIn(page, "wanda", 0, "/hosts/web00");
-  await page.getByRole("link", { name: "Open as a dashboard" }).click();
-  await button(page, "Menu of Fullest disk").click();
+  await expect(page.getByRole("button", { name: /^Last 1?5 min/ }), "the range fits a new host").toBeVisible();
+  await page.getByRole("link", { name: "Copy to a new dashboard" }).click();
+  await expect(panel(page, "Memory used")).toContainText("%");
+  await page.goBack();
+  await button(page, "Menu of Disk space").click();
   await page.getByRole("menuitem", { name: "Alert on this" }).click();
   await page.getByRole("textbox", { name: "Name", exact: true }).fill("of-a-panel");
   await page.getByRole("textbox", { name: "Threshold" }).fill("100");
   await button(page, "Create trigger").click();
   await expect(page).toHaveURL(/triggers\/of-a-panel/);
   await page.goto(`${peer(0)}/dashboards/built-in/cluster?var-cluster=theirs`);
-  await expect(page.getByText("your role does not cover it")).toBeVisible();
+  await expect(page).toHaveURL(/\/clusters\/theirs/);
+  await expect(page.getByText("There is no such cluster")).toBeVisible();
   expect((await ask("DELETE", "triggers/of-a-panel")).ok).toBe(true);
 });
 
 test("a disk is as full as df says, and left out if it is read-only or has no size", async () => {
   const percent = async (disk: Record<string, number>) => {
-    const query = diskUsed("").replace(/node_filesystem_([a-z]+)\w*\{.*?\}/g, (_, name) => `vector(${disk[name]})`);
+    const query = formulaOf(NAMED.disk, 'a="b"').replace(
+      /node_filesystem_([a-z]+)\w*\{.*?\}/g,
+      (_, name) => `vector(${disk[name]})`,
+    );
     const answer = await fetch(`${peer(0)}/prometheus/api/v1/query?${new URLSearchParams({ query })}`, {
       headers: { authorization: `Bearer ${plan.token}` },
     });
@@ -171,7 +180,7 @@ test("a disk is as full as df says, and left out if it is read-only or has no si
   expect(await percent({ size: 0, free: 0, avail: 0, readonly: 0 })).toBeUndefined();
 });
 
-test("a peer accepts each built-in dashboard, and each of its queries", async () => {
+test("a peer accepts each built-in dashboard, each of its queries, and each measure", async () => {
   const all = Object.values(BUILT_IN);
   const applied = await ask(
     "POST",
@@ -180,7 +189,8 @@ test("a peer accepts each built-in dashboard, and each of its queries", async ()
   );
   expect(applied.status, await applied.text()).toBe(200);
   const panels = all.flatMap(({ rows = [] }) => rows.flatMap((row) => row.panels));
-  for (const { expr } of panels.flatMap(({ queries = [] }) => queries)) {
+  const exprs = panels.flatMap(({ queries = [] }) => queries.map(({ expr }) => expr));
+  for (const expr of [...exprs, ...MEASURES.map((one) => measured(one, ""))]) {
     const query = encodeURIComponent(expr.replaceAll("$__rate_interval", "1m"));
     const answer = await fetch(`${peer(0)}/prometheus/api/v1/query?query=${query}`, {
       headers: { authorization: `Bearer ${plan.token}` },

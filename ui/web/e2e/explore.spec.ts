@@ -112,7 +112,7 @@ test("the address of a counter fills the query, which can then be changed like a
   await expect(page.locator(".legend button")).toHaveCount(0);
 });
 
-test("a host's dashboard marks its own firings, in one request, until they are hidden", async ({ page }) => {
+test("a host's page marks its own firings once, in one request, until they are hidden", async ({ page }) => {
   const when = [{ counter: METRIC, op: ">", threshold: 1000 }];
   await ask("PUT", "triggers/marked", { name: "marked", cluster: "web", per: "node", for: "0s", when }, 0);
   await ask("POST", "samples", { samples: [{ counter: METRIC, node: "web02", v: 2000 }] }, 0);
@@ -122,7 +122,9 @@ test("a host's dashboard marks its own firings, in one request, until they are h
   await logIn(page, "vera", 0, "/dashboards/built-in/host?var-cluster=web&var-node=web02&refresh=off");
   const mark = (panel: string) => page.getByRole("region", { name: panel, exact: true }).locator(".marks > *");
   await expect(mark("CPU")).toHaveCount(1);
-  await mark("Memory").hover();
+  await expect(page.getByRole("region", { name: "Memory", exact: true })).toContainText("total");
+  await expect(page.locator(".marks")).toHaveCount(1);
+  await mark("CPU").hover();
   await expect(page.getByRole("tooltip")).toContainText("Trigger marked fired");
   expect(asked.map((url) => new URL(url).searchParams.get("node"))).toEqual(["web02"]);
   await accessible(page);

@@ -39,17 +39,19 @@ test("an import reads the job that has the metrics, and its repeats and columns 
     targets: [{ expr: `count(${load})`, format: "table" }],
     fieldConfig: { overrides: names },
   };
+  const stat = { type: "stat", title: "Load", gridPos: { y: 9, w: 6, h: 4 }, targets: [{ expr: "max(node_load1)" }] };
   const query = 'query_result(node_load1{job="theirs"})';
   const cluster = { name: "cluster", type: "query", query, regex: '/cluster="([^"]+)"/', includeAll: true };
   await logIn(page, "ada", 0, "/dashboards");
   await page.getByRole("link", { name: "Import from Grafana" }).click();
   await page
     .getByLabel("Or paste its JSON")
-    .fill(JSON.stringify({ title: "Mapped", panels: [table], templating: { list: [cluster] } }));
+    .fill(JSON.stringify({ title: "Mapped", panels: [table, stat], templating: { list: [cluster] } }));
   await page.getByRole("button", { name: "Continue" }).click();
   await expect(page.getByRole("checkbox", { name: /in place of theirs/ })).toBeChecked();
   await page.getByRole("button", { name: "Import" }).click();
   await expect(page.getByRole("region", { name: "In web" }).getByRole("columnheader")).toHaveText("Hosts");
+  await expect(page.getByRole("region", { name: "Load" }).locator(".board-trend path")).toHaveAttribute("d", /^M/);
 
   await page.getByRole("link", { name: "Edit" }).click();
   await page.getByRole("button", { name: "Edit In $cluster" }).click();
@@ -64,5 +66,6 @@ test("an import reads the job that has the metrics, and its repeats and columns 
   expect(saved.variables[0].query).not.toContain("theirs");
   expect(saved.rows[0].panels).toMatchObject([
     { repeat: "cluster", per_row: 2, columns: [{ query: 1, name: "Machines" }] },
+    { draw: "lines" },
   ]);
 });

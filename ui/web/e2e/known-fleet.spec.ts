@@ -190,7 +190,7 @@ async function figuresOf(name: BuiltInName, chosen: Record<string, string>, only
 async function listedCpu() {
   const range = { from: String(end - RANGE_MS), to: String(end) };
   const { series } = await page.client.fetchQuery(
-    page.instantQuery(page.CPU.expression('cluster=~"zoo.*"'), { range }),
+    page.instantQuery(page.latest(page.NAMED.cpu, 'cluster=~"zoo.*"'), { range }),
   );
   return Object.fromEntries(series.map(({ labels, points }) => [labels["node"], Number(points[0]?.[1]?.toFixed(2))]));
 }
@@ -315,8 +315,9 @@ test("each panel of the built-in dashboards shows the known values", async () =>
   expect.soft(await figuresOf("cluster", { cluster: "zoo-jitter" }, "By CPU"), "timestamps that jitter").toEqual({
     "By CPU": { late: 30, early: 30, "idle-only": 30 },
   });
-  expect.soft(await figuresOf("host", { cluster: "zoo-jitter", node: "late" }, "CPU used")).toEqual({ "CPU used": 30 });
-  expect.soft(await figuresOf("host", { cluster: "zoo-jitter", node: "idle-only" }, "CPU used")).toEqual({});
+  for (const node of ["late", "idle-only"]) {
+    expect.soft(await figuresOf("host", { cluster: "zoo-jitter", node }, "CPU used"), node).toEqual({ "CPU used": 30 });
+  }
   const listed = { steady: 30, sudden: 90, new: 30, late: 30, early: 30, "idle-only": 30 };
   expect.soft(await listedCpu(), "the list of hosts").toEqual(listed);
   const ofZfs = (only: string) => figuresOf("host", { cluster: "tank", node: "zfs" }, only);

@@ -29,6 +29,8 @@ it.each([
   ["/tasks?run=7&node=web01", "/runs/7?view=tasks&node=web01"],
   ["/tasks?node=web01&state=lost", "/hosts/web01?view=tasks&state=lost"],
   ["/tasks?peer=2", "/peers?view=tasks&peer=2"],
+  ["/dashboards/built-in/host?var-cluster=web&var-node=web01&from=-6h", "/hosts/web01?from=-6h"],
+  ["/dashboards/built-in/cluster?var-cluster=web", "/clusters/web"],
   ["/monitor?cluster=web&from=-6h", "/clusters/web?from=-6h"],
   ["/monitor?cluster=web&node=web01", "/hosts/web01"],
   ["/monitor?node=web01&jvm=shop&from=-6h", "/nodes/web01/jvms/shop?view=graphs&from=-6h"],

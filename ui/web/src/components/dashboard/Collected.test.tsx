@@ -4,7 +4,7 @@ import { rendered } from "../rendered";
 vi.stubGlobal("location", { hash: "", origin: "http://here", hostname: "here", pathname: "/", search: "" });
 vi.mock("../../api/rights", () => ({ useMay: () => true, useRights: () => () => true }));
 const { labelValues } = await import("../../api/promql");
-const { objects, oneNode } = await import("../../api/queries");
+const { objects } = await import("../../api/queries");
 const { suggestions } = await import("../../api/suggestions");
 const { Collected } = await import("./Collected");
 
@@ -26,20 +26,4 @@ it.each([
     ],
   );
   expect(text).toContain(button);
-});
-
-it("does not wait for the readings of a host in another cluster", () => {
-  const range = { from: "-1h", to: "now" };
-  const { text } = rendered(
-    <Collected name="host" subject={{ cluster: "shop", node: "web01" }} range={range}>
-      graphs
-    </Collected>,
-    [
-      [labelValues("__name__", { match: '{"node_memory_MemTotal_bytes", cluster="shop", node="web01"}', range }), []],
-      [objects("counter"), [{ name: "linux", type: "linux", clusters: ["*"] }]],
-      [objects("cluster"), [{ name: "shop" }, { name: "web" }]],
-      [oneNode("web01"), { name: "web01", cluster: "web" }],
-    ],
-  );
-  expect(text).toContain("web01 is not in the cluster shop. Choose the cluster web.");
 });

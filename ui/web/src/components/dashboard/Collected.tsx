@@ -79,23 +79,16 @@ export function Collected({ name, subject, range, children }: Props) {
     placeholderData: keepPreviousData,
     refetchInterval: ({ state }) => (state.data?.length || !isRelative(range) ? false : counter ? 2000 : 30_000),
   });
-  const clusters = useQuery(objects("cluster")).data;
-  const ownCluster = useClusterOf({ node: subject.node });
   const seesPeers = useMay("viewer");
   if (name === "control-plane" && !seesPeers) {
     return <Empty title="Your role is limited to some hosts, so you can't see the metrics of the peers." />;
   }
   if (!probe.data?.length) {
-    const why =
-      cluster && clusters?.every((one) => one.name !== cluster) ? (
-        <Empty title={`There is no cluster ${cluster}, or your role does not cover it.`} />
-      ) : ownCluster && ownCluster !== cluster ? (
-        <Empty title={`${subject.node} is not in the cluster ${cluster}. Choose the cluster ${ownCluster}.`} />
-      ) : counter ? (
-        <Awaited source={source} counter={counter.name} range={range} />
-      ) : (
-        <Offer source={source} cluster={cluster} />
-      );
+    const why = counter ? (
+      <Awaited source={source} counter={counter.name} range={range} />
+    ) : (
+      <Offer source={source} cluster={cluster} />
+    );
     return (
       <Loaded query={probe} lines={2}>
         {() => (

@@ -1,7 +1,9 @@
 import { useMemo } from "react";
 import { Link } from "react-router";
+import { useMay } from "../../api/rights";
 import { BUILT_IN } from "../../lib/dashboards/builtIn";
-import { type BuiltInName, builtInPath, parameterOf } from "../../lib/dashboards/paths";
+import { copyOf } from "../../lib/dashboards/edit";
+import { type BuiltInName, NEW_DASHBOARD, parameterOf } from "../../lib/dashboards/paths";
 import { resolveVariables } from "../../lib/dashboards/variables";
 import { searchOf } from "../../lib/graphs/range";
 import { useView } from "../graph/view";
@@ -29,6 +31,7 @@ export default function Embedded({ name, values = {}, view: given, openRow, arra
       rows: rows.map((row) => (openRow && row.title === openRow ? { ...row, collapsed: false } : row)),
     };
   }, [name, openRow]);
+  const mayCreate = useMay("admin", "somewhere");
   const cluster = useClusterOf(values);
   const known = Object.entries({ ...values, cluster }).flatMap(([key, value]) =>
     value ? [[parameterOf(key), value]] : [],
@@ -47,12 +50,15 @@ export default function Embedded({ name, values = {}, view: given, openRow, arra
     <Collected key={search} name={name} subject={values} range={view.range}>
       <div className="board">
         <Rows dashboard={dashboard} board={{ view, variables, cluster }} arrange={arrange} />
-        <Link
-          className="link small push"
-          to={`${builtInPath(name)}?${[search, searchOf(view.range)].filter(Boolean).join("&")}`}
-        >
-          Open as a dashboard
-        </Link>
+        {mayCreate && (
+          <Link
+            className="link small push"
+            to={`${NEW_DASHBOARD}?${[search, searchOf(view.range)].filter(Boolean).join("&")}`}
+            state={{ start: copyOf(BUILT_IN[name]) }}
+          >
+            Copy to a new dashboard
+          </Link>
+        )}
       </div>
     </Collected>
   );

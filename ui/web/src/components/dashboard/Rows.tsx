@@ -14,11 +14,13 @@ interface Props {
   dashboard: Dashboard;
   board: Board;
   onEdit?: ((spot: Spot) => void) | undefined;
-  /** Lays out the graphs of the first row, in place of that row. */
+  /** Lays out the graphs of the first row, in place of that row. Only the first of them then has marks. */
   arrange?: Arrange | undefined;
 }
 
 export type Arrange = (graphs: ReactNode[]) => ReactNode;
+
+const isGraph = ({ panel }: ShownPanel) => panel.type === "graph";
 
 /** The rows of a dashboard, and the panel that the address asks to see large. */
 export function Rows({ dashboard, board, onEdit, arrange }: Props) {
@@ -41,7 +43,7 @@ export function Rows({ dashboard, board, onEdit, arrange }: Props) {
     </PanelCard>
   );
   return (
-    <BoardMarks dashboard={dashboard} board={board}>
+    <BoardMarks dashboard={dashboard} board={board} marked={arrange && rows[0]?.panels.find(isGraph)?.panel.title}>
       {rows.map((row) => (
         <Foldable key={`${row.index} ${row.copy}`} shown={row}>
           {row.notes.map((note) => (
@@ -50,7 +52,7 @@ export function Rows({ dashboard, board, onEdit, arrange }: Props) {
             </p>
           ))}
           {arrange && row.index === 0 ? (
-            arrange(row.panels.filter(({ panel }) => panel.type === "graph").map((one) => card(row, one)))
+            arrange(row.panels.filter(isGraph).map((one) => card(row, one)))
           ) : (
             <Grid panels={row.panels.map(({ panel }) => panel)}>
               {(_, at) => row.panels[at] && card(row, row.panels[at])}

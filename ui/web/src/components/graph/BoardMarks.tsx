@@ -1,28 +1,28 @@
 import { useQuery } from "@tanstack/react-query";
-import { type ReactNode, useCallback, useMemo, useState } from "react";
+import { type ReactNode, useCallback, useEffect, useMemo, useRef, useState } from "react";
 import { MARKS_MAX, marks } from "../../api/marks";
 import type { Dashboard } from "../../lib/dashboards/types";
 import { markScope } from "../../lib/graphs/markScope";
 import { MARK_TYPES, type MarkType, markFrom } from "../../lib/graphs/marks";
-import { refreshOf } from "../../lib/graphs/range";
+import { fitting, refreshOf, resolve } from "../../lib/graphs/range";
 import { onceEach } from "../../lib/promql/lines";
 import type { Board } from "../dashboard/useBoard";
 import { Words } from "../parts";
-import { BoardContext } from "./boardContext";
+import { BoardContext, type Report } from "./boardContext";
 import "./Marks.css";
 
 const TYPES = Object.keys(MARK_TYPES) as MarkType[];
 
-/** Reads the marks for all graphs of a dashboard. Above them it shows a switch for each type, and the notes that they share. */
-export function BoardMarks({
-  dashboard,
-  board,
-  children,
-}: {
+interface Props {
   dashboard: Dashboard;
   board: Board;
+  /** The title of the only graph that has marks. By default all do. */
+  marked?: string | undefined;
   children: ReactNode;
-}) {
+}
+
+/** Reads the marks for all graphs of a dashboard. Above them it shows a switch for each type, and the notes that they share. */
+export function BoardMarks({ dashboard, board, marked, children }: Props) {
   const { params, range, change } = board.view;
   const hasGraph = dashboard.rows?.some(({ panels }) => panels.some(({ type }) => type === "graph")) === true;
   const shown = TYPES.filter((type) => params.get("marks")?.split(",").includes(type) ?? true);
@@ -30,20 +30,23 @@ export function BoardMarks({
     const next = TYPES.filter((one) => shown.includes(one) !== (one === type));
     change({ marks: next.length === TYPES.length ? null : next.join() || "none" }, true);
   };
-  const scope = markScope(board.variables, board.cluster);
+  const [byGraph, setByGraph] = useState<Record<string, Report | null>>({});
+  const setReport = useCallback((id: string, one: Report | null) => setByGraph((all) => ({ ...all, [id]: one })), []);
+  const reports = Object.values(byGraph).filter((one) => one !== null);
+  useFit(reports, board.view);
+  const drawn = reports.flatMap(({ places }) => places);
+  const scope = markScope(board.variables, board.cluster, drawn);
   const { data, error } = useQuery({
     ...marks({ ...scope, type: shown.join() }, range),
     enabled: hasGraph && scope !== null && shown.length > 0,
     refetchInterval: refreshOf(board.view),
   });
-  const [notesOfGraphs, setNotesOfGraphs] = useState<Record<string, string[]>>({});
-  const setNotes = useCallback(
-    (graph: string, notes: string[]) => setNotesOfGraphs((before) => ({ ...before, [graph]: notes })),
-    [],
-  );
-  const shared = useMemo(() => ({ marks: data?.items.map(markFrom) ?? [], setNotes }), [data, setNotes]);
+  const shared = useMemo(() => {
+    const all = data?.items.map(markFrom) ?? [];
+    return { marksOn: (title: string) => (title === (marked ?? title) ? all : []), setReport };
+  }, [data, marked, setReport]);
   const notes = [
-    ...onceEach(Object.values(notesOfGraphs).flat()),
+    ...onceEach(reports.flatMap((one) => one.notes)),
     ...(data?.next ? [`Only the newest ${MARKS_MAX} marks are shown. Zoom in, or hide a type.`] : []),
     ...(error ? [`The marks could not be read: ${error.message}`] : []),
   ];
@@ -77,4 +80,20 @@ export function BoardMarks({
       <BoardContext value={shared}>{children}</BoardContext>
     </div>
   );
+}
+
+/** Shortens the usual range once, if the samples of all graphs in sight have only just begun. */
+function useFit(reports: Report[], { range, shorten }: Board["view"]): void {
+  const isDone = useRef(false);
+  useEffect(() => {
+    const firsts = reports.flatMap(({ first }) => first ?? []);
+    if (!isDone.current && firsts.length > 0 && reports.every(({ first }) => first !== undefined)) {
+      isDone.current = true;
+      const { from, to } = resolve(range, Date.now());
+      const shorter = range.from.startsWith("-") && fitting(Math.min(...firsts), from, to);
+      if (shorter) {
+        shorten({ from: shorter.from, to: "now" });
+      }
+    }
+  });
 }

@@ -3,7 +3,6 @@ import { type KeyboardEvent, type MouseEvent, use, useMemo, useState } from "rea
 import "uplot/dist/uPlot.min.css";
 import { axesOf } from "../../lib/graphs/axis";
 import { strokesOf } from "../../lib/graphs/colours";
-import { fitting } from "../../lib/graphs/range";
 import { placed } from "../../lib/graphs/stack";
 import { MomentContext } from "./boardContext";
 import { CursorTip } from "./CursorTip";
@@ -51,8 +50,8 @@ export function Graph(props: GraphProps) {
         }}
         onTouchMove={() => setPointer(null)}
       >
-        {isEmpty ? <div className="nodata">{props.nothing ?? "No samples in this range."}</div> : <Fit {...props} />}
-        {box && marks.length > 0 && <Marks marks={marks} from={from} to={to} box={box} />}
+        {isEmpty && <div className="nodata">{props.nothing ?? "No samples in this range."}</div>}
+        {box && !isEmpty && marks.length > 0 && <Marks marks={marks} from={from} to={to} box={box} />}
         {box && pinned >= 0 && pinned <= 1 && (
           <i className="plot-pin" style={{ left: box.left + pinned * box.width }} />
         )}
@@ -105,19 +104,6 @@ function timeUnder({ target, clientX }: MouseEvent, graph: GraphProps): number |
   const at = graph.from + ((graph.to - graph.from) * (clientX - plot.left)) / plot.width;
   const seconds = graph.data.times[sampleNear(at, graph) ?? -1];
   return Math.round(seconds === undefined ? at : seconds * 1000);
-}
-
-/** Offers a shorter range if the samples have only just begun. */
-function Fit({ data, from, to, onFit }: GraphProps) {
-  const range = fitting((data.times[0] ?? 0) * 1000, from, to);
-  return (
-    onFit &&
-    range && (
-      <button type="button" className="tag plot-fit" onClick={() => onFit({ from: range.from, to: "now" })}>
-        Zoom to the last {range.label}
-      </button>
-    )
-  );
 }
 
 function moveByKey(event: KeyboardEvent, { from, to, onPan, onZoom, onReset }: GraphProps): void {

@@ -67,7 +67,8 @@ function Card({ counter, context, big = false, seen }: Props & { seen: boolean }
           // Triggers compare the values themselves.
           thresholds={context.agg === "rate" ? [] : thresholds}
           bands={bands}
-          marks={isWatched || big ? marksOf(context.runs, context.node, context.tasks) : []}
+          // The page of a host has its marks above its first graph.
+          marks={big || (isWatched && !context.node) ? marksOf(context.runs, context.node, context.tasks) : []}
           {...(isEmpty ? { nothing: NO_SAMPLES } : {})}
           {...movesOf(context)}
         />

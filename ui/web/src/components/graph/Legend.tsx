@@ -1,7 +1,7 @@
 import { type CSSProperties, useEffect, useMemo, useRef, useState } from "react";
 import { usePrefs } from "../../app/prefs";
 import type { Stroke } from "../../lib/graphs/colours";
-import { hiddenAfter, roomFor, withoutZeros, zerosLast } from "../../lib/graphs/legend";
+import { hiddenAfter, nearestFirst, roomFor, withoutZeros, zerosLast } from "../../lib/graphs/legend";
 import { entryWidth, legendLayout, type Room } from "../../lib/graphs/legendLayout";
 import { namedRows, REDUCTIONS, reduced, valueBefore } from "../../lib/graphs/series";
 import { valueText } from "../../lib/graphs/value";
@@ -10,8 +10,6 @@ import type { Drawn } from "./props";
 
 /** The legend names at most this many series; the graph draws all. */
 const SERIES_MAX = 210;
-/** With more characters of figures in a line, a narrow panel has no room for a name beside them. */
-const FIGURES_CHARS_MAX = 38;
 /** About how many digits wide a statistic is. */
 const STATISTIC_DIGITS = 6;
 
@@ -35,12 +33,14 @@ export function Legend({
   // Neither the entries nor their widths depend on the cursor, so nothing moves under the mouse.
   const rows = useMemo(() => {
     const bold = strokes.flatMap(({ isBold }, row) => (isBold ? [row] : []));
-    const named = [...new Set([...bold, ...namedRows(data.values, labels.length, data.times.length - 1, SERIES_MAX)])];
+    const some = namedRows(data.values, labels.length, data.times.length - 1, SERIES_MAX);
+    const lasts = data.values.map((line) => valueBefore(line, data.times.length - 1));
+    const named = [...new Set([...bold, ...(graph.fires ? nearestFirst(some, lasts, graph.fires) : some)])];
     if (legend === "non-zero") {
       return withoutZeros(named, data.values);
     }
     return hasStatistics ? zerosLast(named, data.values) : named;
-  }, [labels, data, strokes, hasStatistics, legend]);
+  }, [labels, data, strokes, hasStatistics, legend, graph.fires]);
   const widths = useMemo(
     () => data.values.map((line, row) => roomFor(line, axisOfRow[row]?.unit ?? "", strokes[row]?.decimals ?? decimals)),
     [data, axisOfRow, strokes, decimals],
@@ -59,7 +59,8 @@ export function Legend({
   const statistics = hasStatistics && layoutWith(wanted)?.place !== "nowhere" ? wanted : [];
   const layout = layoutWith(statistics);
   const isTable = statistics.length > 0;
-  const isWide = widths.some((width) => width * (statistics.length + 1) > FIGURES_CHARS_MAX);
+  const needed = (row: number) => entryWidth(labels[row] ?? "", Array(statistics.length + 1).fill(widths[row]));
+  const isWide = layout?.place === "below" && rows.some((row) => needed(row) > (room?.width ?? 0));
   const { list, below, count, turn } = usePages(labels);
   return (
     <div

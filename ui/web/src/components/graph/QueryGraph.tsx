@@ -1,7 +1,7 @@
 import { useQuery } from "@tanstack/react-query";
 import { type ReactNode, useMemo } from "react";
 import { graphQuery } from "../../api/promql";
-import type { Range } from "../../lib/graphs/range";
+import { fitting, type Range } from "../../lib/graphs/range";
 import type { Query } from "../../lib/promql/address";
 import { queryLines, remarksOf, type SeriesStyle } from "../../lib/promql/lines";
 import { isFlattening, windowsText } from "../../lib/promql/timing";
@@ -55,7 +55,15 @@ export function QueryPlot({
   ...look
 }: Look & { read: ReturnType<typeof useQueryLines> }) {
   const { data, error } = query;
-  const board = useSharedByBoard(retention);
+  const first = 1000 * (lines.data.times[0] ?? 0);
+  const board = useSharedByBoard({
+    notes: retention,
+    places: lines.sources.map(({ labels: { cluster, node } }) => ({
+      ...(cluster && { cluster }),
+      ...(node && { node }),
+    })),
+    first: data && first ? (fitting(first, data.from, data.to) ? first : 0) : data || error ? null : undefined,
+  });
   if (!data) {
     return (
       <div className="plot-wait" style={{ height: look.fill ? "100%" : (look.height ?? HEIGHT) + 28 }}>
@@ -83,7 +91,7 @@ export function QueryPlot({
         </p>
       ))}
       {render({
-        marks: board?.marks,
+        marks: board?.marksOn(look.title),
         ...look,
         ...lines,
         ...(errors.length > 0 ? { nothing: "" } : {}),

@@ -1,27 +1,34 @@
 import { createContext, use, useEffect, useId } from "react";
 import type { Mark } from "../../lib/graphs/marks";
 
+/** What a graph tells its dashboard. */
+export interface Report {
+  /** The dashboard shows each of them once. */
+  notes: string[];
+  /** The clusters and hosts of its series. */
+  places: Record<string, string>[];
+  /** When its samples begin, in ms: 0 if they fill the graph, and `null` if there are none. It is missing while they are read. */
+  first?: number | null | undefined;
+}
+
 /** What the graphs of a dashboard have in common. */
 export interface Shared {
-  marks: Mark[];
-  /** Takes the notes of one graph, so that the dashboard can show each of them once. */
-  setNotes: (graph: string, notes: string[]) => void;
+  marksOn: (title: string) => Mark[];
+  setReport: (graph: string, report: Report | null) => void;
 }
 
 export const BoardContext = createContext<Shared | null>(null);
 
-/** Gives `notes` to the dashboard around a graph, and returns what it shares. Without a dashboard it returns `null`. */
-export function useSharedByBoard(notes: string[]): Shared | null {
+/** Reports to the dashboard around a graph, and returns what it shares. Without a dashboard it returns `null`. */
+export function useSharedByBoard(report: Report): Shared | null {
   const shared = use(BoardContext);
-  const setNotes = shared?.setNotes;
+  const setReport = shared?.setReport;
   const id = useId();
-  const text = notes.join("\n");
+  const text = JSON.stringify(report);
   useEffect(() => {
-    if (setNotes && text) {
-      setNotes(id, text.split("\n"));
-      return () => setNotes(id, []);
-    }
-  }, [setNotes, id, text]);
+    setReport?.(id, JSON.parse(text));
+    return () => setReport?.(id, null);
+  }, [setReport, id, text]);
   return shared;
 }
 

@@ -1,7 +1,6 @@
 import type { Axis, Bounds } from "../../lib/graphs/axis";
 import type { Stroke } from "../../lib/graphs/colours";
 import type { Mark } from "../../lib/graphs/marks";
-import type { Range } from "../../lib/graphs/range";
 import type { Aligned, Reduction } from "../../lib/graphs/series";
 import type { Placed, Stack } from "../../lib/graphs/stack";
 import type { Band, Level } from "./drawing";
@@ -37,8 +36,6 @@ export interface GraphProps extends Bounds {
   onReset?: () => void;
   /** Moves the range by a part of its length. */
   onPan?: (part: number) => void;
-  /** Shows a shorter range that ends now. */
-  onFit?: ((range: Range) => void) | undefined;
   /** The labels of hidden series, if the page keeps them itself. */
   hidden?: ReadonlySet<string>;
   onHide?: (hidden: ReadonlySet<string>) => void;
@@ -46,6 +43,8 @@ export interface GraphProps extends Bounds {
   nothing?: string;
   /** `non-zero` leaves out the series that are 0 all the time. */
   legend?: "short" | "tall" | "hidden" | "non-zero" | undefined;
+  /** The comparison of a trigger, such as `>`. The legend then begins with the series that are nearest to firing. */
+  fires?: string | undefined;
   /** For the lines whose strokes don't say it. */
   draw?: Stroke["draw"];
   /** Whether the left axis is logarithmic. */

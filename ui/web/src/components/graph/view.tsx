@@ -1,18 +1,10 @@
-import { useQuery } from "@tanstack/react-query";
+import { skipToken, useQuery } from "@tanstack/react-query";
 import { useRef } from "react";
+import { useLocation } from "react-router";
 import type { Schemas } from "../../api/client";
-import { objects, runsSince, tasksSince } from "../../api/queries";
+import { client, objects, runsSince, tasksSince } from "../../api/queries";
 import { useNow, usePrefs } from "../../app/prefs";
-import {
-  absolute,
-  DEFAULT_RANGE,
-  isRelative,
-  pan,
-  type Range,
-  rangeIn,
-  refreshOf,
-  resolve,
-} from "../../lib/graphs/range";
+import { absolute, DEFAULT_RANGE, pan, type Range, rangeIn, refreshOf, resolve } from "../../lib/graphs/range";
 import { isAbout } from "../../lib/runs/runs";
 import { countersOf } from "../../lib/triggers/triggers";
 import { useQueryString } from "../hooks/useQueryString";
@@ -21,7 +13,11 @@ import { useQueryString } from "../hooks/useQueryString";
 export function useView(start: Range = DEFAULT_RANGE) {
   const { params, change } = useQueryString();
   const { zone } = usePrefs();
-  const range = rangeIn(params.get("from") ?? undefined, params.get("to") ?? undefined, zone) ?? start;
+  // All views of a page share it, until the page is left. Nobody has chosen it, so it stays out of the address.
+  const queryKey = ["fitted", useLocation().pathname];
+  const fitted = useQuery<Range>({ queryKey, queryFn: skipToken, gcTime: 0 }).data;
+  const shorten = (shorter: Range) => void (params.has("from") || client.setQueryData(queryKey, shorter));
+  const range = rangeIn(params.get("from") ?? undefined, params.get("to") ?? undefined, zone) ?? fitted ?? start;
   const refresh = params.get("refresh") ?? "10s";
   const before = useRef<Range[]>([]);
   const show = (next: Range) => change({ from: next.from, to: next.to === "now" ? null : next.to });
@@ -35,7 +31,7 @@ export function useView(start: Range = DEFAULT_RANGE) {
       show(last);
     }
   };
-  return { params, range, refresh, change, zoom, unzoom };
+  return { params, range, refresh, change, zoom, unzoom, shorten };
 }
 
 /** The properties with which a graph follows and moves the range of its page. */
@@ -50,7 +46,6 @@ export function movesOf({
     range,
     refresh: typeof refresh === "string" ? refreshOf({ range, refresh }) : refresh,
     onZoom: (from: number, to: number) => zoom(absolute(from, to)),
-    onFit: isRelative(range) ? zoom : undefined,
     onReset: unzoom,
     onPan: (part: number) => change({ ...pan(range, part, Date.now()) }),
   };

@@ -14,8 +14,16 @@ import { objects } from "../../api/queries";
 import { isPlain } from "../../lib/fleet/fleet";
 import type { Range } from "../../lib/graphs/range";
 import { countText } from "../../lib/graphs/value";
-import { BLANK, type Built, builtFrom, type Filter, queryOf, selectorOf, WINDOW } from "../../lib/promql/builder";
-import { MEASURES } from "../../lib/promql/measures";
+import {
+  BLANK,
+  type Built,
+  builtFrom,
+  type Filter,
+  offeredWith,
+  queryOf,
+  selectorOf,
+  WINDOW,
+} from "../../lib/promql/builder";
 import { selector } from "../../lib/promql/quote";
 import { Icon } from "../Icon";
 import { Trouble } from "../parts";
@@ -69,8 +77,8 @@ export function Builder({ expr, range, onChange }: { expr: string; range: Range;
     onChange(queryOf({ ...built, ...changes }));
   };
   const metrics = useQuery(labelValues("__name__", { range }));
-  // A counter without samples is offered too, because its page tells why it has none.
-  const counters = useQuery(objects("counter")).data?.filter(isPlain) ?? [];
+  const counters = useQuery(objects("counter")).data ?? [];
+  const measures = [...new Set([...offeredWith(counters), ...(measure ? [measure] : [])])];
   const described = useQuery(metricMetadata).data;
   const names = useQuery({ ...labelNames({ match: selector(metric), range }), enabled: metric !== "" }).data;
   const labels = names?.filter((name) => name !== "__name__") ?? [];
@@ -78,7 +86,7 @@ export function Builder({ expr, range, onChange }: { expr: string; range: Range;
   const showFor = (name: string) =>
     described?.[name]?.[0]?.type === "counter" || name.endsWith("_total") ? "rate" : "";
   const choose = (name: string) => {
-    const chosen = MEASURES.find(({ title }) => MEASURE + title === name);
+    const chosen = measures.find(({ title }) => MEASURE + title === name);
     set(chosen ? { ...BLANK, measure: chosen, hosts } : { measure: undefined, metric: name, show: showFor(name) });
   };
   return (
@@ -91,9 +99,10 @@ export function Builder({ expr, range, onChange }: { expr: string; range: Range;
           label="Counter or metric"
           placeholder="Search, such as cpu or memory"
           data={[
-            ...MEASURES.map(({ title }) => ({ value: MEASURE + title, label: title })),
+            ...measures.map(({ title }) => ({ value: MEASURE + title, label: title })),
             ...including(
-              counters.map(({ name }) => name),
+              // A counter without samples is offered too, because its page tells why it has none.
+              counters.filter(isPlain).map(({ name }) => name),
               ...(metrics.data ?? []),
               metric,
             ),

@@ -2,9 +2,10 @@
 export const NEW_DASHBOARD = "/dashboards/+new";
 export const IMPORT_DASHBOARD = "/dashboards/+import";
 
-export const BUILT_IN_TITLES = { host: "Host", cluster: "Cluster", jvm: "JVM", "control-plane": "Control plane" };
+/** The built-in dashboards with a page of their own. Those of a host and a cluster are part of their pages. */
+export const BUILT_IN_TITLES = { jvm: "JVM", "control-plane": "Control plane" };
 
-export type BuiltInName = keyof typeof BUILT_IN_TITLES;
+export type BuiltInName = keyof typeof BUILT_IN_TITLES | "host" | "cluster";
 
 export function dashboardPath(name: string): string {
   return `/dashboards/${encodeURIComponent(name)}`;

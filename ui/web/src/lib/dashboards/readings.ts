@@ -18,6 +18,8 @@ export interface Reading {
   name: string;
   value: number | null;
   color?: string | undefined;
+  /** Its course over the range, as an SVG path of 100 × 20. */
+  trend?: string | undefined;
   /** That of the panel, with what the styles of this series say. */
   format?: Format;
 }

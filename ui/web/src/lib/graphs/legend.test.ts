@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { hiddenAfter, hiddenIn, withHidden, zerosLast } from "./legend";
+import { hiddenAfter, hiddenIn, nearestFirst, withHidden, zerosLast } from "./legend";
 
 const labels = ["a", "b", "c"];
 
@@ -27,4 +27,9 @@ it("keeps the shorter list in the address, and shows all if the chosen series is
 
 it("lists lines that are always zero last", () => {
   expect(zerosLast([0, 1, 2, 3], [[0, null], [0, -1], [null], [2]])).toEqual([1, 3, 0, 2]);
+});
+
+it("names first the series that are nearest to firing, and last those without a value", () => {
+  const order = (op: string) => nearestFirst([0, 1, 2, 3], [5, null, 9, 0], op).join("");
+  expect([">", "<=", "=="].map(order)).toEqual(["2031", "3021", "3021"]);
 });

@@ -59,3 +59,9 @@ export function withoutZeros(rows: number[], values: readonly (readonly (number 
   const others = rows.filter((row) => values[row]?.some(Boolean));
   return others.length > 0 ? others : rows;
 }
+
+/** Orders lines by their last values: the highest first, or the lowest if a trigger compares with `<` or `==`, as in `up == 0`. */
+export function nearestFirst(rows: readonly number[], lasts: readonly (number | null)[], op: string): number[] {
+  const rank = (row: number) => (/^[<=]/.test(op) ? (lasts[row] ?? Infinity) : -(lasts[row] ?? -Infinity));
+  return rows.toSorted((one, other) => rank(one) - rank(other) || 0);
+}

@@ -9,7 +9,7 @@ function scopeOf(variables: Variable[], chosen: Record<string, string[]>, cluste
     (name) => chosen[name] ?? [],
     () => ["a", "b"],
   );
-  return markScope(resolved, cluster);
+  return markScope(resolved, cluster, []);
 }
 
 it("limits marks to the hosts and clusters that the variables name", () => {
@@ -23,11 +23,19 @@ it("limits marks to the hosts and clusters that the variables name", () => {
   expect(scopeOf([{ name: "disk", label: "device" }], {}, "db")).toEqual({ cluster: "db" });
 });
 
+it("otherwise limits them to the clusters or hosts of the series that are drawn", () => {
+  const none = { states: [], bindings: new Map(), lookups: [] };
+  const scopes = [[], [{}, { cluster: "db", node: "a" }], [{ node: "b" }, { node: "a" }]].map((drawn) =>
+    markScope(none, undefined, drawn as Record<string, string>[]),
+  );
+  expect(scopes).toEqual([null, { cluster: "db" }, { node: "a,b" }]);
+});
+
 it("asks for no marks while the host is not known", () => {
   const loading = resolveVariables(
     [{ name: "node", label: "node" }],
     () => [],
     () => undefined,
   );
-  expect(markScope(loading, undefined)).toBeNull();
+  expect(markScope(loading, undefined, [{}])).toBeNull();
 });

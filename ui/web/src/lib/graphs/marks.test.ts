@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import type { Schemas } from "../../api/client";
 import { groupMarks, type Mark, markFrom, marksOf } from "./marks";
 
-it("marks runs on a node by how they went there", () => {
+it("marks runs on a node by how they went there, and not in the colours of firings or releases", () => {
   const run = (id: number, more: object) =>
     ({
       id,
@@ -19,8 +19,8 @@ it("marks runs on a node by how they went there", () => {
   ] as Schemas["Task"][];
   const marks = marksOf(runs, "web01", tasks);
   expect(marks.map(({ to, tone }) => [to, tone])).toEqual([
-    ["/runs/1", "firing"],
-    ["/runs/3", "ok"],
+    ["/runs/1", "pending"],
+    ["/runs/3", "recovering"],
   ]);
   expect(marks[1]?.title).toContain("failed; succeeded on web01");
   expect(marksOf(runs, null, undefined)).toHaveLength(3);

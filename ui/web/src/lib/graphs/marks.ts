@@ -2,7 +2,7 @@ import type { Schemas } from "../../api/client";
 import { scalingPath } from "../navigation/paths";
 import { tidied } from "../plane/problem";
 import { causeText, isAbout, placeText, stateOn, stepText } from "../runs/runs";
-import { type Tone, toneOf } from "../tone";
+import type { Tone } from "../tone";
 import { around, searchOf } from "./range";
 
 /** A run, a firing or a change of a cluster's size, marked above a graph at its time. */
@@ -31,7 +31,7 @@ export function marksOf(
         at: Date.parse(run.created),
         to: `/runs/${run.id}`,
         title: `Run ${run.id}: ${stepText(run)} on ${placeText(run)}, ${causeText(run.cause)}, ${run.state}${there}`,
-        tone: toneOf(state),
+        tone: toneOfRun(state, run.cause.type),
       };
     });
 }
@@ -45,16 +45,13 @@ export const MARK_TYPES: Record<MarkType, { text: string; tone: Tone }> = {
   scaling: { text: "Scaling", tone: "busy" },
 };
 
-/** The runs that scale a cluster, in the colour of scaling unless they went wrong. Green stands for releases. */
-export function scalingMarks(runs: readonly Schemas["Run"][]): Mark[] {
-  const scaling = runs.filter((run) => run.cause.type === "scaling");
-  return marksOf(scaling, null, undefined).map((mark) =>
-    mark.tone === "ok" ? { ...mark, tone: MARK_TYPES.scaling.tone } : mark,
-  );
+/** Each colour has one meaning on all graphs: red is a firing, green a release, and blue scaling. */
+export function toneOfRun(state: string, what: string): Tone {
+  if (state === "succeeded") {
+    return what === "release" || what === "scaling" ? MARK_TYPES[what].tone : "recovering";
+  }
+  return ["failed", "timed-out", "lost", "cancelled"].includes(state) ? "pending" : "idle";
 }
-
-/** Only a release that has succeeded is green. */
-const UNFINISHED: Partial<Record<string, Tone>> = { running: "idle", failed: "pending", cancelled: "pending" };
 
 export function markFrom({ id, at, type, name, message, run, state }: Schemas["Mark"]): Mark {
   // Stored events may say `node`.
@@ -73,7 +70,7 @@ export function markFrom({ id, at, type, name, message, run, state }: Schemas["M
     at: time,
     to: pages[type],
     title: sentence.charAt(0).toUpperCase() + sentence.slice(1) + (state ? `: ${state}` : ""),
-    tone: (state && UNFINISHED[state]) ?? MARK_TYPES[type].tone,
+    tone: state ? toneOfRun(state, type) : MARK_TYPES[type].tone,
   };
 }
 

@@ -221,4 +221,6 @@ it("keeps the lines with the highest peaks, in their order", () => {
     })),
   );
   expect(highest(lines, 2).map((one) => one.label)).toEqual(["web0", "web2"]);
+  const flat = [5, 1, 9].map((value) => ({ ...lines[0], points: [[0, value]] }) as (typeof lines)[number]);
+  expect(highest(flat, 1, -1)).toEqual([flat[1]]);
 });

@@ -162,12 +162,12 @@ export function linesOf(series: readonly (SeriesName & { points: unknown })[], c
   }));
 }
 
-/** The `max` lines with the highest peaks, in their order. */
-export function highest(lines: readonly Line[], max: number): readonly Line[] {
+/** The `max` lines with the highest peaks, in their order. With the `sign` -1, those with the lowest. */
+export function highest(lines: readonly Line[], max: number, sign = 1): readonly Line[] {
   if (lines.length <= max) {
     return lines;
   }
-  const peaks = lines.map((line) => ({ line, peak: Math.max(...line.points.map(([, value]) => value)) }));
+  const peaks = lines.map((line) => ({ line, peak: Math.max(...line.points.map(([, value]) => sign * value)) }));
   const kept = new Set(
     peaks
       .sort((a, b) => b.peak - a.peak)

@@ -1,7 +1,7 @@
 /** What has happened in an incident, for its list and its graph. */
 
 import type { Schemas } from "../../api/client";
-import type { Mark } from "../graphs/marks";
+import { type Mark, toneOfRun } from "../graphs/marks";
 import { eventText } from "../plane/wording";
 import { type Tone, toneOf } from "../tone";
 import type { Past } from "../triggers/triggers";
@@ -47,13 +47,12 @@ export function repairName(incident: Incident): string | undefined {
 
 /** Its repairs, and the releases and other runs before it. */
 export function marksOfIncident({ timeline = [] }: Incident): Mark[] {
-  return timeline.flatMap((entry) => {
-    const { at, type, text, run } = entry;
+  return timeline.flatMap(({ at, type, text, run, run_state }) => {
     if (typeof run !== "number" || type === "message" || type === "evidence") {
       return [];
     }
     const title = text.replaceAll("`", "");
-    return { id: run, at: Date.parse(at), to: `/runs/${run}`, title, tone: toneOfEntry(entry) };
+    return { id: run, at: Date.parse(at), to: `/runs/${run}`, title, tone: toneOfRun(run_state ?? "", type) };
   });
 }
 

@@ -17,6 +17,8 @@ export const MOVED: Record<string, Destination> = {
   "/admin/schedules": "/jobs?kind=schedule",
   "/actions": "/jobs?kind=action",
   "/tasks": tasksPage,
+  "/dashboards/built-in/host": dashboardPlace,
+  "/dashboards/built-in/cluster": dashboardPlace,
 };
 
 export function movedTo(destination: Destination, search: string): string {
@@ -42,6 +44,12 @@ function tasksPage(params: URLSearchParams): string {
     return `${hostPath(node)}?view=tasks`;
   }
   return params.has("peer") || params.has("state") ? "/peers?view=tasks" : "/runs";
+}
+
+function dashboardPlace(params: URLSearchParams): string {
+  const node = take(params, "var-node");
+  const cluster = take(params, "var-cluster");
+  return node ? hostPath(node) : cluster ? clusterPath(cluster) : "/";
 }
 
 /** The page with all graphs of the JVM, the host or the cluster that the parameters name. Explore once showed these, too. */

@@ -1,6 +1,5 @@
 import { expect, it } from "vitest";
-import { BLANK, type Built, builtFrom, likelyTitle, likelyUnit, queryOf } from "./builder";
-import { MEASURES } from "./measures";
+import { BLANK, type Built, builtFrom, likelyTitle, likelyUnit, MEASURES, queryOf } from "./builder";
 
 it.each<[Partial<Built>, string]>([
   [{}, ""],

@@ -1,7 +1,15 @@
 /** Queries that are put together from choices. The address keeps only their PromQL, so the choices are read back from it. */
 
-import { ALL_HOSTS, MEASURES, type Measure } from "./measures";
+import { OF_PACKS } from "../../../generated/packs";
+import { ALL_HOSTS, type Measure, measured, NAMED } from "./measures";
 import { labelName, matcher, selector } from "./quote";
+
+export const MEASURES: Measure[] = [...Object.values(NAMED).filter(({ title }) => title), ...OF_PACKS];
+
+/** The measures of a pack have no samples without its counter. */
+export function offeredWith(counters: readonly { labels?: Record<string, string> }[]): Measure[] {
+  return MEASURES.filter(({ pack }) => !pack || counters.some(({ labels }) => labels?.["pack"] === pack));
+}
 
 export interface Filter {
   label: string;
@@ -50,7 +58,7 @@ export function selectorOf({ metric, hosts, filters }: Built): string {
 export function queryOf(built: Built): string {
   const { measure, metric, hosts, show, window, combine, by, keep } = built;
   if (measure) {
-    return measure.expression(hosts.length > 0 ? matcher("node", hosts) : ALL_HOSTS);
+    return measured(measure, hosts.length > 0 ? matcher("node", hosts) : ALL_HOSTS);
   }
   if (!metric) {
     return "";

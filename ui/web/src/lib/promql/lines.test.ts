@@ -103,7 +103,7 @@ it("leaves a missing label out of a legend, and names the line as usual if nothi
     queryLines([{ expr: "sum(a)", legend }], { ...now, present: [result([labels])] }).labels[0];
   expect(name("read {{ missing }}", {})).toBe("read");
   expect(name("{{ missing }}", host("web01"))).toBe("web01");
-  expect(name("{{ missing }}", {})).toBe("sum(a)");
+  expect(name("{{ missing }}", {})).toBe("missing");
 });
 
 it("gives shades to lines of one named colour, unless they differ otherwise or the colour is exact", () => {

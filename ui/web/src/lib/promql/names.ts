@@ -61,10 +61,11 @@ export function plainNames(series: readonly Named[]): string[] {
   for (const expr of new Set(series.map((one) => one.expr))) {
     shown.set(expr, telling(series.filter((one) => one.expr === expr).map((one) => one.labels)));
   }
-  return series.map(
-    ({ labels, legend, expr }) =>
-      legendText(legend ?? "", labels).trim() || valuesText(shown.get(expr) ?? [], labels) || expr,
-  );
+  return series.map(({ labels, legend, expr }) => {
+    const name = legendText(legend ?? "", labels).trim() || valuesText(shown.get(expr) ?? [], labels);
+    // Some authors write `{{ input }}` for a sum without labels, and mean the word.
+    return name || legend?.replace(/[{}]/g, "").trim() || expr;
+  });
 }
 
 /** Adds to the names that repeat the values that tell their series apart: `used · Eden`. */

@@ -8,7 +8,7 @@ import { useView } from "../../components/graph/view";
 import { Trouble, Wait } from "../../components/parts";
 import { unitsOf } from "../../lib/fleet/fleet";
 import { drivingRule, type Measuring, measureText, type Scaling, thresholdOf, unitOf } from "../../lib/fleet/scaling";
-import { scalingMarks } from "../../lib/graphs/marks";
+import { marksOf } from "../../lib/graphs/marks";
 import { absolute, pan, refreshOf, resolve } from "../../lib/graphs/range";
 import { align } from "../../lib/graphs/series";
 import { recordedLines } from "../../lib/graphs/sizes";
@@ -27,6 +27,7 @@ export function SizeGraph({ scaling, policy }: { scaling: Scaling; policy: Schem
   const { query, lines } = useHistory(scaling, rule, view);
   const { from, to } = query.data ?? resolve(view.range, Date.now());
   const runs = useQuery(runsSince({ cluster: scaling.cluster }, from)).data ?? [];
+  const scalings = runs.filter(({ cause }) => cause.type === "scaling");
   const moves = {
     from,
     to,
@@ -57,7 +58,7 @@ export function SizeGraph({ scaling, policy }: { scaling: Scaling; policy: Schem
                 unit=""
                 isCount
                 thresholds={limitsOf(scaling)}
-                marks={scalingMarks(runs)}
+                marks={marksOf(scalings, null, undefined)}
                 {...moves}
               />
             </div>

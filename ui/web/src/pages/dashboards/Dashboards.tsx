@@ -68,7 +68,7 @@ export function Dashboards() {
       />
       <Section title="Built in">
         <div className="built-in-dashboards">
-          {Object.values(BUILT_IN).map(({ name, title, description }) => (
+          {[BUILT_IN.jvm, BUILT_IN["control-plane"]].map(({ name, title, description }) => (
             <Link key={name} className="card pad" to={builtInPath(name)}>
               <strong>{title}</strong>
               <p className="quiet small">{description}</p>

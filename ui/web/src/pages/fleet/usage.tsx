@@ -4,12 +4,12 @@ import { Meter } from "../../components/parts";
 import type { Column } from "../../components/Table";
 import type { Host } from "../../lib/fleet/nodes";
 import type { Point } from "../../lib/graphs/series";
-import { ALL_HOSTS, CPU, DISK, MEMORY } from "../../lib/promql/measures";
+import { ALL_HOSTS, latest, NAMED } from "../../lib/promql/measures";
 import { matcher } from "../../lib/promql/quote";
 import { LAST_HOUR, Trend } from "./Trend";
 import "./usage.css";
 
-const USAGES = [CPU, MEMORY, DISK];
+const USAGES = [NAMED.cpu, NAMED.memory, NAMED.disk];
 const REFRESH_MS = 15_000;
 /** Only the first hosts of a longer list get their details. */
 const DETAILED_MAX = 200;
@@ -18,7 +18,7 @@ const DETAILED_MAX = 200;
 export function useUsageColumns(cluster: string | undefined) {
   const hosts = cluster ? matcher("cluster", [cluster]) : ALL_HOSTS;
   const results = useQueries({
-    queries: USAGES.map(({ expression }) => instantQuery(expression(hosts), { refresh: REFRESH_MS })),
+    queries: USAGES.map((one) => instantQuery(latest(one, hosts), { refresh: REFRESH_MS })),
   });
   const columns = USAGES.map(({ title }, at): Column<Host> => {
     const { data, isError, isPending } = results[at] ?? {};
@@ -54,7 +54,7 @@ export function useDetailColumns(drawn: readonly Host[]) {
   const hosts = matcher("node", names.toSorted());
   const enabled = names.length > 0;
   const hour = useQuery({
-    ...rangeQuery(CPU.expression(hosts), { range: LAST_HOUR, step: 60_000, refresh: 60_000 }),
+    ...rangeQuery(latest(NAMED.cpu, hosts), { range: LAST_HOUR, step: 60_000, refresh: 60_000 }),
     enabled,
   });
   const largest = `topk by (node) (1, node_program_cpu_cores{${hosts}})`;

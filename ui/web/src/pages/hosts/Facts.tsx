@@ -6,6 +6,7 @@ import type { View } from "../../components/dashboard/useBoard";
 import { searchOf } from "../../lib/graphs/range";
 import { plural, valueText } from "../../lib/graphs/value";
 import { clusterPath } from "../../lib/navigation/paths";
+import { formulaOf, NAMED } from "../../lib/promql/measures";
 import { matcher } from "../../lib/promql/quote";
 import { addressText } from "../../lib/setup/address";
 
@@ -15,7 +16,7 @@ function factsQuery(node: string): string {
   const facts = {
     os: `node_os_info{${host}}`,
     kernel: `node_uname_info{${host}}`,
-    processors: `count(count by (cpu) (node_cpu_seconds_total{${host}, mode="idle"}))`,
+    processors: formulaOf(NAMED.processors, host),
     memory: `max(node_memory_MemTotal_bytes{${host}})`,
     uptime: `max(node_time_seconds{${host}} - node_boot_time_seconds{${host}})`,
   };

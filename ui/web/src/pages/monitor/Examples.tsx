@@ -2,16 +2,13 @@ import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { labelValues } from "../../api/promql";
-import { cpuUsed, diskUsed, memoryUsed, NETWORK_DEVICES } from "../../lib/dashboards/builtIn/linux";
+import { NETWORK_DEVICES } from "../../lib/dashboards/builtIn/linux";
 import type { Range } from "../../lib/graphs/range";
 import { explorePath } from "../../lib/promql/address";
+import { ALL_HOSTS, measured, NAMED } from "../../lib/promql/measures";
 
-const HOSTS = 'node!=""';
-
-const EXAMPLES = [
-  { text: "CPU in use", unit: "%", expr: cpuUsed(HOSTS) },
-  { text: "Memory in use", unit: "%", expr: memoryUsed(HOSTS) },
-  { text: "Fullest disk", unit: "%", expr: diskUsed(HOSTS) },
+const EXAMPLES: { text: string; expr: string; unit?: string }[] = [
+  ...[NAMED.cpu, NAMED.memory, NAMED.disk].map((one) => ({ ...one, text: one.title, expr: measured(one, ALL_HOSTS) })),
   {
     text: "Network received",
     expr: `sum by (node) (rate(node_network_receive_bytes_total{${NETWORK_DEVICES}}[$__rate_interval]))`,
@@ -19,10 +16,10 @@ const EXAMPLES = [
   { text: "Five highest loads", expr: "node_load1 and topk(5, node_load1 @ end())" },
 ];
 
-/** Queries to begin with. Only those whose metrics exist are offered. */
+/** Queries to begin with. Only those whose first metric exists are offered. */
 export function Examples({ range }: { range: Range }) {
   const metrics = useQuery(labelValues("__name__", { range })).data;
-  const offered = EXAMPLES.filter(({ expr }) => expr.match(/node_\w+/g)?.every((name) => metrics?.includes(name)));
+  const offered = EXAMPLES.filter(({ expr }) => metrics?.includes(/node_\w+/.exec(expr)?.[0] ?? ""));
   return (
     offered.length > 0 && (
       <div className="row">

@@ -34,6 +34,7 @@ export function ExpressionGraph({ parts, clusters, unit, range, refresh, inciden
       unit={unit}
       height={height}
       showsThresholds
+      fires={isCompared ? op : undefined}
       thresholds={isCompared ? [{ value: threshold, label: `fires ${op} ${exactText(threshold, unit)}` }] : []}
     />
   );

@@ -10,14 +10,13 @@ import { strokesOf } from "../../lib/graphs/colours";
 import { emphasised } from "../../lib/graphs/emphasis";
 import { marksOf } from "../../lib/graphs/marks";
 import { type Range, resolve } from "../../lib/graphs/range";
-import { align, linesOf } from "../../lib/graphs/series";
+import { align, highest, linesOf } from "../../lib/graphs/series";
 import type { Incident } from "../../lib/incidents/incidents";
 import { bandsOfIncident, marksOfIncident } from "../../lib/incidents/timeline";
 import { parseSpan } from "../../lib/time";
 import { clustersOf, onlyCluster } from "../../lib/triggers/clusters";
 import { unitOf } from "../../lib/triggers/form/examples";
 import { partsOf, withinClusters } from "../../lib/triggers/form/expression";
-import { nearestToFiring } from "../../lib/triggers/nearest";
 import { acrossOf, bandsOf, countersOf, type Trigger, testedBands, thresholdsOf } from "../../lib/triggers/triggers";
 import { CounterMenu } from "./CounterMenu";
 import { ExpressionGraph } from "./ExpressionGraph";
@@ -135,6 +134,7 @@ export function CounterGraph(props: Props & { name: string }) {
         group={firings ? "test" : "trigger"}
         thresholds={thresholdsOf(trigger, name, unit)}
         showsThresholds
+        fires={trigger.when?.find((one) => one.counter === name)?.op}
         marks={marks}
         bands={bands}
         {...moves}
@@ -179,7 +179,7 @@ function useLines(
   const shown = useMemo(() => {
     const watched = data?.series.filter((one) => !instance || one.instance === instance);
     const all = linesOf(watched ?? [], cluster);
-    const nearest = nearestToFiring(all, isBelow, LINES_MAX);
+    const nearest = highest(all, LINES_MAX, isBelow ? -1 : 1);
     const leftOut = all.filter((line) => line.host === node && node && !nearest.includes(line));
     const lines = [...nearest, ...leftOut].map((line) =>
       across ? { ...line, label: `${across} of ${cluster}` } : line,

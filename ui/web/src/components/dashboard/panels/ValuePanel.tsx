@@ -4,9 +4,9 @@ import { usePrefs } from "../../../app/prefs";
 import { styled } from "../../../lib/dashboards/readings";
 import { stepOf } from "../../../lib/dashboards/step";
 import { refreshOf } from "../../../lib/graphs/range";
-import { reduced } from "../../../lib/graphs/series";
+import { type Point, reduced, sparkline } from "../../../lib/graphs/series";
 import { countText } from "../../../lib/graphs/value";
-import { plainNames } from "../../../lib/promql/names";
+import { fullName, plainNames } from "../../../lib/promql/names";
 import { isFlattening, windowsText } from "../../../lib/promql/timing";
 import { Trouble, Wait } from "../../parts";
 import { Bars, Gauges, Numbers } from "./figures";
@@ -25,17 +25,23 @@ export function ValuePanel({ panel, view, enabled }: PanelProps) {
   // The last point of a range may be old: a host that died an hour ago would still show its load.
   const isPresent = (panel.reduce ?? "last") === "last";
   const limit = panel.type !== "table" ? FIGURES_MAX : isPresent ? TABLE_SERIES_MAX : REDUCED_SERIES_MAX;
+  const wanted = { range: view.range, refresh: refreshOf(view), step: stepOf(panel, view.range), limit };
   const results = useQueries({
     queries: queries.map(({ expr, instant }) => ({
-      ...(isPresent || instant ? instantQuery : rangeQuery)(expr, {
-        range: view.range,
-        refresh: refreshOf(view),
-        step: stepOf(panel, view.range),
-        limit,
-      }),
+      ...(isPresent || instant ? instantQuery : rangeQuery)(expr, wanted),
       enabled,
     })),
   });
+  const hasTrend = panel.type === "number" && panel.draw === "lines";
+  const trends = useQueries({
+    queries: hasTrend ? queries.map(({ expr }) => ({ ...rangeQuery(expr, wanted), enabled })) : [],
+  });
+  const trendOf = (query: number, labels: Record<string, string>) => {
+    const { series = [], from = 0, to = 0 } = trends[query]?.data ?? {};
+    const points = series.find((one) => fullName(one.labels) === fullName(labels))?.points as Point[] | undefined;
+    const finite = points?.filter(([, value]) => Number.isFinite(value));
+    return finite && sparkline(finite, [from, to], 100, 20);
+  };
   const failed = results.find((one) => one.error);
   if (failed) {
     return <Trouble error={failed.error} again={() => void failed.refetch()} />;
@@ -52,6 +58,7 @@ export function ValuePanel({ panel, view, enabled }: PanelProps) {
       query,
       labels,
       name: names[index] ?? "",
+      trend: trendOf(query, labels),
       value: reduced(
         points.map(([, value]) => value),
         panel.reduce,

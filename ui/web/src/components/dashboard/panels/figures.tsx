@@ -37,6 +37,11 @@ export function Numbers({ panel, readings, zone }: ReadingsProps) {
         <li key={keyOf(reading)} style={tint(reading.color)}>
           {hasNames && <Name reading={reading} />}
           <div className="board-figure">
+            {reading.trend && (
+              <svg className="board-trend" viewBox="0 0 100 20" preserveAspectRatio="none" aria-hidden>
+                <path d={reading.trend} vectorEffect="non-scaling-stroke" />
+              </svg>
+            )}
             <strong className="board-value" title={texts[index]}>
               {texts[index]}
             </strong>

@@ -1,10 +1,12 @@
+import { latest, measured, NAMED } from "../../promql/measures";
 import type { Dashboard } from "../types";
-import { cpuOfMany, diskUsed, LOWEST_DISKS, LOWEST_NETWORK_DEVICES, memoryUsed, whileRead } from "./linux";
+import { LOWEST_DISKS, LOWEST_NETWORK_DEVICES, whileRead } from "./linux";
 import { bars, graph, HOW_FULL, meanRate, NONE_IS_GOOD, number, PERCENT, row } from "./panels";
 
 const CLUSTER = 'cluster="$cluster"';
-const IDLE = `node_cpu_seconds_total{${CLUSTER}, mode="idle"}`;
-const BUSY = cpuOfMany(CLUSTER, "$__rate_interval", "cluster, node");
+const BUSY = latest(NAMED.cpu, CLUSTER, "$__rate_interval");
+const MEMORY = latest(NAMED.memory, CLUSTER);
+const DISK = latest(NAMED.disk, CLUSTER);
 
 const READ = `group by (cluster, node) (node_memory_MemTotal_bytes{${CLUSTER}})`;
 
@@ -32,12 +34,12 @@ export const cluster: Dashboard = {
       number("Hosts read", "", `count by (cluster) (${READ})`),
       number("Hosts down", "", `count by (cluster) (${DOWN}) or 0 * count by (cluster) (${READ})`, NONE_IS_GOOD),
       number("CPU used", "%", `avg by (cluster) (${BUSY})`, HOW_FULL),
-      number("Memory used", "%", memoryUsed(CLUSTER, "cluster"), HOW_FULL),
-      number("Fullest disk", "%", diskUsed(CLUSTER, "cluster"), HOW_FULL),
-      number("Processors", "", `count by (cluster) (count by (cluster, node, cpu) (${IDLE}))`),
+      number("Memory used", "%", `avg by (cluster) (${MEMORY})`, HOW_FULL),
+      number("Fullest disk", "%", `max by (cluster) (${DISK})`, HOW_FULL),
+      number("Processors", "", `sum by (cluster) (${measured(NAMED.processors, CLUSTER)})`),
       graph("CPU", "%", spread(BUSY), PERCENT),
-      graph("Memory", "%", spread(memoryUsed(CLUSTER, "cluster, node")), PERCENT),
-      graph("Disk space", "%", spread(diskUsed(CLUSTER, "cluster, node")), PERCENT),
+      graph("Memory", "%", spread(MEMORY), PERCENT),
+      graph("Disk space", "%", spread(DISK), PERCENT),
       graph(
         "Network",
         "bits/s",
@@ -47,8 +49,8 @@ export const cluster: Dashboard = {
     ]),
     row({ title: "Top ten hosts" }, [
       bars("By CPU", "%", top(BUSY), HOW_FULL),
-      bars("By memory", "%", top(memoryUsed(CLUSTER)), HOW_FULL),
-      bars("By fullest disk", "%", top(diskUsed(CLUSTER)), HOW_FULL),
+      bars("By memory", "%", top(MEMORY), HOW_FULL),
+      bars("By fullest disk", "%", top(DISK), HOW_FULL),
     ]),
     row({ title: "Disks and load", collapsed: true }, [
       graph(
@@ -57,7 +59,7 @@ export const cluster: Dashboard = {
         { read: total("disk_read", DISKS), written: total("disk_written", DISKS) },
         { min: 0 },
       ),
-      graph("Load", "", spread(`node_load1{${CLUSTER}}`), { min: 0 }),
+      graph("Load", "", spread(latest(NAMED.load, CLUSTER)), { min: 0 }),
     ]),
   ],
 };

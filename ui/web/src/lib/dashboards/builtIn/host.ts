@@ -1,14 +1,6 @@
+import { formulaOf, measured, NAMED } from "../../promql/measures";
 import type { Dashboard } from "../types";
-import {
-  cpuUsed,
-  diskUsed,
-  memoryAvailable,
-  memoryUsed,
-  NETWORK_DEVICES,
-  REAL_DISKS,
-  stillRead,
-  whileRead,
-} from "./linux";
+import { NETWORK_DEVICES, REAL_DISKS, stillRead, whileRead } from "./linux";
 import { graph, HOW_FULL, meanRate, number, PERCENT, row } from "./panels";
 
 const HOST = 'node="$node"';
@@ -25,7 +17,8 @@ const below = (word: string) => ({ styles: [{ pattern: `.* ${word}$`, negative: 
 /** Many hosts have network devices that were never used. */
 const traffic = (way: string) =>
   `8 * ${perSecond(`network_${way}_bytes`, NETWORK_DEVICES)} and ${metric(`network_${way}_bytes_total`)} > 0`;
-const PROCESSORS = `count by (node) (count by (node, cpu) (${metric("cpu_seconds_total", 'mode="idle"')}))`;
+const PROCESSORS = measured(NAMED.processors, HOST);
+const USED = `${formulaOf(NAMED.memory, HOST)} / 100 * ${memory("MemTotal")}`;
 
 export const host: Dashboard = {
   name: "host",
@@ -37,9 +30,9 @@ export const host: Dashboard = {
   ],
   rows: [
     row({}, [
-      number("CPU used", "%", cpuUsed(HOST), HOW_FULL),
-      number("Memory used", "%", memoryUsed(HOST), HOW_FULL),
-      number("Fullest disk", "%", diskUsed(HOST), HOW_FULL),
+      number("CPU used", "%", measured(NAMED.cpu, HOST), HOW_FULL),
+      number("Memory used", "%", measured(NAMED.memory, HOST), HOW_FULL),
+      number("Fullest disk", "%", measured(NAMED.disk, HOST, "node"), HOW_FULL),
       number("Processors", "", PROCESSORS),
       number("Total memory", "bytes", `max by (node) (${memory("MemTotal")})`, { decimals: 1 }),
       number("Uptime", "s", `max by (node) (${metric("time_seconds")} - ${metric("boot_time_seconds")})`, {
@@ -55,13 +48,13 @@ export const host: Dashboard = {
         "Memory",
         "bytes",
         {
-          used: `${memory("MemTotal")} - ${memoryAvailable(HOST)}`,
-          cache: `clamp_min(${memoryAvailable(HOST)} - ${memory("MemFree")}, 0)`,
+          used: USED,
+          cache: `clamp_min(${memory("MemTotal")} - ${USED} - ${memory("MemFree")}, 0)`,
           total: memory("MemTotal"),
         },
         { min: 0, stack: "normal", styles: [{ series: "total", color: "gray", dashed: true, unstacked: true }] },
       ),
-      graph("Disk space", "%", { "{{mountpoint}}": diskUsed(HOST, "node, mountpoint") }, PERCENT),
+      graph("Disk space", "%", { "{{mountpoint}}": measured(NAMED.disk, HOST) }, PERCENT),
       graph(
         "Network",
         "bits/s",

@@ -1,3 +1,4 @@
+import { formulaOf, NAMED } from "../../promql/measures";
 import { JVM_HEAP } from "../paths";
 import type { Dashboard } from "../types";
 import { graph, HOW_FULL, NONE_IS_GOOD, number, rate, row } from "./panels";
@@ -14,6 +15,7 @@ const or = (expr: string, otherwise: string) => `(${expr} or on (node, jvm) ${ot
 const memory = (what: string, area: string, name: string) =>
   or(one(of(`jvm_memory_${what}_bytes`, `area="${area}"`)), one(starter(name)));
 const heap = (what: string) => memory(what, "heap", `jvm-heap-${what}`);
+const starterHeap = `100 * ${one(starter("jvm-heap-used"))} / (${one(starter("jvm-heap-max"))} > 0)`;
 const gauge = (metric: string, name: string) => or(one(of(metric)), one(starter(name)));
 const cpu = `100 * ${one(rate(of("process_cpu_seconds_total")))}`;
 const pauses = or(`100 * ${one(rate(of("jvm_gc_collection_seconds_sum")), "gc")}`, `${starter("jvm-gc-time")} / 10`);
@@ -36,7 +38,7 @@ export const jvm: Dashboard = {
   ],
   rows: [
     row({}, [
-      number("Heap used", "%", `100 * ${heap("used")} / (${heap("max")} > 0)`, HOW_FULL),
+      number("Heap used", "%", or(one(formulaOf(NAMED.heap, HERE)), starterHeap), HOW_FULL),
       number("Time in GC", "%", sum(pauses), { decimals: 1 }),
       number("Live threads", "", gauge("jvm_threads_current", "jvm-threads")),
       number("Deadlocked threads", "", one(of("jvm_threads_deadlocked")), NONE_IS_GOOD),

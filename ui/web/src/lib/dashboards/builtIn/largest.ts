@@ -1,6 +1,7 @@
 /** What uses the most CPU and memory of one host. */
 
 import type { Series } from "../../promql/answer";
+import { formulaOf, NAMED } from "../../promql/measures";
 import { matcher } from "../../promql/quote";
 import { whileRead } from "./linux";
 import { meanRate } from "./panels";
@@ -28,7 +29,7 @@ export function largestQuery(node: string, resource: Resource): string {
       ? [
           `sum_over_time(node_program_cpu_cores{${host}}[$__rate_interval]) / on (job, instance, cluster) group_left () ${readings}`,
           whileRead(meanRate(`node_cgroup_cpu_seconds_total{${host}}`), host),
-          `count(count by (cpu) (node_cpu_seconds_total{${host}, mode="idle"}))`,
+          `max(${formulaOf(NAMED.processors, host)})`,
         ]
       : [recent(`node_program_memory_bytes{${host}}`), recent(`node_cgroup_memory_bytes{${host}}`), `max(${memory})`];
   const top = (by: string, values: string) => `topk(${SHOWN}, max by (${by}) (${values}))`;

@@ -2,10 +2,10 @@ import { useQuery } from "@tanstack/react-query";
 import { marks } from "../../../api/marks";
 import { QueryGraph } from "../../../components/graph/QueryGraph";
 import { Section } from "../../../components/parts";
-import { cpuOfMany } from "../../../lib/dashboards/builtIn/linux";
 import { markFrom } from "../../../lib/graphs/marks";
 import { absolute } from "../../../lib/graphs/range";
 import { plural } from "../../../lib/graphs/value";
+import { latest, NAMED } from "../../../lib/promql/measures";
 import { quoted } from "../../../lib/promql/quote";
 import type { Run } from "../Runs";
 
@@ -22,7 +22,7 @@ export default function Cpu({ run: { id, created, finished }, cluster }: { run: 
   const refresh = isOver ? false : 10_000;
   const { data, error } = useQuery({ ...marks({ cluster, type: "firing" }, range), refetchInterval: refresh });
   const firings = data?.items.map(markFrom) ?? [];
-  const busy = cpuOfMany(`cluster=${quoted(cluster)}`, "$__rate_interval", "cluster, node");
+  const busy = latest(NAMED.cpu, `cluster=${quoted(cluster)}`, "$__rate_interval");
   const title = `CPU and alerts of ${cluster} during the run`;
   const mark = (at: number, what: string) => ({ id: at, at, to: `/runs/${id}`, title: what, tone: "busy" as const });
   return (

@@ -62,7 +62,12 @@ export function PanelOptions({ panel, onChange }: Props) {
           <Checkbox label="Logarithmic axis" {...field.flag("log_axis")} />
         </>
       )}
-      {panel.type === "number" && <Select label="Shows" data={choices(CONTENTS)} {...field.value("shows", "")} />}
+      {panel.type === "number" && (
+        <div className="board-pair">
+          <Select label="Shows" data={choices(CONTENTS)} {...field.value("shows", "")} />
+          <Select label="Trend" data={choices({ "": "None", lines: "As a line" })} {...field.value("draw", "")} />
+        </div>
+      )}
       <ColorsByValue format={panel} unit={panel.unit} hasMappings={!hasAxes} onChange={onChange} />
       {!hasAxes && (
         <Fold title={counted("Words for values", panel.texts)}>

@@ -1,10 +1,13 @@
 import { Button, Select } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import { objects } from "../../../api/queries";
 import { NumberField } from "../../../components/form/NumberField";
 import { Words } from "../../../components/parts";
 import { PromqlInput } from "../../../components/promql/PromqlInput";
 import { valueAt } from "../../../lib/forms/pointer";
 import { exactText, listText } from "../../../lib/graphs/value";
 import { COMPARISONS } from "../../../lib/hints/hint";
+import { offeredWith } from "../../../lib/promql/builder";
 import { EXAMPLES } from "../../../lib/triggers/form/examples";
 import {
   begunWith,
@@ -37,6 +40,7 @@ export function ExpressionInput({ form, parts }: { form: TriggerFormState; parts
       form.set(SUMMARY, summary);
     }
   };
+  const ofPacks = offeredWith(useQuery(objects("counter")).data ?? []).filter(({ pack }) => pack);
   const error = form.state.errors.get("/expr");
   const shown = typeof threshold === "number" ? exactText(threshold, unit) : "";
   return (
@@ -52,11 +56,22 @@ export function ExpressionInput({ form, parts }: { form: TriggerFormState; parts
       {measured.trim() === "" && (
         <div className="row tight">
           <span className="quiet small">Begin with</span>
-          {EXAMPLES.map((one) => (
+          {EXAMPLES.filter(({ pack }) => !pack).map((one) => (
             <Button key={one.title} size="compact-sm" fz={12} onClick={() => begin(one)}>
               {one.title}
             </Button>
           ))}
+          {ofPacks.length > 0 && (
+            <Select
+              size="xs"
+              w={280}
+              searchable
+              aria-label="Measure of a service"
+              placeholder="A measure of a service"
+              data={ofPacks.map(({ title }) => title)}
+              onChange={(title) => EXAMPLES.filter((one) => one.title === title).forEach(begin)}
+            />
+          )}
         </div>
       )}
       {unknown.length > 0 && (
