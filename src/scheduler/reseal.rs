@@ -1,14 +1,16 @@
 //! Encrypts sealed values again after the current key has changed, because a removed peer may still have the old key.
 //!
 //! The leader does this in batches of limited size. Objects keep their version, because their content does not change.
+//! The values of objects that are kept for an undo are included.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use rscaler_command::{Command, Resealed};
 use rscaler_handle::Handle;
 use rscaler_model::secrets::{Error, Keyring};
-use rscaler_model::{Actor, Kind, Name, Sealed};
+use rscaler_model::{Actor, Kind, Name, Object, Sealed};
 use rscaler_state::{Notice, State};
 use tokio::sync::broadcast::error::RecvError;
 use tokio::time::sleep;
@@ -20,6 +22,14 @@ const BYTES_MAX: usize = 1 << 20;
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 type Key = (Kind, Name);
+
+/// A present or a kept object, with its number from [`State::holders_of_sealed_values`].
+#[derive(PartialEq, Debug)]
+struct Holder {
+    kind: Kind,
+    name: Name,
+    number: u64,
+}
 
 /// Checks all objects, and again whenever the keys or an object may have changed. Never returns; cancel safe.
 pub(crate) async fn run(handle: Handle) {
@@ -47,45 +57,49 @@ pub(crate) async fn run(handle: Handle) {
 }
 
 /// The objects that have a value sealed with an old key, among these or all.
-fn outdated(handle: &Handle, among: Option<BTreeSet<Key>>) -> Vec<Key> {
+fn outdated(handle: &Handle, among: Option<BTreeSet<Key>>) -> Vec<Holder> {
     handle.read(|state| {
-        let is_outdated = |(kind, name): &Key| !older(state, *kind, name).is_empty();
-        match among {
-            Some(among) => among.into_iter().filter(is_outdated).collect(),
+        let names: BTreeSet<(Kind, &Name)> = match &among {
+            Some(among) => among.iter().map(|(kind, name)| (*kind, name)).collect(),
             None => {
-                let of = |kind| state.objects_of(kind).map(move |(name, _)| (kind, name.clone()));
-                Kind::ALL.into_iter().flat_map(of).filter(is_outdated).collect()
+                let of = |kind| state.objects_of(kind).map(move |(name, _)| (kind, name));
+                Kind::ALL.into_iter().flat_map(of).chain(state.kept_names()).collect()
+            }
+        };
+        let mut found = Vec::new();
+        for (kind, name) in names {
+            for (number, object) in state.holders_of_sealed_values(kind, name) {
+                if has_old_key(state, name, object) {
+                    found.push(Holder { kind, name: name.clone(), number });
+                }
             }
         }
+        found
     })
 }
 
-/// All sealed values of an object if at least one is sealed with an old key. Otherwise empty.
-fn older(state: &State, kind: Kind, name: &Name) -> Vec<(String, Sealed)> {
-    let in_use = state.keys().current;
-    let sealed = state.spec(kind, name).map(|spec| spec.sealed(name)).unwrap_or_default();
-    if sealed.iter().all(|(_, sealed)| sealed.key_id == in_use) {
-        return Vec::new();
-    }
-    sealed.into_iter().map(|(path, sealed)| (path, sealed.clone())).collect()
+fn has_old_key(state: &State, name: &Name, object: &Object) -> bool {
+    object.spec.sealed(name).iter().any(|(_, sealed)| sealed.key_id != state.keys().current)
 }
 
-async fn reseal(handle: &Handle, objects: Vec<Key>) {
+async fn reseal(handle: &Handle, objects: Vec<Holder>) {
     let mut left = objects.into_iter().peekable();
     while left.peek().is_some() {
         let mut piece = Vec::new();
         let mut bytes = 0;
         while piece.len() < Resealed::OBJECTS_MAX
             && bytes < BYTES_MAX
-            && let Some((kind, name)) = left.next()
+            && let Some(holder) = left.next()
         {
-            match anew(handle, kind, &name).await {
+            match anew(handle, &holder).await {
                 Ok(Some(resealed)) => {
                     bytes += resealed.values.iter().map(|value| value.ciphertext.len()).sum::<usize>();
                     piece.push(resealed);
                 }
                 Ok(None) => {}
-                Err(error) => warn!(%kind, %name, %error, "a sealed value stays under an older key"),
+                Err(error) => {
+                    warn!(kind = %holder.kind, name = %holder.name, %error, "a sealed value stays under an older key")
+                }
             }
         }
         if piece.is_empty() {
@@ -100,23 +114,22 @@ async fn reseal(handle: &Handle, objects: Vec<Key>) {
     }
 }
 
-/// The values of an object, sealed with the current key. `None` if they already are.
-async fn anew(handle: &Handle, kind: Kind, name: &Name) -> Result<Option<Resealed>, Error> {
-    let (version, values, in_use) = handle.read(|state| {
-        let version = state.object(kind, name).map_or(0, |object| object.meta.version);
-        (version, older(state, kind, name), state.keys().current)
+/// The values of an object, sealed with the current key. `None` if they already are, or if it has changed.
+async fn anew(handle: &Handle, holder: &Holder) -> Result<Option<Resealed>, Error> {
+    let Holder { kind, name, number } = holder;
+    let found = handle.read(|state| {
+        let (_, object) = state.holders_of_sealed_values(*kind, name).find(|(it, _)| it == number)?;
+        has_old_key(state, name, object).then(|| (Arc::clone(object), state.keys().current))
     });
-    if values.is_empty() {
-        return Ok(None);
-    }
+    let Some((object, in_use)) = found else { return Ok(None) };
     // The state may have changed before this peer's keyring was updated.
     while handle.keyring().current() != in_use && handle.read(|state| state.keys().current) == in_use {
         sleep(Duration::from_millis(20)).await;
     }
     let keyring = handle.keyring();
-    let again = |(path, sealed): &(String, Sealed)| seal_anew(&keyring, path, sealed);
-    let values = values.iter().map(again).collect::<Result<_, Error>>()?;
-    Ok(Some(Resealed { kind, name: name.clone(), version, values }))
+    let again = |(path, sealed): (String, &Sealed)| seal_anew(&keyring, &path, sealed);
+    let values = object.spec.sealed(name).into_iter().map(again).collect::<Result<_, Error>>()?;
+    Ok(Some(Resealed { kind: *kind, name: name.clone(), version: *number, values }))
 }
 
 fn seal_anew(keyring: &Keyring, path: &str, sealed: &Sealed) -> Result<Sealed, Error> {
@@ -147,7 +160,7 @@ mod tests {
         };
         handle.submit(Actor::System, Command::Configure(vec![change])).await.unwrap();
         let found = outdated(&handle, None);
-        assert_eq!(found, [(Kind::Secret, name("lost"))]);
+        assert_eq!(found, [Holder { kind: Kind::Secret, name: name("lost"), number: 1 }]);
         let before = handle.applied();
         reseal(&handle, found).await;
         assert_eq!(handle.applied(), before);

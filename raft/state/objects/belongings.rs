@@ -4,7 +4,7 @@
 //! The leader sends that command, too, for a node that an inventory lists again. Nobody then vouches for the machine, which may have
 //! been installed anew. So the node gets neither its host keys back, nor the releases that it had.
 //!
-//! Such a change deletes an object, gives a node another cluster or address, or lets a job be no release any more.
+//! Such a change deletes an object, gives a node another cluster or address, lets a job be no release any more, or removes a password.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,14 +13,15 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::config::Preview;
+use super::sealed_values;
 use crate::limits::BELONGINGS_BYTES;
 use crate::runs::deliveries::Taken;
 use crate::scaling::belongings::{OfCluster, OfPolicy, OfProfile, Stay};
 use crate::triggers::cooldowns::{BRAKE_ROWS_MAX, KeptBrakes};
 use crate::{BackupProgress, Notice, State};
 use rscaler_model::{
-    DAY, Elapsed, Kind, Meta, Name, Node, Object, ProjectHistory, RecordedKeys, RunId, Sealed, Spec,
-    Timestamp, level, stored,
+    DAY, Elapsed, Kind, Meta, Name, Node, Object, ProjectHistory, RecordedKeys, RunId, Spec, Timestamp,
+    level, stored,
 };
 
 /// How long belongings are kept.
@@ -33,7 +34,7 @@ const EXPIRED_MAX: usize = 256;
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct Kept {
     pub(crate) name: Name,
-    /// Its sealed values are empty.
+    /// Its sealed values are empty, unless the change has removed some.
     pub(crate) object: Arc<Object>,
     pub(crate) is_deleted: bool,
     /// Whether another object has had the name since.
@@ -100,7 +101,11 @@ impl State {
     }
 
     /// The rows with this name, newest first.
-    fn kept_under(&self, kind: Kind, name: &Name) -> impl Iterator<Item = (u64, &Arc<Kept>)> + use<'_> {
+    pub(super) fn kept_under(
+        &self,
+        kind: Kind,
+        name: &Name,
+    ) -> impl Iterator<Item = (u64, &Arc<Kept>)> + use<'_> {
         let numbers =
             self.objects.kept_by_name.range((kind, name.clone(), 0)..=(kind, name.clone(), u64::MAX));
         numbers.rev().filter_map(|(_, _, number)| Some((*number, self.objects.kept.get(number)?)))
@@ -165,12 +170,15 @@ impl State {
         for (changed, (before, after)) in preview.changed.iter().zip(&preview.objects) {
             let name = &changed.name;
             let Some(object) = before else { continue };
-            if after.as_ref().is_some_and(|after| !leaves_something(&object.spec, &after.spec)) {
+            // Neither revoked access nor a deleted secret ever comes back.
+            if changed.kind.is_of_access() || changed.kind == Kind::Secret {
                 continue;
             }
-            self.shelve_releases(changed.kind, name, until);
-            // Neither revoked access nor a deleted password ever comes back.
-            if changed.kind.is_of_access() || after.is_none() && !object.spec.sealed(name).is_empty() {
+            let edited = after.as_ref().map(|after| &after.spec);
+            let keeps_values = edited.is_none_or(|it| sealed_values::only_removes(name, &object.spec, it));
+            if edited.is_none_or(|edited| leaves_something(&object.spec, edited)) {
+                self.shelve_releases(changed.kind, name, until);
+            } else if !keeps_values {
                 continue;
             }
             let mut belongings = match after {
@@ -186,7 +194,7 @@ impl State {
             }
             let kept = Kept {
                 name: name.clone(),
-                object: without_sealed_values(name, object),
+                object: if keeps_values { Arc::clone(object) } else { sealed_values::erased(name, object) },
                 is_deleted: after.is_none(),
                 was_name_taken: false,
                 at: now.wall,
@@ -361,16 +369,6 @@ impl State {
             self.index_kept_row(number, &kept);
         }
     }
-}
-
-fn without_sealed_values(name: &Name, object: &Arc<Object>) -> Arc<Object> {
-    let mut object = Arc::clone(object);
-    if !object.spec.sealed(name).is_empty() {
-        for sealed in Arc::make_mut(&mut object).spec.sealed_mut() {
-            *sealed = Sealed { key_id: 0, wrapped_key: Vec::new(), ciphertext: Vec::new() };
-        }
-    }
-    object
 }
 
 fn cluster_of(spec: &Spec) -> Option<&Name> {

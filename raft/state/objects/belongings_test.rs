@@ -9,7 +9,7 @@ use crate::scaling::scaling_test::{desired, set_desired};
 use crate::scaling::service::service_test::cordon;
 use crate::testing::*;
 use crate::{Absence, scaling_place};
-use rscaler_command::{Command, NewVersion, ProjectChange};
+use rscaler_command::{Command, NewVersion, ProjectChange, Resealed};
 use rscaler_model::*;
 
 /// Objects as they were before a change.
@@ -92,6 +92,23 @@ fn a_job_comes_back_with_its_release_which_also_reaches_the_machines_that_came_m
         assert!(driver.state.releases_on(&name("web-1"))[&name("release")].is_whole);
         assert!(driver.state.differing_releases(&name("web")).is_empty());
     }
+}
+
+#[test]
+fn a_job_with_a_secret_in_its_webhook_comes_back_with_its_release() {
+    let mut driver = released();
+    let webhook = JobWebhook {
+        secret: Some(Credential::Sealed(sealed())),
+        events: Vec::new(),
+        conditions: Default::default(),
+        with: Default::default(),
+        reference: None,
+    };
+    let with_secret = Job { webhook: Some(webhook), ..driver.state.job(&name("release")).unwrap().clone() };
+    driver.put("release", Spec::Job(Box::new(with_secret)));
+    let job = remove(&mut driver, &[(Kind::Job, "release")]);
+    undo(&mut driver, &job);
+    assert_eq!(installed(&mut driver, 2), ["web-2: install 1"]);
 }
 
 #[test]
@@ -310,8 +327,50 @@ fn a_project_comes_back_with_its_files_unless_their_room_is_needed() {
     assert!(driver.state.project_piece(&piece).is_none());
 }
 
+fn with_password(password: Option<u8>) -> Spec {
+    let password = password.map(|byte| Credential::Sealed(Sealed { ciphertext: vec![byte], ..sealed() }));
+    let key = Some(Credential::Secret(name("key")));
+    Spec::SshProfile(Box::new(SshProfile {
+        key,
+        password,
+        ..profile(None).get::<SshProfile>().unwrap().clone()
+    }))
+}
+
+/// The number of each holder of a password of profile `own`, with the number of its key and its text.
+fn passwords(driver: &Driver) -> (Vec<u64>, Vec<(u32, u8)>) {
+    let own = name("own");
+    let of = |(number, object): (u64, &Arc<Object>)| {
+        let sealed = object.spec.sealed(&own)[0].1;
+        (number, (sealed.key_id, sealed.ciphertext[0]))
+    };
+    driver.state.holders_of_sealed_values(Kind::SshProfile, &own).map(of).unzip()
+}
+
 #[test]
-fn the_oldest_objects_make_room_and_no_password_is_kept() {
+fn a_removed_password_is_kept_under_the_newest_key_until_its_time_is_over() {
+    let mut driver = fleet(&[]);
+    driver.put("key", Spec::Secret(Secret { sealed: sealed() }));
+    for password in [Some(1), Some(2), None] {
+        driver.put("own", with_password(password));
+    }
+    assert_eq!(passwords(&driver).1, [(1, 2)], "the overwritten one is gone");
+    for password in [3, 4] {
+        driver.put("own", with_password(Some(password)));
+        remove(&mut driver, &[(Kind::SshProfile, "own")]);
+    }
+    let version = passwords(&driver).0[1];
+    let values = vec![Sealed { key_id: 2, ciphertext: vec![3], ..sealed() }];
+    let resealed = Resealed { kind: Kind::SshProfile, name: name("own"), version, values };
+    driver.apply(Command::Reseal(vec![resealed])).unwrap();
+    driver.restart();
+    assert_eq!(passwords(&driver).1, [(1, 4), (2, 3), (1, 2)]);
+    driver.pass(KEPT_FOR.as_millis() as i64);
+    assert_eq!(passwords(&driver).1, []);
+}
+
+#[test]
+fn the_oldest_objects_make_room_and_no_secret_is_kept() {
     let mut driver = fleet(&[]);
     let at = driver.state.clock().wall;
     for file in ["a", "b", "c"] {

@@ -9,6 +9,7 @@ pub(super) mod host_keys;
 pub(super) mod logins;
 pub(super) mod pending_deletions;
 mod reactions;
+mod sealed_values;
 pub(super) mod settings;
 mod tables;
 pub(super) mod validate;

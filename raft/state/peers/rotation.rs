@@ -99,16 +99,14 @@ impl State {
 
     pub(crate) fn reseal(&mut self, objects: &[Resealed]) -> Outcome {
         for Resealed { kind, name, version, values } in objects {
-            let key = (*kind, name.clone());
-            let is_current = self.objects.by_name().get(&key).is_some_and(|object| {
+            let found = self.holders_of_sealed_values(*kind, name).find(|(number, _)| number == version);
+            let is_current = found.is_some_and(|(_, object)| {
                 let present = object.spec.sealed(name);
                 let mut pairs = present.iter().zip(values);
-                object.meta.version == *version
-                    && present.len() == values.len()
-                    && pairs.all(|((_, sealed), anew)| has_size_of(anew, sealed))
+                present.len() == values.len() && pairs.all(|((_, sealed), anew)| has_size_of(anew, sealed))
             });
             if is_current {
-                self.objects.replace_sealed(&key, values.iter().cloned());
+                self.replace_sealed_values(*kind, name, *version, values);
             }
         }
         Ok(Reply::Done)

@@ -159,6 +159,41 @@ async fn nothing_that_was_revoked_comes_back() {
     assert!(why_unchanged(&undo(&fixture, first).await).contains("is not kept"));
 }
 
+/// Whether the object has exactly these fields, also the sealed ones.
+async fn has(fixture: &Fixture, document: &Value) -> bool {
+    let answer = fixture.post("/api/v1/apply?dry_run=true", json!([document])).await;
+    answer.json()["changes"][0]["effect"] == "unchanged"
+}
+
+#[tokio::test]
+async fn a_deleted_object_comes_back_with_its_own_password_and_not_with_that_of_a_namesake() {
+    let fixture = seeded().await;
+    let profile = |password| json!({"kind": "ssh-profile", "name": "own", "user": "a", "password": password});
+    let mut deletions = Vec::new();
+    for password in ["first", "other"] {
+        assert_eq!(fixture.post("/api/v1/apply", json!([profile(password)])).await.status, 200);
+        let creation = json!({"change": last_change(&fixture).await});
+        assert_eq!(undo(&fixture, creation).await.json()["changes"][0]["effect"], "deleted");
+        deletions.push(last_change(&fixture).await);
+    }
+    let answer = undo(&fixture, json!({"change": deletions[0]})).await;
+    assert!(has(&fixture, &profile("first")).await, "{}", answer.text());
+    assert!(!has(&fixture, &profile("other")).await);
+}
+
+#[tokio::test]
+async fn an_edit_that_has_removed_a_token_is_undone() {
+    let fixture = seeded().await;
+    let follow = json!({"url": "http://127.0.0.1:1/hosts", "token": "hunter2"});
+    let cluster = json!({"kind": "cluster", "name": "shop", "follow": follow});
+    assert_eq!(fixture.post("/api/v1/apply", json!([cluster])).await.status, 200);
+    patch(&fixture, "clusters/shop", json!({"description": "the shop"})).await;
+    patch(&fixture, "clusters/shop", json!({"follow": null})).await;
+    let answer = undo(&fixture, json!({"kind": "cluster", "name": "shop", "version": 1})).await;
+    assert!(has(&fixture, &cluster).await, "{}", answer.text());
+    assert!(!fixture.get("/api/v1/history").await.text().contains("hunter2"));
+}
+
 #[tokio::test]
 async fn an_admin_of_one_cluster_sees_and_undoes_only_what_belongs_to_it() {
     let fixture = seeded().await;

@@ -28,9 +28,9 @@ pub(super) fn endpoints() -> Vec<Endpoint> {
         Endpoint::post("/api/v1/undo", Access::OPERATOR.somewhere(), "Undoes a change, or brings back a version", undo::undo)
             .describe(
                 "An object that can't be brought back stays as it is: its `effect` is `unchanged`, and its `warnings` say why. \
-                 The others are changed together, or not at all. Users, tokens, groups, identity providers and the earlier \
-                 values of secrets and passwords never come back. For a day, an object gets back what belonged to it, such as \
-                 releases, host keys and samples. Each object needs the same rights as for changing it by hand.",
+                 The others are changed together, or not at all. Users, tokens, groups, identity providers, deleted \
+                 secrets and overwritten passwords never come back. For a day, an object gets back what belonged to it, such as \
+                 its passwords, releases, host keys and samples. Each object needs the same rights as for changing it by hand.",
             )
             .body::<Undo>()
             .answers::<ApplyAnswer>(200, "What was changed, or would be."),

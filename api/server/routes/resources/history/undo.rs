@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use rscaler_access::ADMINISTER;
 use rscaler_command::{Change, Expect};
-use rscaler_model::{Event, EventId, EventKind, File, Kind, Name, Object, Revision, Spec};
+use rscaler_model::{Event, EventId, EventKind, File, Kind, Meta, Name, Object, Revision, Spec};
 use rscaler_state::State;
 use rscaler_types::{Applied, ApplyAnswer, FieldError, Problem, Undo};
 
@@ -223,7 +223,7 @@ fn reverse(state: &State, kind: Kind, name: &Name, event: &Arc<Event>) -> Result
     }
     match (before, present) {
         (Some(before), _) => put_back(state, name, before, std::slice::from_ref(event)),
-        (None, Some(created)) if after.is_some_and(|it| can_come_back(name, it)) => {
+        (None, Some(created)) if after.is_some_and(|it| can_come_back(state, name, it)) => {
             let expect = Expect::Version(created.meta.version);
             Ok(Reversed { change: Change::Delete { kind, name: name.clone(), expect }, uid: None })
         }
@@ -240,12 +240,31 @@ fn is_same(present: &Object, earlier: &Object) -> bool {
     (now.uid, now.version) == (then.uid, then.version) || has_same_fields
 }
 
-fn can_come_back(name: &Name, object: &Object) -> bool {
+fn can_come_back(state: &State, name: &Name, object: &Object) -> bool {
     match &object.spec {
-        Spec::Project(_) => false,
+        Spec::Project(_) | Spec::Secret(_) => false,
         Spec::File(File { content }) => !Revision::is_summary(content),
-        spec => !spec.kind().is_of_access() && spec.sealed(name).is_empty(),
+        spec => !spec.kind().is_of_access() && (state.keeps_belongings() || spec.sealed(name).is_empty()),
     }
+}
+
+/// The present or kept object that has the very same sealed values as `earlier` had. `since` are the changes after that, newest first.
+fn with_same_values<'a>(
+    state: &'a State,
+    name: &'a Name,
+    earlier: &Object,
+    since: &[Arc<Event>],
+) -> Option<&'a Arc<Object>> {
+    let Meta { uid, version: first, .. } = earlier.meta;
+    let mut last = first;
+    for revision in since.iter().rev().filter_map(|event| event.revision.as_ref()) {
+        let Revision::Object(Some(before), _) = revision else { continue };
+        if (before.meta.uid, before.meta.version) == (uid, last) && revision.keeps_sealed_values(name) {
+            last += 1;
+        }
+    }
+    let mut holders = state.holders_of_sealed_values(earlier.spec.kind(), name).map(|(_, object)| object);
+    holders.find(|object| object.meta.uid == uid && (first..=last).contains(&object.meta.version))
 }
 
 /// The change that makes an object what it was in a revision. `since` are its changes after that.
@@ -257,17 +276,10 @@ fn put_back(state: &State, name: &Name, earlier: &Object, since: &[Arc<Event>]) 
     let present = state.object(kind, name);
     let mut spec = earlier.spec.clone();
     if !spec.sealed(name).is_empty() {
-        // The present values may only be used if they are the very ones that this version had.
-        let kept = since
-            .iter()
-            .filter(|event| event.revision.as_ref().is_some_and(|it| it.keeps_sealed_values(name)));
-        let versions = kept.count() as u64;
-        let same = present.filter(|it| {
-            it.meta.uid == earlier.meta.uid && it.meta.version == earlier.meta.version + versions
-        });
+        let same = with_same_values(state, name, earlier, since);
         let same = same.ok_or("its earlier secret or password is not kept; enter it again")?;
-        for (value, (_, present)) in spec.sealed_mut().into_iter().zip(same.spec.sealed(name)) {
-            value.clone_from(present);
+        for (value, (_, kept)) in spec.sealed_mut().into_iter().zip(same.spec.sealed(name)) {
+            value.clone_from(kept);
         }
     }
     if let Spec::File(File { content }) = &mut spec

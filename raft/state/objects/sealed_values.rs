@@ -1,0 +1,67 @@
+//! The passwords and keys in objects. Those that a change has removed stay sealed in [`super::belongings`], so that it can be undone.
+//!
+//! An edit that overwrites a value keeps none, because people do that to get rid of one.
+
+use std::sync::Arc;
+
+use crate::State;
+use rscaler_model::{Kind, Name, Object, Sealed, Spec};
+
+/// Marks the number of a kept row. Its object's version would not do, because objects of one name have the same versions.
+const KEPT: u64 = 1 << 63;
+/// No keyring has a key with this number.
+const ERASED: u32 = 0;
+
+impl State {
+    /// The present object of this name and the kept ones, if they have sealed values. Each comes with the number by which
+    /// [`rscaler_command::Resealed`] refers to it.
+    pub fn holders_of_sealed_values<'a>(
+        &'a self,
+        kind: Kind,
+        name: &'a Name,
+    ) -> impl Iterator<Item = (u64, &'a Arc<Object>)> {
+        let present = self.object(kind, name).map(|object| (object.meta.version, object));
+        let present = present.filter(|(_, object)| !object.spec.sealed(name).is_empty());
+        let kept = self.kept_under(kind, name).map(|(number, kept)| (KEPT | number, &kept.object));
+        let has_values =
+            move |object: &Object| object.spec.sealed(name).iter().any(|(_, it)| it.key_id != ERASED);
+        present.into_iter().chain(kept.filter(move |(_, object)| has_values(object)))
+    }
+
+    /// The kind and the name of each object that is kept for an undo. They may repeat.
+    pub fn kept_names(&self) -> impl Iterator<Item = (Kind, &Name)> {
+        self.objects.kept_by_name.iter().map(|(kind, name, _)| (*kind, name))
+    }
+
+    /// `holder` is a number from [`State::holders_of_sealed_values`].
+    pub(crate) fn replace_sealed_values(&mut self, kind: Kind, name: &Name, holder: u64, values: &[Sealed]) {
+        if holder & KEPT == 0 {
+            self.objects.replace_sealed(&(kind, name.clone()), values.iter().cloned());
+        } else if let Some(kept) = self.objects.kept.get_mut(&(holder & !KEPT)) {
+            for (sealed, value) in Arc::make_mut(&mut kept.object).spec.sealed_mut().into_iter().zip(values) {
+                // The number may be that of a later row by now, whose values need no new key.
+                if sealed.key_id < value.key_id {
+                    sealed.clone_from(value);
+                }
+            }
+        }
+    }
+}
+
+/// Whether an edit removes a sealed value, and overwrites none.
+pub(super) fn only_removes(name: &Name, before: &Spec, after: &Spec) -> bool {
+    let after = after.sealed(name);
+    let mut lost = before.sealed(name);
+    lost.retain(|value| !after.contains(value));
+    !lost.is_empty() && lost.iter().all(|(path, _)| after.iter().all(|(present, _)| present != path))
+}
+
+pub(super) fn erased(name: &Name, object: &Arc<Object>) -> Arc<Object> {
+    let mut object = Arc::clone(object);
+    if !object.spec.sealed(name).is_empty() {
+        for sealed in Arc::make_mut(&mut object).spec.sealed_mut() {
+            *sealed = Sealed { key_id: ERASED, wrapped_key: Vec::new(), ciphertext: Vec::new() };
+        }
+    }
+    object
+}
