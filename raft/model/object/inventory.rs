@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::Kind;
 use super::action::is_free_variable;
 use super::counter::options::check_header;
-use crate::{Credential, DAY, Name, References, ValidationErrors, Value, stored};
+use crate::{Credential, DAY, Elapsed, Name, References, ValidationErrors, Value, level, stored};
 
 /// The most headers, variables and chosen labels.
 const PARTS_MAX: usize = 64;
@@ -174,6 +174,12 @@ pub struct FollowReport {
     pub label_keys: BTreeSet<String>,
     /// The SSH profile that the nodes have got. Nodes with another one keep it if the cluster names a new one.
     pub ssh_profile: Option<Name>,
+    /// How many nodes the inventory had before it lately shrank, each with the time when it did.
+    #[since(level::INVENTORIES)]
+    pub earlier_sizes: Vec<(Elapsed, u32)>,
+    /// The names in the inventory of machines that scaling has launched. They stay here for as long as they are listed.
+    #[since(level::INVENTORIES)]
+    pub launched: BTreeSet<String>,
 }
 
 impl FollowReport {

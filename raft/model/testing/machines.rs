@@ -113,6 +113,8 @@ pub fn follow_report() -> FollowReport {
         remarks: vec!["remark".to_string()],
         label_keys: ["rack".to_string()].into(),
         ssh_profile: Some(name("ops")),
+        earlier_sizes: vec![(Elapsed(7), 4)],
+        launched: ["web-1".to_string()].into(),
     }
 }
 

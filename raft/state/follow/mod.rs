@@ -41,7 +41,8 @@ impl State {
         Ok(Reply::Done)
     }
 
-    /// What was found in one inventory says nothing about the next. Only what the nodes have got from it is remembered.
+    /// What was found in one inventory says nothing about the next. Only what the nodes have got from it is remembered, and
+    /// which of its hosts were launched.
     pub(crate) fn follow_changed(
         &mut self,
         cluster: &Name,
@@ -58,7 +59,8 @@ impl State {
         if !before.is_some_and(|before| before.follows_like(after)) {
             let label_keys = report.label_keys.clone();
             let ssh_profile = report.ssh_profile.clone();
-            let unread = FollowReport { label_keys, ssh_profile, ..FollowReport::default() };
+            let launched = report.launched.clone();
+            let unread = FollowReport { label_keys, ssh_profile, launched, ..FollowReport::default() };
             self.follow.reports.insert(cluster.clone(), unread);
         }
     }

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use rscaler_client::{Client, Error};
+use rscaler_model::{FollowedInventory, FollowedTag};
 use rscaler_types::{Kind, Name};
 use serde_json::Value;
 
@@ -73,6 +74,7 @@ pub(crate) async fn delete(client: &Client, format: Format, args: DeleteArgs) ->
         if has_many { failure.and(&format!("\n  not deleted: {}", in_words(rest))) } else { failure }
     };
     let mut gone = BTreeSet::new();
+    let mut has_deleted_cluster = false;
     while !objects.is_empty() {
         let round = std::mem::take(&mut objects);
         let mut conflict = None;
@@ -88,10 +90,16 @@ pub(crate) async fn delete(client: &Client, format: Format, args: DeleteArgs) ->
             };
             let failure = match outcome {
                 Ok(Outcome::Deleted) => {
+                    has_deleted_cluster |= *kind == Kind::Cluster;
                     say_deleted(format, &format!("{kind}/{name}"), &args)?;
                     continue;
                 }
                 Ok(Outcome::Missing(_)) if args.ignore_not_found => continue,
+                // A cluster takes the hosts of its `follow` along.
+                Ok(Outcome::Missing(_)) if *kind == Kind::Node && has_deleted_cluster => {
+                    say_deleted(format, &format!("{kind}/{name}"), &args)?;
+                    continue;
+                }
                 // An object that uses this one may be deleted later in this round.
                 Ok(Outcome::InUse(failure)) if may_reorder => {
                     conflict.get_or_insert(failure);
@@ -138,13 +146,35 @@ async fn pretend(
         Err(error) => return Outcome::of(error),
     };
     let users = references.iter().filter_map(|it| Some((kind::of(&it.kind)?, it.name.clone())));
-    let users: Vec<(Kind, Name)> = users.filter(|user| !gone.contains(user)).collect();
+    let followed = if kind == Kind::Cluster { followed_hosts(client, name).await? } else { BTreeSet::new() };
+    let users: Vec<(Kind, Name)> =
+        users.filter(|user| !gone.contains(user) && !followed.contains(user)).collect();
     if !users.is_empty() {
         let message = format!("{} `{name}` is in use by {}", kind::singular(kind), in_words(&users));
         return Ok(Outcome::InUse(Failure::Failed(message)));
     }
+    if !followed.is_empty() {
+        eprintln!(
+            "with cluster `{name}`, the hosts that came with its `follow` would be deleted: {} in all",
+            followed.len()
+        );
+    }
     gone.insert((kind, name.clone()));
+    gone.extend(followed);
     Ok(Outcome::Deleted)
+}
+
+/// The hosts that a peer deletes together with their cluster.
+async fn followed_hosts(client: &Client, cluster: &Name) -> Result<BTreeSet<(Kind, Name)>, Failure> {
+    let document: Value = client.get(Kind::Cluster, cluster.as_str()).await?;
+    let label = match &document["follow"] {
+        Value::Null => return Ok(BTreeSet::new()),
+        follow if follow["ec2_profile"].is_null() => FollowedInventory::HOST,
+        _ => FollowedTag::INSTANCE,
+    };
+    let hosts: Vec<Value> = client.list_of_cluster(Kind::Node, Some(label), cluster, usize::MAX).await?;
+    let names = hosts.iter().filter_map(|host| Name::new(host["name"].as_str()?).ok());
+    Ok(names.map(|name| (Kind::Node, name)).collect())
 }
 
 fn say_deleted(format: Format, object: &str, args: &DeleteArgs) -> Done {

@@ -8,11 +8,14 @@ use std::sync::Arc;
 use rscaler_command::{Change, Expect};
 use rscaler_host_lists::followed::{Answer, Listed};
 use rscaler_host_lists::{GROUP_LABEL, LABELS_MAX, Notes};
-use rscaler_model::{FollowReport, FollowedInventory, Kind, Meta, Name, Node, Object, Spec, SshProfile};
+use rscaler_model::{
+    Elapsed, FollowReport, FollowedInventory, Kind, Meta, Name, Node, Object, Spec, SshProfile, Timestamp,
+};
 use rscaler_state::State;
 use rscaler_types::lowercase_without_accents;
 
 use super::jvms_of;
+use super::sizes::Sizes;
 
 /// With this value of the label, a person hands a node over to the inventory.
 const HANDED_OVER: &str = "true";
@@ -20,6 +23,7 @@ const SSH_PORT: u16 = 22;
 /// As many as one command can delete.
 const MISSING_MAX: usize = 10_000;
 const LABEL_KEYS_MAX: usize = 1024;
+const LAUNCHED_MAX: usize = 1000;
 
 /// What the comparison needs of the state.
 pub(super) struct Fleet {
@@ -28,9 +32,16 @@ pub(super) struct Fleet {
     /// The nodes that inventories had until less than a day ago, by their names there, oldest first.
     gone: BTreeMap<String, Vec<(Name, Arc<Object>)>>,
     /// The nodes whose machines the control plane has made, or is making.
-    machines: BTreeSet<Name>,
+    machines: BTreeMap<Name, Launch>,
     ssh_profiles: BTreeMap<Name, Arc<Object>>,
     jvms: BTreeSet<Name>,
+    now: Elapsed,
+}
+
+/// For which cluster, and when, a machine was ordered.
+struct Launch {
+    cluster: Name,
+    at: Timestamp,
 }
 
 /// The changes that make a cluster follow an answer.
@@ -69,13 +80,17 @@ impl Fleet {
                 gone.entry(key.to_lowercase()).or_default().push((name.clone(), Arc::clone(object)));
             }
         }
+        let launches = state.machines().map(|(name, machine)| {
+            (name.clone(), Launch { cluster: machine.cluster.clone(), at: machine.created })
+        });
         Fleet {
             cluster: cluster.clone(),
             gone,
             nodes: all(Kind::Node),
-            machines: state.machines().map(|(name, _)| name.clone()).collect(),
+            machines: launches.collect(),
             ssh_profiles: all(Kind::SshProfile),
             jvms: jvms_of(state, cluster),
+            now: state.clock().elapsed,
         }
     }
 
@@ -84,7 +99,7 @@ impl Fleet {
     }
 
     fn is_taken(&self, name: &Name) -> bool {
-        self.nodes.contains_key(name) || self.machines.contains(name)
+        self.nodes.contains_key(name) || self.machines.contains_key(name)
     }
 
     fn is_in_cluster(&self, object: &Object) -> bool {
@@ -122,8 +137,15 @@ pub(super) fn compare(
     let mut created = Vec::new();
     let mut updated = Vec::new();
     let mut returning = BTreeMap::new();
+    let mut launched = BTreeSet::new();
+    let mut twins = Vec::new();
     for (key, host) in &answer.hosts {
-        if let Some(member) = listed.get(key.as_str()) {
+        let member = listed.get(key.as_str());
+        if comparison.is_launched(key, host, member, &others) {
+            notes.leave_out(key, "it is, or was, a machine that scaling has launched");
+            launched.insert(key.clone());
+            twins.extend(member.copied());
+        } else if let Some(member) = member {
             updated.extend(comparison.update(*member, key, host));
         } else if let Some(why) = comparison.obstacle(key, host, &others) {
             notes.leave_out(key, &why);
@@ -137,7 +159,12 @@ pub(super) fn compare(
             created.push(comparison.create(comparison.take_name(key, &mut taken), key, host, None));
         }
     }
-    let doubt = comparison.doubt(had, missing.len(), created.len());
+    let sizes = Sizes::new(before, had, fleet.now);
+    let left = had - missing.len() + created.len();
+    let doubt = comparison.doubt(had, missing.len(), left, &sizes);
+    if doubt.is_some() {
+        launched.extend(before.launched.iter().cloned());
+    }
     let mut remarks = notes.left_out_briefly();
     remarks.extend(answer.remarks.iter().cloned());
     let mut report = FollowReport {
@@ -145,6 +172,7 @@ pub(super) fn compare(
         remarks,
         label_keys: comparison.label_keys(&listed, &missing),
         ssh_profile: inventory.ssh_profile.clone(),
+        launched: launched.into_iter().take(LAUNCHED_MAX).collect(),
         ..FollowReport::default()
     };
     if doubt.is_none() {
@@ -154,8 +182,9 @@ pub(super) fn compare(
             expect: Expect::Version(member.object.meta.version),
         };
         created.extend(updated);
+        report.earlier_sizes = sizes.after_answer(left);
         return Plan {
-            deletions: missing.iter().map(deletion).collect(),
+            deletions: missing.iter().chain(&twins).map(deletion).collect(),
             others: created,
             returning,
             report,
@@ -168,6 +197,7 @@ pub(super) fn compare(
     let names: BTreeSet<&Name> = missing.iter().map(|member| member.name).collect();
     report.missing = names.into_iter().take(MISSING_MAX).cloned().collect();
     report.doubt = doubt;
+    report.earlier_sizes = sizes.after_doubt();
     report.ssh_profile.clone_from(&before.ssh_profile);
     Plan { deletions: Vec::new(), others: created, returning, report }
 }
@@ -206,7 +236,7 @@ impl<'a> Comparison<'a> {
         let mut keys = BTreeSet::new();
         let mut handed_over = Vec::new();
         for member in nodes {
-            let is_own = member.node.cluster == fleet.cluster && !fleet.machines.contains(member.name);
+            let is_own = member.node.cluster == fleet.cluster && !fleet.machines.contains_key(member.name);
             let key = member.object.meta.labels.get(FollowedInventory::HOST).filter(|_| is_own);
             match key.map(|key| key.to_lowercase()) {
                 Some(key) if key == HANDED_OVER => handed_over.push(member),
@@ -259,6 +289,28 @@ impl<'a> Comparison<'a> {
             hostname: hostname.trim_end_matches('.').to_lowercase(),
             port: self.answer.has_ports.then_some(port.unwrap_or(usual_port)),
             jump: self.fleet.jump_of(profile).cloned(),
+        }
+    }
+
+    /// Whether a listed host is a machine of scaling, or was one and has been listed ever since. `member` is its node from the inventory.
+    fn is_launched(
+        &self,
+        key: &str,
+        host: &Listed,
+        member: Option<&Member<'a>>,
+        others: &BTreeMap<Address, Member<'a>>,
+    ) -> bool {
+        let machines = &self.fleet.machines;
+        let is_here = |launch: &Launch| launch.cluster == self.fleet.cluster;
+        let at_address = others.get(&self.address_of_listed(host)).and_then(|other| machines.get(other.name));
+        match member {
+            // The inventory has listed the machine before that got its own node.
+            Some(member) => at_address.is_some_and(|it| is_here(it) && it.at <= member.object.meta.created),
+            None => {
+                at_address.is_some()
+                    || machines.get(&node_name(key, 1)).is_some_and(is_here)
+                    || self.before.launched.contains(key)
+            }
         }
     }
 
@@ -364,8 +416,7 @@ impl<'a> Comparison<'a> {
     }
 
     /// Why the answer must not delete the nodes that it lacks.
-    fn doubt(&self, had: usize, missing: usize, new: usize) -> Option<String> {
-        let left = had - missing + new;
+    fn doubt(&self, had: usize, missing: usize, left: usize, sizes: &Sizes) -> Option<String> {
         if self.answer.hosts.is_empty() {
             let of_group = self.inventory.group.as_ref().map(|group| format!(" in group `{group}`"));
             Some(format!("it lists no host{}", of_group.unwrap_or_default()))
@@ -373,10 +424,9 @@ impl<'a> Comparison<'a> {
             Some("some of its lines can't be read".to_string())
         } else if missing > 1 && missing == had {
             Some(format!("it lists none of the {had} hosts that it had"))
-        } else if missing > 1 && left * 3 < had * 2 {
-            Some(format!("it has shrunk from {had} hosts to {left}"))
         } else {
-            None
+            let largest = sizes.far_above(left).filter(|_| missing > 0)?;
+            Some(format!("it has shrunk from {largest} hosts to {left}"))
         }
     }
 }
@@ -389,4 +439,13 @@ fn node_name(wanted: &str, number: usize) -> Name {
     let suffix = if number == 1 { String::new() } else { format!("-{number}") };
     let length = valid.len().min(Name::BYTES_MAX - suffix.len());
     Name::new(&format!("{}{suffix}", &valid[..length])).expect("it has only valid characters")
+}
+
+#[cfg(test)]
+impl Fleet {
+    /// Lets a node be that of a machine which was ordered before all nodes were added.
+    pub(super) fn with_machine(mut self, node: Name) -> Fleet {
+        self.machines.insert(node, Launch { cluster: self.cluster.clone(), at: Timestamp(0) });
+        self
+    }
 }

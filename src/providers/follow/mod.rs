@@ -6,6 +6,7 @@
 mod compare;
 mod inventory;
 mod mutes;
+mod sizes;
 mod tag;
 #[cfg(test)]
 mod tests;
@@ -148,6 +149,8 @@ impl Round<'_> {
             failure: Some(why),
             label_keys: before.label_keys.clone(),
             ssh_profile: before.ssh_profile.clone(),
+            earlier_sizes: before.earlier_sizes.clone(),
+            launched: before.launched.clone(),
             ..FollowReport::default()
         });
         shorten(&mut report);

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use rscaler_command::{Change, Command, Expect};
+use rscaler_host_lists::followed::{self, Choice};
 use rscaler_inventory::testing::{World, name};
 use rscaler_model::{
     Actor, Cluster, FollowReport, FollowedInventory, InventorySource, Kind, MaintenanceWindow, Name, Node,
@@ -15,6 +16,7 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpListener;
 
 use super::Round;
+use super::compare::{Fleet, compare};
 use crate::Providers;
 
 pub(super) async fn follow_now(world: &World, providers: &Providers, cluster: &str) {
@@ -181,6 +183,52 @@ async fn a_failed_empty_or_much_shorter_answer_deletes_nothing() {
 
     let report = site.follow("web[1:7]").await;
     assert_eq!((site.names().len(), &report.doubt, &report.failure), (7, &None, &None));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_inventory_that_shrinks_in_quick_steps_is_doubted_until_a_person_accepts_it() {
+    let site = Site::start().await;
+    site.follow("web[1:9]").await;
+    site.follow("web[1:7]").await;
+    site.follow_raw("HTTP/1.1 500 Oops\r\n\r\n").await;
+    let report = site.follow("web[1:5]").await;
+    assert_eq!((report.doubt.as_deref(), site.names().len()), (Some("it has shrunk from 9 hosts to 5"), 7));
+
+    let delete = |name: &Name| Change::Delete { kind: Kind::Node, name: name.clone(), expect: Expect::Any };
+    let prune = Command::Configure(report.missing.iter().map(delete).collect());
+    site.world.handle.submit(Actor::System, prune).await.unwrap();
+    assert_eq!(site.follow("web[1:5]").await.doubt, None);
+    assert_eq!((site.follow("web[1:4]").await.doubt.as_deref(), site.names().len()), (None, 4));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_launched_machine_is_no_host_of_the_inventory_for_as_long_as_that_lists_it() {
+    let site = Site::start().await;
+    let handle = &site.world.handle;
+    let body = "[all]\nweb[1:3]\ni-7 ansible_host=127.0.0.7";
+    site.follow(body).await;
+    site.put("web-1", node("web", "127.0.0.7"), "").await;
+    let fleet = handle.read(|state| Fleet::of(state, &name("web"))).with_machine(name("web-1"));
+    let choice = Choice { group: None, labels: Vec::new(), has_jump_host: false };
+    let answer = followed::read(body.as_bytes(), &choice).unwrap();
+    let plan = compare(&fleet, &site.inventory, &answer, &site.report().unwrap());
+    let scale_in = Change::Delete { kind: Kind::Node, name: name("web-1"), expect: Expect::Any };
+    let deletions = Command::Configure([plan.deletions, vec![scale_in]].concat());
+    let meta = handle.read(|state| state.object(Kind::Cluster, &name("web")).unwrap().meta.clone());
+    let report = Box::new(plan.report);
+    let note = Command::NoteFollow { cluster: name("web"), version: (meta.uid, meta.version), report };
+    for command in [deletions, note] {
+        handle.submit(Actor::System, command).await.unwrap();
+    }
+
+    site.follow_raw("HTTP/1.1 500 Oops\r\n\r\n").await;
+    site.follow("[]").await;
+    let remarks = site.follow(body).await.remarks.concat();
+    assert_eq!(site.names(), ["web1", "web2", "web3"]);
+    assert!(remarks.contains("scaling has launched"), "{remarks}");
+    site.follow("web[1:3]").await;
+    site.follow(body).await;
+    assert_eq!(site.names()[0], "i-7", "its name and its address are free again");
 }
 
 #[tokio::test(flavor = "multi_thread")]

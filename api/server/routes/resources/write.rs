@@ -9,7 +9,7 @@ use warp::http::StatusCode;
 use warp::reply::Response;
 
 use super::convert::{self, Prepared};
-use super::{Detail, consequences, reply, ssh_keys};
+use super::{Detail, consequences, followed_hosts, reply, ssh_keys};
 use crate::request::{Guard, Request, labels, missing};
 use crate::routes::endpoint::Answer;
 use rscaler_types::Problem;
@@ -115,8 +115,16 @@ pub(super) async fn delete(kind: Kind, request: Request) -> Answer {
     };
     let change = Change::Delete { kind, name: name.clone(), expect };
     let mut changes = vec![change];
+    let followed = request.ctx.handle().read(|state| followed_hosts::going_along(state, &changes));
+    let hosts = followed.len();
+    changes.extend(followed.into_iter().map(|(_, deletion)| deletion));
     request.authorize(&mut changes)?;
-    let warnings = request.ctx.handle().read(|state| consequences::warnings(state, &changes)).concat();
+    let mut warnings = request.ctx.handle().read(|state| consequences::warnings(state, &changes)).concat();
+    if hosts > 0 {
+        warnings.push(format!(
+            "{kind} `{name}`: the hosts that came with its `follow` are deleted, too: {hosts} in all"
+        ));
+    }
     request.submit(0, Command::Configure(changes)).await?;
     request.ctx.wait_for(|state| state.object(kind, &name).is_none().then_some(())).await;
     Ok(reply::warning(reply::no_content()?, &warnings))

@@ -348,3 +348,18 @@ async fn undoing_a_new_cluster_takes_the_hosts_of_its_inventory_along() {
     let answer = fixture.post("/api/v1/undo", json!({"kind": "cluster", "name": "shop"})).await;
     assert_eq!(effects(&answer), ["shop", "shop1"].map(|name| (name.to_string(), "deleted".to_string())));
 }
+
+#[tokio::test]
+async fn deleting_a_cluster_takes_the_hosts_of_its_inventory_along_but_no_others() {
+    let fixture = following().await;
+    let delete = async |object: &str| {
+        fixture.send(reqwest::Method::DELETE, &format!("/api/v1/{object}"), json!(null)).await
+    };
+    effects(&apply(&fixture, "", "{kind: node, name: mine, cluster: shop, hostname: mine}").await);
+    let refused = delete("clusters/shop").await.text();
+    assert!(refused.contains("`mine`") && !refused.contains("shop1"), "{refused}");
+    assert_eq!(delete("nodes/mine").await.status, 204);
+    let deleted = delete("clusters/shop").await;
+    assert!(deleted.header("warning").is_some_and(|it| it.contains("1 in all")), "{}", deleted.text());
+    assert_eq!(fixture.get("/api/v1/nodes/shop1").await.status, 404);
+}
