@@ -508,6 +508,14 @@ pub enum Command {
         /// Gives them up for good instead.
         forget: bool,
     },
+    /// Gives a peer another name.
+    #[since(level::BELONGINGS, fields = 2)]
+    RenamePeer {
+        /// The number of the peer.
+        peer: PeerId,
+        /// No other peer may have it.
+        name: Name,
+    },
 }
 
 impl Command {
@@ -547,7 +555,8 @@ pub struct Resealed {
     pub kind: Kind,
     /// With `kind`, identifies the object.
     pub name: Name,
-    /// The object's version that the values belong to. Resealing does not change it.
+    /// The object's version that the values belong to. Resealing does not change it. For values that are only kept for an undo,
+    /// this is the number that the state gives them instead.
     pub version: u64,
     /// The values, in the order of [`Spec::sealed`].
     pub values: Vec<Sealed>,

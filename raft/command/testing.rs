@@ -283,6 +283,7 @@ variants!(pub commands: Command {
     Command::NoteFollow { .. } => Command::NoteFollow { cluster: name("web"), version: (7, 2), report: Box::new(rscaler_model::testing::machines::follow_report()) },
     Command::Undo { .. } => Command::Undo { changes: vec![Change::Delete { kind: rscaler_model::Kind::Job, name: name("release"), expect: Expect::Any }], uids: vec![Some(7)] },
     Command::ReclaimMachines { .. } => Command::ReclaimMachines { forget: true },
+    Command::RenamePeer { .. } => Command::RenamePeer { peer: PeerId(3), name: name("c") },
 });
 
 pub fn policy_readings() -> crate::PolicyReadings {

@@ -14,6 +14,7 @@ mod legacy;
 mod loops;
 mod recover;
 mod restore;
+pub mod set_aside;
 mod start;
 
 use std::path::Path;
@@ -54,7 +55,7 @@ use rscaler_model::secrets;
 use rscaler_model::secrets::join_token;
 use rscaler_model::secrets::join_token::JoinToken;
 use rscaler_model::secrets::{Keyring, SecretBytes, SharedKeyring};
-use rscaler_model::{Actor, PeerId, PeerRole, RequestId};
+use rscaler_model::{Actor, Name, PeerId, PeerRole, RequestId};
 use rscaler_series::BlockSource;
 
 /// How long a join is retried while the control plane is unavailable.
@@ -256,16 +257,20 @@ impl Peer {
     /// [`Error`].
     pub fn declared(
         config: PeerConfig,
-        declaration: Declaration,
+        mut declaration: Declaration,
         status: &watch::Sender<String>,
     ) -> BoxFuture<'_, Result<Peer, Error>> {
         Box::pin(async move {
-            let declaration = Arc::new(declaration);
             let mut setup = PeerSetup::new(config)?;
+            // The start converts or reports an identity that can't be read.
+            let identity = setup.data.identity().ok().flatten();
+            declaration.is_restored = identity.is_some_and(|it| it.origin == Origin::Restore);
+            let declaration = Arc::new(declaration);
             setup.declaration = Some(Arc::clone(&declaration));
             if is_taken(setup.data.path()) {
                 return setup.start_with_data().await;
             }
+            set_aside::finish(&setup.data)?;
             setup.refuse_used().await?;
             // Never a key from the disk: with it, a peer that has lost its log would get its old number back.
             let applicant = setup.applicant(certificate::generate_key()?);
@@ -283,6 +288,19 @@ impl Peer {
     /// The identity of this peer.
     pub fn identity(&self) -> &Identity {
         &self.identity
+    }
+
+    /// Gives this peer another name.
+    ///
+    /// # Errors
+    /// [`Error::Recovery`] if the control plane does not take the name, or [`Error::Identity`].
+    pub async fn rename(&mut self, name: Name) -> Result<(), Error> {
+        let rename = Command::RenamePeer { peer: self.identity.peer, name: name.clone() };
+        let outcome = submit(&self.consensus, None, rename, Instant::now() + rscaler_handle::TIMEOUT).await;
+        let outcome = outcome.map_err(|error| Error::Recovery(error.to_string()))?;
+        outcome.map_err(|rejection| Error::Recovery(rejection.message))?;
+        self.identity.name = name.to_string();
+        Ok(self.data.save_identity(&self.identity)?)
     }
 
     /// `host:port` where other peers reach it.

@@ -84,6 +84,7 @@ impl State {
             Command::AnnouncePeer { peer, peer_addr, feature_level } => {
                 self.announce_peer(*peer, peer_addr, *feature_level)
             }
+            Command::RenamePeer { peer, name } => self.rename_peer(origin, *peer, name),
             Command::Resent { action, failure } => self.note_resending(action, failure.as_deref()),
             Command::DescribeMetrics { counter, metrics } => self.describe_metrics(counter, metrics),
             Command::ClusterReading { counter, cluster, failure } => {

@@ -176,6 +176,7 @@ pub fn check(command: &Command) -> Result<(), Rejection> {
         | Command::SeeMachines(_)
         | Command::AdmitPeer { .. }
         | Command::AnnouncePeer { .. }
+        | Command::RenamePeer { .. }
         | Command::Tick { .. }
         | Command::RenewSession { .. }
         | Command::CloseSession { .. }

@@ -26,7 +26,10 @@ pub(crate) const ENV_PREFIX: &str = "RSCALER_SERVER_";
 
 /// Every setting with its description.
 pub const SETTINGS: &[(&str, &str)] = &[
-    ("data_dir", "directory for this peer's data"),
+    (
+        "data_dir",
+        "directory for this peer's data [default with peers: /var/lib/rscaler, or for other users than root ~/.local/state/rscaler/peer]",
+    ),
     (
         "name",
         "name of this peer in the control plane [default: the machine's name; with peers: its host there]",
@@ -223,6 +226,7 @@ impl Config {
         &self,
         api_url: impl Into<String>,
         disk: DiskTrend,
+        rivals: tokio::sync::watch::Receiver<crate::server::rivals::Rivals>,
     ) -> crate::server::Options {
         rscaler_sandbox::configure(&self.data_dir, self.allow_unconfined, self.script_limits);
         crate::server::Options {
@@ -236,7 +240,7 @@ impl Config {
             python: rscaler_sandbox::python::find(&self.python)
                 .filter(|_| rscaler_sandbox::may_run_scripts(&self.data_dir, self.allow_unconfined)),
             demo: std::env::var_os(rscaler_demo::SOCKET_VARIABLE).map(PathBuf::from),
-            machine: Some(crate::diagnosis::Machine::new(self).with_trend(disk)),
+            machine: Some(crate::diagnosis::Machine::new(self).with_trend(disk).with_rivals(rivals)),
             ..crate::server::Options::new(api_url)
         }
     }
@@ -261,7 +265,7 @@ pub(crate) struct Flags {
     /// File with settings (YAML)
     #[arg(long, value_name = "FILE", env = "RSCALER_SERVER_CONFIG")]
     pub config: Option<PathBuf>,
-    /// Directory for this peer's data
+    /// Directory for this peer's data [default with --peers: /var/lib/rscaler, or for other users than root ~/.local/state/rscaler/peer]
     #[arg(long, value_name = "DIR")]
     pub data_dir: Option<String>,
     /// Name of this peer in the control plane [default: the machine's name]

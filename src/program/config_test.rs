@@ -320,3 +320,11 @@ fn settings_that_cannot_be_right_get_a_warning() {
     assert_eq!(read("log: warning").log, "warn,warning", "an unknown word must not silence the log");
     assert_eq!(read("log: 'debug,verbose'").log, "debug,verbose");
 }
+
+#[test]
+fn declared_peers_need_no_data_directory() {
+    let mut layers = Layers::default();
+    layers.add_yaml("{peers: 'a:1,b:1', name: a, peers_secret_file: /none}", "peer.yaml");
+    layers.forget_start();
+    assert!(layers.read().unwrap().data_dir.is_absolute());
+}

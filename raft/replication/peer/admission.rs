@@ -60,8 +60,14 @@ impl Admission for Admitter {
         binding: [u8; 32],
     ) -> BoxFuture<'static, Result<[u8; 32], Failure>> {
         async move {
-            if let Some(declaration) = self.declaration_of(&token) {
-                return Ok(declaration.member_token().prove(&binding));
+            let claims = self.declaration.as_ref().map(|it| it.claims(self.control_plane));
+            let asked = claims.into_iter().flatten().find(|(claim, _)| claim.hash() == token);
+            if let Some((claim, is_true)) = asked {
+                return if is_true {
+                    Ok(claim.prove(&binding))
+                } else {
+                    Err(refused("this peer was not restored"))
+                };
             }
             let sealed = self.look_up(&token).await?.proof.clone();
             join_token::prove(&self.keyring.now(), &token, &sealed, &binding)

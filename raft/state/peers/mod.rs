@@ -140,6 +140,22 @@ impl State {
         Ok(Reply::Done)
     }
 
+    pub(super) fn rename_peer(&mut self, origin: &Origin, peer: PeerId, name: &Name) -> Outcome {
+        match self.peers.by_id.iter().find(|(_, row)| row.name == name.as_str()) {
+            Some((id, _)) if *id == peer => return Ok(Reply::Done),
+            Some((id, _)) => {
+                return Err(Rejection::conflict(format!("peer {id} is called `{name}` already")));
+            }
+            None => {}
+        }
+        let message = format!("{} is now called {name}", self.peer_called(peer));
+        let row = self.peers.by_id.get_mut(&peer).ok_or_else(|| Rejection::not_found("peer", peer))?;
+        row.name = name.to_string();
+        self.record(origin.clone(), EventKind::PeerChanged(peer), message);
+        self.notify(Notice::Peer(peer));
+        Ok(Reply::Done)
+    }
+
     pub(super) fn set_peer_role(&mut self, origin: &Origin, peer: PeerId, role: PeerRole) -> Outcome {
         let Some(row) = self.peers.by_id.get(&peer) else { return Err(Rejection::not_found("peer", peer)) };
         if row.role == role {
@@ -421,6 +437,17 @@ mod tests {
 
     fn tokens(driver: &Driver) -> Vec<String> {
         driver.state.objects_of(Kind::Token).map(|(name, _)| name.to_string()).collect()
+    }
+
+    #[test]
+    fn a_peer_gets_only_a_name_that_is_free() {
+        let mut driver = begun();
+        driver.use_level();
+        let mut rename = |peer| driver.apply(Command::RenamePeer { peer: PeerId(peer), name: name("a") });
+        assert_eq!(rename(9).unwrap_err().kind, RejectionKind::NotFound);
+        assert_eq!([rename(1), rename(1)], [Ok(Reply::Done), Ok(Reply::Done)]);
+        assert_eq!(rename(2).unwrap_err().kind, RejectionKind::Conflict);
+        assert_eq!(driver.state.peer(PeerId(1)).unwrap().name, "a");
     }
 
     #[test]

@@ -86,6 +86,7 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
         | Command::AdmitPeer { .. }
         | Command::SetPeerRole { .. }
         | Command::AnnouncePeer { .. }
+        | Command::RenamePeer { .. }
         | Command::PutSettings { .. }
         | Command::ChangeSettings { .. }
         | Command::ChangeSettingsAndLimit { .. }

@@ -80,6 +80,8 @@ impl Workload<'_> {
         let note = Command::NoteFollow { cluster: name("web"), version, report: Box::default() };
         self.apply("a cluster that follows nothing has no report", note).unwrap_err();
         self.apply("there is no machine to reclaim", Command::ReclaimMachines { forget: false }).unwrap();
+        let rename = Command::RenamePeer { peer: rscaler_model::PeerId(1), name: name("restored") };
+        self.apply("a peer is renamed", rename).unwrap();
         self.configure("a scaling policy is deleted", vec![delete(Kind::ScalingPolicy, "web")]);
     }
 

@@ -17,11 +17,14 @@ use tokio::signal::unix::{SignalKind, signal};
 use super::owner::{self, Needs};
 use super::recovery_key::{self, BackupKey, is_standard_input};
 use crate::server::admin_token;
+use crate::server::peer::UNNAMED;
 use rscaler_cli::connection;
 use rscaler_cli::context::Where;
 use rscaler_cli::failure::{Done, Failure};
 
 const REPORT_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(5);
+const DEFAULT_PEER: &str = "127.0.0.1:7701";
+const DEFAULT_API: &str = "127.0.0.1:7700";
 
 #[derive(Args, Debug)]
 pub(crate) struct BackupArgs {
@@ -65,14 +68,20 @@ pub(crate) struct RestoreArgs {
     #[arg(long, value_name = "FILE", conflicts_with = "recovery_key")]
     keyring: Option<PathBuf>,
     /// The address where the peer listens for other peers
-    #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:7701")]
+    #[arg(long, value_name = "HOST:PORT", default_value = DEFAULT_PEER)]
     peer: String,
     /// The address where the peer serves the API
-    #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:7700")]
+    #[arg(long, value_name = "HOST:PORT", default_value = DEFAULT_API)]
     api: String,
-    /// The name of the peer
-    #[arg(long, default_value = "p1")]
+    /// The name of the peer. A declared peer replaces the default by the name from its settings
+    #[arg(long, default_value = UNNAMED)]
     name: String,
+    /// For a declared peer: all peers, for the start command that is printed
+    #[arg(long, value_name = "HOST:PORT,...", env = "RSCALER_SERVER_PEERS")]
+    peers: Option<String>,
+    /// With --peers: the file with their secret, which is not read here
+    #[arg(long, value_name = "FILE", env = "RSCALER_SERVER_PEERS_SECRET_FILE")]
+    peers_secret_file: Option<String>,
     /// Let the copy contact no host, cloud, store or receiver until `rscaler resume`
     #[arg(long)]
     paused: bool,
@@ -306,14 +315,28 @@ pub(crate) async fn restore(args: RestoreArgs) -> Done {
     }
     eprintln!("it leaves the machines of the original alone until `rscaler machines reclaim`");
     eprintln!("it writes a new admin token to {} when you start it with", token.display());
-    println!(
-        "rscaler server --data-dir {} --api {} --peer {} --name {}",
-        args.data_dir.display(),
-        args.api,
-        args.peer,
-        args.name
+    println!("{}", start_command(&args));
+    eprintln!(
+        "if it is a declared peer (--peers), start it and the others with their usual command: they join it"
     );
     Ok(())
+}
+
+fn start_command(args: &RestoreArgs) -> String {
+    let peers = args.peers.as_deref().filter(|peers| !peers.is_empty());
+    let secret_file = args.peers_secret_file.as_deref().filter(|file| peers.is_some() && !file.is_empty());
+    // A declared peer finds its address and its name in the list.
+    let has_list = peers.is_some();
+    let is_listed = peers.is_some_and(|peers| peers.split(',').any(|addr| addr.trim() == args.peer));
+    let flags = [
+        ("api", Some(args.api.as_str()).filter(|api| !has_list || *api != DEFAULT_API)),
+        ("peer", Some(args.peer.as_str()).filter(|peer| !has_list || is_listed || *peer != DEFAULT_PEER)),
+        ("name", Some(args.name.as_str()).filter(|name| !has_list || *name != UNNAMED)),
+        ("peers", peers),
+        ("peers-secret-file", secret_file),
+    ];
+    let flags = flags.into_iter().filter_map(|(flag, value)| Some(format!(" --{flag} {}", value?)));
+    format!("rscaler server --data-dir {}{}", args.data_dir.display(), flags.collect::<String>())
 }
 
 pub(crate) async fn resume(at: &Where) -> Done {

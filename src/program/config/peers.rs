@@ -1,6 +1,8 @@
 //! The setting `peers`: the addresses of all peers, and which of them this one is.
 
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs, UdpSocket};
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
 
 use rscaler_replication::peer::declared::Declaration;
 use rscaler_ssh::Secret;
@@ -9,6 +11,8 @@ use super::read::host_port;
 
 /// The most peers that a control plane can have.
 const PEERS_MAX: usize = 32;
+/// Where the package and the image keep the data.
+const SYSTEM_DIR: &str = "/var/lib/rscaler";
 
 /// The declared peers.
 #[derive(Clone, Debug)]
@@ -55,6 +59,19 @@ impl Peers {
         let words = name.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
         words.collect::<Vec<_>>().join("-").chars().take(63).collect()
     }
+}
+
+/// The default of `data_dir`. It must not depend on the working directory, or a start from elsewhere would count as a lost disk.
+pub(super) fn default_data_dir() -> Option<PathBuf> {
+    let owner = Path::new(SYSTEM_DIR).metadata().ok().map(|dir| dir.uid());
+    data_dir_of(rustix::process::geteuid().as_raw(), owner, std::env::home_dir())
+}
+
+fn data_dir_of(user: u32, owner_of_system_dir: Option<u32>, home: Option<PathBuf>) -> Option<PathBuf> {
+    if user == 0 || owner_of_system_dir == Some(user) {
+        return Some(PathBuf::from(SYSTEM_DIR));
+    }
+    Some(home.filter(|home| home.is_absolute())?.join(".local/state/rscaler/peer"))
 }
 
 /// Parses addresses with commas between them.
@@ -153,6 +170,17 @@ mod tests {
         for (text, listen, advertise, name, expected) in table {
             assert_eq!(read(text, listen, advertise, name).as_deref(), Ok(expected), "{text}");
         }
+    }
+
+    #[test]
+    fn only_root_and_the_owner_keep_their_data_in_the_directory_of_the_package() {
+        let dir = |user, owner, home: &str| data_dir_of(user, owner, Some(home.into()));
+        assert_eq!(
+            [dir(0, None, "/root"), dir(7, Some(7), "/")],
+            [Some(SYSTEM_DIR.into()), Some(SYSTEM_DIR.into())]
+        );
+        assert_eq!(dir(1000, Some(7), "/home/ada"), Some("/home/ada/.local/state/rscaler/peer".into()));
+        assert_eq!(dir(1000, None, "."), None);
     }
 
     #[test]

@@ -153,19 +153,19 @@ impl Layers {
     /// # Errors
     /// [`Mistakes`].
     pub(crate) fn read(mut self) -> Result<Config, Mistakes> {
-        let data_dir = match self.take("data_dir") {
-            Some((dir, _)) if !dir.is_empty() => PathBuf::from(dir),
-            _ => {
-                self.errors
-                    .push("data_dir is missing: set the directory for this peer's data (--data-dir)".into());
-                PathBuf::new()
-            }
-        };
+        let is_declared = self.values.contains_key("peers");
+        let given =
+            self.take("data_dir").filter(|(dir, _)| !dir.is_empty()).map(|(dir, _)| PathBuf::from(dir));
+        let data_dir = given.or_else(|| is_declared.then(peers::default_data_dir).flatten());
+        let data_dir = data_dir.unwrap_or_else(|| {
+            self.errors
+                .push("data_dir is missing: set the directory for this peer's data (--data-dir)".into());
+            PathBuf::new()
+        });
         let name = self.parse("name", peer_name);
         let api = self.parse("api", socket_addr).unwrap_or(SocketAddr::from(([127, 0, 0, 1], 7700)));
         let api_url = self.parse("api_url", url);
         let api_tls = self.tls();
-        let is_declared = self.values.contains_key("peers");
         let listen = self.parse("peer", host_port);
         let advertise = self.parse("peer_advertise", host_port);
         let peers = self.peers(listen.as_deref(), advertise.as_deref(), name.as_deref());

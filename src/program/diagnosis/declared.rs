@@ -6,8 +6,19 @@ use rscaler_types::DiagnosisFinding as Finding;
 use super::Machine;
 
 impl Machine {
-    /// Warns of listed addresses without a peer. The control plane misses none of them, although another one may run there.
+    /// Reports listed addresses at which another control plane runs, or else those without a peer.
     pub(crate) fn check_declared(&self, state: &State) -> Option<Finding> {
+        let rivals = self.rivals.as_ref().map(|rivals| rivals.borrow().addrs.join(", "));
+        if let Some(rivals) = rivals.filter(|addrs| !addrs.is_empty()) {
+            return Some(Finding::failed(
+                "peers",
+                format!(
+                    "the declared peers are two control planes, which both act on your hosts: the other one is at {rivals}"
+                ),
+                "choose the one to keep, such as the one that you have restored. Stop all peers of the other, move their data \
+                 directories aside, and start them: they then join the one that you keep",
+            ));
+        }
         let has_peer = |addr: &str| state.peers().any(|(_, peer)| peer.peer_addr.eq_ignore_ascii_case(addr));
         let missing: Vec<&str> =
             self.declared.iter().map(String::as_str).filter(|addr| !has_peer(addr)).collect();
@@ -17,8 +28,8 @@ impl Machine {
         Some(Finding::warning(
             "peers",
             format!("the setting `peers` lists {}, where this control plane has no peer", missing.join(", ")),
-            "a peer that waits says why in its log. One that is ready belongs to another control plane: if this is the one to \
-             keep, stop those peers, move their data directories aside, and start them",
+            "start those peers, or take them out of the list. A peer that waits says why in its log. One that is ready belongs to \
+             another control plane: if this is the one to keep, stop that peer, move its data directory aside, and start it",
         ))
     }
 }

@@ -15,12 +15,14 @@ use std::path::PathBuf;
 use rscaler_model::Timestamp;
 use rscaler_server::server::{Certificate, server_config};
 use rscaler_types::{Diagnosis, DiagnosisFinding as Finding, Time};
+use tokio::sync::watch;
 
 pub(crate) use self::disk_trend::DiskTrend;
 pub(crate) use self::memory::Demand as MemoryDemand;
 pub(crate) use self::own_report::report_own_machine;
 pub(crate) use self::storage::free_bytes;
 use crate::config::{Config, TlsFiles};
+use crate::server::rivals::Rivals;
 use rscaler_jvm::JavaChoice;
 use rscaler_sandbox::python;
 use rscaler_sandbox::python::PythonChoice;
@@ -38,6 +40,8 @@ pub(crate) struct Machine {
     allow_unconfined: bool,
     /// The addresses in the setting `peers`.
     declared: Vec<String>,
+    /// Absent unless the peer itself examines its machine.
+    rivals: Option<watch::Receiver<Rivals>>,
     /// A peer looks for Java and Python only when it starts.
     had_java: bool,
     had_python: bool,
@@ -54,6 +58,7 @@ impl Machine {
             python: config.python.clone(),
             allow_unconfined: config.allow_unconfined,
             declared: config.peers.iter().flat_map(|peers| peers.addrs.clone()).collect(),
+            rivals: None,
             had_java: rscaler_jvm::libjvm(&config.java).is_some(),
             had_python: python::find(&config.python).is_some(),
             trend: DiskTrend::default(),
@@ -62,6 +67,10 @@ impl Machine {
 
     pub(crate) fn with_trend(self, trend: DiskTrend) -> Machine {
         Machine { trend, ..self }
+    }
+
+    pub(crate) fn with_rivals(self, rivals: watch::Receiver<Rivals>) -> Machine {
+        Machine { rivals: Some(rivals), ..self }
     }
 
     /// Takes about as long as Java needs to start.

@@ -14,6 +14,7 @@ mod pause;
 pub(crate) mod peer;
 mod questions;
 pub(crate) mod reload;
+pub(crate) mod rivals;
 mod room;
 mod services;
 pub(crate) mod session;

@@ -6,10 +6,12 @@ use std::time::Duration;
 use anyhow::Context as _;
 use async_trait::async_trait;
 use futures::FutureExt;
+use futures::future::{BoxFuture, pending};
+use rscaler_model::Name;
 use rscaler_model::secrets::join_token::JoinToken;
 use rscaler_replication::engine::identity::Origin;
 use rscaler_replication::engine::store::damaged_states;
-use rscaler_replication::peer::{Peer, PeerConfig, Stopped};
+use rscaler_replication::peer::{Peer, PeerConfig, Stopped, set_aside};
 use rscaler_server::server::answer_not_ready;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -18,6 +20,7 @@ use tracing::{info, warn};
 
 use super::api::Bound;
 use super::reload::Reloader;
+use super::rivals::{self, Rivals};
 use super::room::{self, Room};
 use super::shutdown::Signals;
 use super::{ControlPlane, Parts, admin_token, first_admin, systemd};
@@ -29,6 +32,8 @@ use rscaler_metrics::Metrics;
 /// How long a peer may take to start before its API's port answers that it is not ready. Until then requests wait.
 const ANSWERED_WITHOUT: Duration = Duration::from_secs(1);
 const OPENING: &str = "this peer is still opening its data";
+/// The name of a restored peer that was given none.
+pub(crate) const UNNAMED: &str = "p1";
 
 /// Runs a peer until it is asked to stop or can't continue. If its disk is full, the peer waits for space and continues.
 /// `resumes` is true if the peer was restarted for this reason.
@@ -37,7 +42,16 @@ const OPENING: &str = "this peer is still opening its data";
 /// Why it could not start, or had to stop.
 pub(crate) async fn run(config: Config, reloader: Reloader, resumes: bool) -> anyhow::Result<()> {
     let may_wait = config.start == Start::Open;
-    let ended = run_once(config, reloader, resumes).await;
+    let data_dir = config.data_dir.clone();
+    let (finder, rivals) = watch::channel(Rivals::default());
+    let ended = run_once(config, reloader, resumes, finder).await;
+    if ended.is_err() && rivals.borrow().gives_way {
+        set_aside::begin(&data_dir)?;
+        // It is of the control plane that was given up. Most peers have none.
+        let _ = std::fs::remove_file(data_dir.join(admin_token::FILE));
+        warn!(set_aside = %data_dir.join(set_aside::DIR).display(), "restarting to join the restored control plane");
+        match room::restart(&[])? {}
+    }
     let is_full =
         ended.as_ref().is_err_and(|error| error.is::<DiskFull>() || may_wait && room::is_full(error));
     if is_full {
@@ -51,7 +65,12 @@ pub(crate) async fn run(config: Config, reloader: Reloader, resumes: bool) -> an
 #[error("{0}")]
 struct DiskFull(String);
 
-async fn run_once(config: Config, reloader: Reloader, resumes: bool) -> anyhow::Result<()> {
+async fn run_once(
+    config: Config,
+    reloader: Reloader,
+    resumes: bool,
+    finder: watch::Sender<Rivals>,
+) -> anyhow::Result<()> {
     let mut api = Bound::bind(&config).await?;
     // A declared peer that could not save its place would be replaced at each start, and the keys with it.
     if matches!(config.start, Start::Open | Start::Declared)
@@ -77,12 +96,23 @@ async fn run_once(config: Config, reloader: Reloader, resumes: bool) -> anyhow::
     if let Some(contact) = &config.contact {
         peer.look_for_peers_at(contact);
     }
+    let rivals = finder.subscribe();
+    let mut giving_way = match config.peers.as_ref().and_then(Peers::declaration) {
+        Some(declaration) => rivals::watch(declaration, peer.identity().clone(), handle.clone(), finder),
+        None => pending().boxed(),
+    };
     if let Some(peers) = &config.peers {
+        name_restored_peer(&mut peer, &config.name).await;
         let waiting = first_admin::wait(&handle, &config, peers.addrs.len(), &status);
         tokio::select! {
             biased;
             () = visibly(api.listener(), api.tls(), &status, waiting) => {}
-            why = peer.failed() => anyhow::bail!(why),
+            why = failed(&peer) => anyhow::bail!(why),
+            why = &mut giving_way => {
+                warn!("{why}");
+                peer.shutdown(Duration::ZERO).await;
+                anyhow::bail!(why);
+            }
             () = asked_to_stop(signals.as_mut()) => {
                 peer.shutdown(Duration::ZERO).await;
                 return Ok(());
@@ -99,7 +129,7 @@ async fn run_once(config: Config, reloader: Reloader, resumes: bool) -> anyhow::
     let stopped = peer.stopped();
     let metrics = Arc::new(Metrics::default());
     let disk = DiskTrend::default();
-    let options = config.server_options(api.url(), disk.clone());
+    let options = config.server_options(api.url(), disk.clone(), rivals);
     let data_dir = &config.data_dir;
     let requests =
         admin_token::grant_requests(handle.clone(), data_dir.clone(), peer.identity().name.clone());
@@ -115,7 +145,7 @@ async fn run_once(config: Config, reloader: Reloader, resumes: bool) -> anyhow::
     let control_plane_id = peer.identity().control_plane.to_string();
     let parts = Parts {
         handle,
-        control_plane: Box::new(peer),
+        control_plane: Box::new(Member { peer, giving_way }),
         control_plane_id,
         api: Box::new(api),
         metrics,
@@ -129,6 +159,19 @@ async fn run_once(config: Config, reloader: Reloader, resumes: bool) -> anyhow::
     }
 }
 
+/// `restore` does not know the settings, so a declared peer takes its name from them before the others join it.
+async fn name_restored_peer(peer: &mut Peer, wanted: &str) {
+    let identity = peer.identity();
+    let is_unnamed = identity.origin == Origin::Restore && identity.name == UNNAMED;
+    let is_alone = peer.replica().read(|state| state.peers().count() == 1);
+    let Some(name) = Name::new(wanted).ok().filter(|_| is_unnamed && is_alone && wanted != UNNAMED) else {
+        return;
+    };
+    if let Err(error) = peer.rename(name).await {
+        warn!(%error, "this peer keeps the name {UNNAMED}");
+    }
+}
+
 async fn asked_to_stop(signals: Option<&mut Signals>) {
     let Some(signals) = signals else { return std::future::pending().await };
     let signal = signals.next().await;
@@ -139,6 +182,7 @@ async fn begin(config: &Config, own: PeerConfig, status: &watch::Sender<String>)
     if config.start == Start::Declared {
         // The other peers may be started only after this one has.
         systemd::ready("no data yet: waiting for the other peers");
+        info!(data_dir = %config.data_dir.display(), "no data yet");
     }
     let peer = match (&config.start, config.peers.as_ref().and_then(Peers::declaration)) {
         (_, Some(declaration)) => Peer::declared(own, declaration, status).await,
@@ -179,10 +223,33 @@ async fn visibly<T>(
     }
 }
 
+/// A running peer, which also stops if it must give way to a restored one.
+struct Member {
+    peer: Peer,
+    giving_way: BoxFuture<'static, String>,
+}
+
 #[async_trait]
-impl ControlPlane for Peer {
+impl ControlPlane for Member {
     async fn failed(&mut self) -> String {
-        let mut stopped = self.stopped();
+        tokio::select! {
+            biased;
+            why = failed(&self.peer) => why,
+            why = &mut self.giving_way => why,
+        }
+    }
+
+    async fn shutdown(self: Box<Self>, grace: Duration) {
+        let Member { peer, giving_way } = *self;
+        drop(giving_way);
+        peer.shutdown(grace).await;
+    }
+}
+
+/// Waits until the peer has stopped by itself, and says why.
+fn failed(peer: &Peer) -> impl Future<Output = String> + use<> {
+    let mut stopped = peer.stopped();
+    async move {
         let why = match stopped.wait_for(Option::is_some).await {
             Ok(why) => why.clone(),
             Err(_) => return "the replicated part ended".to_string(),
@@ -196,10 +263,6 @@ impl ControlPlane for Peer {
             Some(Stopped::Forgot(why) | Stopped::Failed(why) | Stopped::DiskFull(why)) => why,
             None => "the replicated part ended".to_string(),
         }
-    }
-
-    async fn shutdown(self: Box<Self>, grace: Duration) {
-        Peer::shutdown(*self, grace).await;
     }
 }
 

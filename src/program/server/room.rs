@@ -43,7 +43,7 @@ pub(super) enum Room {
 /// If the disk has too little space to open the data in `data_dir`, waits until there is enough. Meanwhile the API's port
 /// answers, if it is open. `had_none` is true if a write has found the disk full.
 pub(super) async fn wait(data_dir: &Path, api: Option<&Bound>, had_none: bool) -> anyhow::Result<Room> {
-    if had_none {
+    if std::fs::read("/proc/self/comm").is_ok_and(|name| name == b"exe\n") {
         restore_name();
     }
     // Keeps the directory locked while files are deleted.
@@ -134,15 +134,21 @@ fn restore_name() {
 /// # Errors
 /// The system refused. On success this function does not return.
 pub(super) fn start_anew() -> anyhow::Result<Infallible> {
-    let mut arguments: Vec<OsString> = std::env::args_os().collect();
+    info!("restarting to wait for space on the disk");
+    restart(&[RESUME])
+}
+
+/// Restarts this program in the same process, with its first arguments and these.
+///
+/// # Errors
+/// Those of [`start_anew`].
+pub(super) fn restart(further: &[&str]) -> anyhow::Result<Infallible> {
+    let mut arguments: Vec<OsString> = std::env::args_os().filter(|argument| argument != RESUME).collect();
     let name = if arguments.is_empty() { OsString::from("rscaler") } else { arguments.remove(0) };
-    if !arguments.iter().any(|argument| argument == RESUME) {
-        arguments.push(RESUME.into());
-    }
+    arguments.extend(further.iter().map(OsString::from));
     // Use the running binary: its file may have been replaced by another version.
     let program =
         if cfg!(target_os = "linux") { PathBuf::from("/proc/self/exe") } else { std::env::current_exe()? };
-    info!("restarting to wait for space on the disk");
     let error = std::process::Command::new(program).arg0(name).args(arguments).exec();
     Err(error).context("this program cannot be restarted")
 }

@@ -130,41 +130,91 @@ async fn a_peer_that_waits_for_the_others_stops_on_request() {
     assert_eq!(plane.peers[0].stop(), Some(0));
 }
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow"]
-async fn a_peer_that_is_restored_beside_a_new_control_plane_names_the_peers_that_must_join_it() {
+/// Three running peers, and a backup that has the cluster `kept`.
+async fn backed_up() -> Plane {
     let mut plane = declare(&[("ADMIN_TOKEN_FILE", TOKEN)]);
     plane.token = TOKEN.to_string();
     plane.peers.iter_mut().for_each(|peer| peer.restart());
     all_ready(&mut plane).await;
     plane.post("clusters", json!({"name": "kept"})).await.unwrap();
-    let key = plane.path("key").display().to_string();
-    let backup = plane.path("backup").display().to_string();
-    fs::write(&key, plane.cli_ok(&["recovery-key", "create"])).unwrap();
-    plane.cli_ok(&["backup", &backup]);
+    fs::write(plane.path("key"), plane.cli_ok(&["recovery-key", "create"])).unwrap();
+    plane.cli_ok(&["backup", plane.path("backup").to_str().unwrap()]);
+    plane
+}
 
-    plane.peers[0].kill();
-    let peer = &plane.peers[0];
+/// Restores the backup in place of the last peer's data, and starts that peer as always. Returns the command that was printed.
+fn restore_last(plane: &mut Plane, flags: &[&str]) -> String {
+    plane.peers[2].kill();
+    let peer = &plane.peers[2];
     fs::remove_dir_all(&peer.data).unwrap();
-    let data = peer.data.to_str().unwrap();
-    let own = ["--data-dir", data, "--peer", &peer.peer_addr, "--name", &peer.name];
-    plane.cli_ok(&[&["restore", &backup, "--recovery-key", &key][..], &own].concat());
-    plane.peers[0].restart();
-    plane.ready(0).await;
-    let doctor = |plane: &Plane| {
-        let output = plane.cli(&["--api", &plane.peers[0].url(), "doctor", "-o", "json"]);
+    let [backup, key] = ["backup", "key"].map(|file| plane.path(file).display().to_string());
+    let own = ["--data-dir", peer.data.to_str().unwrap(), "--peer", "127.0.0.1:0"];
+    let printed = plane.cli_ok(&[&["restore", &backup, "--recovery-key", &key][..], &own, flags].concat());
+    plane.peers[2].restart();
+    printed
+}
+
+/// Waits until the peers are one control plane with the data of the backup, each under its own name.
+async fn is_whole_again(plane: &mut Plane) {
+    for place in 0..3 {
+        until("the restored cluster", STARTING, || async {
+            let found = plane.ask(place, Method::GET, "clusters/kept?consistency=linearizable", None).await;
+            found.map_err(|error| format!("{error:?}"))
+        })
+        .await;
+    }
+    plane.voters(3).await;
+    let peers = plane.get("peers").await.unwrap();
+    let has = |name: &str, addr: &str| {
+        peers["items"].as_array().unwrap().iter().any(|it| it["name"] == name && it["peer"] == addr)
+    };
+    assert!(plane.peers.iter().all(|peer| has(&peer.name, &peer.peer_addr)), "{peers}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn a_new_control_plane_that_nobody_has_used_gives_way_to_a_restored_peer() {
+    let mut plane = backed_up().await;
+    plane.peers.iter_mut().for_each(|peer| peer.kill());
+    for (peer, name) in plane.peers.iter_mut().zip(["a", "b", "c"]) {
+        fs::remove_dir_all(&peer.data).unwrap();
+        peer.name = name.to_string();
+        peer.restart();
+    }
+    all_ready(&mut plane).await;
+    let printed = restore_last(&mut plane, &["--peers", "a:1,c:1", "--peers-secret-file", "secret"]);
+    assert!(
+        printed.ends_with(" --peer 127.0.0.1:0 --peers a:1,c:1 --peers-secret-file secret\n"),
+        "{printed}"
+    );
+    is_whole_again(&mut plane).await;
+    assert!(plane.peers[0].data.join("set-aside/identity").exists());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn a_control_plane_that_is_in_use_stays_beside_a_restored_peer_and_both_say_so() {
+    let mut plane = backed_up().await;
+    restore_last(&mut plane, &[]);
+    plane.ready(2).await;
+    let doctor = |plane: &Plane, place: usize| {
+        let output = plane.cli(&["--api", &plane.peers[place].url(), "doctor", "-o", "json"]);
         String::from_utf8_lossy(&output.stdout).into_owned()
     };
-    let missing = format!("`peers` lists {}, {}, where", plane.peers[2].peer_addr, plane.peers[1].peer_addr);
-    eventually("the doctor to name the others", STARTING, || doctor(&plane).contains(&missing)).await;
+    let addrs = Vec::from_iter(plane.peers.iter().map(|peer| peer.peer_addr.clone()));
+    for (place, others) in [(0, &addrs[2..]), (2, &addrs[..2])] {
+        let found = format!("the other one is at {}", others.join(", "));
+        eventually("the doctor to name the others", STARTING, || doctor(&plane, place).contains(&found))
+            .await;
+    }
 
-    plane.peers[1..].iter_mut().for_each(|peer| peer.kill());
-    plane.peers[1..].iter().for_each(|peer| fs::remove_dir_all(&peer.data).unwrap());
-    plane.peers[1..].iter_mut().for_each(|peer| peer.restart());
-    all_ready(&mut plane).await;
-    plane.voters(3).await;
-    plane.ask(2, Method::GET, "clusters/kept?consistency=linearizable", None).await.unwrap();
-    assert!(!doctor(&plane).contains("`peers` lists"));
+    plane.peers[..2].iter_mut().for_each(|peer| peer.kill());
+    plane.peers[..2].iter().for_each(|peer| fs::remove_dir_all(&peer.data).unwrap());
+    plane.peers[..2].iter_mut().for_each(|peer| peer.restart());
+    is_whole_again(&mut plane).await;
+    let is_quiet =
+        |report: String| !report.contains("two control planes") && !report.contains("`peers` lists");
+    eventually("the doctor to be content", STARTING, || is_quiet(doctor(&plane, 2))).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

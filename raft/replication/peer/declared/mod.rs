@@ -7,12 +7,14 @@
 
 mod newcomer;
 mod port;
+mod probe;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 pub use self::newcomer::{Network, Newcomer, Place};
 pub(super) use self::port::find_place;
+pub use self::probe::Probed;
 use super::admission::Admitter;
 use crate::engine::consensus::{Admission, RaftEngine};
 use crate::engine::identity::ControlPlaneId;
@@ -28,6 +30,8 @@ pub struct Declaration {
     own: String,
     /// A digest of the secret.
     secret: SecretBytes,
+    /// Whether this peer's data came from a backup.
+    pub(super) is_restored: bool,
 }
 
 impl Declaration {
@@ -38,6 +42,7 @@ impl Declaration {
             addrs: addrs.iter().cloned().collect(),
             own: own.to_string(),
             secret: SecretBytes::new(sha256(&[secret.as_bytes()]).to_vec()),
+            is_restored: false,
         }
     }
 
@@ -53,7 +58,7 @@ impl Declaration {
     }
 
     /// The addresses of the other peers.
-    pub(super) fn others(&self) -> impl Iterator<Item = &str> {
+    pub fn others(&self) -> impl Iterator<Item = &str> {
         self.addrs.iter().map(String::as_str).filter(|addr| *addr != self.own)
     }
 

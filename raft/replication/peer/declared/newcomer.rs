@@ -79,7 +79,10 @@ impl Newcomer {
     pub fn prove_empty(&self, token: &[u8; 32], binding: &[u8; 32]) -> Result<[u8; 32], Failure> {
         let empty = self.declaration.empty_token(&self.declaration.own);
         if self.is_taking_place.load(Ordering::SeqCst) {
-            return Err(Failure::new(FailureCode::Unavailable, "this peer is joining a control plane"));
+            return Err(Failure::new(
+                FailureCode::Unavailable,
+                "it is just creating or joining the control plane",
+            ));
         }
         if *token != empty.hash() {
             return Err(Failure::new(FailureCode::Refused, "this peer belongs to no control plane yet"));
@@ -110,7 +113,7 @@ impl Newcomer {
                         Ok(joined) => return Place::Joined(joined),
                         Err(error) => {
                             pause = if error.is_passing() { pause } else { REFUSED_PAUSE };
-                            reasons.push(chain(&error));
+                            reasons.push(explain(&error));
                         }
                     },
                 }
@@ -142,7 +145,7 @@ impl Newcomer {
             Ok(Err(error)) if is_refusal(&error) => {
                 Answer::Unknown(format!("{addr} has another secret, another list of peers, or none"))
             }
-            Ok(Err(error)) => Answer::Unknown(chain(&error)),
+            Ok(Err(error)) => Answer::Unknown(explain(&error)),
             Err(_) => Answer::Unknown(format!("{addr} does not answer")),
         }
     }
@@ -155,7 +158,17 @@ impl Newcomer {
     }
 }
 
-fn is_refusal(error: &join::Error) -> bool {
+/// What passes by itself must not sound like a refusal.
+fn explain(error: &join::Error) -> String {
+    match error {
+        join::Error::Failed { addr, failure } if error.is_passing() => {
+            format!("{addr} is not ready: {failure}")
+        }
+        other => chain(other),
+    }
+}
+
+pub(super) fn is_refusal(error: &join::Error) -> bool {
     matches!(error, join::Error::Failed { failure, .. } if failure.code == FailureCode::Refused)
 }
 
@@ -240,7 +253,11 @@ mod tests {
             ("another secret", Some(newcomer("a,b,c", "c", "other")), differs),
             ("another list", Some(newcomer("b,c", "c", SECRET)), differs),
             ("b answers for c", Some(empty("b").1), differs),
-            ("about to have data", Some(joining), "is joining a control plane"),
+            (
+                "about to have data",
+                Some(joining),
+                "c is not ready: it is just creating or joining the control plane",
+            ),
         ];
         for (case, third, expected) in table {
             let others = [empty("b")].into_iter().chain(third.map(|third| ("c", third))).collect();
