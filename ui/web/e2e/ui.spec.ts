@@ -262,7 +262,7 @@ test("ticked hosts are labelled, moved and removed, and a refusal names its host
   await page.getByRole("checkbox", { name: "Select all" }).check();
   const dialog = page.getByRole("dialog");
   const choose = async (field: string, option: string) => {
-    await dialog.getByRole("combobox", { name: field }).click();
+    await dialog.getByRole("combobox", { name: field }).press("ArrowDown");
     await page.getByRole("option", { name: option, exact: true }).click();
   };
   await page.getByRole("button", { name: "Label…" }).click();
@@ -270,7 +270,7 @@ test("ticked hosts are labelled, moved and removed, and a refusal names its host
   await dialog.getByLabel("Set labels").fill("zone=b");
   await dialog.getByLabel("Set labels").press("Enter");
   await expect(page.getByRole("table", { name: "Hosts" }).locator(".tag")).toHaveText(["zone=b", "zone=b"]);
-  await page.getByRole("button", { name: "Move…" }).click();
+  await page.getByRole("button", { name: "Move…", exact: true }).click();
   await choose("To the cluster", "store");
   await dialog.getByRole("button", { name: "Move", exact: true }).click();
   await expect(page.getByText("2 hidden by the filter")).toBeVisible();
