@@ -28,7 +28,7 @@ pub(crate) const ENV_PREFIX: &str = "RSCALER_SERVER_";
 pub const SETTINGS: &[(&str, &str)] = &[
     (
         "data_dir",
-        "directory for this peer's data [default with peers: /var/lib/rscaler, or for other users than root ~/.local/state/rscaler/peer]",
+        "directory for this peer's data [default: with peers, `/var/lib/rscaler`, or `~/.local/state/rscaler/peer` for ordinary users]",
     ),
     (
         "name",
@@ -265,7 +265,7 @@ pub(crate) struct Flags {
     /// File with settings (YAML)
     #[arg(long, value_name = "FILE", env = "RSCALER_SERVER_CONFIG")]
     pub config: Option<PathBuf>,
-    /// Directory for this peer's data [default with --peers: /var/lib/rscaler, or for other users than root ~/.local/state/rscaler/peer]
+    /// Directory for this peer's data [default: with --peers, `/var/lib/rscaler`, or `~/.local/state/rscaler/peer` for ordinary users]
     #[arg(long, value_name = "DIR")]
     pub data_dir: Option<String>,
     /// Name of this peer in the control plane [default: the machine's name]
