@@ -132,6 +132,13 @@ test("a release is written without a dialog, stops at its first failure, and sho
   await page.getByRole("link", { name: "shipping", exact: true }).click();
   await expect(page.getByRole("table", { name: "Runs of shipping" })).toContainText(/version=2\.5.*failed/);
 
+  await page.getByRole("link", { name: "Schedule", exact: true }).click();
+  await page.getByLabel("Times (cron)").fill("0 3 1 1 *");
+  await page.getByRole("textbox", { name: "version" }).fill("2.6");
+  await page.getByRole("button", { name: "Create schedule" }).click();
+  await expect(page).toHaveURL(`${peer(0)}/schedules/shipping`);
+  await page.getByRole("link", { name: "shipping", exact: true }).click();
+
   await page.getByRole("link", { name: "Add a user for only this job" }).click();
   await page.getByRole("textbox", { name: "Name" }).fill("shipper");
   await page.getByRole("textbox", { name: "Password" }).fill(PASSWORD);

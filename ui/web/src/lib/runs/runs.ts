@@ -130,7 +130,7 @@ export function causeText(cause: Schemas["Cause"]): string {
     case "webhook":
       return cause.address ? `webhook from ${cause.address}` : "webhook";
     case "notification":
-      return "notification";
+      return cause.trigger ? `about ${cause.trigger}` : "notification";
     case "scaling":
       return `Scaling: ${inPageWords(cause.reason ?? "").replaceAll("`", "")}`;
     default:

@@ -42,7 +42,11 @@ export function JobPage() {
             <>
               <HistoryButton kind="job" name={name} />
               {maySchedule && (
-                <Button component={Link} to="/admin/schedules/+new" state={{ start: { name, job: name } }}>
+                <Button
+                  component={Link}
+                  to="/admin/schedules/+new"
+                  state={{ start: { name, job: name, steps: undefined } }}
+                >
                   Schedule
                 </Button>
               )}
