@@ -199,7 +199,7 @@ test("a mute keeps a cluster's triggers still", async ({ page }) => {
   await accessible(page);
   await dialog.getByRole("button", { name: "Mute for 30 min" }).click();
   await expect(page.getByText("Muted web for 30 min.")).toBeVisible();
-  await visit(page, "/triggers");
+  await visit(page, "/admin/maintenance-windows");
   const row = page.getByRole("table", { name: "Mutes" }).locator("tr", { hasText: "new disks" });
   await row.getByRole("link").first().click();
   await page.getByRole("button", { name: "Delete" }).click();

@@ -5,8 +5,9 @@ const at = (mbean: string) => `${JVM}?mbean=${encodeURIComponent(mbean)}`;
 const OPERATIONS = at("fixture.quick:type=Operations");
 
 test("an MBean is found, read again and again, and made a counter whose graph gets points", async ({ page }) => {
-  await logIn(page, "ada", 0, "/admin/nodes/web00");
-  await page.getByRole("link", { name: "shop" }).click();
+  await logIn(page, "ada", 0, "/hosts/web00");
+  await page.getByRole("link", { name: "shop JVM" }).click();
+  await page.getByRole("tab", { name: "MBeans" }).click();
   const tree = page.getByRole("list", { name: "MBeans" });
   await tree.getByRole("button", { name: /^java\.lang/ }).click();
   await tree.getByRole("link", { name: "Memory", exact: true }).click();
@@ -43,7 +44,7 @@ test("an MBean is found, read again and again, and made a counter whose graph ge
     await page.getByRole("button", { name: "Read again" }).click();
     expect(Number(await points.locator("tbody td.n").nth(4).textContent({ timeout: 2000 }))).toBeGreaterThan(1);
   }).toPass({ timeout: 40_000, intervals: [1000] });
-  await page.getByRole("link", { name: "MBeans" }).click();
+  await page.getByRole("link", { name: "All graphs of web00" }).click();
   await expect(page).toHaveURL(new RegExp(JVM));
 });
 
