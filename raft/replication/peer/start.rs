@@ -103,7 +103,6 @@ async fn start_parts(setup: PeerSetup, identity: Identity, expected: Expected) -
     }
     machine.count_log(wal.clone()).await?;
     let replica = Arc::clone(machine.replica());
-    loops::follow_state(&known, &replica, &BTreeSet::new());
     let comparison = Arc::clone(machine.comparison());
     let upkeep = Upkeep::new(&machine);
     let upkeep_loop = Upkeep::new(&machine);
@@ -122,6 +121,8 @@ async fn start_parts(setup: PeerSetup, identity: Identity, expected: Expected) -
     };
     let consensus = raft_runtime.spawn(RaftEngine::start(parts)).await;
     let consensus = consensus.map_err(|error| Error::Founding(error.to_string()))??;
+    consensus.finish_recovery().await?;
+    loops::follow_state(&known, &replica, &BTreeSet::new());
     consensus.advertise(&addr);
     for other in declaration.iter().flat_map(|declaration| declaration.others()) {
         consensus.look_for_peers_at(other);

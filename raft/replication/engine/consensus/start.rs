@@ -16,7 +16,7 @@ use tokio_util::task::TaskTracker;
 use tracing::{info, warn};
 
 use super::commit_notices::Forwarded;
-use super::engine::{Raft, RaftEngine};
+use super::engine::{Metrics, Raft, RaftEngine};
 use super::integrity::mend;
 use super::interface::IN_FLIGHT_KIB_MAX;
 use super::log::LogStore;
@@ -34,6 +34,8 @@ use rscaler_model::PeerId;
 
 /// How long a stopping peer tries to hand over leadership. A voter that is running takes over at once.
 const HANDOVER_MAX: Duration = Duration::from_secs(2);
+/// How long a recovered peer may take to apply its log.
+const RECOVERY_MAX: Duration = Duration::from_secs(3600);
 
 /// The parts of a peer of the Raft group.
 pub struct RaftParts {
@@ -145,6 +147,25 @@ impl RaftEngine {
         }
         let members = BTreeMap::from([(self.local.0, PeerAddress { addr: addr.to_string() })]);
         self.raft.initialize(members).await.map_err(|error| failed(error.to_string()))
+    }
+
+    /// If the log names this peer alone but the state still has others, as after a recovery, waits until the log is applied. Until
+    /// then its last entries are not committed, and a leader among those others could replace them.
+    pub(crate) async fn finish_recovery(&self) -> Result<(), Error> {
+        let local = self.local.0;
+        let is_only_member = self.raft.with_raft_state(move |raft| {
+            raft.membership_state.effective().nodes().map(|(id, _)| *id).eq([local])
+        });
+        let is_only_member = is_only_member.await.map_err(|error| Error::Fatal(error.to_string()))?;
+        if !is_only_member || self.replica.read(|state| state.peers().all(|(peer, _)| peer == self.local)) {
+            return Ok(());
+        }
+        let is_applied = |metrics: &Metrics| {
+            metrics.current_leader == Some(local)
+                && metrics.last_applied.map(|entry| entry.index) == metrics.last_log_index
+        };
+        let applied = self.raft.wait(Some(RECOVERY_MAX)).metrics(is_applied, "the log is applied").await;
+        applied.map(drop).map_err(|error| Error::Fatal(error.to_string()))
     }
 
     /// Stops the peer. If possible, it hands over leadership first.

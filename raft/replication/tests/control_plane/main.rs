@@ -710,6 +710,8 @@ async fn a_peer_that_was_recovered_by_mistake_ends_nobody_else() {
         tokio::time::sleep(Duration::from_millis(200)).await;
     }
     fleet.open(3).await;
+    let trusted = fleet.peer(3).replica().read(|state| state.peers().count());
+    assert_eq!(trusted, 1, "once it serves, a leader among the others could replace its entries");
     wait_for("a control plane of its own", || async {
         let members = fleet.members(3).await;
         if members.len() == 1 { Ok(()) } else { Err(format!("{members:?}")) }
