@@ -18,11 +18,24 @@ fn kill_once(variable: &[u8]) -> usize {
 
     use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
 
+    /// In the middle of `exec`, a process shows neither an environment nor arguments, so this waits for up to a second.
+    fn environment_of(proc: &Path) -> Option<Vec<u8>> {
+        let read = |file| fs::read(proc.join(file)).ok().filter(|content| !content.is_empty());
+        // Zombies and the kernel's threads show neither for good, but they have no program.
+        let is_in_exec = || proc.join("exe").read_link().is_ok() && read("cmdline").is_none();
+        read("environ").or_else(|| {
+            for _ in (0..200).take_while(|_| is_in_exec()) {
+                std::thread::sleep(std::time::Duration::from_millis(5));
+            }
+            read("environ")
+        })
+    }
+
     /// Opens a pidfd before reading the process's environment, so that the signal goes to the same process.
     fn kill_one(proc: &Path, variable: &[u8]) -> Option<()> {
         let pid = Pid::from_raw(proc.file_name()?.to_str()?.parse().ok()?)?;
         let process = pidfd_open(pid, PidfdFlags::empty()).ok()?;
-        let environment = fs::read(proc.join("environ")).ok()?;
+        let environment = environment_of(proc)?;
         let has_it = environment.split(|byte| *byte == 0).any(|other| other == variable);
         if has_it { pidfd_send_signal(process, Signal::KILL).ok() } else { None }
     }
