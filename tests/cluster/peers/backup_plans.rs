@@ -27,6 +27,18 @@ pub(super) async fn backup_after(plane: &Plane, before: &Value) -> Value {
     plan(plane, "a new backup", |plan| plan["last"] != *before).await["last"].clone()
 }
 
+/// Lets the plan of this document rest, and returns its last backup. One that was due may still begin, but it deletes none.
+async fn rest(plane: &Plane, mut document: Value) -> Value {
+    document["every"] = json!("366d");
+    document["keep"] = json!(100);
+    plane.apply(&document.to_string());
+    plan(plane, "the last one to end", |plan| plan["running"] == false).await["last"].clone()
+}
+
+fn file_name(backup: &Value) -> &str {
+    backup["location"].as_str().unwrap().rsplit('/').next().unwrap()
+}
+
 /// The status and the message of each finding of `doctor` about backups.
 pub(super) fn findings(plane: &Plane) -> String {
     let report: Value = serde_json::from_slice(&plane.cli(&["doctor", "-o", "json"]).stdout).unwrap();
@@ -91,13 +103,12 @@ async fn backups_go_to_a_bucket_and_a_failure_is_told() {
     }
     let keys = r#"{"access_key_id": "test", "secret_access_key": "hunter2"}"#;
     let document = |every: &str| {
-        let document = json!({
+        json!({
             "kind": "backup-plan", "name": "s3", "every": every, "keep": 2,
             "bucket": "safe", "prefix": "rscaler/", "endpoint_url": moto.url(), "credentials": keys,
-        });
-        document.to_string()
+        })
     };
-    plane.apply(&document("1d"));
+    plane.apply(&document("1d").to_string());
     let failed = plan(&plane, "the failure", |plan| plan["failure"].is_string()).await;
     assert!(failed["failure"].as_str().unwrap().contains("NoSuchBucket"), "{failed}");
     assert!(findings(&plane).starts_with("failed: plan `s3` has failed on peer p1: cannot write s3://safe/"));
@@ -105,20 +116,19 @@ async fn backups_go_to_a_bucket_and_a_failure_is_told() {
 
     moto.s3("PUT", "/safe").await;
     moto.s3("PUT", "/safe/rscaler/s3-notes").await;
-    plane.apply(&document("1s"));
-    let mut last = Value::Null;
-    for _ in 0..3 {
-        last = backup_after(&plane, &last).await;
-    }
-    plane.apply(&document("366d"));
-    let last = plan(&plane, "the last one to end", |plan| plan["running"] == false).await["last"].clone();
+    plane.apply(&document("1s").to_string());
+    let first = backup_after(&plane, &Value::Null).await;
+    until("two later backups beside the notes", PATIENCE, || async {
+        let keys = values(std::str::from_utf8(&moto.s3("GET", "/safe?list-type=2").await).unwrap(), "Key");
+        let is_pruned = keys.len() == 3 && !keys[0].ends_with(file_name(&first));
+        if is_pruned && keys[2] == "rscaler/s3-notes" { Ok(()) } else { Err(keys) }
+    })
+    .await;
+    let last = rest(&plane, document("1s")).await;
     assert!(last["bytes"].as_u64().unwrap() > 8 << 20, "{last}");
-    let key = last["location"].as_str().unwrap().strip_prefix("s3://safe/").unwrap();
-    let keys = values(std::str::from_utf8(&moto.s3("GET", "/safe?list-type=2").await).unwrap(), "Key");
-    assert_eq!(keys[1..], [key, "rscaler/s3-notes"]);
 
     let keyring = plane.peers[0].data.join("keyring");
-    let address = format!("s3://safe/{key}");
+    let address = format!("s3://safe/rscaler/{}", file_name(&last));
     let mut verify =
         plane.cli_command(&["backup", "--verify", &address, "--keyring", keyring.to_str().unwrap()]);
     verify.env("AWS_ENDPOINT_URL", moto.url()).env("AWS_EC2_METADATA_DISABLED", "true");
@@ -152,20 +162,19 @@ async fn rclone_takes_backups_and_the_recovery_key_opens_them_there() {
     std::fs::write(&key, plane.cli_ok(&["recovery-key", "create"])).unwrap();
 
     let url = format!("http://{address}");
-    let document = |every: &str| {
-        let document = json!({
-            "kind": "backup-plan", "name": "s3", "every": every, "keep": 1, "bucket": "safe", "prefix": "ours/",
-            "endpoint_url": url, "credentials": r#"{"access_key_id": "ada", "secret_access_key": "hunter2"}"#,
-        });
-        document.to_string()
-    };
-    plane.apply(&document("1s"));
+    let document = json!({
+        "kind": "backup-plan", "name": "s3", "every": "1s", "keep": 1, "bucket": "safe", "prefix": "ours/",
+        "endpoint_url": url, "credentials": r#"{"access_key_id": "ada", "secret_access_key": "hunter2"}"#,
+    });
+    plane.apply(&document.to_string());
     let first = backup_after(&plane, &Value::Null).await;
-    backup_after(&plane, &first).await;
-    plane.apply(&document("366d"));
-    let ended = plan(&plane, "the last one to end", |plan| plan["running"] == false).await;
-    let location = ended["last"]["location"].as_str().unwrap();
-    assert_eq!(files(&bucket.join("ours")), [location.rsplit('/').next().unwrap().to_string()].into());
+    until("one later backup alone", PATIENCE, || async {
+        let names = files(&bucket.join("ours"));
+        if names.len() == 1 && !names.contains(file_name(&first)) { Ok(()) } else { Err(names) }
+    })
+    .await;
+    let last = rest(&plane, document).await;
+    let location = last["location"].as_str().unwrap();
 
     let mut verify =
         plane.cli_command(&["backup", "--verify", location, "--recovery-key", key.to_str().unwrap()]);
