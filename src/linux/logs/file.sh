@@ -87,7 +87,8 @@ list_files() {
     set +f --
     stem=$file
     case ${file##*/} in ?*.*) stem=${file%.*} ;; esac
-    for name in "$file" "$file"[._-][0-9]* "$stem"[._-][0-9]*"${file#"$stem"}" "$stem"[._-][0-9]*"${file#"$stem"}".[gxzb][zs]*; do
+    for name in "$file" "$file"[._-][0-9]* "$stem"[._-][0-9]*"${file#"$stem"}" "$stem"[._-][0-9]*"${file#"$stem"}".[gxzb][zs]* \
+        "${file%/*}/old/${file##*/}"[._-][0-9]* "${file%/*}/archive/${file##*/}"[._-][0-9]*; do
         case $name in *"$newline"*) continue ;; esac
         # While the plain file is there, it is still being compressed.
         if is_compressed "$name"; then

@@ -16,7 +16,7 @@ tick() { touch now; until [ "$(touch next; find next -newer now)" ]; do :; done;
 tick"#;
 
 /// What happens between two readings, and how many matches the second must add.
-const STORY: [(&str, f64); 21] = [
+const STORY: [(&str, f64); 23] = [
     ("w 5", 0.0),
     ("w 2; printf 'half ERR' >>a.log", 2.0),
     ("printf 'OR \\000 \\377\\n' >>a.log", 1.0),
@@ -36,9 +36,12 @@ const STORY: [(&str, f64); 21] = [
     ("w 1; printf error >>a.log; mv a.log a-2027.log; tick; w 1", 3.0),
     ("w 2; mv a.log a.log-20270105; xz a.log-20270105; tick; w 1", 3.0),
     ("w 1; mv a.log a-2028.log; xz a-2028.log; tick; w 1", 2.0),
+    // logrotate's `olddir`.
+    ("w 2; mkdir old; mv a.log old/a.log.1; tick; w 1", 3.0),
+    ("w 1; mv old archive; mv a.log archive/a.log-20280101; gzip archive/a.log-20280101; tick; w 2", 3.0),
     // Another program's log has a similar name.
     ("w 9 a-2.log; w 1", 1.0),
-    ("rm a*", 0.0),
+    ("rm -r a*", 0.0),
     ("printf 'error\\nerror\\n' >a.log", 2.0),
     ("mv a.log a.log.1; printf 'error\\nerror\\nerror\\n' >a.log", 3.0),
     (":", 0.0),
