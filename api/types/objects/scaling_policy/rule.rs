@@ -341,8 +341,8 @@ mod tests {
     use rscaler_model::HostMeasure;
     use rscaler_promql::{Memory, Options, Query, Value};
 
-    fn values_of(measure: HostMeasure, store: &Memory) -> Vec<String> {
-        let query = Query::parse(measure.expression()).unwrap();
+    fn values_of(expression: &str, store: &Memory) -> Vec<String> {
+        let query = Query::parse(expression).unwrap();
         let Value::Vector(_, series) = query.instant(store, 4000, &Options::default()).unwrap().value else {
             panic!("the result is no vector");
         };
@@ -358,6 +358,12 @@ mod tests {
         for (node, cpu, mode, seconds) in [
             ("all", "0", "idle", 1.0),
             ("all", "0", "user", 3.0),
+            ("first-stands-still", "0", "idle", 0.0),
+            ("first-stands-still", "0", "user", 0.0),
+            ("first-stands-still", "1", "idle", 1.0),
+            ("first-stands-still", "1", "user", 3.0),
+            ("no-first", "1", "idle", 1.0),
+            ("no-first", "1", "user", 3.0),
             ("idle-only", "0", "idle", 1.0),
             ("sum", "", "idle", 4.0),
             ("sum", "", "user", 12.0),
@@ -367,7 +373,10 @@ mod tests {
                 [("__name__", "node_cpu_seconds_total"), ("node", node), ("cpu", cpu), ("mode", mode)];
             store.add(Labels::new(labels), [(0, 0.0), (4000, seconds)]);
         }
-        assert_eq!(values_of(HostMeasure::Cpu, &store), ["all 75", "idle-only 75", "sum 75"]);
+        let scaled_by = ["all 75", "first-stands-still 75", "no-first 75", "sum 75"];
+        assert_eq!(values_of(HostMeasure::Cpu.expression(), &store), scaled_by);
+        let shown = ["all 75", "first-stands-still 87.5", "idle-only 75"];
+        assert_eq!(values_of(&rscaler_model::measures::latest("cpu", "5m"), &store), shown);
     }
 
     #[test]
@@ -383,6 +392,6 @@ mod tests {
         ] {
             store.add(Labels::new([("__name__", metric), ("node", node)]), [(4000, bytes)]);
         }
-        assert_eq!(values_of(HostMeasure::Memory, &store), ["plain 75", "zfs 50"]);
+        assert_eq!(values_of(HostMeasure::Memory.expression(), &store), ["plain 75", "zfs 50"]);
     }
 }

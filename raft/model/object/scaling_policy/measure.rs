@@ -64,11 +64,11 @@ impl HostMeasure {
     /// Its formula. A correction of that reaches all saved policies, and must leave it a share for [`is_share`].
     pub fn expression(self) -> &'static str {
         static FORMULAS: LazyLock<[String; 3]> = LazyLock::new(|| {
-            // The window fits any interval of the counter.
-            let formulas = HostMeasure::ALL.map(|measure| measures::latest(measure.as_str(), "5m"));
-            // Policies have always worked with agents that add up all processors, and so drop the label. One cluster can afford the
-            // slower search. The last selector keeps the label, because a sum of idle time alone tells nothing.
-            formulas.map(|formula| formula.replacen(r#"cpu="0""#, r#"cpu=~"0|""#, 2))
+            HostMeasure::ALL.map(|measure| {
+                let name = if measure == HostMeasure::Cpu { "busy" } else { measure.as_str() };
+                // The window fits any interval of the counter.
+                measures::latest(name, "5m")
+            })
         });
         &FORMULAS[self as usize]
     }
