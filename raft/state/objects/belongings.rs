@@ -13,7 +13,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::config::Preview;
-use super::sealed_values;
+use super::sealed_values::{self, Loss};
 use crate::limits::BELONGINGS_BYTES;
 use crate::runs::deliveries::Taken;
 use crate::scaling::belongings::{OfCluster, OfPolicy, OfProfile, Stay};
@@ -175,7 +175,11 @@ impl State {
                 continue;
             }
             let edited = after.as_ref().map(|after| &after.spec);
-            let keeps_values = edited.is_none_or(|it| sealed_values::only_removes(name, &object.spec, it));
+            let loss = edited.map_or(Loss::Removed, |it| sealed_values::loss(name, &object.spec, it));
+            if loss == Loss::Overwritten {
+                self.erase_kept_values(name, object);
+            }
+            let keeps_values = loss == Loss::Removed;
             if edited.is_none_or(|edited| leaves_something(&object.spec, edited)) {
                 self.shelve_releases(changed.kind, name, until);
             } else if !keeps_values {

@@ -370,6 +370,16 @@ fn a_removed_password_is_kept_under_the_newest_key_until_its_time_is_over() {
 }
 
 #[test]
+fn overwriting_a_password_erases_the_one_that_was_kept_of_it() {
+    let mut driver = fleet(&[]);
+    driver.put("key", Spec::Secret(Secret { sealed: sealed() }));
+    for password in [Some(1), None, Some(1), Some(2)] {
+        driver.put("own", with_password(password));
+    }
+    assert_eq!(passwords(&driver).1, [(1, 2)]);
+}
+
+#[test]
 fn the_oldest_objects_make_room_and_no_secret_is_kept() {
     let mut driver = fleet(&[]);
     let at = driver.state.clock().wall;

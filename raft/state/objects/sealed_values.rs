@@ -33,6 +33,17 @@ impl State {
         self.objects.kept_by_name.iter().map(|(kind, name, _)| (*kind, name))
     }
 
+    /// Erases the sealed values that are kept of the earlier versions of this object.
+    pub(super) fn erase_kept_values(&mut self, name: &Name, object: &Object) {
+        let holders = self.holders_of_sealed_values(object.spec.kind(), name);
+        let own = holders.filter(|(holder, kept)| holder & KEPT != 0 && kept.meta.uid == object.meta.uid);
+        for number in Vec::from_iter(own.map(|(holder, _)| holder & !KEPT)) {
+            if let Some(kept) = self.objects.kept.get_mut(&number) {
+                kept.object = erased(name, &kept.object);
+            }
+        }
+    }
+
     /// `holder` is a number from [`State::holders_of_sealed_values`].
     pub(crate) fn replace_sealed_values(&mut self, kind: Kind, name: &Name, holder: u64, values: &[Sealed]) {
         if holder & KEPT == 0 {
@@ -48,12 +59,26 @@ impl State {
     }
 }
 
-/// Whether an edit removes a sealed value, and overwrites none.
-pub(super) fn only_removes(name: &Name, before: &Spec, after: &Spec) -> bool {
+/// What an edit does to the sealed values that an object had.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Loss {
+    None,
+    /// It removes one, and overwrites none.
+    Removed,
+    Overwritten,
+}
+
+pub(super) fn loss(name: &Name, before: &Spec, after: &Spec) -> Loss {
     let after = after.sealed(name);
     let mut lost = before.sealed(name);
     lost.retain(|value| !after.contains(value));
-    !lost.is_empty() && lost.iter().all(|(path, _)| after.iter().all(|(present, _)| present != path))
+    if lost.is_empty() {
+        Loss::None
+    } else if lost.iter().any(|(path, _)| after.iter().any(|(present, _)| present == path)) {
+        Loss::Overwritten
+    } else {
+        Loss::Removed
+    }
 }
 
 pub(super) fn erased(name: &Name, object: &Arc<Object>) -> Arc<Object> {
