@@ -65,7 +65,8 @@ pub(crate) async fn delete(client: &Client, format: Format, args: DeleteArgs) ->
     }
     check_none_is_launched(client, &objects).await?;
     if !args.dry_run {
-        confirm(args.yes, &format!("delete {}", in_words(&objects)))?;
+        let along = if args.yes { String::new() } else { going_along(client, &objects).await };
+        confirm(args.yes, &format!("delete {}{along}", in_words(&objects)))?;
     }
     let has_many_kinds = objects.iter().any(|(kind, _)| *kind != objects[0].0);
     let may_reorder = has_many_kinds || !args.files.is_empty();
@@ -162,6 +163,20 @@ async fn pretend(
     gone.insert((kind, name.clone()));
     gone.extend(followed);
     Ok(Outcome::Deleted)
+}
+
+/// The end of the question, if the hosts of a cluster's `follow` would be deleted, too.
+async fn going_along(client: &Client, objects: &[(Kind, Name)]) -> String {
+    let mut hosts = 0;
+    for (_, cluster) in objects.iter().filter(|(kind, _)| *kind == Kind::Cluster) {
+        // The deletion itself reports a cluster that can't be read.
+        hosts += followed_hosts(client, cluster).await.map_or(0, |hosts| hosts.len());
+    }
+    if hosts == 0 {
+        String::new()
+    } else {
+        format!(", with the hosts that came by `follow` ({hosts} in all)")
+    }
 }
 
 /// The hosts that a peer deletes together with their cluster.

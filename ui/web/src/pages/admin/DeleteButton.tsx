@@ -5,15 +5,18 @@ import { useNavigate } from "react-router";
 import { send } from "../../api/client";
 import { KINDS, type Kind } from "../../api/kinds";
 import { muteWindows } from "../../api/mutes";
-import { client } from "../../api/queries";
+import { client, objects } from "../../api/queries";
 import { say, sayProblem } from "../../app/toast";
 import { Confirm } from "../../components/Confirm";
 import { DONE } from "../../components/editor/Unsaved";
 import { consequences } from "../../components/mutes/EndWindow";
 import { isActive } from "../../lib/triggers/maintenance";
 
-/** Deleting an active mute ends it, and that may start commands. */
+/** A cluster takes the hosts of its inventory along. Deleting an active mute ends it, and that may start commands. */
 async function whatFollows(kind: Kind, name: string): Promise<string[] | null> {
+  if (kind === "cluster" && (await client.fetchQuery(objects(kind))).some((one) => one.name === name && one.follow)) {
+    return ["The cluster is deleted with all hosts that came from its inventory, unless other objects still use it."];
+  }
   const mutes = kind === "maintenance-window" ? await client.fetchQuery(muteWindows) : [];
   const mute = mutes.find((one) => one.name === name && isActive(one, Date.now()));
   return mute ? ["This ends the mute.", ...(await consequences(mute))] : null;
