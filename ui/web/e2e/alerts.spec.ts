@@ -105,7 +105,9 @@ test("a new trigger offers the CPU of hosts, and warns of a receiver whose test 
   await page.getByRole("button", { name: "CPU", exact: true }).click();
   await expect(page.getByLabel("Summary")).toHaveValue(/CPU is/);
   await page.getByLabel("Threshold").fill("101");
-  await expect(page.getByRole("region", { name: "Preview" })).toContainText("node_cpu_seconds_total");
+  await expect(page.getByRole("region", { name: "Preview" })).toContainText("CPU over 5m");
+  await page.getByRole("button", { name: "Edit the formula" }).click();
+  await expect(page.getByRole("region", { name: "Condition" })).toContainText("node_cpu_seconds_total");
   await page.getByRole("button", { name: "New receiver" }).click();
   const dialog = page.getByRole("dialog");
   await dialog.getByLabel("Name").fill("al-deaf");

@@ -83,7 +83,7 @@ export function BoardMarks({ dashboard, board, marked, children }: Props) {
 }
 
 /** Shortens the usual range once, if the samples of all graphs in sight have only just begun. */
-function useFit(reports: Report[], { range, shorten }: Board["view"]): void {
+export function useFit(reports: Pick<Report, "first">[], { range, shorten }: Board["view"]): void {
   const isDone = useRef(false);
   useEffect(() => {
     const firsts = reports.flatMap(({ first }) => first ?? []);

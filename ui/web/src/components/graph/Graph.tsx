@@ -1,5 +1,10 @@
 import { useElementSize } from "@mantine/hooks";
 import { type KeyboardEvent, type MouseEvent, use, useMemo, useState } from "react";
+import { Link } from "react-router";
+import { absolute, searchOf } from "../../lib/graphs/range";
+import { tooltipRows } from "../../lib/graphs/tooltip";
+import { hostPath } from "../../lib/navigation/paths";
+import { When } from "../parts";
 import "uplot/dist/uPlot.min.css";
 import { axesOf } from "../../lib/graphs/axis";
 import { strokesOf } from "../../lib/graphs/colours";
@@ -24,6 +29,13 @@ export function Graph(props: GraphProps) {
   const moment = use(MomentContext);
   const pinnedSample = moment?.pinned ? (sampleNear(moment.pinned, props) ?? -1) : undefined;
   const pinned = ((moment?.pinned ?? -1) - from) / (to - from);
+  const [picked, setPicked] = useState<{ host: string; at: number } | null>(null);
+  const pick = (at: number) => {
+    const isHidden = (row: number) => graph.hidden.has(graph.labels[row] ?? "");
+    const row = cursor && tooltipRows(data.values, graph.placed, cursor, isHidden).nearest;
+    const host = props.hosts?.[row ?? -1];
+    setPicked(host ? { host, at } : null);
+  };
   return (
     <div className={fill ? "plot-fill" : undefined} ref={fill ? whole : undefined}>
       <div
@@ -40,18 +52,27 @@ export function Graph(props: GraphProps) {
         }}
         onMouseLeave={() => {
           setPointer(null);
+          setPicked(null);
           moment?.point(null);
         }}
         onClick={(event) => {
           const at = timeUnder(event, props);
           if (at !== null && !event.shiftKey) {
-            moment?.pin(at);
+            (moment?.pin ?? pick)(at);
           }
         }}
         onTouchMove={() => setPointer(null)}
       >
         {isEmpty && <div className="nodata">{props.nothing ?? "No samples in this range."}</div>}
         {box && !isEmpty && marks.length > 0 && <Marks marks={marks} from={from} to={to} box={box} />}
+        {picked && (
+          <Link
+            className="card link plot-host"
+            to={`${hostPath(picked.host)}?${searchOf(absolute(from, to))}&at=${picked.at}`}
+          >
+            Open {picked.host} at <When at={picked.at} as="moment" />
+          </Link>
+        )}
         {box && pinned >= 0 && pinned <= 1 && (
           <i className="plot-pin" style={{ left: box.left + pinned * box.width }} />
         )}

@@ -14,6 +14,8 @@ export interface GraphProps extends Bounds {
   hasEnded?: boolean;
   title: string;
   data: Aligned;
+  /** The host of each line. A click offers its page. */
+  hosts?: readonly (string | null | undefined)[];
   labels: string[];
   /** One for each label. By default the colours follow their order. */
   strokes?: Stroke[];

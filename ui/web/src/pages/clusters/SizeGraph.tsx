@@ -2,6 +2,7 @@ import { useQuery } from "@tanstack/react-query";
 import { useMemo } from "react";
 import type { Schemas } from "../../api/client";
 import { objects, runsSince, samples } from "../../api/queries";
+import { useFit } from "../../components/graph/BoardMarks";
 import { Graph } from "../../components/graph/Graph";
 import { RangeBar } from "../../components/graph/RangeBar";
 import { useView } from "../../components/graph/view";
@@ -26,6 +27,8 @@ export function SizeGraph({ scaling, policy }: { scaling: Scaling; policy: Schem
   const unit = rule ? unitOf(rule, units) : "";
   const { query, lines } = useHistory(scaling, rule, view);
   const { from, to } = query.data ?? resolve(view.range, Date.now());
+  const [first] = lines.hosts.times;
+  useFit([{ first: first && first * 1000 }], view);
   const runs = useQuery(runsSince({ cluster: scaling.cluster }, from)).data ?? [];
   const scalings = runs.filter(({ cause }) => cause.type === "scaling");
   const moves = {

@@ -10,7 +10,8 @@ import { listText } from "../../lib/graphs/value";
 import { type Incident, isOpen, stateOf } from "../../lib/incidents/incidents";
 import { clusterPath, hostPath } from "../../lib/navigation/paths";
 import { pageOf, runbookOf } from "../../lib/triggers/alerts";
-import { conditionText, type Trigger } from "../../lib/triggers/triggers";
+import { ruleText } from "../../lib/triggers/form/examples";
+import type { Trigger } from "../../lib/triggers/triggers";
 
 interface Props {
   incident: Incident;
@@ -36,7 +37,7 @@ export function Facts({ incident, trigger, range }: Props) {
           Fired <When at={fired} as="moment" />
           {node && " on "}
           {node && (
-            <Link className="link" to={`${hostPath(node)}?${time}`}>
+            <Link className="link" to={`${hostPath(node)}?${time}&at=${Date.parse(fired)}`}>
               {node}
             </Link>
           )}
@@ -55,8 +56,8 @@ export function Facts({ incident, trigger, range }: Props) {
           {incident.trigger}
         </Link>
         {trigger && (
-          <span className="quiet cut" title={conditionText(trigger, units)}>
-            {trigger.description || <code>{conditionText(trigger, units)}</code>}
+          <span className="quiet cut" title={ruleText(trigger, units)}>
+            {trigger.description || <code>{ruleText(trigger, units)}</code>}
           </span>
         )}
         {runbook && (

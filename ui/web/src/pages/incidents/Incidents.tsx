@@ -7,6 +7,7 @@ import { useFilter } from "../../components/hooks/useQueryString";
 import { Empty, Head, Loaded, Section } from "../../components/parts";
 import { ShowMore } from "../../components/ShowMore";
 import { isOpen } from "../../lib/incidents/incidents";
+import { Acknowledge } from "../triggers/Acknowledge";
 
 const FILTERS = { trigger: "Trigger", node: "Host", cluster: "Cluster" };
 
@@ -38,7 +39,7 @@ export function Incidents() {
   );
   return (
     <>
-      <Head title="Incidents" />
+      <Head title="Incidents" actions={filter["trigger"] && <Acknowledge name={filter["trigger"]} />} />
       {chosen.length > 0 && (
         <p className="row wide">
           {chosen.map(([key, title]) => (

@@ -51,7 +51,8 @@ function useLines(expr: string, { range, refresh, incident }: Source) {
   const labels = incident?.labels;
   const lines = useMemo(() => {
     const isOwn = labels ? read.lines.sources.map((one) => isSeriesOf(one.labels, { node, labels })) : [];
-    return { ...read.lines, ...emphasised(read.lines, isOwn) };
+    const drawn = { ...read.lines, ...emphasised(read.lines, isOwn) };
+    return { ...drawn, hosts: drawn.labels.map((one) => read.lines.hosts[read.lines.labels.indexOf(one)]) };
   }, [read.lines, node, labels]);
   return { ...read, lines };
 }

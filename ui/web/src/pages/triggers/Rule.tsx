@@ -8,8 +8,9 @@ import { plural } from "../../lib/graphs/value";
 import { repairsOf } from "../../lib/jobs/jobs";
 import { parseSpan, spanText } from "../../lib/time";
 import { clustersText, onlyCluster } from "../../lib/triggers/clusters";
+import { ruleText } from "../../lib/triggers/form/examples";
 import type { Window } from "../../lib/triggers/maintenance";
-import { conditionText, countersOf, type Trigger } from "../../lib/triggers/triggers";
+import { countersOf, type Trigger } from "../../lib/triggers/triggers";
 import { Receivers } from "./Receivers";
 
 /** What a trigger is for, and when it fires. */
@@ -21,7 +22,7 @@ export function Condition({ trigger }: { trigger: Trigger }) {
     <div className="anywhere">
       {trigger.description && <p>{trigger.description}</p>}
       <p className="quiet">
-        Fires when <span className="mono">{conditionText(trigger, unitsOf(counters))}</span> on {clustersText(trigger)}
+        Fires when <span className="mono">{ruleText(trigger, unitsOf(counters))}</span> on {clustersText(trigger)}
         {trigger.per === "node" ? ", each host by itself" : ""}
         {kept > 0 && `, and keeps firing for ${spanText(kept)} afterwards`}
       </p>

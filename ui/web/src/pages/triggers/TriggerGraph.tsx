@@ -15,7 +15,7 @@ import type { Incident } from "../../lib/incidents/incidents";
 import { bandsOfIncident, marksOfIncident } from "../../lib/incidents/timeline";
 import { parseSpan } from "../../lib/time";
 import { clustersOf, onlyCluster } from "../../lib/triggers/clusters";
-import { unitOf } from "../../lib/triggers/form/examples";
+import { measureOf } from "../../lib/triggers/form/examples";
 import { partsOf, withinClusters } from "../../lib/triggers/form/expression";
 import { acrossOf, bandsOf, countersOf, type Trigger, testedBands, thresholdsOf } from "../../lib/triggers/triggers";
 import { CounterMenu } from "./CounterMenu";
@@ -88,12 +88,12 @@ function MeasuredGraph(props: Props & { expr: string }) {
   const { marks, bands } = usePast(props);
   const parts = partsOf(expr);
   const clusters = clustersOf(trigger);
-  const unit = unitOf(parts.measured);
+  const { title = parts.measured, unit = "" } = measureOf(parts.measured) ?? {};
   const queries = [{ expr: withinClusters(parts.measured, clusters) }];
   return (
     <>
       <div className="row" style={{ flexWrap: "nowrap" }}>
-        <p className="quiet small cut">{parts.measured}</p>
+        <p className="quiet small cut">{title}</p>
         <span className="push">
           <GraphMenu title={trigger.name} cluster={onlyCluster(trigger)} {...{ queries, unit, range }} />
         </span>

@@ -2,6 +2,7 @@ import type { Schemas } from "../../../api/client";
 import { isReadOn } from "../../fleet/fleet";
 import type { AlertOn } from "../alertPath";
 import { ALL_CLUSTERS } from "../clusters";
+import { measureOf } from "./examples";
 
 /** What a person may watch. */
 export interface Choices {
@@ -26,5 +27,10 @@ export function onCounter(on: AlertOn, { clusters, counters }: Choices) {
 
 /** What the form of a new trigger begins with. */
 export function beginning(on: AlertOn, choices: Choices): Record<string, unknown> {
-  return { ...(on.counter && !on.query ? onCounter(on, choices) : onExpression(on, choices)), for: "1m" };
+  const summary = measureOf(on.query ?? "")?.summary;
+  return {
+    ...(on.counter && !on.query ? onCounter(on, choices) : onExpression(on, choices)),
+    for: "1m",
+    ...(summary && { annotations: { summary } }),
+  };
 }

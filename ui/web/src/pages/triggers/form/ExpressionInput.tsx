@@ -1,5 +1,6 @@
 import { Button, Select } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
+import { useState } from "react";
 import { objects } from "../../../api/queries";
 import { NumberField } from "../../../components/form/NumberField";
 import { Words } from "../../../components/parts";
@@ -8,7 +9,7 @@ import { valueAt } from "../../../lib/forms/pointer";
 import { exactText, listText } from "../../../lib/graphs/value";
 import { COMPARISONS } from "../../../lib/hints/hint";
 import { offeredWith } from "../../../lib/promql/builder";
-import { EXAMPLES } from "../../../lib/triggers/form/examples";
+import { EXAMPLES, measureOf } from "../../../lib/triggers/form/examples";
 import {
   begunWith,
   HAS_RESULT,
@@ -28,13 +29,17 @@ const SUMMARY = ["annotations", "summary"];
 export function ExpressionInput({ form, parts }: { form: TriggerFormState; parts: Parts }) {
   const { measured, op, threshold } = parts;
   const { unit, unknown, setParts } = form;
+  const [isTyping, setTyping] = useState(false);
+  const measure = !isTyping && measureOf(measured);
   const type = (next: string) => {
+    setTyping(true);
     // An expression that compares by itself needs no threshold.
     const follows = isCondition(next) !== isCondition(measured) && isCondition(next) !== (op === HAS_RESULT);
     setParts({ threshold, measured: next, op: follows ? (isCondition(next) ? HAS_RESULT : ">") : op });
   };
   const begin = ({ expr, summary }: (typeof EXAMPLES)[number]) => {
     const written = valueAt(form.value, SUMMARY);
+    setTyping(false);
     setParts(begunWith(expr));
     if (!written || EXAMPLES.some((one) => one.summary === written)) {
       form.set(SUMMARY, summary);
@@ -46,16 +51,25 @@ export function ExpressionInput({ form, parts }: { form: TriggerFormState; parts
   return (
     <section className="card pad stack" aria-label="Condition">
       <div>
-        <PromqlInput label="Expression" value={measured} onChange={(next) => next !== measured && type(next)} />
+        {measure ? (
+          <p className="row">
+            <strong>{measure.title}</strong>
+            <button type="button" className="linkish push" onClick={() => setTyping(true)}>
+              Edit the formula
+            </button>
+          </p>
+        ) : (
+          <PromqlInput label="Expression" value={measured} onChange={(next) => next !== measured && type(next)} />
+        )}
         {error && (
           <p className="field-error small">
             <Words text={error} />
           </p>
         )}
       </div>
-      {measured.trim() === "" && (
+      {(measure || measured.trim() === "") && (
         <div className="row tight">
-          <span className="quiet small">Begin with</span>
+          <span className="quiet small">{measure ? "Change to" : "Begin with"}</span>
           {EXAMPLES.filter(({ pack }) => !pack).map((one) => (
             <Button key={one.title} size="compact-sm" fz={12} onClick={() => begin(one)}>
               {one.title}

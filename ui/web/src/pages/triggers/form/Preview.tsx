@@ -10,6 +10,7 @@ import { listText } from "../../../lib/graphs/value";
 import { stepLine } from "../../../lib/runs/steps";
 import { agoText, parseSpan, spanText } from "../../../lib/time";
 import { toneOf } from "../../../lib/tone";
+import { measureOf } from "../../../lib/triggers/form/examples";
 import { HAS_RESULT, isComplete, partsOf } from "../../../lib/triggers/form/expression";
 import { verdictOf } from "../../../lib/triggers/form/verdict";
 import { type Trigger, testedBands } from "../../../lib/triggers/triggers";
@@ -80,7 +81,7 @@ export function Preview({ form }: { form: TriggerFormState }) {
       )}
       {parts && measured && (
         <div className="card graph">
-          <p className="quiet small cut">{measured}</p>
+          <p className="quiet small cut">{measureOf(measured)?.title ?? measured}</p>
           <ExpressionGraph
             {...graph}
             parts={{ ...parts, measured }}

@@ -13,7 +13,7 @@ import { clustersOf, onlyCluster } from "../../../lib/triggers/clusters";
 import { beginning, onCounter, onExpression } from "../../../lib/triggers/form/beginning";
 import { byForm, conditionsOf, hasExpression } from "../../../lib/triggers/form/conditions";
 import { conditionErrors, expressionErrors } from "../../../lib/triggers/form/errors";
-import { unitOf } from "../../../lib/triggers/form/examples";
+import { measureOf } from "../../../lib/triggers/form/examples";
 import { begunWith, joined, type Parts, partsOf } from "../../../lib/triggers/form/expression";
 import { nameError } from "../../../lib/triggers/names";
 import type { Edited } from "../../admin/edit/useEdit";
@@ -95,7 +95,8 @@ export function useTriggerForm(given: Edited) {
     parts,
     unknown,
     /** That of what the expression measures, if it is known. */
-    unit: (parts?.measured === params.get("query") && params.get("unit")) || unitOf(parts?.measured ?? ""),
+    unit:
+      (parts?.measured === params.get("query") && params.get("unit")) || measureOf(parts?.measured ?? "")?.unit || "",
     isDirty: base.edit.isDirty,
     /** The first thing that keeps it from being tested. */
     obstacle: [...ofConditions.values()][0],
