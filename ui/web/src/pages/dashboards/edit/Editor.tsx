@@ -73,6 +73,7 @@ export function Editor({ start, stored, isDeleted = false, spot }: Props) {
       save.mutate(wish, { onError: (error) => tab !== "YAML" && setOpen(spotIn([...fieldErrors(error).keys()])) });
     }
   };
+  const title = value.name || value.title ? undefined : value.rows?.[0]?.panels[0]?.title;
   const actions = (
     <>
       <Button disabled={!draft.canUndo || Boolean(panel)} onClick={draft.undo}>
@@ -85,7 +86,7 @@ export function Editor({ start, stored, isDeleted = false, spot }: Props) {
         variant="filled"
         loading={isSaving}
         disabled={draft.isBroken || isConflict}
-        onClick={() => send({ value, over: draft.version })}
+        onClick={() => send({ value: title ? { ...value, title } : value, over: draft.version })}
       >
         Save
       </Button>
@@ -123,9 +124,9 @@ export function Editor({ start, stored, isDeleted = false, spot }: Props) {
           <TextInput
             maw={420}
             aria-label="Title of the dashboard"
-            placeholder="Title of the dashboard"
+            placeholder={title || "Title of the dashboard"}
             autoFocus={!stored}
-            required={!value.name}
+            required={!value.name && !title}
             disabled={draft.isBroken}
             value={value.title ?? ""}
             onChange={(event) => draft.set(patched(value, { title: event.target.value }), "title")}
