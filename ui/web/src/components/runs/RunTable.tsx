@@ -3,7 +3,7 @@ import type { Schemas } from "../../api/client";
 import { plural } from "../../lib/graphs/value";
 import { choicesOf, leftOutTexts, startedWith } from "../../lib/jobs/jobs";
 import { runState } from "../../lib/runs/questions";
-import { causeText, isTerminal, placeText, shortfallTexts, stepText, tasksOf } from "../../lib/runs/runs";
+import { causeText, isTerminal, placeText, rollbackText, shortfallTexts, stepText, tasksOf } from "../../lib/runs/runs";
 import { Badge, When, Words } from "../parts";
 import { type Column, Table } from "../Table";
 import { Took } from "./Took";
@@ -58,7 +58,7 @@ const runColumns = (lostIn: ReturnType<typeof useLost>): Column<Run>[] => [
     minor: true,
     cell: (run) => {
       const { total, ended, failed } = tasksOf(run);
-      const shortfall = shortfallTexts(run, lostIn(run.id)).join(", ");
+      const shortfall = [...shortfallTexts(run, lostIn(run.id)), rollbackText(run)].filter(Boolean).join(", ");
       return (
         <span className="num">
           {ended === total ? plural(total, "task") : `${ended} of ${total} ended`}

@@ -21,7 +21,7 @@ export function Terminal({
   output: { lines, results, query },
   head,
   search = "",
-  foot,
+  reason,
   children,
 }: {
   task: Schemas["Task"];
@@ -29,7 +29,7 @@ export function Terminal({
   head: ReactNode;
   /** What to mark, unless something is searched for in this terminal alone. */
   search?: string;
-  foot?: ReactNode;
+  reason?: ReactNode;
   /** What belongs right below the output. */
   children?: ReactNode;
 }) {
@@ -49,6 +49,7 @@ export function Terminal({
         {head}
         <Tools task={task} found={found} typed={own} onType={setOwn} />
       </header>
+      {reason}
       {query.isError && <Trouble error={query.error} />}
       {results.length > 0 && <Results all={results} />}
       <div
@@ -67,14 +68,11 @@ export function Terminal({
         )}
       </div>
       {children}
-      {(foot || canFollow) && (
+      {canFollow && (
         <footer className="row">
-          {foot}
-          {canFollow && (
-            <button type="button" className="linkish push" onClick={resume}>
-              Follow
-            </button>
-          )}
+          <button type="button" className="linkish push" onClick={resume}>
+            Follow
+          </button>
         </footer>
       )}
     </div>

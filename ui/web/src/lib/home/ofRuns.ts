@@ -3,7 +3,17 @@
 import type { Schemas } from "../../api/client";
 import { listText, plural } from "../graphs/value";
 import { type AskingTask, NEEDS_ANSWER } from "../runs/questions";
-import { awaited, doneText, identityOf, jobText, NEEDS_APPROVAL, placeText, stepPlace, stepText } from "../runs/runs";
+import {
+  awaited,
+  doneText,
+  identityOf,
+  jobText,
+  NEEDS_APPROVAL,
+  placeText,
+  rollbackText,
+  stepPlace,
+  stepText,
+} from "../runs/runs";
 import { groupsOf } from "../sort";
 import { mishapsOf } from "../triggers/triggers";
 import type { Concern } from "./concern";
@@ -46,7 +56,7 @@ export function ofFailedRuns([run, ...others]: [Run, ...Run[]]): Concern {
       what: run.job ? jobText(run) : `Run ${run.id}`,
       to: `/runs/${run.id}`,
       state: run.state,
-      cause: cause + by,
+      cause: [cause + by, rollbackText(run)].filter(Boolean).join("; "),
       since,
       act: "See output",
       past,

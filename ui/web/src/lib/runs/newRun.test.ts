@@ -1,5 +1,15 @@
 import { expect, it } from "vitest";
-import { actionOf, isSpread, missingFor, missingValue, requestOf, sameHosts, selectorOf, wantedFrom } from "./newRun";
+import {
+  actionOf,
+  isSpread,
+  jobOf,
+  missingFor,
+  missingValue,
+  requestOf,
+  sameHosts,
+  selectorOf,
+  wantedFrom,
+} from "./newRun";
 
 const asked = (query: string) => wantedFrom(new URLSearchParams(query));
 
@@ -81,4 +91,10 @@ it("offers the hosts of an earlier run only if the form can choose exactly those
   expect(of({ target: { labels: "role=db" } })).toEqual({ target: "selector", labels: "role=db", patterns: "" });
   expect(of({ target: { cluster: "web", labels: "role=db" } })).toBeNull();
   expect(of({ target: "other-nodes" }, "a")).toBeNull();
+});
+
+it("makes a job of a command only if nothing gets lost", () => {
+  const typed = { ...wantedFrom(new URLSearchParams("cluster=web&command=id")), batch: 2, sudo: true };
+  expect(jobOf(typed)).toEqual({ cluster: "web", batch: 2, steps: [{ script: "id", sudo: true }] });
+  expect([jobOf({ ...typed, health: "true" }), jobOf({ ...typed, target: "nodes" })]).toEqual([null, null]);
 });

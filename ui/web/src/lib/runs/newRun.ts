@@ -109,6 +109,14 @@ export function actionOf(wanted: Wanted): Record<string, unknown> {
   return { type: "command", script: wanted.command, ...optionsOf(wanted) };
 }
 
+/** A job that does what was typed; `null` if that would lose its hosts or an option. */
+export function jobOf(wanted: Wanted) {
+  const { target, cluster, command: script, failures, pause, order, health } = wanted;
+  const { sudo, timeout, batch, canary } = optionsOf(wanted);
+  const job = { cluster: cluster || undefined, batch, canary, max_failures: failures || undefined };
+  return target !== "cluster" || pause || order || health ? null : { ...job, steps: [{ script, sudo, timeout }] };
+}
+
 /** What is missing before the run can start, as a sentence; `null` if nothing is. */
 export function missingFor({ kind, command, action, target, search }: Wanted, chosen: Target | Start): string | null {
   if ("missing" in chosen) {

@@ -13,6 +13,7 @@ import {
   placeText,
   reasonsOf,
   reasonText,
+  rollbackText,
   shortfallTexts,
   stateOn,
   stepPlace,
@@ -228,4 +229,14 @@ it("counts the hosts that a run has not reached, and does not call cancelled tas
   const run = { state: "failed", steps, left_out: [{ node: "a" }, { node: "a" }], more_left_out: 2 };
   expect(shortfallTexts(run as never, 0)).toEqual(["1 failed", "2 not begun", "3 left out"]);
   expect(shortfallTexts({ state: "cancelled", steps } as never, 0)).toEqual(["1 cancelled or failed", "2 not begun"]);
+});
+
+it("tells of a rollback only if it has run, and of its failure on any host", () => {
+  const text = (state: string, failed = 0) =>
+    rollbackText({ rollout: { steps: [0] }, steps: [{ when: "failed", state, failed }] } as never);
+  expect([text("skipped"), text("succeeded"), text("succeeded", 1)]).toEqual([
+    "",
+    "the rollback ran",
+    "the rollback failed",
+  ]);
 });

@@ -303,3 +303,12 @@ export function shortfallTexts(run: Run, lost: number | undefined): string[] {
     (text) => text !== false,
   );
 }
+
+/** How the rollback of a rollout went; empty if none has run. */
+export function rollbackText({ rollout, steps }: Run): string {
+  const own = steps.filter(({ when }, index) => when === "failed" && rollout?.steps.includes(index));
+  if (own.some(({ state, failed }) => state === "failed" || failed > 0)) {
+    return "the rollback failed";
+  }
+  return own.length > 0 && own.every(({ state }) => state === "succeeded") ? "the rollback ran" : "";
+}

@@ -49,11 +49,11 @@ export function TaskTerminal({ task, search, showsStep }: { task: Task; search: 
           )}
         </>
       }
-      foot={
+      reason={
         task.reason && task.reason !== `exit code ${task.exit_code}` ? (
-          <span>
+          <p className="term-reason">
             <Words text={task.reason} />
-          </span>
+          </p>
         ) : undefined
       }
     >

@@ -4,8 +4,10 @@ import { Link } from "react-router";
 import { marks } from "../../api/marks";
 import { useNow } from "../../app/prefs";
 import { Marks } from "../../components/graph/Marks";
+import { When, Words } from "../../components/parts";
 import { dayMarks, dayText } from "../../lib/fleet/day";
-import { ALERTS } from "../../lib/navigation/paths";
+import { sentenceOf } from "../../lib/incidents/incidents";
+import { ALERTS, incidentPath } from "../../lib/navigation/paths";
 import { RECENT_INCIDENTS } from "./useConcerns";
 import "./Day.css";
 
@@ -25,6 +27,8 @@ export function Day() {
   }
   const all = dayMarks(incidents.items, others.items);
   const to = Math.max(now, ...all.map(({ at }) => at));
+  // Open incidents are listed above.
+  const last = incidents.items.find(({ ended }) => ended);
   return (
     <section className="day" aria-label="The last 24 hours">
       <Link className="link" to={`${ALERTS}?from=-24h`}>
@@ -34,6 +38,14 @@ export function Day() {
       <div className="day-line" ref={ref}>
         <Marks marks={all} from={to - DAY_MS} to={to} box={{ left: MARGIN_PX, width: width - 2 * MARGIN_PX }} />
       </div>
+      {last && (
+        <p className="anywhere">
+          <Link className="link" to={incidentPath(last.id)}>
+            Incident {last.id}
+          </Link>
+          , <When at={last.fired} />: <Words text={sentenceOf(last)} />
+        </p>
+      )}
     </section>
   );
 }

@@ -62,7 +62,7 @@ export function useDetailColumns(drawn: readonly Host[]) {
   const seriesOf = ({ data, isError }: typeof hour, { node }: Host) =>
     isError ? undefined : data?.series.find(({ labels }) => labels["node"] === node.name);
   const trend: Column<Host> = {
-    title: "Last hour",
+    title: "Trend",
     minor: true,
     tight: true,
     cell: (host) => {

@@ -17,7 +17,15 @@ import { Unsaved } from "../../../components/editor/Unsaved";
 import { useStandstill } from "../../../components/hooks/useStandstill";
 import { Icon } from "../../../components/Icon";
 import { Empty, Head, Trouble } from "../../../components/parts";
-import { actionOf, hasInputs, missingFor, missingValue, type Wanted, wantedFrom } from "../../../lib/runs/newRun";
+import {
+  actionOf,
+  hasInputs,
+  jobOf,
+  missingFor,
+  missingValue,
+  type Wanted,
+  wantedFrom,
+} from "../../../lib/runs/newRun";
 import { runsOnEachHost, startOf, targetOf, withoutSshText } from "../../../lib/runs/target";
 import { earlierCommands } from "./earlier";
 import { Limits } from "./Limits";
@@ -144,7 +152,7 @@ function NewRunForm() {
           ) : (
             <span className="quiet small">{missing ?? <StartKeys />}</span>
           )}
-          <SaveAsAction wanted={wanted} />
+          <SaveAs wanted={wanted} />
         </div>
       </form>
       <Confirm
@@ -171,14 +179,22 @@ function StartKeys() {
   );
 }
 
-function SaveAsAction({ wanted }: { wanted: Wanted }) {
+function SaveAs({ wanted }: { wanted: Wanted }) {
   const mayConfigure = useMay("admin");
+  const job = jobOf(wanted);
   return (
     mayConfigure &&
     wanted.kind === "command" && (
-      <Link className="link push" to="/admin/actions/+new" state={{ done: true, start: actionOf(wanted) }}>
-        Save as an action
-      </Link>
+      <span className="row wide push">
+        {job && (
+          <Link className="link" to="/admin/jobs/+new" state={{ done: true, start: job }}>
+            Save as a job
+          </Link>
+        )}
+        <Link className="link" to="/admin/actions/+new" state={{ done: true, start: actionOf(wanted) }}>
+          Save as an action
+        </Link>
+      </span>
     )
   );
 }

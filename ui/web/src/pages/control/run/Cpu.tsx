@@ -23,7 +23,7 @@ export default function Cpu({ run: { id, created, finished }, cluster }: { run: 
   const { data, error } = useQuery({ ...marks({ cluster, type: "firing" }, range), refetchInterval: refresh });
   const firings = data?.items.map(markFrom) ?? [];
   const busy = latest(NAMED.cpu, `cluster=${quoted(cluster)}`, "$__rate_interval");
-  const title = `CPU and alerts of ${cluster} during the run`;
+  const title = `CPU and alerts of ${cluster} around the run`;
   const mark = (at: number, what: string) => ({ id: at, at, to: `/runs/${id}`, title: what, tone: "busy" as const });
   return (
     <Section title={title}>

@@ -12,7 +12,7 @@ export function Progress({ run, tasks }: { run: Run; tasks: Task[] }) {
   const lost = tasks.filter(({ state }) => state === "lost").length;
   const texts = rollout
     ? rolloutTexts(rollout, isRunning)
-    : [`${ended} of ${total} ended`, ...shortfallTexts(run, lost)];
+    : [`${ended - notBegun} of ${total} ended`, ...shortfallTexts(run, lost)];
   const all = Math.max(1, rollout?.total ?? total);
   return (
     <>

@@ -45,7 +45,7 @@ function Script(props: StepProps) {
       ) : (
         <Textarea
           aria-label="Script"
-          placeholder={'/opt/app/install "$version"'}
+          placeholder={'# A first comment names the step\n/opt/app/install "$version"'}
           autosize
           autoFocus={isAdded}
           spellCheck={false}
