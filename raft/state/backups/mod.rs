@@ -191,23 +191,33 @@ impl State {
     ) {
         let plans: Option<(&BackupPlan, &BackupPlan)> =
             before.and_then(|it| it.spec.get()).zip(after.and_then(|it| it.spec.get()));
-        let Some((before, after)) = plans.filter(|(before, after)| before.has_place_of(after)) else {
+        let Some((before, after)) = plans else {
             self.backups.by_plan.remove(name);
             return;
         };
-        let keeps_others = self.has_evidence() && (before.times != after.times || before.keep != after.keep);
+        let has_moved = !before.has_place_of(after);
+        // The new place may be the old one in another spelling, or the plan may return to it.
+        let keeps_others =
+            self.has_evidence() && (has_moved || before.times != after.times || before.keep != after.keep);
         let edited = self.globals.clock.wall;
         let Some(progress) = self.backups.by_plan.get_mut(name) else { return };
         progress.is_untried |= progress.failure.is_some() || before.destination != after.destination;
         if let Some(last_backup) = progress.last.as_ref().map(|last| last.at).filter(|_| keeps_others) {
-            progress.earlier.retain(|it| it.times != before.times || it.keep != before.keep);
-            progress.earlier.push(EarlierPlan {
-                times: before.times.clone(),
-                keep: before.keep,
-                last_backup,
-                edited,
-            });
+            let plan = EarlierPlan { times: before.times.clone(), keep: before.keep, last_backup, edited };
+            progress.earlier.retain(|it| EarlierPlan { edited, ..it.clone() } != plan);
+            progress.earlier.push(plan);
             progress.earlier.drain(..progress.earlier.len().saturating_sub(EARLIER_PLANS_MAX));
+        }
+        if has_moved {
+            self.begin_plan_anew(name.clone());
+        }
+    }
+
+    /// Forgets all but what protects the backups from before its edits.
+    fn begin_plan_anew(&mut self, plan: Name) {
+        let earlier = self.backups.by_plan.remove(&plan).map(|it| it.earlier.clone()).unwrap_or_default();
+        if !earlier.is_empty() {
+            self.backups.by_plan.insert(plan, BackupProgress { earlier, ..BackupProgress::default() });
         }
     }
 
@@ -218,10 +228,7 @@ impl State {
             |plan: &Name| self.backup_progress(plan).last.is_some_and(|it| Some(&it.peer) == name);
         let plans = self.backup_plans().filter(|(name, plan)| plan.bucket().is_none() && is_its_own(name));
         for plan in plans.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
-            let earlier = self.backups.by_plan.remove(&plan).map(|it| it.earlier.clone()).unwrap_or_default();
-            if !earlier.is_empty() {
-                self.backups.by_plan.insert(plan, BackupProgress { earlier, ..BackupProgress::default() });
-            }
+            self.begin_plan_anew(plan);
         }
     }
 
@@ -333,6 +340,28 @@ mod tests {
             progress.earlier,
             [EarlierPlan { times: before.times, keep: before.keep, last_backup: began, edited: began }]
         );
+    }
+
+    #[test]
+    fn the_plan_from_before_a_slip_outlasts_later_edits_and_a_move() {
+        let mut driver = with_plan();
+        driver.use_level();
+        let plan = driver.state.backup_plans().next().unwrap().1.clone();
+        let with_keep = |keep| rscaler_model::Spec::BackupPlan(Box::new(BackupPlan { keep, ..plan.clone() }));
+        let first = maker(&driver, 1);
+        let mut made = Vec::new();
+        for edit in
+            [with_keep(plan.keep + 1), with_keep(plan.keep), with_keep(plan.keep + 2), backup_plan("/b")]
+        {
+            begin(&mut driver, 1, made.last().copied()).unwrap();
+            end(&mut driver, first, None);
+            made.push(driver.state.clock().wall);
+            driver.put("daily", edit);
+            driver.pass(1000);
+        }
+        let progress = driver.state.backup_progress(&name("daily"));
+        assert_eq!(Vec::from_iter(progress.earlier.iter().map(|it| it.last_backup)), made);
+        assert_eq!(progress.last, None);
     }
 
     #[test]

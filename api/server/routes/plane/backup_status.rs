@@ -64,8 +64,7 @@ fn of_plan(state: &State, name: &Name, plan: &BackupPlan) -> (BackupPlanState, O
     };
     let warning = progress.last.as_ref().and_then(|last| last.stored.warning.as_ref());
     let problem = if let Some((_, why)) = &progress.failure {
-        let advice =
-            "fix the cause. The backup is tried again within 5 minutes, or at once if the plan is changed";
+        let advice = "fix the cause. The backup is tried again by the plan's next time, or at once if the plan is changed";
         Some(Finding::failed(CHECK, format!("plan `{name}` has failed {why}"), advice))
     } else if due.is_some_and(|due| now.since(due) > LATE) {
         let message = format!("the backup of plan `{name}` is more than 2 hours late");
