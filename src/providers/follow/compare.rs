@@ -34,6 +34,7 @@ pub(super) struct Fleet {
     /// The nodes whose machines the control plane has made, or is making.
     machines: BTreeMap<Name, Launch>,
     ssh_profiles: BTreeMap<Name, Arc<Object>>,
+    jvm_profiles: BTreeMap<Name, Arc<Object>>,
     jvms: BTreeSet<Name>,
     now: Elapsed,
 }
@@ -89,6 +90,7 @@ impl Fleet {
             nodes: all(Kind::Node),
             machines: launches.collect(),
             ssh_profiles: all(Kind::SshProfile),
+            jvm_profiles: all(Kind::JvmProfile),
             jvms: jvms_of(state, cluster),
             now: state.clock().elapsed,
         }
@@ -153,8 +155,8 @@ pub(super) fn compare(
             taken.insert(name.clone());
             returning.insert(name.clone(), was.meta.uid);
             // Which labels another cluster's inventory has set is not known here.
-            let meta = fleet.is_in_cluster(was).then_some(&was.meta);
-            created.push(comparison.create(name.clone(), key, host, meta));
+            let earlier = fleet.is_in_cluster(was).then_some(&**was);
+            created.push(comparison.create(name.clone(), key, host, earlier));
         } else {
             created.push(comparison.create(comparison.take_name(key, &mut taken), key, host, None));
         }
@@ -342,26 +344,29 @@ impl<'a> Comparison<'a> {
         name
     }
 
-    /// `earlier` has the labels and the description that people gave the host before it was gone.
-    fn create(&self, name: Name, key: &str, host: &Listed, earlier: Option<&Meta>) -> Change {
+    /// `earlier` has what people gave the host before it was gone.
+    fn create(&self, name: Name, key: &str, host: &Listed, earlier: Option<&Object>) -> Change {
         let fleet = self.fleet;
-        let Meta { labels, description, .. } = earlier.cloned().unwrap_or_default();
-        let node = Node {
+        let Meta { labels, description, .. } = earlier.map(|it| it.meta.clone()).unwrap_or_default();
+        let mut node = earlier.and_then(|it| it.spec.get::<Node>()).cloned().unwrap_or_else(|| Node {
             cluster: fleet.cluster.clone(),
             hostname: host.hostname.clone(),
             port: host.port,
-            ssh_profile: self.inventory.ssh_profile.clone(),
-            jvms: fleet.jvms.iter().cloned().collect(),
+            ssh_profile: None,
+            jvms: Vec::new(),
             peer_labels: BTreeSet::new(),
-        };
+        });
+        // Its profiles may have been deleted meanwhile.
+        node.ssh_profile.take_if(|profile| !fleet.ssh_profiles.contains_key(&*profile));
+        node.jvms.retain(|jvm| fleet.jvm_profiles.contains_key(jvm));
+        let spec = Spec::Node(self.as_listed(&node, host));
         let labels = self.labels(&labels, key, host);
-        Change::Put { name, spec: Spec::Node(node), labels, description, expect: Expect::Absent }
+        Change::Put { name, spec, labels, description, expect: Expect::Absent }
     }
 
-    /// `None` if the node is as it should be.
-    fn update(&self, member: Member<'_>, key: &str, host: &Listed) -> Option<Change> {
-        let meta = &member.object.meta;
-        let mut node = member.node.clone();
+    /// The node with the fields that the inventory decides.
+    fn as_listed(&self, present: &Node, host: &Listed) -> Node {
+        let mut node = present.clone();
         node.hostname.clone_from(&host.hostname);
         if self.answer.has_ports {
             node.port = host.port;
@@ -369,7 +374,14 @@ impl<'a> Comparison<'a> {
         if node.ssh_profile.is_none() || node.ssh_profile == self.before.ssh_profile {
             node.ssh_profile.clone_from(&self.inventory.ssh_profile);
         }
-        node.jvms.extend(self.fleet.jvms.iter().filter(|jvm| !member.node.jvms.contains(jvm)).cloned());
+        node.jvms.extend(self.fleet.jvms.iter().filter(|jvm| !present.jvms.contains(jvm)).cloned());
+        node
+    }
+
+    /// `None` if the node is as it should be.
+    fn update(&self, member: Member<'_>, key: &str, host: &Listed) -> Option<Change> {
+        let meta = &member.object.meta;
+        let node = self.as_listed(member.node, host);
         let labels = self.labels(&meta.labels, key, host);
         (node != *member.node || labels != meta.labels).then(|| Change::Put {
             name: member.name.clone(),

@@ -288,7 +288,9 @@ async fn a_host_that_is_listed_again_is_the_same_one_but_its_machine_may_be_new(
     let web3 = name("web3");
     let uid = || handle.read(|state| state.object(Kind::Node, &web3).unwrap().meta.uid);
     site.follow("[all]\nweb[1:2]\nweb3 rack=7").await;
-    site.put("web3", site.node("web3"), &format!("{} canary=yes", site.labels("web3"))).await;
+    site.put_ssh_profile("own", None).await;
+    let edited = Node { ssh_profile: Some(name("own")), ..site.node("web3") };
+    site.put("web3", edited.clone(), &format!("{} canary=yes", site.labels("web3"))).await;
     let cordon = Command::Cordon { node: web3.clone(), reason: "new disk".to_string(), length: None };
     let keys = Command::SetHostKeys { node: web3.clone(), keys: vec!["old".to_string()] };
     for command in [cordon, keys] {
@@ -302,6 +304,7 @@ async fn a_host_that_is_listed_again_is_the_same_one_but_its_machine_may_be_new(
 
     site.follow("web[1:3]").await;
     assert!(handle.read(|state| state.cordon(&web3).is_some()), "it must not serve yet");
+    assert_eq!(site.node("web3"), edited);
     assert_eq!((uid(), site.labels("web3").as_str()), (first, "canary=yes inventory-host=web3"));
     assert_eq!(handle.read(|state| state.host_keys(&web3)), [""; 0]);
 
