@@ -27,7 +27,7 @@ pub(super) enum Sign {
     Nothing,
     Restart,
     Loop,
-    /// A person has stopped or restarted it.
+    /// A person has stopped or restarted it, or it has ended well.
     Reset,
 }
 
@@ -47,7 +47,11 @@ impl Restarts {
         self.started = started;
         self.seen_ms = now_ms;
         // A terminal's service is restarted after each logout.
-        if gained < 0.0 || unit.state == "inactive" || unit.name.contains("getty") {
+        if gained < 0.0
+            || unit.state == "inactive"
+            || unit.waits_after_success()
+            || unit.name.contains("getty")
+        {
             self.noticed_ms.clear();
             return Sign::Reset;
         }

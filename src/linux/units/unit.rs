@@ -63,6 +63,11 @@ impl<'a> Unit<'a> {
         self.get("SubState") == "auto-restart" && self.get("Result") != "success"
     }
 
+    /// Such as a worker that is started again for each round of its work.
+    pub(super) fn waits_after_success(self) -> bool {
+        self.get("SubState") == "auto-restart" && self.get("Result") == "success"
+    }
+
     /// Why it is no fault that it is not active.
     pub(super) fn excuse(self) -> Option<&'static str> {
         let is_job = self.get("Type") == "oneshot" && self.get("RemainAfterExit") == "no";

@@ -172,6 +172,21 @@ fn a_service_that_always_seems_to_run_is_found_in_its_loop_also_by_systemd_219()
 
 #[test]
 #[ignore = "needs dash"]
+fn a_worker_that_ends_well_and_is_started_again_is_in_no_loop() {
+    for (result, problems) in [("success", 0), ("exit-code", 1)] {
+        let host = Host::new();
+        let mut peer = host.peer();
+        for count in 1..=5 {
+            let more = format!("Restart=always NRestarts={count} Result={result}");
+            host.unit("poll.service", "activating/auto-restart", &more);
+            troubled(&mut peer, 1);
+        }
+        assert_eq!(troubled(&mut peer, 1).len(), problems, "{result}");
+    }
+}
+
+#[test]
+#[ignore = "needs dash"]
 fn systemd_is_left_alone_while_no_unit_starts_or_stops() {
     let host = Host::new();
     host.unit("done.service", "inactive/dead", "Type=oneshot");
