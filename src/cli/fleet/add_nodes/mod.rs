@@ -50,7 +50,7 @@ pub struct AddArgs {
     /// Also create triggers for a host that is down, a disk that fills, and memory that runs out; and the same for JVMs
     #[arg(long)]
     triggers: bool,
-    /// Look for services such as PostgreSQL, Redis and nginx, and create their counters, triggers and dashboards. This includes --jvms
+    /// Look for services such as PostgreSQL, Redis and nginx, and create their counters, triggers and dashboards. This includes --jvms and --triggers
     #[arg(long)]
     services: bool,
     /// The actions of type email or webhook that these triggers notify. Default: those of the settings
@@ -119,7 +119,11 @@ const COLUMNS: &[Column<Host>] = &[
 
 pub(super) async fn add(client: &Client, format: Format, args: &AddArgs) -> Done {
     check_receivers(client, &args.notify).await?;
-    let args = &AddArgs { jvms: args.jvms || args.services, ..args.clone() };
+    let args = &AddArgs {
+        jvms: args.jvms || args.services,
+        triggers: args.triggers || args.services,
+        ..args.clone()
+    };
     let mut plan = Plan::carry_out(client, args).await?;
     let differs = |host: &Host| {
         args.identity.is_some()

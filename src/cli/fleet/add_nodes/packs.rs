@@ -48,6 +48,9 @@ pub struct AddPacks {
     #[arg(long, value_name = "ACTIONS", value_delimiter = ',')]
     #[arg(value_parser = values::name, add = complete::names(Kind::Action))]
     notify: Vec<Name>,
+    /// Also create the counter `linux`, and the triggers for hosts and JVMs
+    #[arg(long)]
+    triggers: bool,
     /// Only look, and set up nothing
     #[arg(long, conflicts_with = "names")]
     dry_run: bool,
@@ -135,7 +138,12 @@ async fn add(client: &Client, args: AddPacks) -> Done {
     }
     let mut unsearched = 0;
     for (cluster, hosts) in clusters {
-        let mut wanted = Wanted { packs: args.names.iter().cloned().collect(), ..Wanted::default() };
+        let mut wanted = Wanted {
+            linux: args.triggers,
+            jvms: false,
+            triggers: args.triggers,
+            packs: args.names.iter().cloned().collect(),
+        };
         if args.names.is_empty() {
             let as_if = AddArgs::of_known_hosts(cluster.clone(), !args.dry_run);
             wanted.jvms = jvms::offer(client, &as_if, hosts.iter().collect()).await? || !args.dry_run;

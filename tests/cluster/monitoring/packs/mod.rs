@@ -31,7 +31,7 @@ fn is_root() -> bool {
 
 fn machine(story: &str, folder: &tempfile::TempDir) -> Command {
     let mut command = Command::new("unshare");
-    command.args(["--mount", "--net", "--pid", "--kill-child", "--mount-proc", "bash", "-c"]);
+    command.args(["--mount", "--net", "--pid", "--cgroup", "--kill-child", "--mount-proc", "bash", "-c"]);
     command.arg([include_str!("machine.sh"), story].concat()).arg("bash").arg(folder.path());
     command
 }
@@ -176,8 +176,7 @@ async fn a_service_is_found_and_is_missed_until_it_is_uninstalled() {
     std::fs::write(&key, host.private_key()).unwrap();
     let address = format!("{}@{}:{}", host.user(), host.address(), host.port());
     let key = key.to_str().unwrap();
-    let added =
-        said(&["hosts", "add", &address, "--name=box", "-i", key, "--yes", "--services", "--triggers"]);
+    let added = said(&["hosts", "add", &address, "--name=box", "-i", key, "--yes", "--services"]);
     assert!(added.contains("box found: redis\n") && !added.contains("nginx-down"), "{added}");
     assert_eq!(plane.get("triggers/redis-down").await.unwrap()["depends_on"], json!(["host-down"]));
 
@@ -188,6 +187,9 @@ async fn a_service_is_found_and_is_missed_until_it_is_uninstalled() {
     let again = said(&["packs", "add"]);
     assert!(again.contains("box found: redis\n") && again.contains("needs nothing new"), "{again}");
     api.until_found("redis_up{server='/run/cache.sock'} == 1").await;
+    said(&["delete", "trigger/crash-loop", "--yes"]);
+    let again = said(&["packs", "add", "redis", "--triggers"]);
+    assert!(again.contains("triggers created: crash-loop\n"), "{again}");
 
     let until_absent = async |counter: &str| {
         until("the service is absent", PATIENCE, || async {
