@@ -1,6 +1,6 @@
 # shellcheck shell=sh
 export LC_ALL=C SSL_CERT_FILE=/dev/null
-# Prints `PORT ADDRESS` for each listening port. It leaves out this SSH server, and ports that never have TLS, or print what they get.
+# Prints `PORT ADDRESS` for each listener. It leaves out this SSH server, and ports that never have TLS, or print what they get.
 listening() {
     cat /proc/net/tcp /proc/net/tcp6 2>/dev/null | awk -v skipped=" 22 23 53 80 111 139 445 515 2049 5355 9100 ${SSH_CONNECTION##* } " '
         function number(hex, i, n) { for (i = 1; i <= length(hex); i++) n = 16 * n + index("123456789ABCDEF", substr(hex, i, 1)); return n + 0 }
@@ -11,7 +11,7 @@ listening() {
         }
         $4 == "0A" {
             split($2, part, ":"); hex = part[1]; port = number(part[2]); sub(/^0000000000000000FFFF0000/, "", hex)
-            if (!index(skipped, " " port " ") && !seen[port]++)
+            if (!index(skipped, " " port " ") && !seen[port, hex ~ /^0+$/ ? "" : hex]++)
                 print port, hex == "00000000" ? "127.0.0.1" : hex ~ /^0+$/ ? "[::1]" : length(hex) == 8 ? v4(hex) : v6(hex)
         }' | sort -n
 }
@@ -34,6 +34,13 @@ shake_all() {
     done
     wait
 }
+# Prints a line with the name of each site. HAProxy has them only in its certificates, whose files are mostly secret, and named after them.
+site_names() {
+    grep -RhsiE '^[^#]*(server_name|ServerName)[[:space:]]' /etc/nginx/nginx.conf /etc/nginx/conf.d /etc/nginx/sites-enabled /etc/apache2/sites-enabled /etc/httpd/conf.d
+    awk '{ sub(/#.*/, ""); for (i = 1; i < NF; i++) if ($i == "crt") print $(i + 1) }' /etc/haproxy/haproxy.cfg 2>/dev/null | while read -r path; do
+        if [ -d "$path" ]; then printf '%s\n' "$path"/*; else printf '%s\n' "$path"; fi
+    done | sed -n 's,.*/,,; s/\.pem$//p; s/\.crt$//p'
+}
 
 for tool in awk cat grep head sed sort timeout tr wc; do
     command -v $tool >/dev/null || { echo "certificates are looked for with $tool: install it" >&2 && exit 1; }
@@ -42,14 +49,14 @@ ports=$(listening)
 [ "$ports" ] || { echo '# ABSENT' && exit; }
 command -v openssl >/dev/null || { echo 'certificates are read with openssl: install it' >&2 && exit 1; }
 found=$(echo "$ports" | head -n 48 | shake_all)
-# A web server has a certificate for each of its sites.
+# A web server has a certificate for each of its sites, and may refuse those who name none.
 sites=
-case $found in *notAfter=*)
-    sites=$(grep -RhsiE '^[^#]*(server_name|ServerName)[[:space:]]' /etc/nginx/nginx.conf /etc/nginx/conf.d /etc/nginx/sites-enabled /etc/apache2/sites-enabled /etc/httpd/conf.d |
-        awk -v ports="$(echo "$ports" | tr '\n' ' ')" -v found="|$(echo "$found" | sed -n 's/|notAfter=.*//p' | tr '\n' '|')" '
+case $ports in *'443 '*)
+    sites=$(site_names |
+        awk -v ports="$(echo "$ports" | tr '\n' ' ')" -v slow="|$(echo "$found" | sed -n 's/|slow$//p' | tr '\n' '|')" '
             { sub(/.*([Ss]erver_?[Nn]ame)[ \t]+/, ""); sub(/[ \t;:].*/, ""); sub(/^\*?\./, "www.") }
             /^[A-Za-z0-9][A-Za-z0-9.-]*$/ && !seen[$0]++ {
-                for (i = split(ports, word, " ") - 1; i > 0; i -= 2) if (word[i] ~ /443$/ && index(found, "|" word[i] "|")) print word[i], word[i + 1], $0
+                for (i = split(ports, word, " ") - 1; i > 0; i -= 2) if (word[i] ~ /443$/ && !index(slow, "|" word[i] "|")) print word[i], word[i + 1], $0
             }')
     [ "$sites" ] && found="$found
 $(echo "$sites" | head -n 64 | shake_all)" ;;
@@ -77,6 +84,6 @@ printf '%s\n' "$found" | KNOWN=${RSCALER_SERVICES-} awk -F '|' -v ports="$(echo 
             count++; first[port]; failed[port]; print "# INCOMPLETE port " port " has not shown its certificate within 3 s"
         }
         for (port in first) print "service_info{port=\"" port "\"} 1\nssl_probe_success{port=\"" port "\"} " !(port in failed)
-        if (ports > 48 || sites > 64) print "# INCOMPLETE only the lowest 48 ports and 64 sites are read"
+        if (ports > 48 || sites > 64) print "# INCOMPLETE only the lowest 48 listeners and 64 sites are read"
         else if (!count) print "# ABSENT"
     }'

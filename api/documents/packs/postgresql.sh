@@ -1,19 +1,26 @@
 # shellcheck shell=sh disable=SC2034,SC2154 # servers.sh follows.
 title=PostgreSQL programs='postgres|postmaster' client=psql prefix=pg label=server
 
+is_listening() {
+    [ -S "/var/run/postgresql/.s.PGSQL.$1" ] || grep -qsE "PGSQL\.$1\$|:$(printf %04X "$1") 0+:0000 0A" /proc/net/unix /proc/net/tcp /proc/net/tcp6
+}
+
 # The server is its port. Only root and its owner can read the file with the port in the data directory.
 locate() {
     case $args in postgres:* | *" -C "* | *" -V "* | *--version* | *--boot* | *--single* | *--check*) return ;; esac
+    expected=5432
     if is_file "/proc/$pid/cwd/postmaster.pid"; then
         server=$(text_of "/proc/$pid/cwd/postmaster.pid" | awk 'NR == 4')
     elif after ' -p ' "$args" || after 'port=' "$args"; then
         server=$value
     elif option config_file= && is_file "$value"; then
         server=$(text_of "$value" | awk -F "[ \t='#]+" '$1 == "port" { port = $2 } END { print port }')
+        # ALTER SYSTEM may have set another port, or the file was edited after the start.
+        case $server in '' | *[!0-9]*) ;; *) is_listening "$server" || expected=$server server= ;; esac
     fi
     if [ -z "$server" ] && [ "$1" = others ]; then
-        server=$(awk -v taken="$running" '$4 == "00010000" && sub(/.*\.s\.PGSQL\./, "") && !index(taken, " " $0 " ") {
-            if (!port || $0 + 0 < port) port = $0 + 0 } END { print port ? port : 5432 }' /proc/net/unix)
+        server=$(awk -v taken="$running" -v expected="$expected" '$4 == "00010000" && sub(/.*\.s\.PGSQL\./, "") && !index(taken, " " $0 " ") {
+            if (!port || $0 + 0 < port) port = $0 + 0 } END { print port ? port : expected }' /proc/net/unix)
     fi
     case $server in '') return 1 ;; *[!0-9]*) unknown "its port is not a number" ;; esac
 }

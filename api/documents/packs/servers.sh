@@ -55,12 +55,16 @@ find_link() {
     done
     link= && return 1
 }
+is_known() { case ${RSCALER_SERVICES-} in *"$label=\"$server\""*) ;; *) return 1 ;; esac }
+has_run_an_hour() { awk 'NR == 1 { up = $1 } END { exit up - $22 / 100 < 3600 }' /proc/uptime "/proc/$pid/stat"; }
 # Notes what will tell, after the server has stopped, whether it is gone for good.
 remember() {
     unit='' program='' link=''
     while read -r line; do
         case $line in
         */ssh.service | */sshd.service | */cron.service | */crond.service) ;;
+        # Somebody may only be trying it out in a shell.
+        *:/user.slice/*.scope) is_known || has_run_an_hour || return 0 ;;
         *:/system.slice/*.service) is_plain "${line##*/}" && unit=${line##*/} ;;
         esac
     done <"/proc/$pid/cgroup"
@@ -69,7 +73,7 @@ remember() {
     case " $args" in *" /"*"/$name "*) after " /" " $args" && program=/$value ;; *) program=$(command -v "$name") ;; esac
     is_plain "$program" && [ -e "$program" ] || program=
     echo "service_info{$label=\"$server\",name=\"$unit\",program=\"$program\",link=\"$link\"} 1"
-    case ${RSCALER_SERVICES-} in *"$label=\"$server\""*) ;; *) new_units="$new_units$unit " ;; esac
+    is_known || new_units="$new_units$unit "
 }
 is_gone() {
     after 'program="' "$1" && [ ! -e "$value" ] && return
@@ -110,7 +114,7 @@ for round in named others; do
         if [ "${is_guess-}" ] && [ $count -le 16 ]; then
             is_refused=
             measure
-            case $is_refused:${RSCALER_SERVICES-} in 1:*"$label=\"$server\""*) ;; 1:*) continue ;; esac
+            [ -z "$is_refused" ] || is_known || continue
         fi
         # If it is not certain which process has the socket, its unit is not known.
         if [ $round = named ] || [ "$pids" = " $pid" ]; then remember 2>/dev/null; else
@@ -121,7 +125,7 @@ for round in named others; do
     pids=$left
 done
 if [ $count = 0 ] && [ ! -d /proc/1 ] && { [ "${RSCALER_SERVICES-}" ] || command -v "$client" >/dev/null; }; then
-    echo "/proc hides the processes of other users: mount it with gid=GROUP, and add $(id -un) to that group" >&2
+    echo "/proc hides the processes of other users: mount it with gid=GROUP, add $(id -un) to that group, and run rscaler test-connection HOST" >&2
     exit 1
 fi
 while read -r known; do
@@ -131,7 +135,9 @@ while read -r known; do
     is_gone "$known" && continue
     count=$((count + 1))
     printf '%s 1\n' "$known"
-    down "is not running"
+    remedy='run rscaler samples delete with --host and --counter'
+    after 'name="' "$known" && remedy='disable or mask its unit'
+    down "is not running. If it is gone for good, $remedy"
 done <<END
 ${RSCALER_SERVICES-}
 END

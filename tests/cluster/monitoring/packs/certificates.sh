@@ -17,6 +17,20 @@ site 443 a.test 400
 site 127.0.0.2:9000 b.test 90
 nginx -s reload
 expect '' "port=\"443\",cn=\"a.test\",issuer_cn=\"a.test\"} $(end_of a.test)\$" "port=\"9000\".* $(end_of b.test)\$" '!8080'
+# One port has two addresses, and another refuses those who name no site.
+site 127.0.0.3:9000 d.test 90
+site 8443 e.test 90
+echo 'server { listen 8443 ssl default_server; ssl_reject_handshake on; }' >/etc/nginx/sites-enabled/strict
+nginx -s reload
+expect '' 'port="9000",cn="b.test"' 'port="9000",cn="d.test"' 'port="8443",cn="e.test"' '!INCOMPLETE'
+# The login can read only the names of HAProxy's files.
+mkdir pem
+for name in a.test b.test; do cat key $name >pem/$name.pem && chmod 600 pem/$name.pem; done
+printf 'frontend sites\n bind :9443 ssl crt /srv/pem/\n' >/etc/haproxy/haproxy.cfg
+haproxy -q -D -n 16 -f /etc/haproxy/haproxy.cfg
+mv /etc/nginx/sites-enabled/b.test site
+expect '' 'port="9443",cn="a.test"' 'port="9443",cn="b.test"'
+mv site /etc/nginx/sites-enabled/b.test
 # This one is shown only to those who ask for its name.
 site 443 c.test 5
 nginx -s reload

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Makes a Debian machine with the user `ops`. It runs as the first process in its own namespaces for mounts, network and
+# Makes a Debian machine with the user `ops`. It runs as the first process in its own namespaces for mounts, network, cgroups and
 # processes, so a pack sees only the servers of its test, and they end with it. $1 is an empty folder.
 set -eu
 export PATH=/usr/sbin:/usr/bin LC_ALL=C HOME=/root

@@ -42,6 +42,14 @@ sql 'DROP TABLE later'
 expect 'postgresql-down postgresql-unused-slot' '^pg_up.*5444.* 0$' '^pg_up.*5433.* 1$' 'unused_bytes.* [1-9]' '!max_tx_duration.* [1-9][0-9]*$'
 sql "SELECT pg_drop_replication_slot('copy')"
 
+# The login can't see a port that ALTER SYSTEM has set.
+reading=
+sql 'ALTER SYSTEM SET port = 5433'
+sed -i 's/^port = 5433/port = 5439/' "/etc/postgresql/$version/main/postgresql.conf"
+expect '' '^pg_up.*5433.* 1$' '!INCOMPLETE'
+sed -i 's/^port = 5439/port = 5433/' "/etc/postgresql/$version/main/postgresql.conf"
+sql 'ALTER SYSTEM RESET port'
+
 # A server that hangs is down.
 pid=$(head -n 1 "$data/main/postmaster.pid")
 kill -STOP "$pid"

@@ -22,6 +22,20 @@ expect '' 'INCOMPLETE Redis 127.0.0.1:7003 is a guess' '^redis_up.* NaN$' '!serv
 kill -KILL $!
 wait $! || true
 
+# A server that somebody tries out in a shell is missed only if it has run for long.
+start --port 7004
+echo 0::/user.slice/user-1000.slice/session-1.scope >session
+mount --bind session "/proc/$!/cgroup"
+expect '' '^redis_up.*7004.* 1$' '!service_info'
+awk '{ printf "%d.00 0\n", $1 + 3601 }' /proc/uptime >uptime
+mount --bind uptime /proc/uptime
+expect '' '^service_info.*7004'
+umount /proc/uptime
+expect '' '^service_info.*7004'
+kill -KILL $!
+expect redis-down '^redis_up.*7004.* 0$' 'If it is gone for good.*samples delete'
+reading=
+
 start --port 7001 --maxclients 11
 first=$!
 expect '' '^redis_up.*127.0.0.1:7001.* 1$' 'instance_info.*role="master"' '!INCOMPLETE'
