@@ -201,5 +201,6 @@ log_file() (
         if [ "$names" != "$before" ] || [ "$current_size" -lt "$size_before" ]; then echo same && exit; fi
     fi
     if [ "$has_more" = 0 ]; then unread=0; else stamp=-; fi
+    [ -n "$current" ] || [ "$has_more" != 0 ] || unread=-
     echo "read $total $unread $stamp $inode $offset $check $mark"
 )

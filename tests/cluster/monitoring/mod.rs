@@ -2,6 +2,7 @@
 
 pub(super) mod hostile;
 pub(super) mod jmx;
+mod logs;
 mod packs;
 pub(super) mod past;
 pub(super) mod plugins;

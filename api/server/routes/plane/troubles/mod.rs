@@ -2,6 +2,7 @@
 //! lasts into the alerts of built-in triggers.
 
 mod inventories;
+mod logs;
 mod machines;
 mod own_triggers;
 mod plane;
@@ -115,8 +116,13 @@ const WATCHED: [Finder; 11] = [
     inventories::unfollowed,
 ];
 /// What is only looked at for a person: advice, and what has alerts by other means.
-const ASKED_FOR: [Finder; 4] =
-    [receivers::deliveries, receivers::silent_triggers, receivers::unwatched_clusters, plane::peers];
+const ASKED_FOR: [Finder; 5] = [
+    receivers::deliveries,
+    receivers::silent_triggers,
+    receivers::unwatched_clusters,
+    plane::peers,
+    logs::missing_files,
+];
 
 /// Everything that is known, from this peer's view.
 fn all(ctx: &Context) -> Vec<Found> {
