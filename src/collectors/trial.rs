@@ -68,7 +68,8 @@ impl Trials {
             let measured = match timeout(TIMEOUT, self.read(&job, &mut trial)).await {
                 Ok(measured) => measured.ok_or("this peer is shutting down")?,
                 Err(_) => {
-                    trial.failure = Some(format!("a trial may take {TIMEOUT:?}, and this took longer"));
+                    trial.failure =
+                        Some(format!("the reading took longer than {TIMEOUT:?}, the limit of a trial"));
                     Vec::new()
                 }
             };

@@ -47,7 +47,7 @@ pub(crate) fn parse(output: &Output<'_>, programs: &[String], samples: &mut Samp
     let is_hidden = output.section("named/hidden").is_some();
     if is_hidden {
         samples.trouble(
-            "the login sees only its own processes: add it to the group of the option `gid=` of /proc".into(),
+            "the login sees only its own processes: add it to the group of the option `gid=` of /proc, and run `rscaler test-connection HOST`".into(),
         );
     }
     let second_word =

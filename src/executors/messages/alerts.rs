@@ -77,6 +77,10 @@ impl Alert {
 }
 
 pub(super) fn cut(text: &str) -> String {
-    let end = text.floor_char_boundary(TEXT_BYTES_MAX);
+    cut_to(text, TEXT_BYTES_MAX)
+}
+
+pub(super) fn cut_to(text: &str, bytes_max: usize) -> String {
+    let end = text.floor_char_boundary(bytes_max);
     format!("{}{}", &text[..end], if end < text.len() { "…" } else { "" })
 }

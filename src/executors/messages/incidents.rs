@@ -121,8 +121,7 @@ pub(super) fn first_lines_of_evidence(
     let has_seen = |it: &&IncidentEntry| it.outcome == Some(RunState::Succeeded) || it.output.contains('\n');
     let entries = all().filter(|entry| entry.run == Some(run)).filter(has_seen);
     let lines = entries.flat_map(|entry| entry.output.lines()).filter(|line| !line.is_empty());
-    let cut =
-        lines.take(EVIDENCE_LINES_MAX).map(|line| &line[..line.floor_char_boundary(EVIDENCE_LINE_BYTES_MAX)]);
+    let cut = lines.take(EVIDENCE_LINES_MAX).map(|line| super::alerts::cut_to(line, EVIDENCE_LINE_BYTES_MAX));
     Vec::from_iter(cut).join("\n")
 }
 

@@ -60,7 +60,7 @@ pids=$(words | awk '
 set -- $pids
 if [ $# = 0 ] && [ ! -e /proc/1/stat ]; then
     again_as_root
-    down "\`$(me)\` sees no Java process that matches \`$wanted\`. The option hidepid of /proc hides those of other users: add \`$(me)\` to the group of its option gid"
+    down "\`$(me)\` sees no Java process that matches \`$wanted\`. The option hidepid of /proc hides those of other users: add \`$(me)\` to the group of its option gid, and run rscaler test-connection HOST"
 fi
 [ $# != 0 ] || down "no Java process matches \`$wanted\`"
 [ $# = 1 ] || unusable "$# Java processes match \`$wanted\`:$pids. Set \`process\` to the unit, or to an argument that only one of them has"

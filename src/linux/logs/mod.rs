@@ -63,11 +63,11 @@ impl Log {
         let file = quote(&self.file);
         let why = match (status, file.is_empty()) {
             ("denied", true) => {
-                "the login may not read the journal: add it to the group `systemd-journal`".into()
+                "the login may not read the journal: add it to the group `systemd-journal`, and run `rscaler test-connection HOST`".into()
             }
             ("denied", false) => format!(
-                "the login may not read {file} as a file: add it to the file's group, which is often `adm`, or use \
-                 `setfacl -m u:USER:r`"
+                "the login may not read {file} as a file: add it to the file's group, which is often `adm`, and run \
+                 `rscaler test-connection HOST`; or use `setfacl -m u:USER:r`"
             ),
             ("slow", _) => "`journalctl` did not answer within 2 s".into(),
             (_, true) => "`journalctl` fails, or the host lacks `awk`".into(),

@@ -8,7 +8,7 @@ journal() {
     elif sudo -n journalctl --quiet --lines=0 >/dev/null 2>&1; then
         timeout 10 sudo -n "$@"
     else
-        echo "The login may not read the journal: add it to the group systemd-journal." >&2
+        echo "The login may not read the journal: add it to the group systemd-journal, and run rscaler test-connection HOST." >&2
     fi
 }
 

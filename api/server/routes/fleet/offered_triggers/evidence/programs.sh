@@ -7,7 +7,7 @@ programs() {
         as='sudo -n'
         $as cat /proc/1/stat >/dev/null 2>&1 || {
             as=
-            echo "Only the login's own processes are seen: add it to the group of the option gid= of /proc."
+            echo "Only the login's own processes are seen: add it to the group of the option gid= of /proc, and run rscaler test-connection HOST."
         }
     fi
     # shellcheck disable=SC2046 # The paths have no spaces.
