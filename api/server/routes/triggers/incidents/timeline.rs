@@ -45,13 +45,16 @@ fn edits(state: &State, caller: &Caller, incident: &Incident) -> Vec<IncidentEnt
         event.origin.actor.is_client() && is_about_it(event) && caller.sees_event(state, event)
     });
     let events: Vec<_> = own.take(EDITS_MAX).collect();
-    let entry = |event: &Event| IncidentEntry {
-        run: if let EventKind::RunStarted(id) = event.kind { Some(id.0) } else { None },
-        ..line(
-            event.at,
-            "edit",
-            format!("{}: {}", event.origin.actor, rscaler_types::Event::from(event).message),
-        )
+    let entry = |event: &Event| {
+        let run = if let EventKind::RunStarted(id) = event.kind { Some(id) } else { None };
+        let has_failed = run.and_then(|id| state.run(id)).is_some_and(|run| run.state == RunState::Failed);
+        let end = if has_failed { "; it failed" } else { "" };
+        let text = format!("{}: {}{end}", event.origin.actor, rscaler_types::Event::from(event).message);
+        IncidentEntry {
+            run: run.map(|id| id.0),
+            run_state: has_failed.then(|| RunState::Failed.into()),
+            ..line(event.at, "edit", text)
+        }
     };
     events.iter().rev().map(|event| entry(event)).collect()
 }
