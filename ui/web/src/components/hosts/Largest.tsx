@@ -42,7 +42,7 @@ export function Largest({ resource, node, cluster, view, fired }: Props) {
       <header className="row quiet small">
         {data && (
           <span>
-            {isCpu ? `${spanText(rateWindow(timing))} up to ` : "At "}
+            {isCpu ? `Of all processors, ${spanText(rateWindow(timing))} up to ` : "At "}
             <When at={data.to} as="moment" />
             {data.to === fired && ", when it fired"}
           </span>

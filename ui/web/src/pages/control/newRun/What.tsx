@@ -57,6 +57,7 @@ export function What({ wanted, set, wrong }: Part) {
 }
 
 function Command({ wanted, set, wrong }: Part) {
+  const goesOn = wanted.command.trim().includes("\n") && !/^(#!|set -\w*e)/m.test(wanted.command);
   return (
     <>
       <TypedAhead give={(text) => set({ command: wanted.command + text })} />
@@ -69,6 +70,8 @@ function Command({ wanted, set, wrong }: Part) {
         minRows={4}
         maxRows={18}
         styles={{ input: { fontFamily: "var(--mono)" } }}
+        description={goesOn && "A line that fails does not stop the next one, unless you begin with set -e."}
+        inputWrapperOrder={["input", "description", "error"]}
         value={wanted.command}
         error={wrong("command")}
         onChange={(event) => set({ command: event.currentTarget.value })}

@@ -3,10 +3,7 @@ import { useQuery } from "@tanstack/react-query";
 import { objects } from "../../../api/queries";
 import type { TriggerFormState } from "./useTriggerForm";
 
-/**
- * What happens to an alert whose host or exporter stops answering. It ends, as in Prometheus, unless the trigger has any
- * `depends_on`.
- */
+/** Offers `depends_on` for its usual purpose: one message for a host that is down. */
 export function WhileDown({ form: { value, parts, edited, set } }: { form: TriggerFormState }) {
   const hostDown = useQuery(objects("trigger")).data?.find(
     ({ labels }) => labels?.["suggestion"] === "host-down",
@@ -17,21 +14,12 @@ export function WhileDown({ form: { value, parts, edited, set } }: { form: Trigg
     return null;
   }
   if (!hostDown || hostDown === edited.name) {
-    return (
-      <p className="hint">
-        If a host or an exporter stops answering, its alerts end as if they had recovered. So also create a trigger for{" "}
-        <code>up == 0</code>.
-      </p>
-    );
+    return null;
   }
   return (
     <Checkbox
-      label="Keep an alert while its host or exporter does not answer"
-      description={
-        causes.length > 0
-          ? `While ${hostDown} fires for a host, this trigger sends no message about that host.`
-          : "Otherwise the alert ends as if it had recovered."
-      }
+      label={`Send no message about a host while ${hostDown} fires for it`}
+      description="Either way, an alert stays until a reading shows that it is over."
       checked={causes.length > 0}
       onChange={(event) => set(["depends_on"], event.currentTarget.checked ? [hostDown] : undefined)}
     />
