@@ -17,6 +17,8 @@ pub(crate) struct Net {
 
 /// A MAC address that does not exist, for frames that should be lost.
 const NOBODY: &str = "02:00:00:00:de:ad";
+/// Without its own, a bridge takes the lowest MAC address of its links. A new peer would then cut the others off from the hosts.
+const BRIDGE: &str = "02:00:00:00:00:01";
 
 impl Net {
     /// Creates the bridge.
@@ -35,7 +37,7 @@ impl Net {
             })
             .ok_or("no private network is free")?;
         let net = Net { tag, subnet, peers: 0 };
-        ip(&["link", "add", &net.tag, "type", "bridge"])?;
+        ip(&["link", "add", &net.tag, "address", BRIDGE, "type", "bridge"])?;
         ip(&["addr", "add", &format!("{}.1/24", net.subnet), "dev", &net.tag])?;
         ip(&["link", "set", &net.tag, "up"])?;
         Ok(net)
