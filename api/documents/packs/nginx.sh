@@ -13,43 +13,62 @@ locate() {
     resolve
 }
 
-# Prints `include PATTERN` for each include of these files, and `NAME URL` for each location with stub_status.
+# Prints `page NAME URL` for each location with stub_status in these files, and `include PATTERN NAME ORIGIN PATH` for each include.
+# `places` has those last three words for each file, because a snippet belongs to the block that includes it.
 search() {
-    text_of "$@" | awk -v folder="${server%/*}" '
+    text_of "$@" | awk -v folder="${server%/*}" -v places="$places" '
+        function begin(name, origin, location) { host[++block] = name; at[block] = origin; path = location; listens = 0 }
         function statement(text, end, n, word) {
             gsub(/["\047]/, "", text); n = split(text, word, " ")
-            if (word[1] == "server" && end == "{") { block++; path = "/" }
-            if (word[1] == "location") path = word[n]
+            if (word[1] == "server" && end == "{") begin("localhost", "http://127.0.0.1", "/")
+            if (word[1] == "location") { path = word[n]; gsub(/^\^|\$$/, "", path) }
             if (word[1] == "server_name" && word[2] ~ /^[A-Za-z0-9]/) host[block] = word[2]
-            if (word[1] == "include" && word[2] !~ /(mime.types|_params)$/) print "include", (word[2] ~ /^\// ? "" : folder "/") word[2]
-            if (word[1] == "stub_status") { gsub(/^\^|\$$/, "", path); page[block] = path }
-            if (word[1] == "listen" && word[2] !~ /^unix:/ && (!(block in at) || word[2] ~ /^127\./)) {
+            if (word[1] == "include" && word[2] !~ /(mime.types|_params)$/ && ++uses[word[2]] <= 3) {
+                pattern[++includes] = (word[2] ~ /^\// ? "" : folder "/") word[2]; within[includes] = block; below[includes] = path
+            }
+            if (word[1] == "stub_status") page[block] = path
+            if (word[1] == "listen" && word[2] !~ /^unix:/ && (!listens++ || word[2] ~ /^127\./)) {
                 address = word[2]; sub(/^(\*|0\.0\.0\.0):/, "", address); sub(/^\[::\]/, "[::1]", address)
                 at[block] = (text ~ /[ \t]ssl/ ? "https://" : "http://") (address ~ /^[0-9]+$/ ? "127.0.0.1:" : "") address
             }
         }
-        NR == 1 { block++ }
-        /^==> .* <==$/ { block++; rest = ""; next }
+        BEGIN { split(places, place, " ") }
+        NR == 1 || /^==> .* <==$/ { begin(place[taken + 1], place[taken + 2], place[taken + 3]); taken += 3 }
+        /^==> .* <==$/ { rest = ""; next }
         { sub(/#.*/, ""); rest = rest " " $0 }
         { while (match(rest, /[;{}]/)) { cut = RSTART; statement(substr(rest, 1, cut - 1), substr(rest, cut, 1)); rest = substr(rest, cut + 1) } }
-        END { for (i = 1; i <= block; i++) if (i in page) print (i in host ? host[i] : "localhost"), (i in at ? at[i] : "http://127.0.0.1") page[i] }'
+        END {
+            for (i = 1; i <= block; i++) if (i in page) print "page", host[i], at[i] page[i]
+            for (i = 1; i <= includes; i++) print "include", pattern[i], host[within[i]], at[within[i]], below[i]
+        }'
 }
 
 measure() {
     [ -f "$server" ] || { unread "can't be read: $(id -un) finds no such file, or its path has a space" && return; }
-    patterns=$server pages='' hidden='' foreign=''
-    for _ in 1 2 3; do
+    found="include $server" pages='' hidden='' foreign=''
+    for depth in 1 2 3 4 last; do
         set --
-        for file in $patterns; do
-            if is_file "$file"; then set -- "$@" "$file"; elif [ -f "$file" ] && [ ! -r "$file" ]; then hidden=$file; fi
-        done
-        [ $# != 0 ] || break
-        found=$(search "$@") patterns=
-        while read -r first second; do
-            if [ "$first" = include ]; then patterns="$patterns $second"; elif is_plain "$first$second"; then pages="$pages $first=$second"; fi
+        places=
+        while read -r kind first second third fourth; do
+            if [ "$kind" = page ]; then
+                ! is_plain "$first$second" || pages="$pages $first=$second"
+                continue
+            fi
+            is_plain "$fourth" || fourth=/
+            is_plain "$second" || second=localhost
+            is_plain "$third" || third=http://127.0.0.1
+            for file in $first; do
+                if is_file "$file"; then
+                    set -- "$@" "$file"
+                    # An argument has at most 128 KiB. So many files are sites, which have their own addresses.
+                    [ $# -gt 500 ] || places="$places $second $third $fourth"
+                elif [ -f "$file" ] && [ ! -r "$file" ]; then hidden=$file; fi
+            done
         done <<END
 $found
 END
+        if [ $# = 0 ] || [ $depth = last ]; then break; fi
+        found=$(search "$@")
     done
     answer='' tried=0
     for page in $pages; do

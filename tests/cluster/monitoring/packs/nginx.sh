@@ -38,3 +38,10 @@ END
 expect '' '^nginx_up.*other.conf.* 1$' '^nginx_up.*/etc/nginx.* 1$'
 nginx -s stop
 expect nginx-down '^nginx_up.*other.conf.* 1$' '^nginx_up.*/etc/nginx.* 0$' 'is not running'
+
+# The page is in a snippet, which has the address and the path of the place that includes it.
+echo 'stub_status;' >status.conf
+echo 'location = /inner { include status.conf; }' >snippet.conf
+sed -i '/basic_status/,/}/c include snippet.conf;' other.conf
+nginx -c /srv/other.conf -s reload
+expect nginx-down '^nginx_up.*other.conf.* 1$'
