@@ -89,7 +89,7 @@ pub(crate) async fn top(client: &Client, format: Format, mut args: TopArgs) -> D
         USERS.into_iter().try_for_each(|(list, kind)| print_users(kind, &row[list]))?;
     }
     if !rows.is_empty() && rows.iter().all(|row| row["memory"].is_null()) {
-        eprintln!("these figures need a counter of type `linux`: `rscaler checks` shows what is read");
+        eprintln!("no counter of type `linux` has read these hosts lately: `rscaler checks` shows why");
     }
     Ok(())
 }
