@@ -17,12 +17,25 @@ use rscaler_test_support::fleet_data::{HOST, Source};
 /// The script whose value is the time at which it was read, in ms since the Unix epoch. The others are indexes into [`HOST`].
 pub(crate) const CLOCK: &str = "clock";
 
+/// What the scripts of the counter `linux` print.
+#[derive(Default)]
+pub(crate) struct LinuxOutput {
+    pub(crate) with_processes: String,
+    pub(crate) usual: String,
+}
+
+impl LinuxOutput {
+    fn of(&self, script: &str) -> &str {
+        if script.contains("section usage") { &self.with_processes } else { &self.usual }
+    }
+}
+
 /// They end when this is dropped.
 pub(crate) struct LightHosts {
     listener: JoinSet<()>,
     pub(crate) port: u16,
     /// Once this is set, it is the answer to every script.
-    pub(crate) linux_output: watch::Sender<String>,
+    pub(crate) linux_output: watch::Sender<LinuxOutput>,
     /// The host on which [`CLOCK`] was read last, and its value.
     pub(crate) last_clock: watch::Receiver<(usize, i64)>,
 }
@@ -59,7 +72,7 @@ pub(crate) async fn start(count: usize) -> LightHosts {
     let listener = listen();
     let mut task = JoinSet::new();
     let port = listener.local_addr().unwrap().port();
-    let (linux_output, linux) = watch::channel(String::new());
+    let (linux_output, linux) = watch::channel(LinuxOutput::default());
     let hosts: HashMap<IpAddr, usize> = (0..count).map(|host| (address(host).into(), host)).collect();
     task.spawn(async move {
         while let Ok((socket, _)) = listener.accept().await {
@@ -78,7 +91,7 @@ pub(crate) async fn start(count: usize) -> LightHosts {
 struct Shell {
     host: usize,
     clock: watch::Sender<(usize, i64)>,
-    linux: watch::Receiver<String>,
+    linux: watch::Receiver<LinuxOutput>,
     sources: HashMap<usize, Source>,
 }
 
@@ -141,7 +154,7 @@ impl server::Handler for Shell {
         match text.lines().last().unwrap_or_default().split(' ').collect::<Vec<_>>()[..] {
             ["printf", _, nonce, ..] => session.data(channel, format!("\x1e{nonce}:p:4242:1\n")),
             ["_e", nonce] => {
-                let mut output = self.linux.borrow().clone();
+                let mut output = self.linux.borrow().of(&text).to_string();
                 if output.is_empty() {
                     output = format!("{}\n", self.value(text.lines().next().unwrap_or_default()));
                 }

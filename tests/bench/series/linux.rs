@@ -6,12 +6,14 @@ use std::fmt::Write as _;
 use std::sync::Arc;
 use std::time::Duration;
 
+use rscaler_linux::{History, Options, Plan};
 use serde_json::json;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
+use crate::light_hosts::LinuxOutput;
 use crate::process::{Usage, checkpoint, load_average, metric, value_in};
 use crate::rivals::other_stores::Product;
 use crate::steady::term;
@@ -94,21 +96,30 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
 }
 
 /// Publishes each second what the counter's script prints, and the same samples as the answer of an exporter.
-async fn read_this_machine(output: watch::Sender<String>, expose: watch::Sender<Arc<str>>) {
+async fn read_this_machine(output: watch::Sender<LinuxOutput>, expose: watch::Sender<Arc<str>>) {
+    let plan = Plan::new(Options::default());
+    let mut history = History::default();
     loop {
-        let mut shell = tokio::process::Command::new("sh");
-        let printed = shell.args(["-c", &rscaler_linux::script(&[])]).output().await.unwrap().stdout;
+        let with_processes = printed_by(&plan.script()).await;
+        // A history that has just seen the processes asks for the rest.
+        plan.read(with_processes.as_bytes(), &mut history, 0).unwrap();
+        let usual = printed_by(&plan.next_script(&history, 0)).await;
         let mut text = String::new();
-        for (labels, value) in rscaler_linux::parse(&printed, &[]).unwrap().samples {
+        for (labels, value) in plan.parse(with_processes.as_bytes()).unwrap().samples {
             let others = labels.iter().filter(|(name, _)| *name != "__name__");
             let others: Vec<String> = others.map(|(name, value)| format!("{name}={value:?}")).collect();
             writeln!(text, "{}{{{}}} {value}", labels.name(), others.join(",")).unwrap();
         }
         let head = "HTTP/1.1 200 OK\r\ncontent-type: text/plain; version=0.0.4\r\n";
         expose.send_replace(format!("{head}content-length: {}\r\n\r\n{text}", text.len()).into());
-        output.send_replace(String::from_utf8(printed).unwrap());
+        output.send_replace(LinuxOutput { with_processes, usual });
         tokio::time::sleep(Duration::from_secs(1)).await;
     }
+}
+
+async fn printed_by(script: &str) -> String {
+    let output = tokio::process::Command::new("sh").args(["-c", script]).output().await.unwrap();
+    String::from_utf8(output.stdout).unwrap()
 }
 
 async fn export(listener: TcpListener, exposed: watch::Receiver<Arc<str>>) {
