@@ -73,7 +73,7 @@ impl Plan {
         let mut script = String::with_capacity(16 << 10);
         script += &self.beginning;
         if self.has("systemd") {
-            history.units.commands(&self.options.units, now_ms, &mut script);
+            history.units.commands(&self.options, now_ms, &mut script);
         }
         if self.has("programs") || self.has("cgroups") {
             history.usage.commands(self.has("cgroups"), now_ms, &mut script);
@@ -105,7 +105,7 @@ impl Plan {
         history.usage.read(&output, self.has("cgroups"), now_ms);
         for group in &self.groups {
             samples.group(group.name, |samples| match group.name {
-                "systemd" => history.units.read(&output, &self.options.units, now_ms, samples),
+                "systemd" => history.units.read(&output, &self.options, now_ms, samples),
                 "programs" => history.usage.report_programs(samples),
                 "cgroups" => history.usage.report_cgroups(now_ms, samples),
                 _ => (group.parse)(&output, samples),

@@ -50,6 +50,6 @@ inside)
     umount -l old
     exec env -i container=test SYSTEMD_UNIT_PATH=/etc/systemd/system \
         SYSTEMD_GENERATOR_PATH=/none SYSTEMD_ENVIRONMENT_GENERATOR_PATH=/none \
-        /lib/systemd/systemd --system --unit=multi-user.target >/dev/null 2>&1
+        /lib/systemd/systemd --system --log-target=journal --unit=multi-user.target >/dev/null 2>&1
     ;;
 esac

@@ -20,6 +20,7 @@ const UNITS: &str = "\
 runs.service [Service];ExecStart=/bin/sleep infinity
 waits.service [Unit];StartLimitIntervalSec=0;[Service];ExecStart=/bin/false;Restart=always;RestartSec=0.2
 hurries.service [Unit];StartLimitIntervalSec=0;[Service];ExecStart=/usr/bin/timeout 0.2 sleep 9;Restart=always;RestartSec=0
+works.service [Unit];StartLimitIntervalSec=0;[Service];ExecStart=/bin/sleep 0.2;Restart=always;RestartSec=0
 exited.service [Service];ExecStart=/bin/true
 orphan.service [Unit];Requires=-broken.service;After=-broken.service;[Service];ExecStart=/bin/sleep infinity
 -broken.service [Service];Type=oneshot;ExecStart=/bin/false
@@ -97,7 +98,7 @@ fn a_booted_systemd_tells_its_problems_its_cgroups_and_its_journal() {
         pattern: "^ERROR".to_string(),
         ..Log::default()
     };
-    let logs = vec![log("all", ""), log("talks", "talks"), log("other", "runs")];
+    let logs = vec![log("all", ""), log("talks", "talks"), log("other", "tlaks")];
     let options = Options { logs, without: vec!["filesystem"], ..Options::default() };
     let mut peer = Peer::new(&shell, Path::new("/"), options);
 
@@ -109,12 +110,17 @@ fn a_booted_systemd_tells_its_problems_its_cgroups_and_its_journal() {
         r#"{name="waits.service", problem="restarting"}"#,
     ];
     let mut told = BTreeSet::new();
+    let mut readings = 0;
     until("all problems", || {
         told.extend(peer.read("systemd_unit_problem").into_keys());
-        expected.iter().all(|it| told.contains(*it)).then_some(())
+        readings += 1;
+        (readings > 15 && expected.iter().all(|it| told.contains(*it))).then_some(())
     });
     assert_eq!(Vec::from_iter(&told), expected);
     assert!(peer.read("cgroup_memory_bytes")[r#"{kind="unit", name="runs.service"}"#] > 0.0);
+
+    let excused = Vec::from_iter(peer.read("systemd_unit_excused").into_keys());
+    assert_eq!(excused, [r#"{name="tlaks.service", reason="not-found"}"#]);
 
     // The logs come in the order of their names: all, other, talks.
     let matches = |peer: &mut Peer<'_>| Vec::from_iter(peer.read("log_matches_total").into_values());

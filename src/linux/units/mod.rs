@@ -4,6 +4,7 @@
 //! just restarted or become inactive. Unlisted units have no `node_systemd_unit_state` unless they have failed, because people's
 //! triggers take each inactive one there for a fault.
 
+mod absent;
 mod restarts;
 mod unit;
 
@@ -16,8 +17,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::LazyLock;
 
+use self::absent::AbsentUnits;
 use self::restarts::{Restarts, Sign};
 use self::unit::{Expected, Unit, property};
+use crate::Options;
 use crate::history::{MINUTE_MS, StoredSeries};
 use crate::output::Output;
 use crate::plan::{code, quoted};
@@ -84,6 +87,7 @@ pub(crate) struct Units {
     changed: BTreeSet<String>,
     restarts: BTreeMap<String, Restarts>,
     problems: BTreeMap<(String, Problem), Finding>,
+    absent: AbsentUnits,
 }
 
 impl Units {
@@ -113,7 +117,7 @@ impl Units {
         self.changed.iter().chain(inactive.map(|(name, _)| name)).take(ASKED_MAX)
     }
 
-    pub(crate) fn commands(&self, units: &[String], now_ms: i64, script: &mut String) {
+    pub(crate) fn commands(&self, options: &Options, now_ms: i64, script: &mut String) {
         let listed = self.listed.as_ref().filter(|(_, at_ms)| (0..LIST_EVERY_MS).contains(&(now_ms - at_ms)));
         let stamp = listed.map_or("", |(stamp, _)| stamp);
         let is_open = |((name, problem), finding): &(&(String, Problem), &Finding)| {
@@ -124,17 +128,20 @@ impl Units {
         asked.extend(self.restarts.iter().filter(|(_, it)| it.is_waiting).map(|(name, _)| name));
         // With a list, the script finds them itself.
         asked.extend(self.failed.iter().filter(|_| !stamp.is_empty()));
+        asked.extend(self.absent.due(&options.logs, now_ms));
         script.extend([SCRIPT.as_str(), "systemd ", &quoted(stamp)]);
-        for name in units.iter().chain(asked) {
+        for name in options.units.iter().chain(asked) {
             script.extend([" ", &quoted(name)]);
         }
         script.push('\n');
+        // The first look at a service can't show a loop.
+        restarts::ask_journal(self.changed.iter().filter(|it| self.restarts.contains_key(*it)), script);
     }
 
     pub(crate) fn read(
         &mut self,
         output: &Output<'_>,
-        units: &[String],
+        options: &Options,
         now_ms: i64,
         samples: &mut Samples<'_>,
     ) {
@@ -169,17 +176,18 @@ impl Units {
         self.restarts.retain(|_, it| it.is_current(now_ms));
         self.problems.retain(|_, it| it.holds || now_ms - it.at_ms < LINGER_MS);
         self.failures.retain(|_, (_, at_ms)| now_ms - *at_ms < LINGER_MS);
+        self.absent.read(&shown, &options.logs, now_ms, samples);
         for unit in shown.into_values() {
             if unit.state == "failed"
                 && (self.failures.len() < FAILURES_MAX || self.failures.contains_key(unit.name))
             {
                 self.failures.insert(unit.name.to_string(), (unit.get("Type").to_string(), now_ms));
             }
-            let is_listed = units.iter().any(|entry| unit.is_named_by(entry));
+            let is_listed = options.units.iter().any(|entry| unit.is_named_by(entry));
             if is_listed || unit.state == "failed" {
                 add_state(unit, samples);
             }
-            self.judge(unit, now_ms);
+            self.judge(unit, output.text("systemd/ends"), now_ms);
         }
         samples.add("systemd_units", &[("state", "failed")], self.failed.len() as f64);
         self.report(samples);
@@ -211,10 +219,10 @@ impl Units {
         }
     }
 
-    fn judge(&mut self, unit: Unit<'_>, now_ms: i64) {
+    fn judge(&mut self, unit: Unit<'_>, ends: &str, now_ms: i64) {
         let name = unit.name;
         let restarts = self.restarts.entry(name.to_string()).or_default();
-        let sign = restarts.observe(unit, now_ms);
+        let sign = restarts.observe(unit, ends, now_ms);
         let quiet_ms = restarts.quiet_ms();
         self.update(name, Problem::Restarting, now_ms, |age_ms| match sign {
             Sign::Loop => Some(true),

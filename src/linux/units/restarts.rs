@@ -2,12 +2,31 @@
 
 use super::unit::Unit;
 use crate::history::MINUTE_MS;
+use crate::plan::words;
 
 /// A service is in a loop if it is restarted this often within [`WINDOW_MS`].
 const LOOP_RESTARTS: usize = 3;
 const WINDOW_MS: i64 = 15 * MINUTE_MS;
 /// A loop is over after twice its last pause, but no sooner than this.
 const QUIET_MS_MIN: i64 = 2 * MINUTE_MS;
+
+/// The last messages of systemd, from version 240 on, that a unit has ended well or has failed.
+const ENDS: &str = "timeout 1 journalctl --quiet --no-pager --output=cat --boot --lines=200 _PID=1 \
+    MESSAGE_ID=7ad2d189f7e94e70a38c781354912448 MESSAGE_ID=d9b373ed55a64feb8242e02dbe79a49c";
+
+/// Once a service runs again, only the journal knows how its last run has ended.
+pub(super) fn ask_journal<'a>(services: impl Iterator<Item = &'a String>, script: &mut String) {
+    let matches = words(services.map(|name| format!("UNIT={name}")));
+    if !matches.is_empty() {
+        script.extend(["section systemd/ends\n", ENDS, " ", &matches, " 9>&-\n"]);
+    }
+}
+
+/// `None` if the journal was not asked, or is closed to the login.
+fn has_ended_well(ends: &str, service: &str) -> Option<bool> {
+    let last = ends.lines().rev().find_map(|line| line.strip_prefix(service)?.strip_prefix(": "))?;
+    Some(!last.starts_with("Failed"))
+}
 
 /// The restarts of one service.
 #[derive(Default, Debug)]
@@ -32,7 +51,8 @@ pub(super) enum Sign {
 }
 
 impl Restarts {
-    pub(super) fn observe(&mut self, unit: Unit<'_>, now_ms: i64) -> Sign {
+    /// `ends` is the answer to [`ask_journal`].
+    pub(super) fn observe(&mut self, unit: Unit<'_>, ends: &str, now_ms: i64) -> Sign {
         let count = unit.number("NRestarts");
         let started = unit.number("ExecMainStartTimestampMonotonic");
         let gained = match (self.count, count) {
@@ -50,6 +70,7 @@ impl Restarts {
         if gained < 0.0
             || unit.state == "inactive"
             || unit.waits_after_success()
+            || !self.is_waiting && has_ended_well(ends, unit.name) == Some(true)
             || unit.name.contains("getty")
         {
             self.noticed_ms.clear();

@@ -21,7 +21,7 @@ use serde_json::{Value, json};
 const LOWERED: [&str; 3] = ["> 300", "> 3600", "> 1073741824"];
 const PATIENCE: Duration = Duration::from_secs(90);
 
-fn is_root() -> bool {
+pub(super) fn is_root() -> bool {
     let is_root = rustix::process::geteuid().is_root();
     if !is_root {
         println!("skipped: it takes root");

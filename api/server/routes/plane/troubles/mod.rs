@@ -2,8 +2,8 @@
 //! lasts into the alerts of built-in triggers.
 
 mod inventories;
-mod logs;
 mod machines;
+mod misspelt;
 mod own_triggers;
 mod plane;
 mod readings;
@@ -121,7 +121,7 @@ const ASKED_FOR: [Finder; 5] = [
     receivers::silent_triggers,
     receivers::unwatched_clusters,
     plane::peers,
-    logs::missing_files,
+    misspelt::files_and_units,
 ];
 
 /// Everything that is known, from this peer's view.

@@ -1,0 +1,81 @@
+//! Files and units that a counter names and no host has. They raise no alert, so a slip would look like a quiet service.
+
+use std::collections::BTreeSet;
+
+use rscaler_model::{Counter, CounterSource, Kind, Name, WatchedLog};
+use rscaler_series::KeyRef;
+use rscaler_series::labelled::{write_set, write_target};
+use rscaler_state::State;
+
+use super::Found;
+
+/// Only a host with the file has this metric.
+const UNREAD_BYTES: &str = "node_log_unread_bytes";
+
+pub(super) fn files_and_units(state: &State) -> Vec<Found> {
+    let mut found = Vec::new();
+    for (name, object) in state.objects_of(Kind::Counter) {
+        let Some(counter): Option<&Counter> = object.spec.get() else { continue };
+        let CounterSource::Linux(linux) = &counter.source else { continue };
+        let options = linux.options();
+        let readings = Readings { state, counter: name.as_str() };
+        let mut warn = |cause: &'static str, message: String| {
+            let advice = format!("if it is misspelt: `rscaler edit counter {name}`");
+            found.push(Found::warning("checks", message, advice).caused_by(cause).about(Kind::Counter, name));
+        };
+        for log in options.logs.iter().filter(|_| linux.filter.accepts(UNREAD_BYTES)) {
+            if let Some(file) = log.file.as_ref().filter(|file| readings.lack_file(log, file)) {
+                warn("log-missing", format!("no host has the file {file} of the log `{}`", log.name));
+            }
+        }
+        let of_logs = options.logs.iter().filter_map(|log| log.unit.as_ref());
+        let units: BTreeSet<_> = options.units.iter().chain(of_logs).collect();
+        for unit in units.into_iter().filter(|unit| readings.lack_unit(unit)) {
+            warn("unit-missing", format!("no host has the unit `{unit}` that the counter `{name}` watches"));
+        }
+    }
+    found
+}
+
+/// The last readings of one counter.
+struct Readings<'a> {
+    state: &'a State,
+    counter: &'a str,
+}
+
+impl Readings<'_> {
+    fn lack_file(&self, log: &WatchedLog, file: &str) -> bool {
+        let labels = [("log", log.name.as_str()), ("file", file), ("match", log.pattern.as_str())];
+        let unread = label_set(UNREAD_BYTES, labels);
+        self.on_all_with(&label_set("node_log_matches_total", labels), |host| !self.has(host, &unread))
+    }
+
+    fn lack_unit(&self, unit: &str) -> bool {
+        let excuses = [unit.to_string(), format!("{unit}.service")].map(|name| {
+            label_set("node_systemd_unit_excused", [("name", name.as_str()), ("reason", "not-found")])
+        });
+        let systemd = label_set("node_systemd_units", [("state", "failed")]);
+        self.on_all_with(&systemd, |host| excuses.iter().any(|excuse| self.has(host, excuse)))
+    }
+
+    /// Whether some hosts have the series, and `holds` for each of them.
+    fn on_all_with(&self, set: &str, holds: impl Fn(&str) -> bool) -> bool {
+        let all = self.state.objects_of(Kind::Node).map(|(host, _)| host.as_str());
+        let mut hosts = all.filter(|host| self.has(host, set)).peekable();
+        hosts.peek().is_some() && hosts.all(holds)
+    }
+
+    fn has(&self, host: &str, set: &str) -> bool {
+        let store = self.state.series();
+        let mut target = String::new();
+        write_target(&mut [("instance", host), ("job", self.counter)], &mut target);
+        let key = KeyRef { counter: self.counter, node: host, jvm: Some(&target), instance: Some(set) };
+        store.id(key).is_some_and(|id| store.live_at(id).is_some())
+    }
+}
+
+fn label_set<const N: usize>(metric: &str, mut labels: [(&str, &str); N]) -> String {
+    let mut set = String::new();
+    write_set(metric, &mut labels, &mut set);
+    set
+}

@@ -1,0 +1,46 @@
+//! The units of logs that a host does not have. The journal takes a misspelt name for a unit without messages.
+
+use std::collections::BTreeMap;
+
+use super::unit::Unit;
+use crate::Log;
+use crate::history::MINUTE_MS;
+use crate::samples::Samples;
+
+const ASK_EVERY_MS: i64 = 5 * MINUTE_MS;
+
+#[derive(Default, Debug)]
+pub(super) struct AbsentUnits {
+    names: Vec<String>,
+    asked_ms: Option<i64>,
+}
+
+impl AbsentUnits {
+    /// The units that this reading asks about.
+    pub(super) fn due<'a>(&self, logs: &'a [Log], now_ms: i64) -> Vec<&'a String> {
+        if self.asked_ms.is_some_and(|at_ms| (0..ASK_EVERY_MS).contains(&(now_ms - at_ms))) {
+            return Vec::new();
+        }
+        // A pattern may match nothing for a good reason.
+        logs.iter().map(|log| &log.unit).filter(|name| !name.is_empty() && !name.contains('*')).collect()
+    }
+
+    pub(super) fn read(
+        &mut self,
+        shown: &BTreeMap<&str, Unit<'_>>,
+        logs: &[Log],
+        now_ms: i64,
+        samples: &mut Samples<'_>,
+    ) {
+        let asked = self.due(logs, now_ms);
+        if !asked.is_empty() {
+            let absent = shown.values().filter(|unit| unit.excuse() == Some("not-found"));
+            let of_logs = absent.filter(|unit| asked.iter().any(|entry| unit.is_named_by(entry)));
+            self.names = of_logs.map(|unit| unit.name.to_string()).collect();
+            self.asked_ms = Some(now_ms);
+        }
+        for name in &self.names {
+            samples.add("systemd_unit_excused", &[("name", name), ("reason", "not-found")], 1.0);
+        }
+    }
+}
