@@ -5,6 +5,7 @@
 import { afterAll, vi } from "vitest";
 
 vi.resetModules();
+vi.stubGlobal("location", { hash: "", origin: "http://here", hostname: "here", pathname: "/", search: "" });
 
 afterAll(() => {
   vi.useRealTimers();

@@ -2,7 +2,6 @@ import { QueryObserver } from "@tanstack/react-query";
 import { afterEach, expect, it, vi } from "vitest";
 import type { Schemas } from "./client";
 
-vi.stubGlobal("location", { hash: "", origin: "http://here", hostname: "here", pathname: "/", search: "" });
 vi.stubGlobal("document", { visibilityState: "visible", querySelector: () => null });
 
 const session = vi.hoisted(() => ({ isOpen: true }));

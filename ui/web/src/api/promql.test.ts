@@ -1,6 +1,5 @@
 import { beforeEach, expect, it, vi } from "vitest";
 
-vi.stubGlobal("location", { hash: "", origin: "http://here", hostname: "here", pathname: "/", search: "" });
 const { api } = await import("./client");
 const { client, objects } = await import("./queries");
 const { graphQuery, instantQuery, resolvedQuery } = await import("./promql");

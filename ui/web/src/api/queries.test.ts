@@ -1,8 +1,6 @@
 import { InfiniteQueryObserver } from "@tanstack/react-query";
 import { expect, it, vi } from "vitest";
 
-vi.stubGlobal("location", { hash: "", origin: "http://here", hostname: "here", pathname: "/", search: "" });
-
 it("reads all runs of a time, however many are newer, and none before it", async () => {
   const { client, runsSince } = await import("./queries");
   const created = (id: number) => new Date(id * 60_000).toISOString();

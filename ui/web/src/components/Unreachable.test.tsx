@@ -1,7 +1,6 @@
-import { expect, it, vi } from "vitest";
+import { expect, it } from "vitest";
 import { rendered } from "./rendered";
 
-vi.stubGlobal("location", { hash: "", origin: "http://here", hostname: "here", pathname: "/", search: "" });
 const { nodeState, nodeStates } = await import("../api/queries");
 const { UnreachableHost, UnreachableHosts } = await import("./Unreachable");
 

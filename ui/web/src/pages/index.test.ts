@@ -1,8 +1,7 @@
 import { matchRoutes } from "react-router";
-import { expect, it, vi } from "vitest";
+import { expect, it } from "vitest";
 import { MOVED, movedTo, placePage } from "../lib/navigation/moved";
 
-vi.stubGlobal("location", { hash: "", origin: "http://here", hostname: "here", pathname: "/", search: "" });
 const { MENU, PAGES } = await import(".");
 
 it("leads from each entry of the menu to a page, and gives each a key of its own", () => {

@@ -1,7 +1,6 @@
 import { expect, it, vi } from "vitest";
 import { rendered } from "../rendered";
 
-vi.stubGlobal("location", { hash: "", origin: "http://here", hostname: "here", pathname: "/", search: "" });
 vi.mock("../../api/rights", () => ({ useMay: () => true, useRights: () => () => true }));
 const { objects } = await import("../../api/queries");
 const { AddToDashboard } = await import("./AddToDashboard");

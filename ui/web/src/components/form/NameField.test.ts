@@ -1,6 +1,4 @@
-import { expect, it, vi } from "vitest";
-
-vi.stubGlobal("location", { hash: "", origin: "http://here", hostname: "here", pathname: "/", search: "" });
+import { expect, it } from "vitest";
 
 it("offers first what Enter should take: the name that is typed, or one that holds what is typed", async () => {
   const { unlessChosen } = await import("./NameField");

@@ -1,7 +1,6 @@
 import { expect, it, vi } from "vitest";
 import { rendered } from "../rendered";
 
-vi.stubGlobal("location", { hash: "", origin: "http://here", hostname: "here", pathname: "/", search: "" });
 vi.mock("../../api/rights", () => ({ useMay: () => true, useRights: () => () => true }));
 vi.mock("./GraphCard", () => ({ GraphCard: ({ counter }: { counter: { name: string } }) => <p>{counter.name}</p> }));
 const { objects, oneNode } = await import("../../api/queries");

@@ -1,7 +1,6 @@
-import { expect, it, vi } from "vitest";
+import { expect, it } from "vitest";
 import { rendered } from "../rendered";
 
-vi.stubGlobal("location", { hash: "", origin: "http://here", hostname: "here", pathname: "/", search: "" });
 const { settings } = await import("../../api/queries");
 const { Notified } = await import("./Notified");
 

@@ -1,6 +1,5 @@
 import { beforeEach, expect, it, vi } from "vitest";
 
-vi.stubGlobal("location", { hash: "", origin: "http://here", hostname: "here", pathname: "/", search: "" });
 const send = vi.fn();
 vi.mock("../../api/client", async (original) => ({ ...(await original<object>()), send }));
 const { ApiError } = await import("../../api/client");

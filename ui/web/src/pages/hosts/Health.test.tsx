@@ -1,7 +1,6 @@
 import { expect, it, vi } from "vitest";
 import { rendered } from "../../components/rendered";
 
-vi.stubGlobal("location", { hash: "", origin: "http://here", hostname: "here", pathname: "/", search: "" });
 vi.mock("../../api/rights", () => ({ useMay: () => true }));
 vi.mock("../../app/prefs", () => ({ useNow: () => Date.now(), usePrefs: () => ({ zone: "utc" }) }));
 const { muteWindows } = await import("../../api/mutes");

@@ -1,7 +1,6 @@
 import { expect, it, vi } from "vitest";
 import { rendered } from "../../components/rendered";
 
-vi.stubGlobal("location", { hash: "", origin: "http://here", hostname: "here", pathname: "/", search: "" });
 vi.mock("../../components/hosts/HostGraphs", () => ({}));
 vi.mock("../../components/graph/PlaceGraphs", () => ({}));
 const { formerHosts, RemovedHost } = await import("./RemovedHost");

@@ -1,7 +1,6 @@
-import { expect, it, vi } from "vitest";
+import { expect, it } from "vitest";
 import { rendered } from "../../components/rendered";
 
-vi.stubGlobal("location", { hash: "", origin: "http://here", hostname: "here", pathname: "/", search: "" });
 const { objects } = await import("../../api/queries");
 const { jobsOn, Services } = await import("./Services");
 

@@ -1,7 +1,6 @@
 import { expect, it, vi } from "vitest";
 import { rendered } from "../../components/rendered";
 
-vi.stubGlobal("location", { hash: "", origin: "http://here", hostname: "here", pathname: "/", search: "" });
 vi.mock("../../api/rights", () => ({ useMay: () => true, useRights: () => () => true }));
 vi.mock("./LoginFields", () => ({ LoginFields: () => null }));
 const { objects } = await import("../../api/queries");

@@ -1,9 +1,7 @@
 import { MantineProvider } from "@mantine/core";
 import { QueryClientProvider } from "@tanstack/react-query";
 import { renderToStaticMarkup } from "react-dom/server";
-import { expect, it, vi } from "vitest";
-
-vi.stubGlobal("location", { hash: "", origin: "http://here", hostname: "here", pathname: "/", search: "" });
+import { expect, it } from "vitest";
 
 it("says that it loads, not that there are no samples", async () => {
   const { client } = await import("../../api/queries");

@@ -1,8 +1,6 @@
 import { QueryClientProvider } from "@tanstack/react-query";
 import { renderToStaticMarkup } from "react-dom/server";
-import { expect, it, vi } from "vitest";
-
-vi.stubGlobal("location", { hash: "", origin: "http://here", hostname: "here", pathname: "/", search: "" });
+import { expect, it } from "vitest";
 
 it("says in plain words how far a peer came, and why it came no further", async () => {
   const { client } = await import("../../../api/queries");
