@@ -149,9 +149,8 @@ test("from Fleet to a cluster that scales it takes at most 10 clicks and 8 field
   Object.assign(effort, { click: 0, input: 0 });
   await page.getByRole("link", { name: "Set up scaling" }).click();
   await page.getByRole("textbox", { name: "Standby hosts" }).fill(`${host.hostname}:${host.port}`);
-  await page.getByRole("button", { name: /record first keys/ }).click();
-  await expect(page.getByRole("button", { name: /record first keys/ })).toBeHidden();
-  await page.getByRole("button", { name: "Check" }).click();
+  await expect(page.getByRole("button", { name: "Save anyway" })).toBeVisible();
+  await page.getByRole("button", { name: "Check and record the keys" }).click();
   await expect(page.getByRole("status", { name: "Result of the check" })).toContainText("It works.", {
     timeout: 60_000,
   });
@@ -165,5 +164,5 @@ test("from Fleet to a cluster that scales it takes at most 10 clicks and 8 field
   await expect(page.getByRole("table", { name: "Machines in service" })).toContainText("default-1", {
     timeout: 60_000,
   });
-  expect(effort).toEqual({ click: 4, input: 3 });
+  expect(effort).toEqual({ click: 3, input: 3 });
 });

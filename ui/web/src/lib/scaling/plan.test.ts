@@ -6,6 +6,7 @@ import {
   isMeasured,
   launchable,
   machineErrors,
+  neededKeys,
   poolWarning,
   refusedInputs,
   type ScalingForm,
@@ -94,4 +95,9 @@ it("puts what the API refuses at its input", () => {
     Object.entries({ "/0/pool/1": "a", "/2/rules/0/value": "b", "/ssh_profile": "c", "/1/name": "d" }),
   );
   expect(refusedInputs(refused)).toEqual({ pool: "a", target: "b", ssh: "c" });
+});
+
+it("knows where a strict profile needs host keys", () => {
+  const sources = ["pool", "machine-profile/spare", "machine-profile/vm", "ec2-profile/aws"];
+  expect(sources.map((source) => neededKeys(form({ source }), EXISTING))).toEqual(["pool", "pool", "scripts", null]);
 });

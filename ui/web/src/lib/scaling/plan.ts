@@ -67,6 +67,20 @@ function poolSize(
   return (source === NEW_POOL ? addressesIn(pool) : stored)?.length || null;
 }
 
+export function isPool(form: ScalingForm, existing: Existing): boolean {
+  return form.source === NEW_POOL || poolSize(form, existing) !== null;
+}
+
+/** What must supply host keys, if the SSH profile trusts only recorded ones: the check of a pool, or the scripts. */
+export function neededKeys(form: ScalingForm, existing: Existing): "pool" | "scripts" | null {
+  const login = existing.sshProfiles.find(({ name }) => name === form.ssh);
+  const isStrict = login && (login.host_key ?? "strict") === "strict" && !login.host_authorities?.length;
+  if (!isStrict || profileOf(form.source)?.kind === "ec2-profile") {
+    return null;
+  }
+  return isPool(form, existing) ? "pool" : "scripts";
+}
+
 function hostsOf(cluster: string, { nodes }: Existing) {
   return nodes.filter((node) => node.cluster === cluster);
 }

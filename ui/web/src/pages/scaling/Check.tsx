@@ -6,7 +6,7 @@ import { scaling } from "../../api/scaling";
 import { Trouble, Words } from "../../components/parts";
 import { BASE_PATH } from "../../lib/plane/basePath";
 import { inPageWords } from "../../lib/plane/wording";
-import { NEW_POOL, profileOf, type ScalingForm } from "../../lib/scaling/plan";
+import { profileOf, type ScalingForm } from "../../lib/scaling/plan";
 import type { CheckState } from "./useCheck";
 
 /** The button that checks the machines, and what has come of it. */
@@ -15,8 +15,8 @@ export function Check({ form, check, onCheck }: { form: ScalingForm; check: Chec
   const does =
     profileOf(form.source)?.kind === "ec2-profile"
       ? "Tests the profile and its permissions. It launches nothing."
-      : form.source === NEW_POOL
-        ? "Takes one host from the pool, logs in, and gives it back."
+      : check.isPool
+        ? "Takes a free host, logs in, and gives it back. Unknown host keys are recorded."
         : "Makes one machine, logs in, and deletes it.";
   return (
     <>

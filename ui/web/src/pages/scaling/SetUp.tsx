@@ -1,10 +1,10 @@
 import { Button } from "@mantine/core";
-import { useMutation, useQueries } from "@tanstack/react-query";
+import { useMutation } from "@tanstack/react-query";
 import { type ReactNode, useEffect, useRef, useState } from "react";
 import { Link, useNavigate, useSearchParams } from "react-router";
 import { api, fieldErrors, Once, type Schemas } from "../../api/client";
 import { KINDS } from "../../api/kinds";
-import { client, objects } from "../../api/queries";
+import { client } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { acceptSuggestions } from "../../api/suggestions";
 import { say } from "../../app/toast";
@@ -22,6 +22,7 @@ import {
   launchable,
   machineErrors,
   NEW_POOL,
+  neededKeys,
   policyOf,
   refusedInputs,
   type ScalingForm,
@@ -30,27 +31,14 @@ import {
 import { changeOf, saveText } from "../../lib/scaling/preview";
 import { Check } from "./Check";
 import { MachineFields, SetUpFields, SizeFields } from "./fields";
-import { useCheck } from "./useCheck";
+import { useCheck, useExisting } from "./useCheck";
 import "./SetUp.css";
-
-const LISTS = {
-  clusters: "cluster",
-  nodes: "node",
-  policies: "scaling-policy",
-  actions: "action",
-  counters: "counter",
-  sshProfiles: "ssh-profile",
-  machineProfiles: "machine-profile",
-  ec2Profiles: "ec2-profile",
-} as const;
 
 /** From a cluster and some machines to a policy that scales it. */
 export function SetUp() {
   const may = useMay("admin");
   const mayWriteOne = useMay("admin", "somewhere");
-  const lists = useQueries({ queries: Object.values(LISTS).map((kind) => ({ ...objects(kind), enabled: may })) });
-  const unread = lists.find(({ data }) => !data);
-  const existing = Object.fromEntries(Object.keys(LISTS).map((name, at) => [name, lists[at]?.data]));
+  const { existing, unread } = useExisting();
   return (
     <>
       <Head title="Set up scaling" crumbs={[{ to: "/", text: "Fleet" }]} />
@@ -61,7 +49,7 @@ export function SetUp() {
       ) : unread ? (
         <Loaded query={unread}>{() => null}</Loaded>
       ) : (
-        <Guide existing={existing as unknown as Existing} />
+        <Guide existing={existing} />
       )}
     </>
   );
@@ -149,6 +137,7 @@ function Guide({ existing: live }: { existing: Existing }) {
     // The only cluster stays chosen when another one appears.
     setEntered((old) => ({ ...(form.cluster && { cluster: form.cluster }), ...old, ...more }));
   };
+  const needsKeys = neededKeys(form, existing) === "pool" && check.verdict !== "ok";
   const fields = { form, errors, existing, onChange };
   const created = [
     ...(isCollected ? [] : ["a counter for Linux"]),
@@ -184,15 +173,30 @@ function Guide({ existing: live }: { existing: Existing }) {
         )}
         {check.verdict === "failed" && <p className="notice">The check has failed, so launches will fail, too.</p>}
         {save.error && <Trouble error={save.error} />}
-        <div>
+        {needsKeys && (
+          <p className="notice">
+            {form.ssh} trusts only recorded host keys, so launches fail until a check has recorded those of the pool.
+          </p>
+        )}
+        <div className="row">
+          {needsKeys && (
+            <Button
+              variant="filled"
+              size="sm"
+              loading={check.verdict === "running"}
+              onClick={() => attempt("machines", check.begin)}
+            >
+              Check and record the keys
+            </Button>
+          )}
           <Button
-            variant="filled"
+            variant={needsKeys ? "default" : "filled"}
             size="sm"
             loading={save.isPending}
             disabled={check.verdict === "running" || (policy !== null && !preview.current && !preview.query.isError)}
             onClick={() => attempt("all", save.mutate)}
           >
-            {saveText(launched)}
+            {needsKeys ? "Save anyway" : saveText(launched)}
           </Button>
         </div>
         {check.verdict === "running" && (

@@ -14,8 +14,8 @@ import {
   type FormErrors,
   freeClusters,
   NEW_POOL,
+  neededKeys,
   poolWarning,
-  profileOf,
   type ScalingForm,
   SETS_UP,
   usualTarget,
@@ -44,8 +44,6 @@ export function MachineFields({ form, errors, existing, onChange, hidden }: Prop
       label: `${name} (EC2, ${region})`,
     })),
   ];
-  const login = existing.sshProfiles.find(({ name }) => name === form.ssh);
-  const isStrict = login && (login.host_key ?? "strict") === "strict" && !login.host_authorities?.length;
   return (
     <>
       <div className="two">
@@ -107,7 +105,7 @@ export function MachineFields({ form, errors, existing, onChange, hidden }: Prop
           autoFocus
         />
       )}
-      {isStrict && profileOf(form.source)?.kind !== "ec2-profile" && <Strict profile={form.ssh} />}
+      {neededKeys(form, existing) === "scripts" && <Strict profile={form.ssh} />}
       {cluster.dialog}
       {ssh.dialog}
       {scripts.dialog}

@@ -1,9 +1,30 @@
-import { useMutation, useQuery } from "@tanstack/react-query";
+import { useMutation, useQueries, useQuery } from "@tanstack/react-query";
 import { useEffect, useRef, useState } from "react";
 import { api, must, type Schemas, send } from "../../api/client";
-import { client, run as runOf } from "../../api/queries";
+import { client, objects, run as runOf } from "../../api/queries";
+import { useMay } from "../../api/rights";
 import { sayProblem } from "../../app/toast";
-import { type Existing, poolOf, profileOf, type ScalingForm, type Stored } from "../../lib/scaling/plan";
+import { type Existing, isPool, poolOf, profileOf, type ScalingForm, type Stored } from "../../lib/scaling/plan";
+
+const LISTS = {
+  clusters: "cluster",
+  nodes: "node",
+  policies: "scaling-policy",
+  actions: "action",
+  counters: "counter",
+  sshProfiles: "ssh-profile",
+  machineProfiles: "machine-profile",
+  ec2Profiles: "ec2-profile",
+} as const;
+
+/** `existing` is complete only if no list is `unread`. */
+export function useExisting() {
+  const may = useMay("admin");
+  const lists = useQueries({ queries: Object.values(LISTS).map((kind) => ({ ...objects(kind), enabled: may })) });
+  const unread = lists.find(({ data }) => !data);
+  const existing = Object.fromEntries(Object.keys(LISTS).map((name, at) => [name, lists[at]?.data]));
+  return { existing: existing as unknown as Existing, unread };
+}
 
 export type CheckState = ReturnType<typeof useCheck>;
 
@@ -87,6 +108,7 @@ export function useCheck(form: ScalingForm, existing: Existing) {
     findings: isShown ? ec2?.findings : undefined,
     error,
     pool,
+    isPool: isPool(form, existing),
     keepPool: () => {
       unused.current = null;
     },

@@ -7,6 +7,7 @@ import { HostCauses } from "../../../components/hosts/HostCauses";
 import { type Tab, Tabs } from "../../../components/Tabs";
 import { needToChange } from "../../../lib/plane/rights";
 import { mayBeFabfile } from "../../../lib/runs/fabfile";
+import { CheckProfile } from "../../scaling/CheckProfile";
 import { DeleteButton } from "../DeleteButton";
 import { FabricTasks } from "../kinds/FabricTasks";
 import { HostKeys } from "../kinds/HostKeys";
@@ -69,6 +70,9 @@ export function ObjectEditor({ edited, onDelete, Form = ObjectForm }: EditorProp
         }
       />
       {saved && <NextSteps kind={kind} object={saved} />}
+      {(kind === "machine-profile" || kind === "ec2-profile") && saved && mayChange && (
+        <CheckProfile key={version} source={`${kind}/${name}`} />
+      )}
       {kind === "node" && saved && <HostCauses cluster={String(saved["cluster"])} node={name} />}
       <Tabs
         label="How it is shown"
