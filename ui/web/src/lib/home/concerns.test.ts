@@ -92,7 +92,9 @@ it.each([
   const troubles = ["load", "disk"].map((name) =>
     aTrouble({ node: "web02", cause: "unreachable", object: `counter/${name}`, told_by: "host-down" }),
   );
+  troubles.push(aTrouble({ node: "web02", cause: "jvm-unreachable", message: "jvm `shop` does not answer: refused" }));
   const states = [trigger("busy", "no-data", "web02", null), trigger("full", "no-data", "web03", null)];
+  states.push(trigger("host-down", "pending", "web02"));
   const rows = concernsOf({ ...NOTHING, troubles, states, incidents: [anIncident(more)] });
   expect(rows.map(({ what, state, to }) => [what, state, to])).toEqual([
     ["web02", "unreachable", "/incidents/41"],

@@ -47,6 +47,8 @@ export function concernsOf(known: Known): Concern[] {
     incidents.some((one) => one.trigger === trigger && (!one.node || one.node === node));
   const isUnread = ({ node, counter }: Schemas["TriggerSubject"]) =>
     troubles.some((one) => node && one.node === node && (isOfHost(one.cause) || objectName(one) === counter));
+  const hasTrouble = (trigger: string, node: string | null | undefined) =>
+    troubles.some((one) => node && one.node === node && one.told_by === trigger);
   const runs = known.runs.filter((run) => !isMessage(run) && !hasIncident(run.cause.trigger, run.node));
   const all = [
     // Many incidents must not hide that nobody hears of them.
@@ -61,7 +63,7 @@ export function concernsOf(known: Known): Concern[] {
     ...known.states.flatMap((state) => withoutRun(state, now)),
     ...known.scalings.flatMap(ofRenewal),
     ...inState(known, "no-data", (one, trigger) => isUnread(one) || hasIncident(trigger, one.node)),
-    ...inState(known, "pending", (one, trigger) => hasIncident(trigger, one.node)),
+    ...inState(known, "pending", (one, trigger) => hasTrouble(trigger, one.node) || hasIncident(trigger, one.node)),
   ];
   return [...all.filter((one) => !one.muted), ...all.filter((one) => one.muted)];
 }

@@ -30,13 +30,25 @@ const TITLES: Record<string, string> = { backups: "Backups", receivers: "Receive
 
 /** One row for each cause, with all its hosts. If the cause has incidents, the row stands for them too. */
 export function ofTroubles(troubles: readonly Trouble[], incidents: readonly Incident[]): Concern[] {
-  const jvms = ofJvms(troubles);
+  const jvms = ofJvms(tracedToHosts(troubles));
   const rows = [...groupsOf(jvms.others, keyOf).map(ofCause), ...jvms.rows];
   return rows.map(({ troubles: own, ...row }) => {
     const [incident, ...others] = incidents.filter((one) => own.some((trouble) => explains(trouble, one)));
     // Only the page of a host offers to trust its key.
     const link = row.state === "key-not-trusted" && { to: row.to, act: row.act };
     return { ...row, since: null, ...(incident && aboutIncidents([incident, ...others])), ...link };
+  });
+}
+
+/** The JVMs and exporters of a dead host can't answer either. Their troubles get its cause, and keep their triggers. */
+function tracedToHosts(troubles: readonly Trouble[]): Trouble[] {
+  const faults = new Map(troubles.filter((one) => one.node && isOfHost(one.cause)).map((one) => [one.node, one]));
+  return troubles.map((one) => {
+    const fault = faults.get(one.node);
+    const isSilent = fault?.cause === "unreachable" && ["jvm-unreachable", "http", "timed-out"].includes(one.cause);
+    return fault && (isSilent || one.message.includes("SSH has failed"))
+      ? { ...fault, trigger: one.trigger ?? null, told_by: one.told_by ?? null }
+      : one;
   });
 }
 
