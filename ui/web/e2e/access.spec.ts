@@ -251,6 +251,7 @@ test("an operator of one cluster sees and does only that, and nothing is refused
   await page.getByRole("textbox", { name: "Command" }).fill("sleep 600");
   await page.getByRole("button", { name: "Run on cluster web" }).click();
   await page.getByRole("button", { name: "Cancel", exact: true }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Cancel it" }).click();
   await expect(page.getByRole("heading", { level: 1 })).toContainText("cancelled");
   await visit(page, "/triggers/busy");
   await page.getByRole("button", { name: "Mute…" }).click();

@@ -22,6 +22,7 @@ test("a run is cancelled, and its task says which peer held it", async ({ page }
   await page.getByRole("button", { name: "Run on web01" }).click();
   await expect(page.getByRole("log")).toContainText("begun");
   await page.getByRole("button", { name: "Cancel", exact: true }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Cancel it" }).click();
   await expect(page.locator("h1").getByText("cancelled")).toBeVisible();
   await page.locator(".term header a").click();
   await expect(page.getByRole("table", { name: "Attempts" })).toContainText(/p[123]/);

@@ -1,8 +1,10 @@
 import { Button } from "@mantine/core";
+import { useState } from "react";
 import { Link } from "react-router";
 import { api, must, type Schemas } from "../../api/client";
 import { useMayOperate } from "../../api/rights";
 import { sayProblem } from "../../app/toast";
+import { Confirm } from "../../components/Confirm";
 import { Badge, Words } from "../../components/parts";
 import { Took } from "../../components/runs/Took";
 import { Terminal } from "../../components/terminal/Terminal";
@@ -17,6 +19,8 @@ export type Task = Schemas["Task"];
 export function TaskTerminal({ task, search, showsStep }: { task: Task; search: string; showsStep?: boolean }) {
   const mayRun = useMayOperate(task);
   const output = useOutput(task);
+  const [isAsking, setAsking] = useState(false);
+  const cancel = () => must(api.POST("/api/v1/tasks/{id}/cancel", { params: { path: { id: task.id } } }));
   return (
     <Terminal
       task={task}
@@ -38,11 +42,7 @@ export function TaskTerminal({ task, search, showsStep }: { task: Task; search: 
               h={24}
               aria-label={`Cancel the task on ${hostText(task)}`}
               disabled={task.cancel_requested}
-              onClick={() =>
-                void must(api.POST("/api/v1/tasks/{id}/cancel", { params: { path: { id: task.id } } })).catch(
-                  sayProblem,
-                )
-              }
+              onClick={() => setAsking(true)}
             >
               {task.cancel_requested ? "Being cancelled" : "Cancel"}
             </Button>
@@ -57,6 +57,15 @@ export function TaskTerminal({ task, search, showsStep }: { task: Task; search: 
         ) : undefined
       }
     >
+      <Confirm
+        open={isAsking}
+        title={`Cancel the task on ${hostText(task)}?`}
+        text="Its work may stay half done."
+        verb="Cancel it"
+        stay="Let it finish"
+        onYes={() => cancel().catch(sayProblem)}
+        onClose={() => setAsking(false)}
+      />
       <TaskFiles task={task} />
       <TaskQuestion task={task} lines={output.lines} />
     </Terminal>

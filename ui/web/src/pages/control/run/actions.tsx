@@ -21,14 +21,18 @@ export function CancelRun({ run }: { run: Run }) {
       <Button
         leftSection={<Icon name="close" size={14} />}
         disabled={isAsked && !isCleaning}
-        onClick={() => (isCleaning ? setAsking(true) : void cancel().catch(sayProblem))}
+        onClick={() => setAsking(true)}
       >
         {isCleaning ? "Cancel the clean-up" : isAsked ? "Being cancelled" : "Cancel"}
       </Button>
       <Confirm
         open={isAsking}
-        title="Cancel the clean-up?"
-        text="The run is cancelled already. This also cancels its clean-up steps, so their work may stay undone."
+        title={isCleaning ? "Cancel the clean-up?" : `Cancel run ${id}?`}
+        text={
+          isCleaning
+            ? "The run is cancelled already. This also cancels its clean-up steps, so their work may stay undone."
+            : "Running tasks are stopped, so their work may stay half done."
+        }
         verb="Cancel it"
         stay="Let it finish"
         onYes={() => cancel().catch(sayProblem)}
