@@ -120,7 +120,7 @@ test("a release is written without a dialog, stops at its first failure, and sho
   await dialog.getByRole("button", { name: "Run", exact: true }).click();
   await expect(page.locator("h1")).toContainText("shipping 2.5 failed at step 2 on web01");
   await expect(page.getByRole("log")).toHaveText("tried 2.5");
-  await expect(page.getByRole("row", { name: /^web0/ })).toContainText(["done", "rolled back", "not reached"]);
+  await expect(page.getByRole("row", { name: /^web0/ })).toContainText(["done", "rolled back", "not begun"]);
   await page.getByRole("button", { name: "web01, step 3: succeeded" }).click();
   await expect(page.getByRole("log")).toHaveText("undone");
   await expect(page.getByText(/^(No trigger fired|Marked in red)/)).toBeVisible();

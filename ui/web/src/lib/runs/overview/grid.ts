@@ -7,7 +7,7 @@ import { FAILURES, hasEnded, hostText, NEEDS_APPROVAL } from "../runs";
 type Run = Schemas["Run"];
 type Task = Schemas["Task"];
 
-export const NOT_REACHED = "not-reached";
+const NOT_BEGUN = "not-begun";
 /** A cell in which nothing has run. */
 export const NO_TASK = "none";
 /** A cell that may have a task, in a run with more tasks than the page has read. */
@@ -57,7 +57,7 @@ function urgencyOfRow({ state, cells }: Row): number {
 }
 
 function cellOf(task: Task): Cell {
-  return { state: task.state === "cancelled" && task.attempt === 0 ? "not-begun" : taskState(task), task };
+  return { state: task.state === "cancelled" && task.attempt === 0 ? NOT_BEGUN : taskState(task), task };
 }
 
 const BY_NAME = new Intl.Collator("en", { numeric: true });
@@ -74,7 +74,7 @@ export function rowsOf({ steps, rollout, state: runState }: Run, tasks: readonly
     Object.assign(rowOf(node, node, true), { batch, state });
   }
   for (const node of rollout?.to_come ?? []) {
-    rowOf(node, node, true).state = runState === "running" && !rollout?.stopped ? "waiting" : NOT_REACHED;
+    rowOf(node, node, true).state = runState === "running" && !rollout?.stopped ? "waiting" : NOT_BEGUN;
   }
   const read = steps.map(() => 0);
   for (const task of tasks.filter(({ step }) => step < steps.length)) {
@@ -102,6 +102,16 @@ export function rowsOf({ steps, rollout, state: runState }: Run, tasks: readonly
   const rank = (row: Row) =>
     !row.isHost ? -1 : rollout ? (row.batch ?? (row.state ? rollout.batches + 1 : -1)) : isBroken(row) ? 0 : 1;
   return [...rows.values()].sort((a, b) => rank(a) - rank(b) || BY_NAME.compare(a.key, b.key));
+}
+
+/** The state of each step. In a rollout, one that has succeeded so far may still lack hosts. A rollback is not meant for all. */
+export function stepStates({ steps, rollout, state: runState }: Run, rows: readonly Row[]): string[] {
+  return steps.map(({ state, when }, at) => {
+    const cells = rows.filter((row) => row.state && row.batch !== 0).map((row) => row.cells[at]);
+    const lacksHosts = cells.some((cell) => cell?.task) && cells.some((cell) => cell?.state === NO_TASK);
+    const isForAll = runState !== "succeeded" && rollout?.steps.includes(at) && when !== "failed";
+    return state === "succeeded" && isForAll && lacksHosts ? "partly-done" : state;
+  });
 }
 
 function isBroken({ state, cells }: Row): boolean {
@@ -136,6 +146,14 @@ export function folded(rows: readonly Row[]): Fold[] {
 export function firstFailure({ steps }: Run, tasks: readonly Task[]): Task | undefined {
   const failures = tasks.filter(({ state }) => FAILURES.includes(state));
   return failures.find(({ step }) => steps[step]?.on_failure !== "continue") ?? failures[0];
+}
+
+/** The condition and the host of the check that failed first, unless its summary is cut or has parameters. */
+export function failedCheck(run: Run, tasks: readonly Task[]) {
+  const task = firstFailure(run, tasks);
+  const step = task && run.steps[task.step];
+  const expr = step?.type === "verify" && /^verify ([^…$]+?)( for [\d.]+m?s)?$/.exec(step.summary)?.[1];
+  return expr && task?.node ? { expr, node: task.node } : undefined;
 }
 
 /** What the log shows: one task, or the grouped output of one step, or of all steps if neither is given. */

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import type { Schemas } from "../../../api/client";
-import { firstShown, folded, passes, rowsOf } from "./grid";
+import { failedCheck, firstShown, folded, passes, rowsOf, stepStates } from "./grid";
 import { rolloutTexts, stepName, titleOf } from "./title";
 
 type Task = Schemas["Task"];
@@ -8,7 +8,7 @@ type Done = [node: string | null, step: number, state: string];
 
 const STEPS = [
   { type: "command", summary: 'sudo /opt/app/install "$version"' },
-  { type: "verify", summary: "verify up == 1" },
+  { type: "verify", summary: "verify up == 1 for 6s" },
   { type: "command", summary: "/opt/app/roll-back", when: "failed" },
 ];
 
@@ -17,6 +17,7 @@ function ran(done: Done[], more: object = {}): [Schemas["Run"], Task[]] {
   const tasks = done.map(([node, step, state], at) => ({ id: at + 1, node, step, state, attempt: 1, type: "command" }));
   const steps = STEPS.map((step, at) => ({
     ...step,
+    state: tasks.findLast((task) => task.step === at)?.state,
     tasks: tasks.filter((task) => task.step === at).map(({ id }) => id),
   }));
   const started = { with: { key: { set: true }, version: "1.4.2" } };
@@ -51,12 +52,14 @@ it("shows a rollout batch by batch, and opens on its first failure", () => {
     [
       ["web09", "done", "succeeded", "succeeded", "none"],
       ["web03", "rolled-back", "succeeded", "timed-out", "succeeded"],
-      ["web01", "not-reached", "none", "none", "none"],
+      ["web01", "not-begun", "none", "none", "none"],
     ],
   );
   expect(firstShown(...release)).toEqual({ task: 4 });
+  expect(stepStates(release[0], rowsOf(...release))).toEqual(["partly-done", "timed-out", "succeeded"]);
+  expect(failedCheck(...release)).toEqual({ expr: "up == 1", node: "web03" });
   expect(titleOf(...release)).toBe("release 1.4.2 failed at check on web03");
-  expect(rolloutTexts(rollout as never, false)).toEqual(["1 of 3 hosts done", "1 rolled back", "1 not reached"]);
+  expect(rolloutTexts(rollout as never, false)).toEqual(["1 of 3 hosts done", "1 rolled back", "1 not begun"]);
 });
 
 it("names the host of a rollout that an alert has stopped", () => {

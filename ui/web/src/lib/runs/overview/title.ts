@@ -99,7 +99,7 @@ function outcomeOf(run: Run, tasks: readonly Task[]): string {
   return verb + where(run.current, isOpen);
 }
 
-/** How far a rollout has come: `2 of 6 hosts done`, `1 rolled back`, `3 not reached`. */
+/** How far a rollout has come: `2 of 6 hosts done`, `1 rolled back`, `3 not begun`. */
 export function rolloutTexts(
   { total, done, hosts = [], to_come: toCome = [], stopped }: Schemas["Rollout"],
   isRunning: boolean,
@@ -114,7 +114,7 @@ export function rolloutTexts(
     unfinished: count("unfinished"),
     unverified: count("unverified"),
     "left out": count("left-out"),
-    [isRunning && !stopped ? "to come" : "not reached"]: toCome.length,
+    [isRunning && !stopped ? "to come" : "not begun"]: toCome.length,
   };
   const others = Object.entries(counts).filter(([, hosts]) => hosts > 0);
   const all = Math.max(total, hosts.length + toCome.length);

@@ -57,8 +57,12 @@ export function selectorsIn(expr: string): string[] {
 
 /** The expression as a trigger of these clusters evaluates it: each selector finds only their series. */
 export function withinClusters(expr: string, clusters: readonly string[]): string {
-  const limit = matcher("cluster", clusters);
-  return (clusters.includes(ALL_CLUSTERS) ? [] : nodesOf(expr))
+  return clusters.includes(ALL_CLUSTERS) ? expr : within(expr, matcher("cluster", clusters));
+}
+
+/** Adds a matcher to each selector. */
+export function within(expr: string, limit: string): string {
+  return nodesOf(expr)
     .filter((node) => node.name === "VectorSelector")
     .reduceRight((text, node) => {
       const braces = node.getChild("LabelMatchers");

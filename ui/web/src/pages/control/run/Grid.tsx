@@ -23,6 +23,7 @@ const SIGNS: Record<string, string> = {
   "needs-answer": "M5.5 5.5a2.5 2.5 0 1 1 3.5 2.3c-.7.3-1 .8-1 1.7M8 12.5v.1",
   "needs-approval": "M5.5 3.5v9M10.5 3.5v9",
   "not-begun": "M4.5 8h7",
+  "partly-done": "M8 2.5a5.5 5.5 0 1 0 .01 0v11M5.5 4v8",
   skipped: "M4.5 8h7",
 };
 const WAITS = "M3.5 8h.1M8 8h.1M12.5 8h.1";
@@ -44,7 +45,7 @@ interface Props {
 }
 
 /** The hosts and the steps of a run. A cell opens its output, and a step that of all its hosts. */
-export function Grid({ rows, ...props }: Props & { rows: Row[] }) {
+export function Grid({ rows, states, ...props }: Props & { rows: Row[]; states: string[] }) {
   const { run, shown, onShow } = props;
   const [drawn, setDrawn] = useState(ROWS_AT_ONCE);
   const folds = folded(rows);
@@ -59,14 +60,14 @@ export function Grid({ rows, ...props }: Props & { rows: Row[] }) {
               <th key={at} scope="col" className="step">
                 <button
                   type="button"
-                  aria-label={`Step ${at + 1}, ${stepName(step)}: ${inWords(step.state)}`}
+                  aria-label={`Step ${at + 1}, ${stepName(step)}: ${inWords(states[at] ?? "")}`}
                   aria-pressed={shown.step === at}
                   title={step.summary}
                   onClick={() => onShow({ step: at })}
                 >
                   <span className="name">{stepName(step)}</span>
                   <span className="state">
-                    {at + 1} <Sign state={step.state} />
+                    {at + 1} <Sign state={states[at] ?? ""} />
                   </span>
                 </button>
               </th>

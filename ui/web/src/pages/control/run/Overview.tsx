@@ -4,7 +4,15 @@ import { Link } from "react-router";
 import { useQueryString } from "../../../components/hooks/useQueryString";
 import { TaskTable } from "../../../components/runs/TaskTable";
 import { countText } from "../../../lib/graphs/value";
-import { firstShown, passes, rowsOf, type Shown, TASKS_AT_ONCE, UNFOLDED_MAX } from "../../../lib/runs/overview/grid";
+import {
+  firstShown,
+  passes,
+  rowsOf,
+  type Shown,
+  stepStates,
+  TASKS_AT_ONCE,
+  UNFOLDED_MAX,
+} from "../../../lib/runs/overview/grid";
 import { isAsking } from "../../../lib/runs/questions";
 import { hostText, tasksOf } from "../../../lib/runs/runs";
 import type { Run } from "../Runs";
@@ -41,6 +49,7 @@ export function Overview({ run, tasks }: { run: Run; tasks: Task[] }) {
   const show = ({ task, step }: Shown) =>
     change({ task: task ? String(task) : null, step: step === undefined ? null : String(step + 1), view: null }, true);
   const rows = useMemo(() => rowsOf(run, tasks), [run, tasks]);
+  const states = stepStates(run, rows);
   const only = params.get("only");
   const hasGrid = rows.length > 1 || run.steps.length > 1;
   const { total } = tasksOf(run);
@@ -100,6 +109,7 @@ export function Overview({ run, tasks }: { run: Run; tasks: Task[] }) {
             <Grid
               run={run}
               rows={rows.filter((row) => passes(row, only) && row.name.includes(host.trim().toLowerCase()))}
+              states={states}
               shown={shown}
               onShow={show}
             />
@@ -121,7 +131,7 @@ export function Overview({ run, tasks }: { run: Run; tasks: Task[] }) {
           ) : (
             <GroupedOutput run={run} tasks={tasks} step={step} search={search} onShow={(task) => show({ task })} />
           )}
-          {step !== undefined && <StepFacts run={run} index={step} />}
+          {step !== undefined && <StepFacts run={run} index={step} state={states[step] ?? ""} />}
         </section>
       </div>
     </div>

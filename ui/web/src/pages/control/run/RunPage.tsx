@@ -9,11 +9,13 @@ import { Icon } from "../../../components/Icon";
 import { Badge, Empty, Head, Loaded, Trouble, Wait } from "../../../components/parts";
 import { isReadOn } from "../../../lib/fleet/fleet";
 import { placesOfRun } from "../../../lib/plane/rights";
+import { failedCheck } from "../../../lib/runs/overview/grid";
 import { titleOf } from "../../../lib/runs/overview/title";
 import { runState } from "../../../lib/runs/questions";
 import { isTerminal } from "../../../lib/runs/runs";
 import { deliveryOf, isMessage, receiverOf } from "../../../lib/triggers/messages";
 import type { Run } from "../Runs";
+import type { Task } from "../TaskTerminal";
 import { Approval } from "./Approval";
 import { CancelRun, PauseRun } from "./actions";
 import { Overview } from "./Overview";
@@ -21,7 +23,7 @@ import { RunAgain } from "./RunAgain";
 import { Summary } from "./Summary";
 import { useTasks } from "./useTasks";
 
-const Cpu = lazy(() => import("./Cpu"));
+const RunGraph = lazy(() => import("./RunGraph"));
 
 const CRUMBS = [{ to: "/runs", text: "Runs" }];
 
@@ -76,19 +78,23 @@ function OneRun({ id }: { id: number }) {
       <Summary run={run} tasks={list} />
       <Approval run={run} />
       {!isTerminal(run) && <Loaded query={first}>{() => <Overview run={run} tasks={list} />}</Loaded>}
-      {run.cluster && !isMessage(run) && (run.job || run.steps.length > 1) && <Load run={run} cluster={run.cluster} />}
+      {run.cluster && !isMessage(run) && (run.job || run.steps.length > 1) && (
+        <Load run={run} cluster={run.cluster} tasks={list} />
+      )}
     </>
   );
 }
 
-/** The graph, if the cluster's CPU is measured. */
-function Load({ run, cluster }: { run: Run; cluster: string }) {
+/** The graph, if a check has failed or the cluster's CPU is measured. */
+function Load({ run, cluster, tasks }: { run: Run; cluster: string; tasks: Task[] }) {
+  const check = failedCheck(run, tasks);
   const maySee = useMay("viewer", { cluster });
   const counters = useQuery({ ...objects("counter"), enabled: maySee }).data;
   return (
-    counters?.some((counter) => counter.type === "linux" && isReadOn(counter, cluster)) && (
+    maySee &&
+    (check || counters?.some((counter) => counter.type === "linux" && isReadOn(counter, cluster))) && (
       <Suspense>
-        <Cpu run={run} cluster={cluster} />
+        <RunGraph run={run} check={check} cluster={cluster} />
       </Suspense>
     )
   );

@@ -32,7 +32,7 @@ export function StepNames({ steps }: { steps: Run["steps"] }) {
 }
 
 /** What a step does, where, and with which options. */
-export function StepFacts({ run, index }: { run: Run; index: number }) {
+export function StepFacts({ run, index, state }: { run: Run; index: number; state: string }) {
   const step = run.steps[index];
   if (!step) {
     return null;
@@ -48,7 +48,7 @@ export function StepFacts({ run, index }: { run: Run; index: number }) {
         <p className="anywhere">
           <span className="quiet">Step {index + 1}: </span>
           {step.action ? <StepNames steps={[step]} /> : stepName(step)}
-          <span className="quiet">{facts.map((fact) => (fact ? ` · ${fact}` : ""))}</span> <Badge state={step.state} />
+          <span className="quiet">{facts.map((fact) => (fact ? ` · ${fact}` : ""))}</span> <Badge state={state} />
         </p>
       )}
       <Details step={step} />
