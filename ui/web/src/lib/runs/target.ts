@@ -92,16 +92,21 @@ export function targetOf(
     : onHosts(count, `cluster ${cluster}, ${plural(count, "host")}`);
 }
 
-/** Names the chosen hosts that no command can reach; `null` if there are none. */
-export function withoutSshText(
-  { target, cluster, nodes }: Chosen,
-  all: readonly Pick<Schemas["Node"], "name" | "cluster" | "ssh_profile">[] = [],
-): string | null {
+type Host = Pick<Schemas["Node"], "name" | "cluster" | "ssh_profile" | "labels">;
+
+export function chosenHosts({ target, cluster, nodes }: Chosen, all: readonly Host[], selector = {}): Host[] {
+  if (target === "selector" && Object.keys(selector).length > 0) {
+    return all.filter((node) => fitsSelector(node, selector));
+  }
   const named = new Set(target === "nodes" ? nodes : []);
-  const chosen = all.filter(
+  return all.filter(
     (node) => target === "all" || (target === "cluster" && node.cluster === cluster) || named.has(node.name),
   );
-  const names = chosen.filter((node) => !node.ssh_profile).map(({ name }) => name);
+}
+
+/** Names the chosen hosts that no command can reach; `null` if there are none. */
+export function withoutSshText(chosen: Chosen, all: readonly Host[] = []): string | null {
+  const names = chosenHosts(chosen, all).flatMap((node) => (node.ssh_profile ? [] : node.name));
   return names.length === 0
     ? null
     : `${listText(names)} ${names.length === 1 ? "has" : "have"} no SSH profile, so the command cannot run there.`;

@@ -10,6 +10,7 @@ import { Caution } from "../../../components/runs/Caution";
 import { LeftOut } from "../../../components/runs/LeftOut";
 import { NoHosts } from "../../../components/runs/NoHosts";
 import { onEnter } from "../../../components/runs/onEnter";
+import { UnreachableHosts } from "../../../components/Unreachable";
 import { choosesHosts } from "../../../lib/schedules/form";
 import { AsLastTime } from "./AsLastTime";
 import "../../../components/form/form.css";
@@ -23,10 +24,11 @@ import {
   jobOf,
   missingFor,
   missingValue,
+  selectorOf,
   type Wanted,
   wantedFrom,
 } from "../../../lib/runs/newRun";
-import { runsOnEachHost, startOf, targetOf, withoutSshText } from "../../../lib/runs/target";
+import { chosenHosts, runsOnEachHost, startOf, targetOf, withoutSshText } from "../../../lib/runs/target";
 import { earlierCommands } from "./earlier";
 import { Limits } from "./Limits";
 import { Parameters, useParameters } from "./Parameters";
@@ -93,6 +95,7 @@ function NewRunForm() {
       ? { missing: "This action cannot choose its own hosts. Choose where it runs." }
       : startOf(wanted, chosen, action);
   const withoutSsh = wanted.kind === "command" || action?.type === "command" ? withoutSshText(wanted, nodes) : null;
+  const hosts = chosenHosts(wanted, nodes ?? [], selectorOf(wanted)).map(({ name }) => name);
   const missing = missingFor(wanted, target) ?? missingValue(wanted, parameters);
   const fields = start.error instanceof ApiError ? start.error.fields : [];
   const [asks, setAsks] = useState(false);
@@ -130,7 +133,12 @@ function NewRunForm() {
         <Where {...part} mayLeaveToScript={mayLeaveToScript} />
         {wanted.kind === "action" && wanted.action && "missing" in target && <AsLastTime {...part} />}
         {wanted.target === "selector" && <Selector {...part} selected={selected} />}
-        {(!action || runsOnEachHost(action)) && <LeftOut hosts={leftOut} />}
+        {(!action || runsOnEachHost(action)) && (
+          <>
+            <LeftOut hosts={leftOut} />
+            <UnreachableHosts hosts={hosts} />
+          </>
+        )}
         {withoutSsh && <p className="notice">{withoutSsh}</p>}
         <What {...part} />
         <Parameters {...part} parameters={parameters} />
