@@ -58,7 +58,7 @@ async fn states(request: Request) -> Answer {
     reply::page(items.collect(), limit, |last| last.node.to_string())
 }
 
-pub(super) fn stand(state: &State, name: Name) -> Option<NodeState> {
+pub(crate) fn stand(state: &State, name: Name) -> Option<NodeState> {
     let node = state.node(&name)?;
     let now = state.clock().wall;
     let checks: Vec<&CheckStatus> = state.checks_of(&name).map(|(_, status)| &**status).collect();

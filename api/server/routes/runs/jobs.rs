@@ -77,6 +77,7 @@ async fn plan(mut request: Request) -> Answer {
     plan.batch_steps =
         (0..).zip(&steps).filter(|(_, it)| it.step.part != StepPart::Once).map(|(index, _)| index).collect();
     plan.steps = steps.into_iter().map(planned_step).collect();
+    plan.warnings.extend(rollout_warnings::unreachable_hosts(request.ctx.handle(), &plan.steps));
     reply::ok(&plan)
 }
 

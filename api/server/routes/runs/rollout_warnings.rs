@@ -1,9 +1,29 @@
 //! What a person should know before a job changes its first host.
 
+use std::collections::BTreeSet;
+
 use rscaler_handle::Handle;
 use rscaler_model::{ActionKind, Name};
 use rscaler_querier::condition::missing_metric;
 use rscaler_state::{State, StepPreview};
+use rscaler_types::PlannedStep;
+
+use crate::routes::fleet::node_states::stand;
+use crate::routes::reply::and_more;
+
+/// Names only hosts that the plan names anyway, and no reason: a grant for a job shows nothing else of a host.
+pub(super) fn unreachable_hosts(handle: &Handle, steps: &[PlannedStep]) -> Option<String> {
+    const NAMED_MAX: usize = 8;
+    let planned: BTreeSet<&Name> =
+        steps.iter().filter(|step| !step.skipped).flat_map(|step| &step.nodes).collect();
+    let is_down = |node: &Name| {
+        handle.read(|state| stand(state, node.clone())).is_some_and(|it| it.state == "unreachable")
+    };
+    let down: Vec<&str> = planned.into_iter().filter(|node| is_down(node)).map(Name::as_str).collect();
+    let named = down[..down.len().min(NAMED_MAX)].join(", ");
+    let more = and_more(down.len().saturating_sub(NAMED_MAX));
+    (!down.is_empty()).then(|| format!("{named}{more} cannot be reached now"))
+}
 
 /// A batch is made smaller if it would take all hosts that serve, but it can't be smaller than one.
 pub(super) fn last_server(state: &State, batches: &[Vec<Name>]) -> Option<String> {

@@ -73,6 +73,17 @@ async fn one_request_says_how_all_nodes_stand() {
 }
 
 #[tokio::test]
+async fn the_plan_of_a_job_warns_of_an_unreachable_host() {
+    let fixture = start().await;
+    fixture.seed().await;
+    let job = json!({"name": "greet", "cluster": "web", "steps": [{"script": "true"}]});
+    assert_eq!(fixture.post("/api/v1/jobs", job).await.status, 201);
+    tell(&fixture, "load1", 9000, Some((FailureKind::Unreachable, "connection refused"))).await;
+    let plan = fixture.post("/api/v1/jobs/greet/plan", json!({})).await.json();
+    assert_eq!(plan["warnings"], json!(["web01 cannot be reached now"]));
+}
+
+#[tokio::test]
 async fn a_pasted_inventory_is_read_and_its_passwords_are_not_returned() {
     let fixture = start().await;
     let text = "[web]\nbox ansible_host=192.0.2.1 ansible_port=23 ansible_password=hunter2";

@@ -1,7 +1,6 @@
 import type { Schemas } from "../../api/client";
 import { Words } from "../../components/parts";
 import { LeftOut } from "../../components/runs/LeftOut";
-import { UnreachableHosts } from "../../components/Unreachable";
 import { listText, plural } from "../../lib/graphs/value";
 import type { Job } from "../../lib/jobs/jobs";
 import { paceText } from "../../lib/jobs/pace";
@@ -55,7 +54,6 @@ export function Plan({ job, plan, isCheck }: { job: Job; plan: Schemas["JobPlan"
           <Words text={warning} />
         </p>
       ))}
-      <UnreachableHosts hosts={steps.flatMap((step) => (step.skipped ? [] : step.nodes))} />
       {open.length > 0 && (
         <p className="notice">
           {IF_OPEN[job.overlap ?? "queue"]} {open.length > 1 ? "runs" : "run"} <RunLinks ids={open} />.
