@@ -81,7 +81,9 @@ export function Builder({ expr, range, onChange }: { expr: string; range: Range;
   const measures = [...new Set([...offeredWith(counters), ...(measure ? [measure] : [])])];
   const described = useQuery(metricMetadata).data;
   const names = useQuery({ ...labelNames({ match: selector(metric), range }), enabled: metric !== "" }).data;
-  const labels = names?.filter((name) => name !== "__name__") ?? [];
+  const labels = measure
+    ? including(["cluster", "node"], measure.labels ?? "")
+    : (names?.filter((name) => name !== "__name__") ?? []);
   // A total only ever grows, so its rate is what people want to see.
   const showFor = (name: string) =>
     described?.[name]?.[0]?.type === "counter" || name.endsWith("_total") ? "rate" : "";
@@ -122,29 +124,29 @@ export function Builder({ expr, range, onChange }: { expr: string; range: Range;
           onChange={(next) => set({ hosts: next })}
         />
         {!measure && (
-          <>
-            <Choice label="Show" texts={SHOWN} value={show} onChange={(next) => set({ show: next, window: WINDOW })} />
-            <Choice label="Combine" texts={COMBINED} value={combine} onChange={(next) => set({ combine: next })} />
-            {combine && (
-              <MultiSelect
-                {...SEARCHED}
-                className="values"
-                label="By"
-                placeholder={by.length > 0 ? "" : "All in one line"}
-                data={optionsOf(including(labels, ...by))}
-                value={by}
-                onChange={(next) => set({ by: next })}
-              />
-            )}
-            <Choice label="Keep" texts={KEPT} value={keep} onChange={(next) => set({ keep: next })} />
-            <Button
-              disabled={!metric}
-              leftSection={<Icon name="plus" size={14} />}
-              onClick={() => set({ filters: [...filters, { label: "", op: "=", values: [] }] })}
-            >
-              Filter
-            </Button>
-          </>
+          <Choice label="Show" texts={SHOWN} value={show} onChange={(next) => set({ show: next, window: WINDOW })} />
+        )}
+        <Choice label="Combine" texts={COMBINED} value={combine} onChange={(next) => set({ combine: next })} />
+        {combine && (
+          <MultiSelect
+            {...SEARCHED}
+            className="values"
+            label="By"
+            placeholder={by.length > 0 ? "" : "All in one line"}
+            data={optionsOf(including(labels, ...by))}
+            value={by}
+            onChange={(next) => set({ by: next })}
+          />
+        )}
+        <Choice label="Keep" texts={KEPT} value={keep} onChange={(next) => set({ keep: next })} />
+        {!measure && (
+          <Button
+            disabled={!metric}
+            leftSection={<Icon name="plus" size={14} />}
+            onClick={() => set({ filters: [...filters, { label: "", op: "=", values: [] }] })}
+          >
+            Filter
+          </Button>
         )}
       </div>
       {filters.map((filter, at) => (

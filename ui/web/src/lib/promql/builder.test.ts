@@ -46,3 +46,13 @@ it("knows each measure again, with its hosts, unit and title", () => {
     }
   }
 });
+
+it.each([{ combine: "avg" }, { keep: "topk" }, { combine: "max", by: ["cluster"], keep: "bottomk" }])(
+  "knows each measure again with %j",
+  (choices) => {
+    for (const measure of MEASURES) {
+      const built = { ...BLANK, measure, ...choices };
+      expect(builtFrom(queryOf(built))).toEqual(built);
+    }
+  },
+);

@@ -18,7 +18,7 @@ export interface Filter {
 }
 
 export interface Built {
-  /** It takes the place of all choices but the hosts. */
+  /** It takes the place of the metric, its filters and its function. */
   measure?: Measure | undefined;
   metric: string;
   hosts: string[];
@@ -55,21 +55,30 @@ export function selectorOf({ metric, hosts, filters }: Built): string {
   );
 }
 
+/** The matchers and the range of a selector in a formula. */
+const SELECTOR = /\{\$hosts(?:"[^"]*"|[^"}])*\}(?:\[.*?\])?/g;
+
 export function queryOf(built: Built): string {
   const { measure, metric, hosts, show, window, combine, by, keep } = built;
-  if (measure) {
-    return measured(measure, hosts.length > 0 ? matcher("node", hosts) : ALL_HOSTS);
-  }
-  if (!metric) {
+  if (!measure && !metric) {
     return "";
   }
+  const eachAt = (time: string) => {
+    if (measure) {
+      const formula = measure.formula.replace(SELECTOR, `$&${time}`);
+      return measured({ ...measure, formula }, hosts.length > 0 ? matcher("node", hosts) : ALL_HOSTS);
+    }
+    return show ? `${show}(${selectorOf(built)}[${window}]${time})` : selectorOf(built) + time;
+  };
   const valuesAt = (time: string) => {
-    const each = show ? `${show}(${selectorOf(built)}[${window}]${time})` : selectorOf(built) + time;
+    const each = eachAt(time);
     const groups = by.length > 0 ? ` by (${by.map(labelName).join(", ")}) ` : "";
     return combine ? `${combine}${groups}(${each})` : each;
   };
+  // The formula of a pack may have an `or`, which binds less than `and`.
+  const all = measure?.pack && !combine ? `(${valuesAt("")})` : valuesAt("");
   // A plain `topk` chooses anew at each step, which draws pieces of many more than five lines.
-  return keep ? `${valuesAt("")} and ${keep}(5, ${valuesAt(" @ end()")})` : valuesAt("");
+  return keep ? `${all} and ${keep}(5, ${valuesAt(" @ end()")})` : valuesAt("");
 }
 
 const TOKEN = /"(?:[^"\\]|\\.)*"|[\w:$]+|[=!]~|!=|\S/g;
@@ -79,7 +88,14 @@ export function builtFrom(expr: string): Built | null {
   const tokens = expr.match(TOKEN) ?? [];
   try {
     const { hosts } = guess(`any${/\{node=~?"(?:[^"\\]|\\.)*"/.exec(expr)?.[0] ?? ""}`.match(TOKEN) ?? []);
-    const guesses = [...MEASURES.map((measure) => ({ ...BLANK, measure, hosts })), guess([...tokens])];
+    const plain = guess([...tokens]);
+    const { combine, by, keep } = plain;
+    // An aggregation may also belong to the measure itself.
+    const choices = [{}, { keep }, { combine, by }, { combine, by, keep }];
+    const guesses = [
+      ...choices.flatMap((more) => MEASURES.map((measure) => ({ ...BLANK, measure, hosts, ...more }))),
+      plain,
+    ];
     // Only an exact match counts, so the builder never changes the meaning of what somebody wrote.
     return guesses.find((built) => (queryOf(built).match(TOKEN) ?? []).join(" ") === tokens.join(" ")) ?? null;
   } catch {
@@ -145,6 +161,12 @@ export function likelyUnit(exprs: readonly string[], counterUnits: Record<string
 export function subjectOf(expr: string): string | undefined {
   const built = builtFrom(expr);
   return built?.measure?.title ?? built?.metric;
+}
+
+/** `avg(CPU)` for a combined measure, whose formula is too long for a legend. */
+export function shortened(expr: string): string {
+  const { measure, combine } = builtFrom(expr) ?? BLANK;
+  return measure && combine ? `${combine}(${measure.title})` : expr;
 }
 
 /** A title for a graph of these expressions: their metrics, if the builder could have written them. */

@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
 import { namedColour } from "../graphs/colours";
 import { continued, resultOf } from "./answer";
+import { BLANK, MEASURES, queryOf } from "./builder";
 import { queryLines, remarksOf } from "./lines";
 import type { Labels } from "./quote";
 
@@ -27,6 +28,7 @@ it("tells queries apart by their metrics if it can, because a dashboard shows no
       { ...now, present: exprs.map((expr) => result([expr.startsWith("sum") ? {} : host("web1")])) },
     ).labels;
   expect(labelsOf("load1", "rate(forks[1m])", "sum(load5)")).toEqual(["load1: web1", "forks: web1", "sum(load5)"]);
+  expect(labelsOf(queryOf({ ...BLANK, measure: MEASURES[0], combine: "sum" }))).toEqual(["sum(CPU)"]);
   expect(labelsOf("load1", "rate(load1[1m])")).toEqual(["A: web1", "B: web1"]);
 });
 

@@ -6,7 +6,7 @@ import { align, type Point } from "../graphs/series";
 import { spanText } from "../time";
 import type { Query } from "./address";
 import type { Result } from "./answer";
-import { subjectOf } from "./builder";
+import { shortened, subjectOf } from "./builder";
 import { distinct, fullName, letterOf, plainNames } from "./names";
 
 export type { SeriesStyle };
@@ -69,8 +69,9 @@ function paired(queries: readonly Query[], { present, past, ago }: Outcomes) {
     const names = plainNames(all.map(([, labels]) => ({ ...query, labels })));
     // A dashboard shows no letters, so the metric is better if each query has its own.
     const metric = metrics.size === written.length ? subjectOf(query.expr) : undefined;
+    const short = shortened(query.expr);
     const prefixed = (name: string) =>
-      written.length < 2 || query.legend || (metric && [metric, query.expr].includes(name))
+      written.length < 2 || query.legend || (metric && [metric, short].includes(name))
         ? name
         : `${metric ?? letterOf(index)}: ${name}`;
     return all

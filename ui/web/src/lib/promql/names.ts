@@ -1,3 +1,4 @@
+import { shortened } from "./builder";
 import { type Labels, matcher, selector } from "./quote";
 
 export interface Named {
@@ -64,7 +65,7 @@ export function plainNames(series: readonly Named[]): string[] {
   return series.map(({ labels, legend, expr }) => {
     const name = legendText(legend ?? "", labels).trim() || valuesText(shown.get(expr) ?? [], labels);
     // Some authors write `{{ input }}` for a sum without labels, and mean the word.
-    return name || legend?.replace(/[{}]/g, "").trim() || expr;
+    return name || legend?.replace(/[{}]/g, "").trim() || shortened(expr);
   });
 }
 
