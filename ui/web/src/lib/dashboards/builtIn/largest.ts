@@ -16,8 +16,9 @@ function recent(selector: string): string {
 }
 
 /**
- * The largest programs, the largest units and containers, and one series without labels for all that the host has. CPU is in
- * processors, as a mean over the same window as in its graph. Nothing is found if the host was not read.
+ * The largest programs, the largest units and containers, the percentage `used`, and one series without labels for all that
+ * the host has. CPU is in processors, as a mean over the same window as in its graph.
+ * Nothing is found if the host was not read.
  */
 export function largestQuery(node: string, resource: Resource): string {
   const host = matcher("node", [node]);
@@ -33,7 +34,8 @@ export function largestQuery(node: string, resource: Resource): string {
         ]
       : [recent(`node_program_memory_bytes{${host}}`), recent(`node_cgroup_memory_bytes{${host}}`), `max(${memory})`];
   const top = (by: string, values: string) => `topk(${SHOWN}, max by (${by}) (${values}))`;
-  return `(${top("program", programs)} or ${top("kind, name", groups)} or ${total}) and on () ${recent(memory)}`;
+  const used = `label_replace(max(${formulaOf(resource === "CPU" ? NAMED.cpu : NAMED.memory, host)}), "used", "%", "", "")`;
+  return `(${top("program", programs)} or ${top("kind, name", groups)} or ${used} or ${total}) and on () ${recent(memory)}`;
 }
 
 export interface Consumer {
@@ -58,5 +60,11 @@ export function largestOf(series: readonly Series[]): { programs: Consumer[]; gr
         return name ? { name, isContainer: labels["kind"] === "container", value, share: value / total } : [];
       })
       .sort((a, b) => b.value - a.value);
-  return { programs: named("program"), groups: named("name") };
+  const programs = named("program");
+  const share = programs.reduce((rest, one) => rest - one.share, (named("used")[0]?.value ?? 0) / 100);
+  // Memory that programs share counts for each of them, so nothing may be left.
+  if (programs.length > 0 && share > 0) {
+    programs.push({ name: "all other", isContainer: false, value: share * total, share });
+  }
+  return { programs, groups: named("name") };
 }
