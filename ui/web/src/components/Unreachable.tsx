@@ -21,9 +21,15 @@ export function UnreachableHost({ host }: { host: string }) {
 }
 
 /** Names those of the hosts that are down. */
-export function UnreachableHosts({ hosts }: { hosts: readonly string[] }) {
+export function UnreachableHosts({ hosts, intro }: { hosts: readonly string[]; intro?: string }) {
   const states = useQuery({ ...nodeStates, enabled: hosts.length > 0 }).data ?? [];
   const wanted = new Set(hosts);
   const down = states.filter(({ node, state }) => state === "unreachable" && wanted.has(node)).map(({ node }) => node);
-  return down.length > 0 && <p className="notice">{listText(down, NAMED_MAX)} cannot be reached now.</p>;
+  return (
+    down.length > 0 && (
+      <p className="notice">
+        {intro} {listText(down, NAMED_MAX)} cannot be reached now.
+      </p>
+    )
+  );
 }

@@ -2,7 +2,7 @@ import { useQuery } from "@tanstack/react-query";
 import { objects } from "../../api/queries";
 import { scalingPreview } from "../../api/scaling";
 import { unitsOf } from "../../lib/fleet/fleet";
-import { drivingRule } from "../../lib/fleet/scaling";
+import { drivingRule, saturationText } from "../../lib/fleet/scaling";
 import { blindText, type Draft, nowText, pastOf, pastRows, pastTitle, sizeText } from "../../lib/scaling/preview";
 import { useSettled } from "../hooks/useSettled";
 import { Trouble, Wait, Words } from "../parts";
@@ -38,7 +38,8 @@ export function PolicyPreview({ preview, otherwise }: { preview: ReturnType<type
         {nowText(current, policy, units)}
       </p>
       <p className="quiet">
-        <Words text={sizeText(policy, current)} /> {blindText(current, policy)}
+        <Words text={sizeText(policy, current)} /> {saturationText(policy.rules, current.rules)}{" "}
+        {blindText(current, policy)}
       </p>
       {past ? (
         <table>

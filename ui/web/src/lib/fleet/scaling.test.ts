@@ -10,6 +10,7 @@ import {
   resizeText,
   ruleText,
   type Scaling,
+  saturationText,
   shrinkWarnings,
   stateOf,
   waitingText,
@@ -121,4 +122,10 @@ it("says what a machine waits for, and for how long", () => {
   expect(waitingText(waits, Date.parse(since) + 12_000)).toBe("Waiting for 12 s: port 22 refuses connections");
   expect(waitingText(waits, Date.parse(since) + 135_000)).toBe("Waiting for 2 min: port 22 refuses connections");
   expect(waitingText(machine("web-2"), 0)).toBeNull();
+});
+
+it("explains that only a saturated CPU counts twice", () => {
+  const text = (measure: "cpu" | "memory", value: number) =>
+    saturationText([{ type: "target", measure, value: 60 }], [{ value }]);
+  expect([text("cpu", 97), text("cpu", 96), text("memory", 99)]).toEqual([expect.any(String), null, null]);
 });

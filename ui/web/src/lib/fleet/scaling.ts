@@ -134,6 +134,16 @@ export function wantText(
   return no_data ? "no data" : typeof nodes === "number" ? plural(nodes, "host") : otherwise;
 }
 
+/** Why a target wants twice the hosts that its value suggests, as `raft/decide/scale.rs` decides; `null` if none does. */
+export function saturationText(rules: readonly Rule[] | undefined, wants: readonly { value?: number | null }[]) {
+  const isSaturated = rules?.some((rule, at) => {
+    const cpu = wants[at]?.value ?? 0;
+    const isCpu = rule.type === "target" && rule.measure === "cpu" && ["avg", "min"].includes(rule.aggregate ?? "avg");
+    return isCpu && cpu >= 97 && cpu > rule.value;
+  });
+  return isSaturated ? "A CPU at 97 % or more hides how high the load is, so it counts as twice that load." : null;
+}
+
 /** What each rule wanted when a decision was made. */
 export function inputsText(inputs: Schemas["RuleWant"][]): string {
   const told = inputs.map((input) => {

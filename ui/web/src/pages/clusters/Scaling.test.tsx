@@ -1,9 +1,9 @@
-import { MantineProvider } from "@mantine/core";
-import { QueryClientProvider } from "@tanstack/react-query";
-import { renderToStaticMarkup } from "react-dom/server";
-import { MemoryRouter } from "react-router";
 import { expect, it } from "vitest";
+import { nodeStates, objects } from "../../api/queries";
+import { scaling } from "../../api/scaling";
+import { rendered } from "../../components/rendered";
 import type { Scaling as Data } from "../../lib/fleet/scaling";
+import { Scaling } from "./Scaling";
 
 const TIME = "2026-03-01T12:00:00Z";
 
@@ -27,38 +27,35 @@ const SIZE: Data = {
   machines: [],
 };
 
-async function textOf(data: Data): Promise<string> {
-  const { client } = await import("../../api/queries");
-  const { scaling } = await import("../../api/scaling");
-  const { Scaling } = await import("./Scaling");
-  client.setQueryData(scaling("web").queryKey, data);
-  const page = renderToStaticMarkup(
-    <MantineProvider>
-      <QueryClientProvider client={client}>
-        <MemoryRouter>
-          <Scaling name="web" />
-        </MemoryRouter>
-      </QueryClientProvider>
-    </MantineProvider>,
-  );
-  return page.replaceAll(/<style.*?<\/style>|<[^>]*>/gs, " ").replaceAll(/\s+/g, " ");
+function textOf(data: Data, more: Parameters<typeof rendered>[1] = []): string {
+  return rendered(<Scaling name="web" />, [[scaling("web"), data], ...more]).text.replaceAll(/\s+/g, " ");
 }
 
-it("says what a cluster does, how far its new machines are, and until when it waits", async () => {
+it("says what a cluster does, how far its new machines are, and until when it waits", () => {
   const machine = { node: "web-3", stage: "started" as const, since: TIME, created: TIME, details: "t3.small", run: 7 };
-  const growing = await textOf({ ...SIZE, machines: [machine] });
+  const growing = textOf({ ...SIZE, machines: [machine] });
   expect(growing).toContain("It should have 3 hosts: 1 being added.");
   expect(growing).toMatch(/Desired 3 In service 2 Being added 1 Limits 1 to 4/);
   expect(growing).toMatch(/web-3 requested \(done\) booted \(done\) SSH configured in service t3.small/);
   expect(growing).not.toContain("The wait ends at");
-  expect(await textOf({ ...SIZE, cooldown_until: new Date(Date.now() + 60_000).toISOString() })).toContain(
+  expect(textOf({ ...SIZE, cooldown_until: new Date(Date.now() + 60_000).toISOString() })).toContain(
     "The wait ends at",
   );
 });
 
-it("says that there is no policy", async () => {
-  const text = await textOf({ ...SIZE, policy: null, desired: null, min: null, max: null, decisions: [] });
+it("says that there is no policy", () => {
+  const text = textOf({ ...SIZE, policy: null, desired: null, min: null, max: null, decisions: [] });
   expect(text).toContain(
     "web has no scaling policy, so it does not grow or shrink by itself. An admin can create one.",
   );
+});
+
+it("says which hosts in service are down", () => {
+  const nodes = [..."abc"].map((name) => ({ name, cluster: name === "c" ? "db" : "web" }));
+  const states = nodes.map(({ name }) => ({ node: name, state: "unreachable" }));
+  const text = textOf({ ...SIZE, out_of_service: { b: [] } }, [
+    [objects("node"), nodes],
+    [nodeStates, states],
+  ]);
+  expect(text).toContain("Counted as in service: a cannot be reached");
 });

@@ -7,7 +7,7 @@ import { useMay } from "../../api/rights";
 import { scaling } from "../../api/scaling";
 import { AbsenceLines } from "../../components/hosts/Service";
 import { Empty, Loaded, Section } from "../../components/parts";
-import { isChanging, isGivenUp } from "../../lib/fleet/scaling";
+import { isChanging, isGivenUp, saturationText } from "../../lib/fleet/scaling";
 import { SET_UP_SCALING } from "../../lib/navigation/paths";
 import { Decisions } from "./Decisions";
 import { Machines } from "./Machines";
@@ -52,6 +52,7 @@ export function Scaling({ name }: { name: string }) {
                   }
                 >
                   <Rules policy={policy} wants={now.rules} />
+                  <p className="quiet small">{saturationText(policy.rules, now.rules)}</p>
                 </Section>
               </div>
             )}

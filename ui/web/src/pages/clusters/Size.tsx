@@ -1,8 +1,8 @@
 import { Button } from "@mantine/core";
-import { useMutation } from "@tanstack/react-query";
+import { useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { Link } from "react-router";
-import { client } from "../../api/queries";
+import { client, objects } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { resize, scaling as scalingOf } from "../../api/scaling";
 import { useNow } from "../../app/prefs";
@@ -11,7 +11,16 @@ import { Confirm } from "../../components/Confirm";
 import { NumberField } from "../../components/form/NumberField";
 import { Badge, When, Words } from "../../components/parts";
 import { Notified } from "../../components/receivers/Notified";
-import { explanationText, peakOf, removing, resizeText, type Scaling, shrinkWarnings } from "../../lib/fleet/scaling";
+import { UnreachableHosts } from "../../components/Unreachable";
+import {
+  explanationText,
+  isChanging,
+  peakOf,
+  removing,
+  resizeText,
+  type Scaling,
+  shrinkWarnings,
+} from "../../lib/fleet/scaling";
 import { plural } from "../../lib/graphs/value";
 import { Release } from "./Release";
 import { Renewal } from "./Renewal";
@@ -25,6 +34,10 @@ export function Size({ scaling }: { scaling: Scaling }) {
   const mayScale = useMay("operator", { cluster: scaling.cluster });
   const now = useNow(1000);
   const isHeldBack = until && Date.parse(until) > now;
+  const changing = scaling.machines.filter(isChanging).map(({ node }) => node);
+  const serving = (useQuery(objects("node")).data ?? [])
+    .flatMap(({ name, cluster }) => (cluster === scaling.cluster ? name : []))
+    .filter((name) => !scaling.out_of_service?.[name] && !changing.includes(name));
   const figures = [
     ["Desired", desired],
     ["In service", actual],
@@ -76,6 +89,7 @@ export function Size({ scaling }: { scaling: Scaling }) {
           </div>
         ))}
       </dl>
+      <UnreachableHosts hosts={serving} intro="Counted as in service:" />
       <Release scaling={scaling} />
       <p className="quiet">
         Failed scaling notifies <Notified notify={undefined} />
