@@ -9,7 +9,7 @@ use jiff::tz::TimeZone;
 pub(super) enum Tag {
     Demo,
     Peer,
-    /// A simulated host, or its node.
+    /// A simulated host.
     Node,
     Samples,
     Trigger,
@@ -25,7 +25,7 @@ impl Tag {
         match self {
             Tag::Demo => "demo",
             Tag::Peer => "peer",
-            Tag::Node => "node",
+            Tag::Node => "host",
             Tag::Samples => "samples",
             Tag::Trigger | Tag::Firing => "trigger",
             Tag::Run => "run",

@@ -136,7 +136,7 @@ impl Story {
 
     fn tell_event(&self, event: &Event, ended: &BTreeMap<u64, Ended>) -> Option<Line> {
         let peer = event.peer.map(|peer| self.name(peer)).unwrap_or_default();
-        let message = event.message.clone();
+        let message = in_host_words(&event.message);
         let (tag, text) = match event.kind {
             EventType::TriggerFired => (Tag::Firing, message),
             EventType::TriggerRecovered | EventType::TriggerSilenced => (Tag::Trigger, message),
@@ -267,6 +267,19 @@ impl Story {
         let samples: usize = self.counts.iter().skip(1).map(|(_, new)| new).sum();
         (last > first).then(|| samples as f64 * 1000.0 / (last - first) as f64)
     }
+}
+
+/// Stored messages say node. What they quote may be anybody's text, and stays as it is.
+fn in_host_words(message: &str) -> String {
+    let parts = message.split_inclusive('`').enumerate().map(|(at, part)| {
+        if at % 2 == 1 {
+            return part.to_owned();
+        }
+        part.replace("host key of node", "host key of")
+            .replace("to 1 nodes", "to 1 host")
+            .replace("node", "host")
+    });
+    parts.collect()
 }
 
 fn key_of(series: &SeriesInfo) -> SeriesKey {

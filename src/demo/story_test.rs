@@ -145,7 +145,7 @@ fn a_run_is_told_with_its_tasks_and_what_they_said() {
         event(
             3,
             "run-started",
-            "run 10 started on node `web01`: `uptime -p`",
+            "run 10 started on node `web01`: `node -v`",
             json!({"run": 10, "actor": "token/admin"}),
         ),
     ];
@@ -162,7 +162,7 @@ fn a_run_is_told_with_its_tasks_and_what_they_said() {
             "run 2 failed after 1.0 s; shed-load on web01 by p2, attempt 2 (exit code 3); and 4 more",
         ),
         (Tag::Run, "run 9 succeeded"),
-        (Tag::Run, "run 10 started on node web01: uptime -p, by token/admin"),
+        (Tag::Run, "run 10 started on host web01: node -v, by token/admin"),
     ];
     assert_eq!(texts(&told), expected);
 }

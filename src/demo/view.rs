@@ -48,7 +48,7 @@ pub(super) struct View {
 #[derive(Clone, Debug)]
 pub(super) struct Ended {
     pub(super) run: Run,
-    /// Some of its tasks, each with the last line of its output.
+    /// Some of its tasks, each with one line of its output.
     pub(super) tasks: Vec<(Task, Option<String>)>,
     /// How many more tasks there are.
     pub(super) more: usize,
@@ -158,15 +158,17 @@ async fn ended_run(client: &Client, id: u64) -> anyhow::Result<Ended> {
     let mut tasks = Vec::new();
     for task in all.into_iter().take(TASKS_MAX) {
         let output = client.output_text(task.id, None).await?;
-        tasks.push((task, last_line(&output)));
+        tasks.push((task, telling_line(&output)));
     }
     Ok(Ended { run, tasks, more })
 }
 
-/// The last line that is not empty, shortened if necessary.
-fn last_line(output: &[u8]) -> Option<String> {
+/// The busiest program of `top`, or else the last line that is not empty. It is shortened if necessary.
+fn telling_line(output: &[u8]) -> Option<String> {
     let text = String::from_utf8_lossy(output);
-    let line = text.lines().rev().map(str::trim).find(|line| !line.is_empty())?;
+    let mut lines = text.lines().map(str::trim).filter(|line| !line.is_empty());
+    let busiest = lines.clone().skip_while(|line| !line.ends_with("PROGRAM")).nth(1);
+    let line = busiest.or_else(|| lines.next_back())?;
     let cut: String = line.chars().take(SAID_CHARS_MAX).collect();
     Some(if cut.len() < line.len() { format!("{cut}...") } else { cut })
 }
@@ -176,12 +178,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_line_is_found_and_cut() {
-        assert_eq!(last_line(b""), None);
-        assert_eq!(last_line(b"\n \n"), None);
-        assert_eq!(last_line(b"first\n second \r\n\n").as_deref(), Some("second"));
-        assert_eq!(last_line(b"\xff\xfe").as_deref(), Some("\u{fffd}\u{fffd}"));
-        let long = last_line("\u{e9}".repeat(500).as_bytes()).map(|line| line.chars().count());
+    fn the_telling_line_is_found_and_cut() {
+        assert_eq!(telling_line(b""), None);
+        assert_eq!(telling_line(b"\n \n"), None);
+        assert_eq!(telling_line(b"first\n second \r\n\n").as_deref(), Some("second"));
+        assert_eq!(telling_line(b"\xff\xfe").as_deref(), Some("\u{fffd}\u{fffd}"));
+        assert_eq!(telling_line(b"CPU PROGRAM\n90 % java\n1 % sshd\n").as_deref(), Some("90 % java"));
+        let long = telling_line("\u{e9}".repeat(500).as_bytes()).map(|line| line.chars().count());
         assert_eq!(long, Some(SAID_CHARS_MAX + 3));
     }
 }

@@ -146,7 +146,7 @@ async fn the_demo_acts_loses_its_leader_and_leaves_nothing_behind() {
 
     eprintln!("meanwhile the shop has grown with its traffic");
     demo.says("cluster shop goes from 1 to").await;
-    demo.says("node shop-2 is in service").await;
+    demo.says("host shop-2 is in service").await;
     demo.says("samples/s|shop|×|%").await;
 
     eprintln!("and an incident has come by itself");
