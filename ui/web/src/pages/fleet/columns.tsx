@@ -25,7 +25,9 @@ export function hostColumns(onLabel: (label: string) => void, windows: readonly 
       sort: ({ node }) => node.name,
       cell: ({ node }) => (
         <>
-          <Link to={`/hosts/${encodeURIComponent(node.name)}`}>{node.name}</Link>
+          <Link to={`/hosts/${encodeURIComponent(node.name)}`} style={{ whiteSpace: "nowrap" }}>
+            {node.name}
+          </Link>
           {node.description && <div className="desc">{node.description}</div>}
         </>
       ),
