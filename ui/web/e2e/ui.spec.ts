@@ -24,7 +24,7 @@ const PAGES: [string, string, string | RegExp][] = [
   ["set-up-scaling", "/scaling/+new", "Set up scaling"],
   ["checks", "/outputs", "Last readings"],
   ["incidents", "/alerts", "Incidents"],
-  ["triggers", "/triggers", "Rules"],
+  ["triggers", "/triggers", "Triggers"],
   ["trigger", "/triggers/busy", "busy"],
   ["runs", "/runs", "Runs"],
   ["tasks", "/tasks?node=web00", "web00"],
@@ -462,7 +462,7 @@ test("keys go places, and the search finds nodes", async ({ page }) => {
   await expect(page.getByRole("heading", { name: "Fleet" })).toBeVisible();
   await page.keyboard.press("g");
   await page.keyboard.press("t");
-  await expect(page.getByRole("heading", { name: "Rules" })).toBeVisible();
+  await expect(page.getByRole("heading", { name: "Triggers" })).toBeVisible();
   await page.keyboard.press("?");
   await expect(page.getByRole("dialog", { name: "Keys" })).toBeVisible();
   await accessible(page);

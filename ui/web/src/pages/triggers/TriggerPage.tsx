@@ -36,7 +36,7 @@ import { Condition, Rule } from "./Rule";
 import { Test } from "./Test";
 import { START, TriggerGraph } from "./TriggerGraph";
 
-const CRUMBS = [{ to: "/triggers", text: "Rules" }];
+const CRUMBS = [{ to: "/triggers", text: "Triggers" }];
 
 export function TriggerPage() {
   const { name = "" } = useParams();

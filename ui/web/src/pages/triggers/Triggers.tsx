@@ -37,7 +37,7 @@ export function Triggers() {
     .sort((a, b) => WORST_FIRST.indexOf(a.state?.state ?? "ok") - WORST_FIRST.indexOf(b.state?.state ?? "ok"));
   return (
     <>
-      <Head title="Rules" actions={mayConfigure && <NewButton kind="trigger" />} />
+      <Head title="Triggers" actions={mayConfigure && <NewButton kind="trigger" />} />
       <Loaded query={query}>
         {(all) =>
           all.length === 0 && unseen ? (

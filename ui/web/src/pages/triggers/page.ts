@@ -21,11 +21,11 @@ export const page: Page = {
   menu: [
     {
       to: "/triggers",
-      text: "Rules",
+      text: "Triggers",
       tabOf: ALERTS,
       key: "t",
       under: ["/admin/triggers"],
-      more: "triggers conditions",
+      more: "rules conditions",
     },
   ],
   things: [

@@ -41,7 +41,7 @@ function Editor({ edited, onDelete }: EditorProps) {
     <>
       <Head
         title={saved ? name : "New trigger"}
-        crumbs={[{ to: "/triggers", text: "Rules" }]}
+        crumbs={[{ to: "/triggers", text: "Triggers" }]}
         actions={
           saved && (
             <>
