@@ -21,6 +21,7 @@ use super::Options;
 use super::clock::Clock;
 use super::outbox::{Backlog, OutboxItem, Sample};
 use super::plan::{Job, NodePlan, Planner};
+use super::read_result::ReadResult;
 use super::round::{Due, Earlier, Ended, Results, Round, ScriptPriority};
 use super::schedule::{Cadence, TimerQueue};
 use super::ssh::Reader;
@@ -33,7 +34,7 @@ const SLEEP_MAX: Duration = Duration::from_millis(500);
 /// Readings begin at most once in each such period of the clock. Those that begin together share their wake-ups, here and in the
 /// kernel. Usual intervals are multiples of it, so a node's readings are delayed by the same time in each round.
 const BATCH_MS: i64 = 200;
-/// While readings follow each other closely, their results are collected after this long. They need not wake the loop one by one.
+/// The results of several hosts are collected after this long. They need not wake the loop one by one.
 const COLLECT_AFTER: Duration = Duration::from_millis(50);
 /// A reading that is late by more than this, and by more than half its interval, is skipped.
 const LATE_MAX: Duration = Duration::from_secs(2);
@@ -171,7 +172,7 @@ impl Fleet {
             let shortest = if may_read { until_batch } else { COLLECT_AFTER };
             let until_next =
                 self.timers.next_at().map_or(SLEEP_MAX, |at| Timestamp(at).since(now).max(shortest));
-            let is_busy = has_begun && self.timers.next_at().is_some_and(|at| at < self.next_batch_ms);
+            let is_busy = has_begun && self.rounds.len() > 1;
             let pause = until_next.min(if is_busy { COLLECT_AFTER } else { SLEEP_MAX });
             tokio::select! {
                 biased;
@@ -259,7 +260,7 @@ impl Fleet {
                 continue;
             }
             self.next_id += 1;
-            let cadence = Cadence::new(job.interval, name.as_str());
+            let cadence = Cadence::of_host(job.interval, name.as_str());
             let early = cadence
                 .at_once(now)
                 .filter(|_| self.handle.read(|state| awaits_first_reading(state, name, &counter)));
@@ -373,7 +374,8 @@ impl Fleet {
         let Some(node) = self.nodes.get_mut(&name) else { return };
         let now = self.began.elapsed();
         let epoch = node.epoch;
-        let mut rows = Vec::with_capacity(ended.len());
+        let mut rows =
+            Vec::with_capacity(ended.iter().flat_map(|it| &it.outcome).map(ReadResult::value_count).sum());
         let mut reports = Vec::new();
         for Ended { due: Due { id, job, tick, .. }, outcome, duration } in ended {
             let counter = &job.counter;

@@ -155,7 +155,11 @@ impl Queue {
             OutboxItem::Samples { node, epoch, rows } => {
                 self.change(node, epoch, |pending| {
                     pending.largest_reading = pending.largest_reading.max(rows.len());
-                    pending.rows.extend(rows);
+                    if pending.rows.is_empty() {
+                        pending.rows = rows.into();
+                    } else {
+                        pending.rows.extend(rows);
+                    }
                 });
             }
             OutboxItem::Checks { node, epoch, reports } => {

@@ -84,6 +84,10 @@ impl ReadResult {
         self.result.as_ref().err().map(|failure| failure.reason.as_str()).or(self.warning.as_deref())
     }
 
+    pub(super) fn value_count(&self) -> usize {
+        self.result.as_ref().map_or(0, Vec::len) + self.report.len()
+    }
+
     /// All values that are to be stored.
     pub(super) fn into_measured(self) -> impl Iterator<Item = Measured> {
         self.result.into_iter().flatten().chain(self.report)

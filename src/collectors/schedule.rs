@@ -18,6 +18,9 @@ const FIRST_SPREAD_MS: i64 = 5_000;
 /// How long a script is not asked again that has said that the host does not have what it reads.
 const ABSENT_MS: i64 = 300_000;
 
+/// From this interval on, hosts are read at whole seconds.
+const WHOLE_SECONDS_FROM: Duration = Duration::from_secs(15);
+
 /// When the counters of one interval are due on one node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Cadence {
@@ -29,6 +32,14 @@ impl Cadence {
     pub(super) fn new(interval: Duration, node: &str) -> Cadence {
         let interval_ms = i64::try_from(interval.as_millis()).unwrap_or(i64::MAX).max(1);
         Cadence { interval_ms, offset_ms: remainder(hash(node), interval_ms) }
+    }
+
+    /// Hosts that are due together share their wake-ups, the processor's caches and an entry of the log. A short interval has too
+    /// few seconds to spread a fleet.
+    pub(super) fn of_host(interval: Duration, host: &str) -> Cadence {
+        let exact = Cadence::new(interval, host);
+        let fraction_ms = if interval < WHOLE_SECONDS_FROM { 0 } else { exact.offset_ms % 1000 };
+        Cadence { offset_ms: exact.offset_ms - fraction_ms, ..exact }
     }
 
     /// The latest reading that is due at or before `now`.
@@ -188,5 +199,16 @@ mod tests {
             prop_assert_eq!((next - last, cadence.between(last, next)), (cadence.interval_ms, 1));
             prop_assert_eq!((cadence.last_due(next), cadence.next_due(last)), (next, next));
         }
+    }
+
+    #[test]
+    fn hosts_share_the_whole_seconds_of_a_long_interval() {
+        let times = |seconds| {
+            let due =
+                |host| Cadence::of_host(Duration::from_secs(seconds), &format!("web{host}")).next_due(0);
+            (0..1000).map(due).collect::<std::collections::BTreeSet<_>>()
+        };
+        assert!(times(15).into_iter().eq((1..=15).map(|second| second * 1000)));
+        assert!(times(2).len() > 500);
     }
 }

@@ -93,6 +93,9 @@ fn size(record: &str) -> Option<(&str, [f64; 6])> {
 
 /// Undoes the escapes of `/proc/mounts`. The backslash comes last, so that it begins no further escape.
 fn unescape(text: &str) -> String {
+    if !text.contains('\\') {
+        return text.to_string();
+    }
     let escapes = [("\\040", " "), ("\\011", "\t"), ("\\012", "\n"), ("\\043", "#"), ("\\134", "\\")];
     escapes.iter().fold(text.to_string(), |text, (escape, plain)| text.replace(escape, plain))
 }

@@ -1,18 +1,25 @@
 //! Network devices, protocols and sockets.
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
 use crate::output::{Output, hexadecimal, number, rows};
 use crate::samples::Samples;
 
-pub(crate) fn netdev(output: &Output<'_>, samples: &mut Samples<'_>) {
+/// The metrics of the columns of `/proc/net/dev`.
+static DEVICE_COLUMNS: LazyLock<Vec<String>> = LazyLock::new(|| {
     let receive = ["bytes", "packets", "errs", "drop", "fifo", "frame", "compressed", "multicast"];
     let transmit = ["bytes", "packets", "errs", "drop", "fifo", "colls", "carrier", "compressed"];
     let receive = receive.map(|column| format!("network_receive_{column}_total"));
     let transmit = transmit.map(|column| format!("network_transmit_{column}_total"));
+    [receive, transmit].concat()
+});
+
+pub(crate) fn netdev(output: &Output<'_>, samples: &mut Samples<'_>) {
     for (device, numbers) in output.text("proc/net/dev").lines().filter_map(|line| line.rsplit_once(':')) {
-        for (name, word) in receive.iter().chain(&transmit).zip(numbers.split_ascii_whitespace()) {
-            samples.add(name, &[("device", device.trim())], number(word));
+        let labels = [("device", device.trim())];
+        for (name, word) in DEVICE_COLUMNS.iter().zip(numbers.split_ascii_whitespace()) {
+            samples.add(name, &labels, number(word));
         }
     }
 }

@@ -120,13 +120,14 @@ pub(crate) fn meminfo(output: &Output<'_>, samples: &mut Samples<'_>) {
 fn memory_fields(output: &Output<'_>, samples: &mut Samples<'_>, main: bool) {
     for (key, rest) in output.text("proc/meminfo").lines().filter_map(|line| line.split_once(':')) {
         if MAIN_MEMORY.contains(&key) == main {
-            let key = key.replace('(', "_").replace(')', "");
-            match rest.trim().strip_suffix(" kB") {
-                Some(size) => {
-                    samples.add(&format!("memory_{key}_bytes"), &[], number(size).map(|n| n * 1024.0))
-                }
-                None => samples.add(&format!("memory_{key}"), &[], number(rest.trim())),
+            let rest = rest.trim_ascii();
+            let (digits, unit, factor) =
+                rest.strip_suffix(" kB").map_or((rest, "", 1.0), |it| (it, "_bytes", 1024.0));
+            let mut name = ["memory_", key, unit].concat();
+            if key.ends_with(')') {
+                name = name.replace('(', "_").replace(')', "");
             }
+            samples.add(&name, &[], number(digits).map(|n| n * factor));
         }
     }
 }

@@ -48,10 +48,10 @@ impl Exposed {
         Exposed { scraped, trouble: None, has_targets: false }
     }
 
-    fn filtered(samples: Vec<(Labels, f64)>, trouble: Option<String>, filter: &MetricFilter) -> Exposed {
+    fn filtered(mut samples: Vec<(Labels, f64)>, trouble: Option<String>, filter: &MetricFilter) -> Exposed {
         let scraped = samples.len();
-        let kept = samples.into_iter().filter(|(labels, _)| filter.accepts(labels.name()));
-        let samples = kept.map(|(labels, value)| (labels, value, None)).collect();
+        samples.retain(|(labels, _)| filter.accepts(labels.name()));
+        let samples = samples.into_iter().map(|(labels, value)| (labels, value, None)).collect();
         Exposed { trouble, ..Exposed::whole(Scraped { samples, scraped, ..Scraped::default() }) }
     }
 }
