@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use rscaler_model::{Counter, CounterSource, Kind, Name, WatchedLog};
+use rscaler_model::{Counter, CounterSource, Kind, WatchedLog};
 use rscaler_series::KeyRef;
 use rscaler_series::labelled::{write_set, write_target};
 use rscaler_state::State;
