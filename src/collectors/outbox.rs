@@ -1,7 +1,7 @@
-//! Sends samples and reports to the log: those of all nodes together, in one entry with each tick of the clock.
+//! Sends samples and reports to the log: those of all nodes together, with each tick of the clock.
 //!
-//! One entry is in flight at a time, so that samples arrive in order. While the log is slow, entries get larger, not more
-//! numerous, and nodes take turns. If too many samples of a node wait, the oldest are dropped and counted. Before that happens,
+//! A node is in at most one of the entries in flight, so that its samples arrive in order. While the log is slow, entries get
+//! larger, and nodes take turns. If too many samples of a node wait, the oldest are dropped and counted. Before that happens,
 //! [`Backlog::is_high`] makes the collectors skip readings.
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use futures::future::join_all;
 use rscaler_command::{
     CheckBatch, CheckReport, Collected, Command, Reply, RowSeries, SampleBatch, SampleRow, SampleSource,
     UNMEASURED,
@@ -31,6 +32,8 @@ use rscaler_scheduler::tick;
 /// How long samples are gathered after an entry was committed. That happens with a tick, so the next entry is at the leader just
 /// before the next tick.
 const LINGER: Duration = tick::EVERY.saturating_sub(tick::LEAD);
+/// So many entries can wait for the same tick, and share its write to the log.
+const IN_FLIGHT_MAX: usize = 6;
 /// How many samples of one node can wait.
 const ROWS_PER_NODE_MAX: usize = 16 * 1024;
 /// If more samples than this wait in total, readings are skipped.
@@ -192,18 +195,34 @@ impl Queue {
         self.rows += pending.rows.len() as u64;
     }
 
-    /// Takes as much as fits into an entry. A node that has more goes to the end of the line.
-    fn take(&mut self) -> Batch {
+    /// Takes the entries that are sent together. Each node has at most one turn.
+    fn take(&mut self) -> Vec<Batch> {
+        let mut batches = Vec::new();
+        let mut turns_left = self.turns.len();
+        // New series are slow to apply, so all entries share this limit.
+        let mut key_bytes_left = SampleBatch::KEY_BYTES_MAX;
+        while turns_left > 0 && key_bytes_left > 0 && batches.len() < IN_FLIGHT_MAX {
+            batches.push(self.take_entry(&mut turns_left, &mut key_bytes_left));
+        }
+        batches.retain(|batch| !batch.is_empty());
+        batches
+    }
+
+    /// A node that has more than fits into an empty entry goes to the end of the line with the rest.
+    fn take_entry(&mut self, turns_left: &mut usize, key_bytes_left: &mut usize) -> Batch {
         let mut batch = Batch::new();
         let mut rows = 0;
         let mut reports = 0;
         let mut bytes = 0;
-        let mut key_bytes_left = SampleBatch::KEY_BYTES_MAX;
-        for _ in 0..self.turns.len() {
+        while *turns_left > 0 {
+            let next_rows =
+                self.turns.front().and_then(|node| self.nodes.get(node)).map_or(0, |it| it.rows.len());
+            let has_room = rows == 0 || rows + next_rows <= SampleBatch::ROWS_MAX;
             let is_full = |reports, bytes| reports == Collected::REPORTS_MAX || bytes >= REPORT_BYTES_MAX;
-            if rows == SampleBatch::ROWS_MAX || key_bytes_left == 0 || is_full(reports, bytes) {
+            if !has_room || *key_bytes_left == 0 || is_full(reports, bytes) {
                 break;
             }
+            *turns_left -= 1;
             let Some((node, mut rest)) =
                 self.turns.pop_front().and_then(|node| self.nodes.remove_entry(&node))
             else {
@@ -212,7 +231,7 @@ impl Queue {
             let mut taken =
                 Pending { epoch: rest.epoch, rows: std::mem::take(&mut rest.rows), ..Pending::default() };
             rest.rows =
-                taken.rows.split_off(fitting(&taken.rows, SampleBatch::ROWS_MAX - rows, &mut key_bytes_left));
+                taken.rows.split_off(fitting(&taken.rows, SampleBatch::ROWS_MAX - rows, key_bytes_left));
             rows += taken.rows.len();
             while !is_full(reports, bytes)
                 && let Some((counter, report)) = rest.reports.pop_first()
@@ -296,13 +315,14 @@ impl Outbox {
         }
     }
 
-    /// Sends what has arrived until now. What arrives meanwhile goes with it only if there is more than one entry to send.
+    /// Sends what has arrived until now. What arrives meanwhile goes with it only if it takes several writes.
     async fn send_all(&mut self) {
         loop {
             self.receive();
-            let batch = self.queue.take();
-            if !batch.is_empty() && !self.send(&batch).await {
-                self.queue.put_back(batch);
+            let batches = self.queue.take();
+            let unsent = self.send(batches).await;
+            if !unsent.is_empty() {
+                unsent.into_iter().for_each(|batch| self.queue.put_back(batch));
                 sleep(RETRY_PAUSE).await;
             }
             self.count();
@@ -325,31 +345,29 @@ impl Outbox {
         self.metrics.samples_waiting.set(self.queue.rows);
     }
 
-    /// Returns false if the batch has to be sent again.
-    async fn send(&mut self, batch: &Batch) -> bool {
+    /// Returns the batches that have to be sent again.
+    async fn send(&mut self, batches: Vec<Batch>) -> Vec<Batch> {
         let handle = self.handle.clone();
-        let command = Command::Collected(handle.read(|state| collected(state, batch)));
-        let actor = Actor::Peer(handle.local());
         let is_last = self.queue.turns.is_empty();
-        let mut sent = std::pin::pin!(async {
-            if is_last {
-                handle.submit_unhurried(TIMEOUT, actor, command).await
-            } else {
-                handle.submit_within(TIMEOUT, None, actor, command).await
-            }
-        });
-        let answer = loop {
+        let mut sent = join_all(batches.into_iter().map(|batch| submit(&handle, batch, is_last)));
+        let mut answers = loop {
             match timeout(RETRY_PAUSE, &mut sent).await {
-                Ok(answer) => break answer,
+                Ok(answers) => break answers,
                 // The channel must not fill up while the log is slow.
                 Err(_) => self.receive(),
             }
         };
+        answers.retain(|(batch, answer)| !self.take_answer(batch, answer));
+        answers.into_iter().map(|(batch, _)| batch).collect()
+    }
+
+    /// Returns false if the batch has to be sent again.
+    fn take_answer(&self, batch: &Batch, answer: &Result<Reply, SubmitError>) -> bool {
         let count: u64 = batch.iter().map(|(_, pending)| pending.rows.len() as u64).sum();
         match answer {
             Ok(Reply::Samples { dropped, .. }) => {
                 self.metrics.samples_proposed.inc_by(count);
-                self.metrics.samples_refused.inc_by(u64::from(dropped));
+                self.metrics.samples_refused.inc_by(u64::from(*dropped));
             }
             // Sending the samples twice is harmless: the second time they are ignored as duplicates.
             Err(SubmitError::Engine(error @ (EngineError::Unavailable(_) | EngineError::Unknown(_)))) => {
@@ -364,6 +382,17 @@ impl Outbox {
         }
         true
     }
+}
+
+async fn submit(handle: &Handle, batch: Batch, may_wait: bool) -> (Batch, Result<Reply, SubmitError>) {
+    let command = Command::Collected(handle.read(|state| collected(state, &batch)));
+    let actor = Actor::Peer(handle.local());
+    let answer = if may_wait {
+        handle.submit_unhurried(TIMEOUT, actor, command).await
+    } else {
+        handle.submit_within(TIMEOUT, None, actor, command).await
+    };
+    (batch, answer)
 }
 
 fn collected(state: &State, batch: &Batch) -> Collected {
@@ -438,7 +467,18 @@ mod tests {
             (queue.rows, queue.dropped),
             (ROWS_PER_NODE_MAX as u64 + 1, 20_000 - ROWS_PER_NODE_MAX as u64)
         );
-        assert_eq!((queue.take().len(), queue.take()[0].0.as_str()), (1, "n2"));
+        assert_eq!(sizes(&queue.take()), [[SampleBatch::ROWS_MAX], [1]]);
+    }
+
+    fn sizes(batches: &[Batch]) -> Vec<Vec<usize>> {
+        batches.iter().map(|batch| batch.iter().map(|(_, it)| it.rows.len()).collect()).collect()
+    }
+
+    #[test]
+    fn a_reading_that_fits_into_an_entry_is_not_split() {
+        let mut queue = Queue::default();
+        (0..4).for_each(|node| queue.add(samples(node, 0..900)));
+        assert_eq!(sizes(&queue.take()), [[900, 900], [900, 900]]);
     }
 
     #[test]
@@ -446,7 +486,7 @@ mod tests {
         let mut queue = Queue::default();
         (0..3).for_each(|reading| queue.add(samples(1, reading * 20_000..(reading + 1) * 20_000)));
         assert_eq!((queue.rows, queue.dropped), (40_000, 20_000));
-        let unsent = queue.take();
+        let unsent = queue.take().remove(0);
         queue.put_back(unsent);
         assert_eq!((queue.rows, queue.dropped), (40_000, 20_000));
     }
@@ -458,7 +498,7 @@ mod tests {
         let rows = vec![Sample::new(&node, Timestamp(0), measured); 300];
         let mut queue = Queue::default();
         queue.add(OutboxItem::Samples { node, epoch: 1, rows });
-        assert_eq!([(); 3].map(|()| queue.take()[0].1.rows.len()), [128, 128, 44]);
+        assert_eq!([(); 3].map(|()| queue.take()[0][0].1.rows.len()), [128, 128, 44]);
     }
 
     proptest! {
@@ -471,16 +511,16 @@ mod tests {
             let mut sent = [0; 4];
             let end = std::iter::repeat_n((0, 0, Some(true)), 12);
             for (node, count, succeeds) in steps.into_iter().chain(end) {
-                let batch = if succeeds.is_some() { queue.take() } else { Batch::new() };
-                prop_assert!(batch.iter().map(|(_, it)| it.rows.len()).sum::<usize>() <= SampleBatch::ROWS_MAX);
+                let mut batches = if succeeds.is_some() { queue.take() } else { Vec::new() };
+                prop_assert!(sizes(&batches).iter().all(|it| it.iter().sum::<usize>() <= SampleBatch::ROWS_MAX));
                 let from = added[usize::from(node)];
                 queue.add(samples(node, from..from + count));
                 added[usize::from(node)] += count;
-                if succeeds != Some(true) {
-                    queue.put_back(batch);
-                    continue;
+                if succeeds == Some(false) && !batches.is_empty() {
+                    queue.put_back(batches.remove(0));
                 }
-                for (node, pending) in batch {
+                // Entries in flight may overtake each other.
+                for (node, pending) in batches.into_iter().rev().flatten() {
                     let next = &mut sent[node.as_str()[1..].parse::<usize>().unwrap()];
                     prop_assert!(pending.rows.iter().map(|row| row.at).eq(*next..*next + pending.rows.len() as i64));
                     *next += pending.rows.len() as i64;

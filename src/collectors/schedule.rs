@@ -34,7 +34,7 @@ impl Cadence {
         Cadence { interval_ms, offset_ms: remainder(hash(node), interval_ms) }
     }
 
-    /// Hosts that are due together share their wake-ups, the processor's caches and an entry of the log. A short interval has too
+    /// Hosts that are due together share their wake-ups, the processor's caches and a write to the log. A short interval has too
     /// few seconds to spread a fleet.
     pub(super) fn of_host(interval: Duration, host: &str) -> Cadence {
         let exact = Cadence::new(interval, host);
