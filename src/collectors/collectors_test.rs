@@ -266,7 +266,7 @@ async fn a_reading_that_was_lost_with_the_peer_before_is_made_at_once() {
     // was due a moment ago.
     let interval = Duration::from_secs(3600);
     let now = wall_clock().as_millis();
-    let cadence = |node: &str| Cadence::new(interval, node);
+    let cadence = |node: &str| Cadence::of_host(interval, node);
     let lately = |node: &String| now - cadence(node).last_due(now) < 600_000;
     let node = (0..).map(|number| format!("web{number}")).find(lately).unwrap();
     let due = cadence(&node).last_due(now);

@@ -19,7 +19,7 @@ const FIRST_SPREAD_MS: i64 = 5_000;
 const ABSENT_MS: i64 = 300_000;
 
 /// From this interval on, hosts are read at whole seconds.
-const WHOLE_SECONDS_FROM: Duration = Duration::from_secs(15);
+const WHOLE_SECONDS_FROM_MS: i64 = 15_000;
 
 /// When the counters of one interval are due on one node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -38,8 +38,13 @@ impl Cadence {
     /// few seconds to spread a fleet.
     pub(super) fn of_host(interval: Duration, host: &str) -> Cadence {
         let exact = Cadence::new(interval, host);
-        let fraction_ms = if interval < WHOLE_SECONDS_FROM { 0 } else { exact.offset_ms % 1000 };
-        Cadence { offset_ms: exact.offset_ms - fraction_ms, ..exact }
+        // Older releases don't round. They would repeat a reading that was made before their time.
+        let delay_ms = (-exact.offset_ms).rem_euclid(exact.step_ms());
+        Cadence { offset_ms: exact.offset_ms + delay_ms, ..exact }
+    }
+
+    fn step_ms(&self) -> i64 {
+        if self.interval_ms < WHOLE_SECONDS_FROM_MS { 1 } else { 1000 }
     }
 
     /// The latest reading that is due at or before `now`.
@@ -61,7 +66,11 @@ impl Cadence {
     /// latest due reading is missing, it is made now.
     pub(super) fn first_due(&self, now_ms: i64, newest: Option<i64>) -> i64 {
         let last = self.last_due(now_ms);
-        if newest.is_some_and(|newest| newest < last) { last } else { self.next_due(now_ms) }
+        if newest.is_some_and(|newest| newest <= last - self.step_ms()) {
+            last
+        } else {
+            self.next_due(now_ms)
+        }
     }
 
     /// When a counter that has never been read gets its first reading, if its turn is too far off. The nodes are spread over
@@ -210,5 +219,17 @@ mod tests {
         };
         assert!(times(15).into_iter().eq((1..=15).map(|second| second * 1000)));
         assert!(times(2).len() > 500);
+    }
+
+    #[test]
+    fn no_reading_is_repeated_if_a_host_moves_between_releases() {
+        let interval = Duration::from_secs(15);
+        let old = Cadence::new(interval, "web01");
+        let new = Cadence::of_host(interval, "web01");
+        let now = old.next_due(0) + 3000;
+        assert_ne!(old, new);
+        assert!(new.first_due(now, Some(old.last_due(now))) > now);
+        // Older releases allow no difference.
+        assert!(new.last_due(now) >= old.last_due(now));
     }
 }
