@@ -24,7 +24,9 @@ search() {
             if (word[1] == "location") { path = word[n]; gsub(/^\^|\$$/, "", path) }
             if (word[1] == "server_name" && word[2] ~ /^[A-Za-z0-9]/) host[block] = word[2]
             if (word[1] == "include" && word[2] !~ /(mime.types|_params)$/ && ++uses[word[2]] <= 3) {
-                pattern[++includes] = (word[2] ~ /^\// ? "" : folder "/") word[2]; within[includes] = block; below[includes] = path
+                pattern[++includes] = (word[2] ~ /^\// ? "" : folder "/") word[2]; below[includes] = path
+                # A snippet of many sites is also sought on the default site.
+                within[includes] = uses[word[2]] < 3 ? block : 0
             }
             if (word[1] == "stub_status") page[block] = path
             if (word[1] == "listen" && word[2] !~ /^unix:/ && (!listens++ || word[2] ~ /^127\./)) {
@@ -32,7 +34,7 @@ search() {
                 at[block] = (text ~ /[ \t]ssl/ ? "https://" : "http://") (address ~ /^[0-9]+$/ ? "127.0.0.1:" : "") address
             }
         }
-        BEGIN { split(places, place, " ") }
+        BEGIN { split(places, place, " "); host[0] = "localhost"; at[0] = "http://127.0.0.1" }
         NR == 1 || /^==> .* <==$/ { begin(place[taken + 1], place[taken + 2], place[taken + 3]); taken += 3 }
         /^==> .* <==$/ { rest = ""; next }
         { sub(/#.*/, ""); rest = rest " " $0 }
