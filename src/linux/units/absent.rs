@@ -39,6 +39,7 @@ impl AbsentUnits {
             self.names = of_logs.map(|unit| unit.name.to_string()).collect();
             self.asked_ms = Some(now_ms);
         }
+        self.names.retain(|name| shown.get(name.as_str()).is_none_or(|it| it.excuse() == Some("not-found")));
         for name in &self.names {
             samples.add("systemd_unit_excused", &[("name", name), ("reason", "not-found")], 1.0);
         }

@@ -22,10 +22,11 @@ pub(super) fn ask_journal<'a>(services: impl Iterator<Item = &'a String>, script
     }
 }
 
-/// `None` if the journal was not asked, or is closed to the login.
-fn has_ended_well(ends: &str, service: &str) -> Option<bool> {
-    let last = ends.lines().rev().find_map(|line| line.strip_prefix(service)?.strip_prefix(": "))?;
-    Some(!last.starts_with("Failed"))
+/// One success does not make up for several crashes. False if the journal was not asked, or is closed to the login.
+fn ends_well(ends: &str, service: &str) -> bool {
+    let messages = ends.lines().rev().filter_map(|line| line.strip_prefix(service)?.strip_prefix(": "));
+    let mut crashes = messages.map(|message| message.starts_with("Failed"));
+    crashes.next() == Some(false) && crashes.take(LOOP_RESTARTS).filter(|is_crash| *is_crash).count() <= 1
 }
 
 /// The restarts of one service.
@@ -70,7 +71,7 @@ impl Restarts {
         if gained < 0.0
             || unit.state == "inactive"
             || unit.waits_after_success()
-            || !self.is_waiting && has_ended_well(ends, unit.name) == Some(true)
+            || !self.is_waiting && ends_well(ends, unit.name)
             || unit.name.contains("getty")
         {
             self.noticed_ms.clear();
@@ -99,5 +100,19 @@ impl Restarts {
     /// Restarts are noticed as a difference, which must not span more than the window.
     pub(super) fn is_current(&self, now_ms: i64) -> bool {
         now_ms - self.seen_ms < WINDOW_MS
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_success_does_not_hide_the_crashes_before_it() {
+        let crash = "a.service: Failed with result 'exit-code'.\n";
+        let success = "a.service: Deactivated successfully.\n";
+        assert!(ends_well(&[success, crash, success].concat(), "a.service"));
+        assert!(!ends_well(&[crash, crash, success].concat(), "a.service"));
+        assert!(!ends_well(success, "b.service"));
     }
 }

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use rscaler_test_support::hosts::{Host, Setup, node, profile, secret};
+use rscaler_test_support::hosts::{Host, node, profile, secret};
 use rscaler_test_support::plane::Plane;
+use rscaler_test_support::sshd::Setup;
 use rscaler_test_support::wait::until;
 
 async fn plane_that_watches(host: &Host, fields: &str) -> Plane {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use rscaler_model::{Counter, CounterSource, Kind, WatchedLog};
+use rscaler_model::{Counter, CounterSource, Kind, Name, WatchedLog};
 use rscaler_series::KeyRef;
 use rscaler_series::labelled::{write_set, write_target};
 use rscaler_state::State;
@@ -59,18 +59,20 @@ impl Readings<'_> {
     }
 
     /// Whether some hosts have the series, and `holds` for each of them.
-    fn on_all_with(&self, set: &str, holds: impl Fn(&str) -> bool) -> bool {
-        let all = self.state.objects_of(Kind::Node).map(|(host, _)| host.as_str());
+    fn on_all_with(&self, set: &str, holds: impl Fn(&Name) -> bool) -> bool {
+        let all = self.state.objects_of(Kind::Node).map(|(host, _)| host);
         let mut hosts = all.filter(|host| self.has(host, set)).peekable();
         hosts.peek().is_some() && hosts.all(holds)
     }
 
-    fn has(&self, host: &str, set: &str) -> bool {
+    /// A host that is down may be the only one with the file or the unit, so its ended series count.
+    fn has(&self, name: &Name, set: &str) -> bool {
+        let host = name.as_str();
         let store = self.state.series();
         let mut target = String::new();
         write_target(&mut [("instance", host), ("job", self.counter)], &mut target);
         let key = KeyRef { counter: self.counter, node: host, jvm: Some(&target), instance: Some(set) };
-        store.id(key).is_some_and(|id| store.live_at(id).is_some())
+        store.id(key).is_some_and(|id| store.live_at(id).is_some() || self.state.has_unreachable_check(name))
     }
 }
 
