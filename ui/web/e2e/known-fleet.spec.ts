@@ -324,12 +324,14 @@ test("each panel of the built-in dashboards shows the known values", async () =>
   expect.soft(await ofZfs("Memory used"), "the cache of ZFS").toEqual({ "Memory used": 50 });
   expect.soft(await ofZfs("Memory")).toEqual({ Memory: { used: 4 * GIB, cache: 3.5 * GIB, total: 8 * GIB } });
   const groups = "container web 20.0, web 5.0";
-  expect.soft(await largest("steady", "CPU")).toBe(`p5 2.5, p4 2.0, p3 1.5, p2 1.0, p1 0.5, ${groups}`);
+  expect.soft(await largest("steady", "CPU")).toBe(`p5 2.5, p4 2.0, p3 1.5, p2 1.0, p1 0.5, all other 22.5, ${groups}`);
   expect
     .soft(await largest("steady", "CPU", -150), "in the past")
     .toBe(`java 50.0, p5 2.5, p4 2.0, p3 1.5, p2 1.0, ${groups}`);
   expect.soft(await largest("steady", "CPU", -285), "busy for half of the window").toMatch(/^java 25\.0, p5/);
-  expect.soft(await largest("steady", "memory")).toBe("p5 7.8, p4 6.3, p3 4.7, p2 3.1, p1 1.6, web 12.5");
+  expect
+    .soft(await largest("steady", "memory"))
+    .toBe("p5 7.8, p4 6.3, p3 4.7, p2 3.1, p1 1.6, all other 1.6, web 12.5");
   expect.soft(await largest("steady", "memory", -150)).toMatch(/^java 50\.0, p5/);
   expect.soft(await largest("sudden", "CPU"), "a host without these series").toBe("");
   expect.soft(await largest("dead", "CPU"), "a dead host").toBeUndefined();
