@@ -504,23 +504,23 @@ mod tests {
     proptest! {
         #[test]
         fn each_sample_is_sent_once_and_in_order_whichever_entries_fail(
-            steps in prop::collection::vec((0..4_u8, 0..900_i64, prop::option::of(any::<bool>())), 1..16),
+            steps in prop::collection::vec((0..4_u8, 0..900_i64, prop::option::of(any::<[bool; IN_FLIGHT_MAX]>())), 1..16),
         ) {
             let mut queue = Queue::default();
             let mut added = [0; 4];
             let mut sent = [0; 4];
-            let end = std::iter::repeat_n((0, 0, Some(true)), 12);
+            let end = std::iter::repeat_n((0, 0, Some([true; IN_FLIGHT_MAX])), 12);
             for (node, count, succeeds) in steps.into_iter().chain(end) {
-                let mut batches = if succeeds.is_some() { queue.take() } else { Vec::new() };
+                let batches = if succeeds.is_some() { queue.take() } else { Vec::new() };
                 prop_assert!(sizes(&batches).iter().all(|it| it.iter().sum::<usize>() <= SampleBatch::ROWS_MAX));
                 let from = added[usize::from(node)];
                 queue.add(samples(node, from..from + count));
                 added[usize::from(node)] += count;
-                if succeeds == Some(false) && !batches.is_empty() {
-                    queue.put_back(batches.remove(0));
-                }
+                let (stored, failed): (Vec<_>, Vec<_>) =
+                    batches.into_iter().zip(succeeds.unwrap_or_default()).partition(|(_, succeeds)| *succeeds);
+                failed.into_iter().for_each(|(batch, _)| queue.put_back(batch));
                 // Entries in flight may overtake each other.
-                for (node, pending) in batches.into_iter().rev().flatten() {
+                for (node, pending) in stored.into_iter().rev().flat_map(|(batch, _)| batch) {
                     let next = &mut sent[node.as_str()[1..].parse::<usize>().unwrap()];
                     prop_assert!(pending.rows.iter().map(|row| row.at).eq(*next..*next + pending.rows.len() as i64));
                     *next += pending.rows.len() as i64;

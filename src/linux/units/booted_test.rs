@@ -98,7 +98,7 @@ fn a_booted_systemd_tells_its_problems_its_cgroups_and_its_journal() {
         pattern: "^ERROR".to_string(),
         ..Log::default()
     };
-    let logs = vec![log("all", ""), log("talks", "talks"), log("other", "tlaks")];
+    let logs = vec![log("all", ""), log("talks", "talks"), log("other", "runs"), log("typo", "tlaks")];
     let options = Options { logs, without: vec!["filesystem"], ..Options::default() };
     let mut peer = Peer::new(&shell, Path::new("/"), options);
 
@@ -122,13 +122,13 @@ fn a_booted_systemd_tells_its_problems_its_cgroups_and_its_journal() {
     let excused = Vec::from_iter(peer.read("systemd_unit_excused").into_keys());
     assert_eq!(excused, [r#"{name="tlaks.service", reason="not-found"}"#]);
 
-    // The logs come in the order of their names: all, other, talks.
+    // The logs come in the order of their names: all, other, talks, typo.
     let matches = |peer: &mut Peer<'_>| Vec::from_iter(peer.read("log_matches_total").into_values());
-    assert_eq!(matches(&mut peer), [0.0; 3]);
+    assert_eq!(matches(&mut peer), [0.0; 4]);
     for count in [2.0, 4.0] {
         assert!(succeeds(&shell, "systemctl start talks && journalctl --sync"));
         peer.fail_over();
-        until("the matches", || (matches(&mut peer) == [count, 0.0, count]).then_some(()));
-        assert_eq!(matches(&mut peer), [count, 0.0, count], "no line counts twice");
+        until("the matches", || (matches(&mut peer) == [count, 0.0, count, 0.0]).then_some(()));
+        assert_eq!(matches(&mut peer), [count, 0.0, count, 0.0], "no line counts twice");
     }
 }
