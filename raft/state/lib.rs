@@ -100,6 +100,7 @@ pub use runs::schedules::ScheduleProgress;
 pub use samples::may_have_cluster_series;
 pub use samples::sample_room::SampleRoom;
 pub use scaling::machines::ClusterSize;
+pub use scaling::ownership;
 pub use scaling::profiles::profile_check;
 pub use scaling::readings::Expressions;
 pub use scaling::releases::Release;

@@ -12,7 +12,7 @@ mod golden;
 pub(super) mod healing;
 pub(super) mod machine_facts;
 pub(super) mod machines;
-mod ownership;
+pub mod ownership;
 pub(super) mod places;
 mod pools;
 pub(super) mod profiles;

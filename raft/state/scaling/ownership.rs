@@ -39,6 +39,11 @@ pub(crate) struct Disowned {
     pub(crate) row: MachineRow,
 }
 
+/// Whether the hosts of a restored cluster are still those of the backup. Such a cluster sends no list and deletes nothing.
+pub fn awaits_provider(state: &State, cluster: &Name) -> bool {
+    !state.disowned_nodes_of(cluster).is_empty()
+}
+
 impl State {
     /// The ids with which the machines of this control plane are marked, if its own id is `own`. New machines get the first.
     pub fn machine_owners(&self, own: &str) -> Vec<String> {
