@@ -3,4 +3,5 @@
 //! Nothing here judges what it reads: thresholds and rules belong to `rscaler-planners`. No entry is applied while the state is
 //! locked, so each part of an input takes the lock by itself. The premises of a plan cover what may change in between.
 
+pub mod clusters;
 pub mod troubles;

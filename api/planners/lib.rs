@@ -7,4 +7,5 @@
     reason = "inputs are plain structs, and most comments would only repeat a field's name"
 )]
 
+pub mod clusters;
 pub mod troubles;

@@ -2,6 +2,7 @@
 //! peer.
 
 pub mod hold;
+pub mod observed;
 pub mod place;
 pub mod replay;
 pub mod rolled;

@@ -101,6 +101,7 @@ pub use samples::may_have_cluster_series;
 pub use samples::sample_room::SampleRoom;
 pub use scaling::machines::ClusterSize;
 pub use scaling::ownership;
+pub use scaling::planning as clusters;
 pub use scaling::profiles::profile_check;
 pub use scaling::readings::Expressions;
 pub use scaling::releases::Release;

@@ -14,6 +14,7 @@ pub(super) mod machine_facts;
 pub(super) mod machines;
 pub mod ownership;
 pub(super) mod places;
+pub mod planning;
 mod pools;
 pub(super) mod profiles;
 pub(super) mod readings;
