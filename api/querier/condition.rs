@@ -10,7 +10,7 @@ use rscaler_model::{Name, Sign, Timestamp, rounded};
 use rscaler_promql::{Query, Verdict};
 use rscaler_state::State;
 
-use crate::signs::Question;
+use crate::signs::{Evidence, Question};
 use crate::{Owner, Querier};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -27,8 +27,12 @@ pub fn check(handle: &Handle, expression: &str, node: &Name, at: Timestamp) -> R
     let querier = querier_of(handle, node);
     let query = Query::parse(expression).map_err(|error| error.to_string())?;
     // Asked first, so that a reading that comes during the evaluation is not counted without being judged.
-    let question =
-        Question { cluster: &cluster, at, nodes: &BTreeSet::from([node.clone()]), is_strict: true };
+    let question = Question {
+        cluster: &cluster,
+        at,
+        nodes: &BTreeSet::from([node.clone()]),
+        evidence: Evidence::AllSeries,
+    };
     let sign =
         querier.signs(&query.inputs(), &question).map_err(|error| error.to_string())?.of_nodes.remove(node);
     match query.judge(&querier, at.0, &querier.options()).map_err(|error| error.to_string())? {

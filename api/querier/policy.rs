@@ -11,7 +11,7 @@ use rscaler_state::State;
 
 use crate::Querier;
 use crate::results::locate;
-use crate::signs::Question;
+use crate::signs::{Evidence, Question};
 
 /// How many results are looked up while the state is locked.
 const AT_ONCE: usize = 1024;
@@ -42,7 +42,14 @@ pub fn read<'a>(
         let metric = querier
             .unmatched()
             .filter(|metric| *metric != "ALERTS" && measured.as_ref().is_ok_and(BTreeMap::is_empty));
-        unmatched.extend(metric.map(|metric| (purpose, short(metric))));
+        let metric = match metric {
+            // A healthy service has no series with the labels of an error.
+            Some(_) if purpose == Purpose::Unhealthy => {
+                Query::parse(expression).ok().and_then(|query| querier.unknown_metric(&query.inputs(), at))
+            }
+            other => other.map(String::from),
+        };
+        unmatched.extend(metric.map(|metric| (purpose, short(&metric))));
         results.insert(purpose, measured.map_err(|why| short(&why)));
     }
     PolicyReadings { cluster: cluster.clone(), version: (0, 0), at, results, unmatched, signs }
@@ -71,7 +78,12 @@ fn measure_with_signs(
         return Ok((measure()?, ByNode::new()));
     }
     let inputs = Query::parse(expression).map_err(|error| error.to_string())?.inputs();
-    let question = Question { cluster, at, nodes: &nodes, is_strict: purpose == Purpose::Busy };
+    let evidence = match purpose {
+        Purpose::Rule(_) => Evidence::AnySeries,
+        Purpose::Unhealthy => Evidence::Reading,
+        Purpose::Busy => Evidence::AllSeries,
+    };
+    let question = Question { cluster, at, nodes: &nodes, evidence };
     let look = || querier.signs(&inputs, &question).map_err(|error| error.to_string());
     let before = look()?;
     let values = measure()?;

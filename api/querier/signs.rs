@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use std::time::Duration;
 
-use rscaler_labels::Labels;
-use rscaler_model::{DAY, Name, SeriesId, Sign, Timestamp};
+use rscaler_labels::{Labels, Matcher, NAME};
+use rscaler_model::{CounterSource, DAY, Name, SeriesId, Sign, Timestamp};
 use rscaler_promql::{Input, Inputs, StorageError};
 use rscaler_state::State;
 
@@ -29,8 +29,19 @@ pub(crate) struct Question<'a> {
     pub(crate) cluster: &'a Name,
     pub(crate) at: Timestamp,
     pub(crate) nodes: &'a BTreeSet<Name>,
-    /// Whether each series must be new. Otherwise a node counts as measured at the time of its newest sample.
-    pub(crate) is_strict: bool,
+    pub(crate) evidence: Evidence,
+}
+
+/// What shows that a node was measured.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Evidence {
+    /// Each series must be new.
+    AllSeries,
+    /// A node counts as measured at the time of its newest sample.
+    AnySeries,
+    /// Like `AnySeries`, but if a node lacks the series, the result of its reading decides. A health check often selects series
+    /// that exist only after the first error, and an application that never started has no series at all.
+    Reading,
 }
 
 #[derive(Default)]
@@ -63,7 +74,7 @@ impl Querier {
         let mut add = |node: &Name, sign: Sign| {
             let known = signs.of_nodes.entry(node.clone()).or_insert(sign);
             *known = match (*known, sign) {
-                (Sign::Measured(one), Sign::Measured(other)) if !question.is_strict => {
+                (Sign::Measured(one), Sign::Measured(other)) if question.evidence != Evidence::AllSeries => {
                     Sign::Measured(one.max(other))
                 }
                 (known, sign) => known.weaker(sign),
@@ -78,19 +89,24 @@ impl Querier {
         if selectors.is_empty() {
             question.nodes.iter().for_each(|node| add(node, Sign::Measured(question.at)));
         }
+        let counts_readings = question.evidence == Evidence::Reading;
+        let mut has_sources = selectors.is_empty();
         for input in selectors {
-            let sources = self.sources(input, question)?;
-            if sources.is_empty() && !input.is_alternative {
+            let mut sources = self.sources(&input.matchers, question)?;
+            if sources.is_empty() && counts_readings {
+                sources = self.sources(&whole_metric(input), question)?;
+            } else if sources.is_empty() && !input.is_alternative {
                 return Ok(Signs::default());
             }
+            has_sources |= !sources.is_empty();
             let mut lags = BTreeMap::new();
             for counter in sources.keys().map(|(_, counter, _)| counter).collect::<BTreeSet<_>>() {
                 let interval = self.step(|state| state.counter(counter).map(|it| it.interval))?;
                 signs.slowest = signs.slowest.max(interval.unwrap_or_default());
                 // The sample of a rule is younger than those from which it was computed.
-                if let Some((inner, lag_ms)) = self
-                    .inputs_of_rule(counter, (inputs, input), 0)
-                    .filter(|_| question.is_strict && depth > 0)
+                if question.evidence != Evidence::AnySeries
+                    && depth > 0
+                    && let Some((inner, lag_ms)) = self.inputs_of_rule(counter, (inputs, input), 0)
                 {
                     let behind = self.signs_within(&inner, question, depth - 1)?;
                     behind
@@ -125,26 +141,43 @@ impl Querier {
             let own = sources.keys().filter(|(node, ..)| node.is_some()).map(|(_, counter, _)| counter);
             for counter in own.collect::<BTreeSet<_>>() {
                 for node in &lacking {
-                    let is_read = |state: &State| {
-                        state.checks_of(node).any(|(of, check)| of == counter && check.failure.is_none())
-                    };
-                    let read = self.step(|state| {
-                        last_reading(state, counter, node.as_str(), question.at).filter(|_| is_read(state))
-                    })?;
-                    read.into_iter().for_each(|at| add(node, Sign::Measured(at)));
+                    let sign = self.step(|state| sign_of_reading(state, counter, node, question.at))?;
+                    if let Some(sign) = sign.filter(|it| counts_readings || it.measured().is_some()) {
+                        add(node, sign);
+                    }
+                }
+            }
+        }
+        if counts_readings && !has_sources {
+            for node in question.nodes {
+                if let Some(sign) =
+                    self.step(|state| sign_without_series(state, inputs, node, question.at))?
+                {
+                    add(node, sign);
                 }
             }
         }
         Ok(signs)
     }
 
+    /// The first metric of an expression that has had no series lately, whatever its other labels are.
+    pub(crate) fn unknown_metric(&self, inputs: &Inputs, at: Timestamp) -> Option<String> {
+        inputs.selectors.iter().find_map(|input| {
+            let metric = input.matchers.iter().find(|it| it.name() == NAME && it.value() != "ALERTS")?;
+            let mut found = BTreeSet::new();
+            let times = ((at - REMEMBERED).0, at.0);
+            self.label_texts(&whole_metric(input), times, Some(NAME), 1, &mut found).ok()?;
+            found.is_empty().then(|| metric.value().to_string())
+        })
+    }
+
     /// The series that a selector has found lately. Those of nodes that have left tell only that their counter has such series.
     fn sources(
         &self,
-        input: &Input,
+        matchers: &[Matcher],
         question: &Question<'_>,
     ) -> Result<BTreeMap<Source, Vec<SeriesId>>, StorageError> {
-        let matchers = bounds::in_both_spellings(&input.matchers);
+        let matchers = bounds::in_both_spellings(matchers);
         let mut found = BTreeMap::<[String; 3], (Labels, Vec<SeriesId>)>::new();
         Selection::new(self, &matchers, (question.at - REMEMBERED).0, question.at.0).visit_all(
             &mut |series| {
@@ -173,6 +206,59 @@ impl Querier {
         }
         Ok(sources)
     }
+}
+
+/// Widens a selector to all series of its metric and its job. A selector without a metric stays as it is.
+fn whole_metric(input: &Input) -> Vec<Matcher> {
+    let mut matchers = input.matchers.clone();
+    if matchers.iter().any(|it| it.name() == NAME) {
+        matchers.retain(|it| [NAME, "job"].contains(&it.name()));
+    }
+    matchers
+}
+
+/// The result of the last reading of a counter on a node. `None` if no peer has tried.
+fn sign_of_reading(state: &State, counter: &Name, node: &Name, at: Timestamp) -> Option<Sign> {
+    let (_, check) = state.checks_of(node).find(|(of, _)| *of == counter)?;
+    if check.failure.is_none() {
+        last_reading(state, counter, node.as_str(), at).map(Sign::Measured)
+    } else if check.failures_in_row == 0 {
+        // Only a part of the output was wrong, and the series may have been in that part.
+        None
+    } else if state.has_unreachable_check(node) {
+        Some(Sign::Silent)
+    } else {
+        Some(Sign::Stopped(check.last))
+    }
+}
+
+/// No node has any metric of the expression, so any counter of an application could be its source. These must all agree.
+fn sign_without_series(state: &State, inputs: &Inputs, node: &Name, at: Timestamp) -> Option<Sign> {
+    let host = state.node(node)?;
+    let mut signs = Vec::new();
+    for (name, counter) in state.counters_of(&host.cluster) {
+        let mut matchers = inputs.selectors.iter().flat_map(|it| &it.matchers);
+        if matchers.any(|it| [NAME, "job"].contains(&it.name()) && it.exact() == Some(name.as_str())) {
+            return sign_of_reading(state, name, node, at);
+        }
+        let reads_application = matches!(
+            counter.source,
+            CounterSource::Ssh(_) | CounterSource::Scrape(_) | CounterSource::Jvm(_)
+        );
+        if reads_application
+            && counter.is_labelled()
+            && !counter.is_read_on_clusters()
+            && state.measures(counter, host)
+        {
+            signs.push(sign_of_reading(state, name, node, at));
+        }
+    }
+    let signs: Vec<Sign> = signs.into_iter().collect::<Option<_>>()?;
+    let good = signs.iter().filter(|it| it.measured().is_some()).count();
+    if good > 0 && good < signs.len() {
+        return None;
+    }
+    signs.into_iter().reduce(Sign::weaker)
 }
 
 /// A reading from just before the end of a step must not look like one from after it.

@@ -131,7 +131,9 @@ fn service(state: &State, cluster: &Name) -> Service {
             }
         }
         for (&purpose, metric) in &readings.unmatched {
-            let is_measured = readings.signs.contains_key(&purpose);
+            // A health check has signs even if its metric is mistyped.
+            let is_measured =
+                purpose != rscaler_model::Purpose::Unhealthy && readings.signs.contains_key(&purpose);
             service.unmatched_expressions.push(UnmatchedExpression {
                 purpose,
                 metric: metric.clone(),
