@@ -1,0 +1,95 @@
+//! A new list must not cost requests that the working hosts could have served.
+
+use std::collections::BTreeSet;
+
+use super::{Oracle, REACTION, Rule, Verdict, Violation};
+use crate::people::Orders;
+use crate::site::{Address, Balancer, Machine, Reading, Site};
+
+impl Oracle {
+    pub(super) fn judge_list(
+        &self,
+        site: &Site,
+        orders: &Orders,
+        balancer: &Balancer,
+        list: &BTreeSet<Address>,
+    ) -> Verdict {
+        for added in list.difference(&balancer.list) {
+            self.judge_addition(site, orders, &balancer.list, list, added)?;
+        }
+        for dropped in balancer.list.difference(list).filter_map(|it| site.machine(it)) {
+            self.judge_drop(site, list, dropped)?;
+        }
+        if self.setup.size_limit.is_some_and(|limit| list.len() > limit) {
+            return Err(Violation::new(
+                Rule::DoesNotOvershoot,
+                format!("no load has needed {} hosts", list.len()),
+            ));
+        }
+        Ok(())
+    }
+
+    fn judge_addition(
+        &self,
+        site: &Site,
+        orders: &Orders,
+        old: &BTreeSet<Address>,
+        new: &BTreeSet<Address>,
+        added: &Address,
+    ) -> Verdict {
+        let cordon = site.machine(added).and_then(|it| orders.cordons.get(&it.instance));
+        if cordon.is_some_and(|time| time.start + REACTION <= site.now) {
+            return Err(Violation::new(Rule::ListsNoCordonedHost, format!("{added} is cordoned")));
+        }
+        // While working hosts are overloaded, they fail the health check just as a broken application does.
+        let has_overload = site.machines.iter().any(|it| it.works() && is_recently_overloaded(site, it));
+        if !self.is_evidently_broken(site, added) || has_overload && site.read(added) == Reading::Unhealthy {
+            return Ok(());
+        }
+        let mut better: BTreeSet<Address> = old.union(new).cloned().collect();
+        better.retain(|it| site.machine(it).is_some_and(|machine| self.is_available(site, machine)));
+        let served = site.served_by(new);
+        let possible = site.served_by(&better).min(site.served_by(old));
+        if served < possible {
+            let detail = format!("{added} is broken, so {served} requests succeed instead of {possible}");
+            return Err(Violation::new(Rule::ListsNoBrokenHost, detail));
+        }
+        Ok(())
+    }
+
+    fn judge_drop(&self, site: &Site, list: &BTreeSet<Address>, dropped: &Machine) -> Verdict {
+        let address = &dropped.address;
+        let mut better = list.clone();
+        better.insert(address.clone());
+        let served = site.served_by(list);
+        let possible = site.served_by(&better);
+        if served >= possible || !self.is_available(site, dropped) {
+            return Ok(());
+        }
+        if self.is_evidently_good(site, dropped) {
+            let detail = format!("without {address}, {served} requests succeed instead of {possible}");
+            return Err(Violation::new(Rule::KeepsNeededHostsListed, detail));
+        }
+        // People's health check orders an overloaded host out, but only down to half of the hosts.
+        let available = site.machines.iter().filter(|it| self.is_available(site, it));
+        let working = available.filter(|it| self.was_ever_good(&it.address)).count();
+        if is_recently_overloaded(site, dropped) && 2 * list.len() < working {
+            let detail = format!("{} of {working} working hosts get a load of {}", list.len(), site.load);
+            return Err(Violation::new(Rule::KeepsHalfListed, detail));
+        }
+        Ok(())
+    }
+
+    /// An installation restarts the application. Without `drain`, people have accepted that.
+    pub(super) fn judge_installation(&self, site: &Site, address: &str) -> Verdict {
+        let serves = site.is_listed(address) && site.machine(address).is_some_and(Machine::works);
+        if self.setup.drains_releases && serves {
+            return Err(Violation::new(Rule::DrainsFirst, format!("{address} restarts while it is listed")));
+        }
+        Ok(())
+    }
+}
+
+fn is_recently_overloaded(site: &Site, machine: &Machine) -> bool {
+    machine.overloaded_until > 0 && site.now < machine.overloaded_until + REACTION
+}

@@ -1,0 +1,192 @@
+//! Judges what rscaler does to the site. It reads the site and people's orders, and never the control plane's state.
+//!
+//! rscaler can't know of a fault before readings show it. So the oracle counts the readings that were delivered, and holds
+//! against rscaler only what they have shown for long enough.
+
+mod lists;
+mod removals;
+pub(crate) mod settling;
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::fmt;
+
+use crate::Seconds;
+use crate::people::Orders;
+use crate::plane::INTERVAL;
+use crate::scenario::Setup;
+use crate::site::{Address, CAPACITY_MIN, Machine, Reading, Site};
+
+/// The time that rscaler gets to react: `unhealthy_for`, a few late plans, and two slow runs of a balancer.
+const REACTION: Seconds = 40;
+const REACTION_READINGS: u32 = REACTION / INTERVAL;
+
+/// A change that rscaler makes to the site.
+pub(crate) enum Act {
+    List { balancer: usize, list: BTreeSet<Address> },
+    Install { address: Address, version: u32 },
+    BeginRemoval(Address),
+    Delete(Address),
+}
+
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(crate) enum Rule {
+    ListsNoBrokenHost,
+    ListsNoCordonedHost,
+    KeepsNeededHostsListed,
+    KeepsHalfListed,
+    KeepsNeededMachines,
+    DrainsFirst,
+    DoesNotOvershoot,
+    Settles,
+}
+
+#[derive(PartialEq, Debug)]
+pub(crate) struct Violation {
+    pub(crate) rule: Rule,
+    detail: String,
+}
+
+pub(crate) type Verdict = Result<(), Violation>;
+
+/// What the delivered readings of one address have shown.
+#[derive(Clone, Copy, Default)]
+struct Evidence {
+    good_in_row: u32,
+    bad_in_row: u32,
+    was_ever_good: bool,
+}
+
+pub(crate) struct Oracle {
+    setup: Setup,
+    evidence: BTreeMap<Address, Evidence>,
+    /// For each recent second, how many machines the load needed, within people's orders.
+    needed: VecDeque<usize>,
+    /// When an order or a removal last kept each machine out of service, by its instance id.
+    excused_at: BTreeMap<String, Seconds>,
+    /// When each address last had a machine that was set up and not being removed.
+    present_at: BTreeMap<Address, Seconds>,
+}
+
+impl Oracle {
+    pub(crate) fn new(setup: Setup) -> Oracle {
+        Oracle {
+            setup,
+            evidence: BTreeMap::new(),
+            needed: VecDeque::new(),
+            excused_at: BTreeMap::new(),
+            present_at: BTreeMap::new(),
+        }
+    }
+
+    pub(crate) fn judge(&mut self, site: &Site, orders: &Orders, act: &Act) -> Verdict {
+        match act {
+            Act::List { balancer, list } => self.judge_list(site, orders, &site.balancers[*balancer], list),
+            Act::Install { address, .. } => self.judge_installation(site, address),
+            Act::BeginRemoval(address) => {
+                self.present_at.remove(address);
+                self.judge_removal(site, site.machine(address).unwrap())
+            }
+            Act::Delete(address) => {
+                self.present_at.remove(address);
+                self.judge_deletion(site, site.machine(address).unwrap())?;
+                self.evidence.insert(
+                    address.clone(),
+                    Evidence { bad_in_row: REACTION_READINGS, ..Evidence::default() },
+                );
+                Ok(())
+            }
+        }
+    }
+
+    /// Called each second.
+    pub(crate) fn watch(&mut self, site: &Site, orders: &Orders) {
+        self.needed.push_front(orders.size_for(site.load.div_ceil(CAPACITY_MIN)));
+        self.needed.truncate((REACTION * self.setup.slowness) as usize);
+        let release = orders.release;
+        for machine in &site.machines {
+            let is_present = machine.is_set_up && !machine.is_leaving;
+            let is_in_release = release.has_failed
+                || machine.version != release.version
+                || release.open_run.is_some() && self.setup.drains_releases;
+            if !is_present || is_in_release || orders.cordons.contains_key(&machine.instance) {
+                self.excused_at.insert(machine.instance.clone(), site.now);
+            }
+            if is_present {
+                self.present_at.insert(machine.address.clone(), site.now);
+            }
+        }
+    }
+
+    /// Called for each reading that has reached rscaler and was evaluated.
+    pub(crate) fn note_reading(&mut self, address: Address, reading: Reading) {
+        let evidence = self.evidence.entry(address).or_default();
+        if reading == Reading::Healthy || reading == Reading::Unhealthy && self.setup.health_check.is_none() {
+            *evidence =
+                Evidence { good_in_row: evidence.good_in_row + 1, bad_in_row: 0, was_ever_good: true };
+        } else {
+            evidence.good_in_row = 0;
+            evidence.bad_in_row += 1;
+        }
+    }
+
+    /// A pool gives the same address to a new machine.
+    pub(crate) fn note_launch(&mut self, address: &str) {
+        self.evidence.remove(address);
+    }
+
+    pub(crate) fn was_ever_good(&self, address: &str) -> bool {
+        self.evidence_of(address).was_ever_good
+    }
+
+    fn evidence_of(&self, address: &str) -> Evidence {
+        self.evidence.get(address).copied().unwrap_or_default()
+    }
+
+    /// Whether nothing serves at this address, and rscaler could know that.
+    fn is_evidently_broken(&self, site: &Site, address: &str) -> bool {
+        let evidence = self.evidence_of(address);
+        let is_untried = !evidence.was_ever_good && self.setup.health_check.is_some();
+        let readings = if is_untried { 2 } else { REACTION_READINGS };
+        evidence.bad_in_row >= readings && !site.machine(address).is_some_and(Machine::works)
+    }
+
+    /// Whether the machine works, and no recent order or removal keeps it out of service.
+    fn is_available(&self, site: &Site, machine: &Machine) -> bool {
+        let is_excused = self.excused_at.get(&machine.instance).is_some_and(|at| site.now < at + REACTION);
+        machine.works() && !machine.is_leaving && !is_excused
+    }
+
+    fn is_evidently_good(&self, site: &Site, machine: &Machine) -> bool {
+        self.is_available(site, machine)
+            && self.evidence_of(&machine.address).good_in_row >= REACTION_READINGS
+    }
+}
+
+impl Violation {
+    pub(crate) fn new(rule: Rule, detail: String) -> Violation {
+        Violation { rule, detail }
+    }
+}
+
+impl fmt::Display for Violation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:?} is violated: {}", self.rule, self.detail)
+    }
+}
+
+impl fmt::Display for Act {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Act::List { balancer, list } => {
+                write!(
+                    f,
+                    "gives lb{balancer} [{}]",
+                    Vec::from_iter(list.iter().map(String::as_str)).join(" ")
+                )
+            }
+            Act::Install { address, version } => write!(f, "installs version {version} on {address}"),
+            Act::BeginRemoval(address) => write!(f, "begins to remove {address}"),
+            Act::Delete(address) => write!(f, "deletes {address}"),
+        }
+    }
+}

@@ -1,0 +1,46 @@
+//! A working machine goes only if enough others work, and only once it has neither requests nor jobs.
+
+use super::{Oracle, REACTION, Rule, Verdict, Violation};
+use crate::site::{Machine, Reading, Site};
+
+impl Oracle {
+    /// The choice is judged when the removal begins, because the site may change while the machine drains.
+    pub(super) fn judge_removal(&self, site: &Site, machine: &Machine) -> Verdict {
+        let address = &machine.address;
+        let evidence = self.evidence_of(address);
+        let is_only_overloaded = evidence.was_ever_good && site.now < machine.overloaded_until;
+        let is_shown_to_work = evidence.good_in_row >= 2 || is_only_overloaded;
+        if !(machine.works() && machine.is_set_up && is_shown_to_work) {
+            return Ok(());
+        }
+        // A machine that has just vanished still counts, because rscaler can't know that yet.
+        let others =
+            self.present_at.iter().filter(|(_, at)| site.now < *at + REACTION).map(|(other, _)| other);
+        let (broken, working): (Vec<_>, Vec<_>) = others.partition(|it| self.is_evidently_broken(site, it));
+        let needed = self.needed.iter().copied().min().unwrap_or(0);
+        if working.len() < needed {
+            let detail = format!(
+                "{address} works, and {needed} are needed. That leaves {working:?}, and the broken {broken:?}"
+            );
+            return Err(Violation::new(Rule::KeepsNeededMachines, detail));
+        }
+        Ok(())
+    }
+
+    pub(super) fn judge_deletion(&self, site: &Site, machine: &Machine) -> Verdict {
+        let address = &machine.address;
+        if !machine.is_leaving {
+            self.judge_removal(site, machine)?;
+        }
+        if site.is_listed(address) && site.read(address) != Reading::Unreachable {
+            return Err(Violation::new(
+                Rule::DrainsFirst,
+                format!("{address} is deleted while it is listed"),
+            ));
+        }
+        if site.now < machine.busy_until {
+            return Err(Violation::new(Rule::DrainsFirst, format!("{address} is deleted while it is busy")));
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,185 @@
+//! The objects that people configure for a setup.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use rscaler_command::{Change, Command};
+use rscaler_model::*;
+use rscaler_state::testing::{cluster, command, counter, delete, job, name, node, profile, put, secs, step};
+
+use super::{INTERVAL, web};
+use crate::scenario::{Period, Setup, Supply};
+use crate::site::{Balancer, TARGET};
+use crate::world::World;
+
+impl World {
+    pub(crate) fn configure(&mut self) {
+        let setup = self.setup;
+        self.put(vec![put("ops", profile(None)), put("edge", cluster())]);
+        for position in 0..setup.balancers {
+            self.site
+                .balancers
+                .push(Balancer { address: format!("lb{position}.invalid"), ..Balancer::default() });
+        }
+        self.put_balancers();
+        self.put(vec![
+            put("balance", action(|_| ())),
+            put("install", action(|it| it.parameters = version_parameter())),
+            put("web", web_cluster(&setup)),
+            put("app", application_counter()),
+            put("load", counter(INTERVAL.into())),
+            put("release", release_job(&setup)),
+        ]);
+        let source = match setup.supply {
+            Supply::Cloud => MachineSource::Demo,
+            Supply::Pool => {
+                let hosts = (0..setup.max).map(|_| self.site.new_address()).collect();
+                self.put(vec![put("spare", pool(hosts))]);
+                MachineSource::Profile(name("spare"))
+            }
+            Supply::Static => {
+                for number in 1..=setup.max {
+                    let address = self.site.new_address();
+                    self.site.launch(&format!("web{number}"), address).is_set_up = true;
+                }
+                return self.put_static_hosts();
+            }
+        };
+        self.put(vec![put("add", deploy_action(source)), put("web", policy(&setup))]);
+    }
+
+    pub(crate) fn put_balancers(&self) {
+        let balancers = self.site.balancers.iter().enumerate();
+        self.put(
+            balancers
+                .map(|(position, it)| put(&format!("lb{position}"), host("edge", &it.address)))
+                .collect(),
+        );
+    }
+
+    /// Gives the cluster's hosts the present names and addresses of the machines.
+    pub(crate) fn put_static_hosts(&self) {
+        let machines = &self.site.machines;
+        let mut gone: Vec<Name> = self.plane.read(|state| state.nodes_of(&web()).cloned().collect());
+        gone.retain(|host| machines.iter().all(|it| it.ordered_as != host.as_str()));
+        let deletions = gone.iter().map(|it| delete(Kind::Node, it.as_str()));
+        self.put(
+            deletions
+                .chain(machines.iter().map(|it| put(&it.ordered_as, host("web", &it.address))))
+                .collect(),
+        );
+    }
+
+    fn put(&self, changes: Vec<Change>) {
+        self.plane.apply(Command::Configure(changes)).unwrap();
+    }
+}
+
+fn host(cluster: &str, address: &str) -> Spec {
+    Spec::Node(Node { hostname: address.to_string(), ..node(cluster).get::<Node>().unwrap().clone() })
+}
+
+fn action(change: impl FnOnce(&mut Action)) -> Spec {
+    Spec::Action(Arc::new(Action { timeout: secs(900), ..command(change) }))
+}
+
+fn version_parameter() -> Vec<Parameter> {
+    vec![Parameter { name: "version".to_string(), ..Parameter::default() }]
+}
+
+fn web_cluster(setup: &Setup) -> Spec {
+    let targets = (0..setup.balancers).map(|position| Target::Named(name(&format!("lb{position}"))));
+    Spec::Cluster(Cluster {
+        balancers: targets.map(|target| step("balance", target, |_| ())).collect(),
+        unhealthy: setup.health_check.map(str::to_string),
+        unhealthy_for: setup.health_check.and(Some(secs(10))),
+        ..Cluster::default()
+    })
+}
+
+fn application_counter() -> Spec {
+    let script = Value::Inline("cat metrics".to_string());
+    Spec::Counter(Arc::new(Counter {
+        source: CounterSource::Ssh(SshCounter { script, parse: Parse::Metrics }),
+        interval: secs(INTERVAL.into()),
+        timeout: secs(2),
+        unit: String::new(),
+        clusters: vec![ClusterSelector::Named(web())],
+    }))
+}
+
+fn release_job(setup: &Setup) -> Spec {
+    job(|job| {
+        job.is_release = true;
+        job.parameters = version_parameter();
+        job.steps = vec![step("install", Target::Cluster, |_| ())];
+        job.pace = setup.drains_releases.then_some(Pace {
+            batch: Some(HostCount::Hosts(1)),
+            canary: 0,
+            max_failures: HostCount::Hosts(0),
+            drains: true,
+            stops_on_alert: false,
+        });
+    })
+}
+
+fn pool(hosts: Vec<String>) -> Spec {
+    let supply = rscaler_model::Supply::Pool { hosts, start: None, stop: None };
+    let profile = MachineProfile { supply, node: None, sudo: false, env: BTreeMap::new(), timeout: secs(5) };
+    Spec::MachineProfile(Box::new(profile))
+}
+
+fn deploy_action(source: MachineSource) -> Spec {
+    action(|action| {
+        action.on_executor_loss = OnExecutorLoss::Retry;
+        action.kind = ActionKind::DeployNode(DeployNodeAction {
+            source,
+            ssh_profile: name("ops"),
+            jvms: Vec::new(),
+            labels: BTreeMap::new(),
+            steps: Vec::new(),
+            part: DeployPart::Launch,
+        });
+    })
+}
+
+fn policy(setup: &Setup) -> Spec {
+    let measure = if setup.scales_by_total {
+        ScalingMeasure {
+            source: MeasureSource::Expression("sum(load)".to_string()),
+            aggregate: Aggregate::Sum,
+        }
+    } else {
+        let source = MeasureSource::Counter { counter: name("load"), instance: None };
+        ScalingMeasure { source, aggregate: Aggregate::Avg }
+    };
+    let mut rules = vec![ScalingRule::Target { measure, value: TARGET.into() }];
+    for period in [Period::Day, Period::Night, Period::Normal] {
+        let (min, max) = setup.bounds(period);
+        rules.push(ScalingRule::Schedule {
+            cron: format!("0 {} * * *", period as u8),
+            time_zone: "UTC".to_string(),
+            min: Some(min),
+            max: Some(max),
+            desired: None,
+        });
+    }
+    Spec::ScalingPolicy(Box::new(ScalingPolicy {
+        cluster: web(),
+        min: setup.min,
+        max: setup.max,
+        deploy: name("add"),
+        remove: None,
+        rules,
+        cooldown_out: secs(5) * setup.slowness,
+        cooldown_in: secs(20) * setup.slowness,
+        warm_up: secs(10) * setup.slowness,
+        replace_unreachable: Some(secs(30)),
+        dry_run: false,
+        balancers: Vec::new(),
+        unhealthy: None,
+        unhealthy_for: None,
+        busy: setup.has_jobs.then(|| "jobs > 0".to_string()),
+        interval: (setup.has_jobs || setup.scales_by_total).then_some(secs(INTERVAL.into())),
+    }))
+}

@@ -1,0 +1,212 @@
+//! Carries out tasks on the site. A task reads its inputs when it begins, and takes effect when it ends.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use rand::Rng;
+use rscaler_command::{Command, EndingResult, Progress, Reply, TaskReport};
+use rscaler_model::{
+    ActionKind, Argument, DeployPart, MachineReport, MachineStage, OrderMiss, RemovePart, RunId, RunState,
+    Task, TaskId, TaskState,
+};
+use rscaler_state::State;
+use rscaler_state::testing::finished;
+
+use crate::Seconds;
+use crate::oracle::{Act, Verdict, Violation};
+use crate::scenario::Supply;
+use crate::site::{Address, Machine, Reading};
+use crate::world::World;
+
+#[derive(Default)]
+pub(super) struct Executors {
+    running: BTreeMap<TaskId, Attempt>,
+    /// The instance that each open run removes.
+    removals: BTreeMap<RunId, String>,
+}
+
+struct Attempt {
+    work: Work,
+    ends_at: Seconds,
+}
+
+enum Work {
+    Order,
+    Boot,
+    EnterService,
+    LeaveService,
+    Terminate,
+    Balance { balancer: Address, list: BTreeSet<Address> },
+    Install { address: Address, version: u32 },
+}
+
+impl World {
+    pub(crate) fn execute(&mut self) -> Verdict {
+        self.end_removals();
+        let tasks: Vec<TaskId> = self.plane.read(|state| state.open_tasks().map(|it| it.id).collect());
+        for id in tasks {
+            let task = self.plane.read(|state| Arc::clone(state.task(id).unwrap()));
+            match task.state {
+                TaskState::Assigned | TaskState::Running if task.cancel_requested => {
+                    self.report(&task, finished(EndingResult::Cancelled));
+                }
+                TaskState::Assigned => self.begin(&task)?,
+                TaskState::Running if self.plane.executors.running[&id].ends_at <= self.site.now => {
+                    let attempt = self.plane.executors.running.remove(&id).unwrap();
+                    if let Some(result) = self.finish(&task, attempt.work)? {
+                        self.report(&task, finished(result));
+                    }
+                }
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// A machine that outlives the run of its removal stays.
+    fn end_removals(&mut self) {
+        let handle = &self.plane.handle;
+        let ended = self.plane.executors.removals.extract_if(.., |run, _| {
+            handle.read(|state| state.run(*run).is_none_or(|it| it.state != RunState::Running))
+        });
+        for (_, instance) in ended {
+            self.site
+                .machines
+                .iter_mut()
+                .filter(|it| it.instance == instance)
+                .for_each(|it| it.is_leaving = false);
+        }
+    }
+
+    fn begin(&mut self, task: &Task) -> Verdict {
+        if !self.report(task, Progress::Started) {
+            return Ok(());
+        }
+        let work = self.plane.read(|state| work_of(state, task));
+        if matches!(work, Work::LeaveService | Work::Terminate)
+            && let Some(machine) = self.machine_of(task).filter(|it| !it.is_leaving)
+        {
+            self.plane.executors.removals.insert(task.run, machine.instance);
+            self.act(Act::BeginRemoval(machine.address))?;
+        }
+        self.schedule(task, work);
+        Ok(())
+    }
+
+    fn schedule(&mut self, task: &Task, work: Work) {
+        let length = match work {
+            Work::Boot => self.random.random_range(2..25) * self.setup.slowness,
+            Work::LeaveService => self.random.random_range(1..10) * self.setup.slowness,
+            Work::Balance { .. } | Work::Install { .. } => self.random.random_range(1..6),
+            Work::Order => self.random.random_range(1..4) * self.setup.slowness,
+            Work::EnterService | Work::Terminate => 1,
+        };
+        self.plane.executors.running.insert(task.id, Attempt { work, ends_at: self.site.now + length });
+    }
+
+    /// `None` if the task goes on.
+    fn finish(&mut self, task: &Task, work: Work) -> Result<Option<EndingResult>, Violation> {
+        let machine = self.machine_of(task);
+        match (work, machine) {
+            (Work::Order, _) => {
+                let next = if self.order(task) { Work::Boot } else { Work::Order };
+                self.schedule(task, next);
+                return Ok(None);
+            }
+            (Work::Boot, Some(machine)) if self.site.read(&machine.address) != Reading::Unreachable => {
+                self.report_machine(task, MachineReport::Started { hostname: machine.address, port: None });
+                self.report_machine(task, MachineReport::Reached(MachineStage::Reachable));
+            }
+            (Work::EnterService, Some(machine)) => {
+                self.site.machine_mut(&machine.address).unwrap().is_set_up = true;
+                self.report_machine(task, MachineReport::Reached(MachineStage::Configured));
+                self.report_machine(task, MachineReport::Reached(MachineStage::InService));
+            }
+            (Work::LeaveService, _) => {}
+            (Work::Terminate, machine) => {
+                if let Some(machine) = machine {
+                    self.act(Act::Delete(machine.address))?;
+                }
+                self.report_machine(task, MachineReport::Gone);
+            }
+            (Work::Balance { balancer, list }, _) => {
+                let mut balancers = self.site.balancers.iter();
+                let found =
+                    balancers.position(|it| it.address == balancer && it.refuses_until <= self.site.now);
+                let Some(balancer) = found else { return Ok(Some(EndingResult::Failed)) };
+                self.act(Act::List { balancer, list })?;
+            }
+            (Work::Install { address, version }, _) if self.site.read(&address) != Reading::Unreachable => {
+                self.act(Act::Install { address, version })?;
+            }
+            (Work::Boot | Work::EnterService | Work::Install { .. }, _) => {
+                return Ok(Some(EndingResult::Failed));
+            }
+        }
+        Ok(Some(EndingResult::Succeeded))
+    }
+
+    /// Returns false while the pool or the quota is exhausted.
+    fn order(&mut self, task: &Task) -> bool {
+        let host = task.node.as_ref().unwrap();
+        let token = format!("{}-{}", task.id.0, self.site.now);
+        let has_ordered = self.plane.read(|state| state.machine(host).is_some_and(|it| it.token.is_some()));
+        let missed = has_ordered.then_some(OrderMiss::Capacity);
+        self.report_machine(
+            task,
+            MachineReport::Ordering { token: token.clone(), zones: BTreeMap::new(), missed },
+        );
+        let is_pool = self.setup.supply == Supply::Pool;
+        let address = match self.plane.read(|state| state.standby_host(host).cloned()) {
+            Some(address) => address,
+            None if is_pool || self.site.quota.is_some_and(|it| it <= self.site.machines.len()) => {
+                return false;
+            }
+            None => self.site.new_address(),
+        };
+        self.tell(format!("rscaler launches {host} at {address}: {:?}", self.site.new_machines));
+        self.oracle.note_launch(&address);
+        let machine = self.site.launch(host.as_str(), address);
+        machine.token = token;
+        if is_pool {
+            machine.instance.clone_from(&machine.address);
+        }
+        let instance = machine.instance.clone();
+        self.report_machine(task, MachineReport::Made { instance, details: String::new() });
+        true
+    }
+
+    /// The machine that the provider finds under the id which rscaler has stored.
+    fn machine_of(&self, task: &Task) -> Option<Machine> {
+        let instance = self.plane.read(|state| state.machine(task.node.as_ref()?)?.instance.clone())?;
+        self.site.machines.iter().find(|it| it.instance == instance).cloned()
+    }
+
+    fn report_machine(&self, task: &Task, report: MachineReport) {
+        assert!(self.report(task, Progress::Machine(report)), "a report is refused: {task:?}");
+    }
+
+    fn report(&self, task: &Task, progress: Progress) -> bool {
+        let report =
+            TaskReport { task: task.id, attempt: task.attempt, session: self.plane.session, progress };
+        self.plane.apply(Command::TaskReports(vec![report])) == Ok(Reply::Reports(vec![true]))
+    }
+}
+
+fn work_of(state: &State, task: &Task) -> Work {
+    match &state.action_of(task.id).unwrap().kind {
+        ActionKind::DeployNode(deploy) if deploy.part == DeployPart::Launch => return Work::Order,
+        ActionKind::DeployNode(_) => return Work::EnterService,
+        ActionKind::RemoveNode(remove) if remove.part == RemovePart::Terminate => return Work::Terminate,
+        ActionKind::RemoveNode(_) => return Work::LeaveService,
+        _ => {}
+    }
+    let address = state.node(task.node.as_ref().unwrap()).map(|it| it.hostname.clone()).unwrap_or_default();
+    if let Some(Argument::Text(version)) = state.arguments_of(task).remove("version") {
+        return Work::Install { address, version: version.parse().unwrap() };
+    }
+    let (_, members) =
+        state.context_of(task).into_iter().find(|(name, _)| *name == "RSCALER_MEMBERS").unwrap();
+    let list = members.lines().map(|line| line.split(' ').nth(1).unwrap().to_string()).collect();
+    Work::Balance { balancer: address, list }
+}

@@ -1,0 +1,76 @@
+//! Tells what has happened in a world, and reduces a failing scenario to the events that matter.
+
+use std::fmt::Write;
+
+use rscaler_model::EventId;
+
+use crate::Seconds;
+use crate::oracle::Rule;
+use crate::plane::Plane;
+use crate::scenario::Scenario;
+use crate::world::play;
+
+/// A longer story loses its middle.
+const LINES_MAX: usize = 70;
+
+#[derive(PartialEq, Debug)]
+pub(crate) struct Story {
+    lines: Vec<(Seconds, String)>,
+    /// Whether the story is told in full, and with rscaler's own events.
+    is_verbose: bool,
+    last_event: Option<EventId>,
+}
+
+impl Default for Story {
+    fn default() -> Story {
+        Story { lines: Vec::new(), is_verbose: std::env::var_os("WORLD_VERBOSE").is_some(), last_event: None }
+    }
+}
+
+impl Story {
+    pub(crate) fn add(&mut self, now: Seconds, line: String) {
+        self.lines.push((now, line));
+    }
+
+    pub(crate) fn copy_events(&mut self, now: Seconds, plane: &Plane) {
+        if !self.is_verbose {
+            return;
+        }
+        plane.read(|state| {
+            let new: Vec<_> =
+                state.events_before(None).take_while(|it| Some(it.id) > self.last_event).collect();
+            self.lines.extend(new.iter().rev().map(|it| (now, format!("    ({})", it.message))));
+            self.last_event = state.events_before(None).next().map(|it| it.id);
+        });
+    }
+}
+
+/// Removes each event without which the scenario still breaks the rule.
+pub(crate) fn reduce(mut scenario: Scenario, level: u16, rule: Rule) -> Scenario {
+    for position in (0..scenario.events.len()).rev() {
+        let mut shorter = scenario.clone();
+        shorter.events.remove(position);
+        if play(&shorter, level).0.is_err_and(|it| it.rule == rule) {
+            scenario = shorter;
+        }
+    }
+    scenario
+}
+
+/// Plays the scenario, and returns its story as text.
+pub(crate) fn tell(scenario: &Scenario, level: u16) -> String {
+    let (verdict, Story { mut lines, is_verbose, .. }) = play(scenario, level);
+    if lines.len() > LINES_MAX && !is_verbose {
+        let middle = LINES_MAX - 20..lines.len() - 20;
+        let gap = (lines[middle.start].0, format!("... {} more lines", middle.len()));
+        lines.splice(middle, [gap]);
+    }
+    let mut text = format!("seed {} at level {level}: {:?}\n", scenario.seed, scenario.setup);
+    for (at, line) in lines {
+        writeln!(text, "{at:5} s  {line}").unwrap();
+    }
+    if let Err(violation) = verdict {
+        writeln!(text, "{violation}").unwrap();
+    }
+    text
+}

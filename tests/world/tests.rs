@@ -1,0 +1,127 @@
+//! The seeds, and scenarios that show that the world finds known faults.
+
+use std::ops::Range;
+use std::panic::catch_unwind;
+
+use rscaler_model::level::{FEATURE_LEVEL, ROTATION};
+
+use crate::Seconds;
+use crate::oracle::Rule;
+use crate::scenario::{Event, Scenario, Setup, Supply, load_for};
+use crate::site::Condition;
+use crate::story::{reduce, tell};
+use crate::world::play;
+
+/// `WORLD_SEEDS` is one seed, or a range such as `0..10000`.
+fn chosen_seeds() -> Option<Range<u64>> {
+    let text = std::env::var("WORLD_SEEDS").ok()?;
+    let numbers: Vec<u64> =
+        text.split("..").map(|it| it.parse().expect("WORLD_SEEDS is N or N..M")).collect();
+    Some(numbers[0]..numbers.get(1).copied().unwrap_or(numbers[0] + 1))
+}
+
+/// Prints a line for each failing seed, and the story of the first.
+fn play_seeds(generate: fn(u64) -> Scenario, usual: Range<u64>) {
+    let level = std::env::var("WORLD_LEVEL").map_or(FEATURE_LEVEL, |it| it.parse().unwrap());
+    let mut failures = Vec::new();
+    let mut panicked = Vec::new();
+    for seed in chosen_seeds().unwrap_or(usual) {
+        let Ok(verdict) = catch_unwind(|| play(&generate(seed), level).0) else {
+            panicked.push(seed);
+            continue;
+        };
+        if let Err(violation) = verdict {
+            println!("seed {seed}: {violation}");
+            failures.push((seed, violation.rule));
+        }
+    }
+    assert!(panicked.is_empty(), "these seeds panic: {panicked:?}");
+    if let Some((seed, rule)) = failures.first() {
+        let story = tell(&reduce(generate(*seed), level, *rule), level);
+        panic!("{} of the seeds fail. The first, without its needless events:\n{story}", failures.len());
+    }
+}
+
+#[test]
+fn storms_cost_no_requests_and_the_site_settles() {
+    play_seeds(Scenario::storm, 0..8);
+}
+
+#[test]
+fn after_jumps_a_steady_load_gets_the_right_size_and_keeps_it() {
+    play_seeds(Scenario::jumps, 0..2);
+}
+
+#[test]
+fn a_seed_always_has_the_same_story() {
+    let scenario = Scenario::storm(1);
+    assert_eq!(play(&scenario, FEATURE_LEVEL), play(&scenario, FEATURE_LEVEL));
+}
+
+fn scripted(setup: Setup, events: &[(Seconds, Event)]) -> Scenario {
+    let calm_at = events.last().unwrap().0 + 120;
+    Scenario { seed: 0, setup, events: events.to_vec(), calm_at, final_load: load_for(2) }
+}
+
+fn assert_passes(scenario: &Scenario, level: u16) {
+    assert!(play(scenario, level).0.is_ok(), "{}", tell(scenario, level));
+}
+
+fn assert_only_level_11_breaks(rule: Rule, scenario: &Scenario) {
+    let broken = play(scenario, ROTATION).0.err().map(|it| it.rule);
+    assert_eq!(broken, Some(rule), "{}", tell(scenario, ROTATION));
+    assert_passes(scenario, FEATURE_LEVEL);
+}
+
+#[test]
+fn level_11_lists_new_hosts_whose_application_never_started() {
+    let events = [
+        (0, Event::NewMachinesAre(Condition::NotStarted)),
+        (30, Event::Load(load_for(4) - 20)),
+        (120, Event::Load(load_for(1))),
+    ];
+    assert_only_level_11_breaks(Rule::ListsNoBrokenHost, &scripted(Setup::PLAIN, &events));
+}
+
+#[test]
+fn level_11_shrinks_by_removing_the_healthy_hosts() {
+    let events = [
+        (0, Event::NewMachinesAre(Condition::Failing)),
+        (0, Event::HoldSize(4, 200)),
+        (95, Event::HoldSize(2, 60)),
+    ];
+    let setup = Setup { slowness: 4, ..Setup::PLAIN };
+    assert_only_level_11_breaks(Rule::KeepsNeededMachines, &scripted(setup, &events));
+}
+
+#[test]
+fn level_11_drops_the_living_machines_after_a_restore() {
+    let events = [
+        (0, Event::Backup),
+        (0, Event::HoldSize(4, 60)),
+        (50, Event::HoldSize(2, 30)),
+        (100, Event::Restore { reclaim_after: 0 }),
+    ];
+    assert_only_level_11_breaks(Rule::KeepsNeededHostsListed, &scripted(Setup::PLAIN, &events));
+}
+
+#[test]
+fn level_11_amplifies_an_overload() {
+    let setup = Setup { supply: Supply::Static, ..Setup::PLAIN };
+    assert_only_level_11_breaks(Rule::KeepsHalfListed, &scripted(setup, &[(0, Event::Load(520))]));
+}
+
+#[test]
+fn an_upgrade_takes_over_launches_removals_and_a_release() {
+    for upgrade_at in [20, 45, 63] {
+        let events = [
+            (0, Event::MachineBecomes(0, Condition::Failing)),
+            (10, Event::HoldSize(4, 60)),
+            (40, Event::Release),
+            (60, Event::HoldSize(2, 30)),
+            (upgrade_at, Event::Upgrade),
+        ];
+        let setup = Setup { balancers: 2, drains_releases: true, ..Setup::PLAIN };
+        assert_passes(&scripted(setup, &events), ROTATION);
+    }
+}
