@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use rscaler_model::balancers::BalancerChanges;
 use rscaler_model::{Alert, Kind, Name, PeerId, stored};
 use serde::{Deserialize, Serialize};
 
@@ -70,7 +71,7 @@ pub enum Premise {
 }
 
 /// The kinds of change that a plan can make.
-#[stored(variants = 2, fields = 5)]
+#[stored(variants = 3, fields = 5)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub enum Operation {
     /// Begins, updates or confirms an alert. A pending alert fires if it is confirmed after its trigger's `for`.
@@ -89,6 +90,8 @@ pub enum Operation {
         /// Identifies the alert within its trigger.
         id: u64,
     },
+    /// Gives the members of a cluster to some of its balancers, or updates their records.
+    Balancers(BalancerChanges),
 }
 
 /// Faults that only one peer can see. A report replaces that peer's last report of the same variant.

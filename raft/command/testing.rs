@@ -334,7 +334,30 @@ variants!(premises: Premise {
 variants!(operations: Operation {
     Operation::RaiseAlert { .. } => Operation::RaiseAlert { trigger: name("rscaler.peer-lost"), id: 300, alert: Arc::default() },
     Operation::EndAlert { .. } => Operation::EndAlert { trigger: name("rscaler.peer-lost"), id: 301 },
+    Operation::Balancers(_) => Operation::Balancers(balancer_changes()),
 });
+
+fn balancer_changes() -> rscaler_model::balancers::BalancerChanges {
+    use rscaler_model::balancers::TellReason::*;
+    use rscaler_model::balancers::{BalancerChange, BalancerChanges, BalancerHost, BalancerId, Baseline};
+
+    let host = BalancerHost { keys: Some([3; 32]), booted: Some(Timestamp(9)), is_unreachable: true };
+    let hosts = [(name("lb"), host)].into();
+    let baseline = Baseline { configuration: Some([2; 32]), hosts, has_matched: true, corrections: 4 };
+    let mut changes = vec![
+        (BalancerId::Host(name("lb")), BalancerChange::Drain(vec![1])),
+        (BalancerId::Target(rscaler_model::Target::Cluster), BalancerChange::Note(baseline)),
+        (BalancerId::All, BalancerChange::Forget),
+    ];
+    for reason in [New, Members, Retry, Changed, Returned, Restored, Differs] {
+        let baseline = Baseline::default();
+        changes.push((
+            BalancerId::All,
+            BalancerChange::Tell { entries: vec![0, 1], phased: vec![1], baseline, reason },
+        ));
+    }
+    BalancerChanges { cluster: name("web"), version: [1; 32], changes }
+}
 
 variants!(pub peer_reports: PeerReport {
     PeerReport::Machine(_) => PeerReport::Machine(vec![MachineFault {

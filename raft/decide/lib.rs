@@ -3,6 +3,7 @@
 
 pub mod hold;
 pub mod observed;
+pub mod observed_balancers;
 pub mod place;
 pub mod replay;
 pub mod rolled;

@@ -82,6 +82,7 @@ pub use runs::task::{
     Attempt, Executor, OutputChunk, OutputTotals, Question, Stream, Task, TaskFile, TaskState,
 };
 pub use runs::task_facts::{TaskCheckpoint, TaskFailure};
+pub use scaling::balancers;
 pub use scaling::demand::Demand;
 pub use scaling::load::{Load, LoadReading};
 pub use scaling::machine::{Application, Machine, MachineReport, MachineSource, MachineStage, ReplaceReason};

@@ -99,7 +99,7 @@ fn rows_of_jobs() -> Vec<Entry> {
 
 fn rows_of_applications() -> Vec<Entry> {
     use super::scaling::releases::{Release, ReleasedStep, Releases};
-    use super::scaling::service::balancers::{Balancing, Sending};
+    use super::scaling::service::balancers::frozen::{Balancing, Sending};
     let application = rscaler_model::Application {
         serves_after: Some(rscaler_model::TaskId(300)),
         release: 2,

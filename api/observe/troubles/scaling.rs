@@ -5,6 +5,7 @@ use rscaler_decide::scale;
 use rscaler_handle::Handle;
 use rscaler_model::{Counter, CounterSource, Kind, Name, Purpose, RunId, ScalingRule};
 use rscaler_planners::troubles::Hosts;
+use rscaler_planners::troubles::finders::balancers::Balancer;
 use rscaler_planners::troubles::finders::scaling::{
     Cluster, Host, InstalledRelease, Machine, Policy, ReleaseSplit, Service, SilentHost, UnmatchedExpression,
 };
@@ -119,6 +120,9 @@ fn service(state: &State, cluster: &Name) -> Service {
         is_own: state.has_own_service(cluster),
         serving: state.size_of(cluster).serving,
         balancing_failure: state.balancing_failure(cluster).cloned(),
+        balancers: rscaler_state::balancer_records(state, cluster)
+            .map(|record| Balancer { record: record.clone(), age: state.clock().wall.since(record.since) })
+            .collect(),
         is_all_unhealthy: state.is_all_unhealthy(cluster),
         fallback: fallback(state, cluster),
         release_splits: release_splits(state, cluster),

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use rscaler_command::built_in::BuiltIn;
 use rscaler_command::plans::{MachineFault, SampleLoss};
+use rscaler_model::balancers::BalancerId;
 use rscaler_model::{FailureKind, Name, Purpose, RunId, ScalingFailure};
 use rscaler_types::{DiagnosisStatus, PackObject};
 
@@ -85,7 +86,11 @@ causes! {
     HostWithoutValues { host: Name } => Scaling, Warning, "silent", ScalingBlocked;
     IdlenessUnknown { host: Name } => Scaling, Warning, "silent", ScalingBlocked;
     AtMaximum { wanted: u32, max: u32 } => Scaling, Warning, "at-maximum", ScalingBlocked;
-    BalancersFail { failure: ScalingFailure } => Scaling, Warning, "balancers", OutOfService;
+    /// `failure` is that of the first balancer.
+    BalancersFail { balancers: Vec<BalancerId>, failure: ScalingFailure } => Scaling, Warning, "balancers", OutOfService;
+    /// It needs no alert: the run fails at its timeout.
+    BalancersLag { balancers: Vec<BalancerId>, run: RunId } => Scaling, Warning, "balancers-lag";
+    BalancersDiffer { balancers: Vec<BalancerId> } => Scaling, Warning, "balancers", OutOfService;
     AttachmentFails { host: Name, why: String } => Scaling, Warning, "balancers", OutOfService;
     Stranded { hosts: Hosts, run: RunId, job: Name } => Scaling, Warning, "stranded", OutOfService;
     /// `is_kept`: the cluster has a policy, but rscaler has not made the first host, and so won't replace it.

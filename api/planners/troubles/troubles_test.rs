@@ -251,6 +251,7 @@ fn a_plan_has_only_the_difference_and_ends_alerts_only_on_evidence() {
         let planned = plan(baseline, &found, round).into_iter().map(|change| match change.operation {
             Operation::RaiseAlert { .. } => "raise",
             Operation::EndAlert { .. } => "end",
+            _ => "other",
         });
         assert_eq!(String::from_iter(planned), expected, "{what}");
     }

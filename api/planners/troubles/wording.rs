@@ -3,7 +3,8 @@
 use std::fmt;
 use std::time::Duration;
 
-use rscaler_model::{DAY, FailureKind, Name, Purpose, RunId};
+use rscaler_model::balancers::BalancerId;
+use rscaler_model::{DAY, FailureKind, Name, Purpose, RunId, Target};
 use rscaler_types::{PackObject, PackStanding, Span};
 
 use super::finders::readings::DAYS_LEFT;
@@ -187,13 +188,21 @@ pub fn detail(trouble: &Trouble, audience: Audience) -> String {
         Cause::AtMaximum { wanted, max } => {
             format!("Its rules want {wanted} hosts, but its maximum is {max}.")
         }
-        Cause::BalancersFail { failure } => {
+        Cause::BalancersFail { balancers, failure } => {
             let run = failure.run.map(|run| format!(" in run {run}")).unwrap_or_default();
             format!(
-                "Its balancers did not take the list of members{run} ({}); this is repeated.",
+                "{} did not take the list of members{run} ({}); this is repeated.",
+                its_balancers(balancers),
                 failure.reason
             )
         }
+        Cause::BalancersLag { balancers, run } => {
+            format!("{} did not confirm the list of members yet: see run {run}.", its_balancers(balancers))
+        }
+        Cause::BalancersDiffer { balancers } => format!(
+            "{} reported other members again after a correction: find out what else changes that list.",
+            its_balancers(balancers)
+        ),
         Cause::AttachmentFails { host, why } => {
             format!("The load balancers of host `{host}` can't be changed ({why}); this is repeated.")
         }
@@ -520,4 +529,22 @@ fn outdated_object(object: &PackObject) -> String {
         _ => "is from an earlier release",
     };
     format!("{kind} `{name}` {why}, and lacks changes of the pack `{pack}`: {}", fields.join(", "))
+}
+
+/// The subject of a sentence about some balancers of a cluster.
+fn its_balancers(balancers: &[BalancerId]) -> String {
+    let places = balancers.iter().filter_map(|id| match id {
+        BalancerId::Host(host) => Some(format!("on `{host}`")),
+        BalancerId::Target(Target::Selected(selector)) => Some(format!("on {selector}")),
+        BalancerId::Target(Target::Cluster) => Some("on its own hosts".to_string()),
+        BalancerId::Target(Target::Nowhere) => Some("without a target".to_string()),
+        BalancerId::Target(_) | BalancerId::All => None,
+    });
+    let places: Vec<String> = places.collect();
+    match places.len() {
+        0 => "Its balancers".to_string(),
+        1 => format!("Its balancer {}", places[0]),
+        2..=NAMES_SHOWN_MAX => format!("Its balancers {}", places.join(" and ")),
+        count => format!("Its balancer {} and {} more", places[0], count - 1),
+    }
 }

@@ -1,3 +1,4 @@
+pub mod balancers;
 pub(super) mod demand;
 pub(super) mod load;
 pub(super) mod machine;

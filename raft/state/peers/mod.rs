@@ -330,6 +330,7 @@ impl State {
             self.forget_due_runs(&trigger, usize::MAX);
         }
         self.disown_machines();
+        crate::scaling::service::balancers::forget_all_lists(self);
         self.forget_backups();
         self.globals.is_paused = false;
         // Runs that were not finished when the backup was made may have ended since. They must not be carried out again.

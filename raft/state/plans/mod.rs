@@ -64,6 +64,7 @@ impl State {
                     alerts.entry(trigger).or_default().raised.push((*id, Arc::clone(alert)));
                 }
                 Operation::EndAlert { trigger, id } => alerts.entry(trigger).or_default().ended.push(*id),
+                Operation::Balancers(changes) => crate::scaling::service::balancers::apply(self, changes),
             }
         }
         for (trigger, changes) in alerts {

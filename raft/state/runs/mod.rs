@@ -397,6 +397,7 @@ impl State {
         self.close_plans(id);
         self.release_projects(id);
         self.leave_machines(id);
+        crate::scaling::service::balancers::run_ended(self, id);
         self.notify_after(id);
     }
 

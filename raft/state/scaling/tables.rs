@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, LazyLock};
 
 use rscaler_command::PolicyReadings;
+use rscaler_model::balancers::BalancerRecord;
 use rscaler_model::level::{SCALING, TAGS};
 use rscaler_model::{
     Application, Cordon, Elapsed, FailedSubnet, Load, Machine, MachineFacts, Name, RecordedKeys, RunId,
@@ -16,7 +17,7 @@ use super::releases::Releases;
 use super::releases::pins::Pins;
 use super::releases::shelf::Shelved;
 use super::service::Host;
-use super::service::balancers::Balancing;
+use super::service::balancers::frozen::Balancing;
 use crate::storage::prefix;
 use crate::storage::table::Table;
 use crate::storage::topic::tables;
@@ -51,7 +52,9 @@ tables! {
         /// The last results of the expressions of each cluster and its policy.
         readings: Table<Name, PolicyReadings> = Table::new(prefix::POLICY_READINGS),
         releases: Table<Name, Releases> = Table::new(prefix::RELEASES),
-        /// Clusters that have balancers.
+        /// By the cluster, and a hash of the balancer's id.
+        balancers: Table<(Name, u64), BalancerRecord> = Table::new(prefix::BALANCERS),
+        /// What earlier releases have told all balancers of a cluster. The first plan replaces it with rows of the table above.
         balancing: Table<Name, Balancing> = Table::new(prefix::BALANCING),
         /// For each machine profile, the last tokens that no machine should have any more, with the names of their nodes.
         retired_tokens: Table<Name, VecDeque<(String, Name)>> = Table::new(prefix::RETIRED_TOKENS),

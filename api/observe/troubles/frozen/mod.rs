@@ -22,7 +22,10 @@ pub fn is_needed(state: &State) -> bool {
 /// The leader's part of a plan, in commands that older peers know.
 pub fn plan_as_evaluations(state: &State, mut changes: Vec<PlannedChange>) -> Vec<Command> {
     changes.retain(|change| {
-        let (Operation::RaiseAlert { trigger, .. } | Operation::EndAlert { trigger, .. }) = &change.operation;
+        let (Operation::RaiseAlert { trigger, .. } | Operation::EndAlert { trigger, .. }) = &change.operation
+        else {
+            return false;
+        };
         match BuiltIn::named(trigger) {
             // The leader only ends the alerts of removed peers.
             Some(BuiltIn::SamplesLost | BuiltIn::PeerUnwell) => {
@@ -56,7 +59,10 @@ pub(super) fn report_as_evaluations(state: &State, peer: PeerId, report: PeerRep
 fn evaluations(state: &State, changes: Vec<PlannedChange>) -> Vec<Command> {
     let mut by_trigger = BTreeMap::new();
     for change in changes {
-        let (Operation::RaiseAlert { trigger, .. } | Operation::EndAlert { trigger, .. }) = &change.operation;
+        let (Operation::RaiseAlert { trigger, .. } | Operation::EndAlert { trigger, .. }) = &change.operation
+        else {
+            continue;
+        };
         let evaluation = by_trigger.entry(trigger.clone()).or_insert_with(|| Evaluation {
             rule: (Kind::Trigger, trigger.clone()),
             version: (0, 0),
@@ -71,6 +77,7 @@ fn evaluations(state: &State, changes: Vec<PlannedChange>) -> Vec<Command> {
                 evaluation.present.push((id, alert));
             }
             Operation::EndAlert { id, .. } => evaluation.absent.push(id),
+            _ => {}
         }
     }
     by_trigger

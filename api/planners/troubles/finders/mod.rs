@@ -1,6 +1,7 @@
 //! Each finder declares its inputs, and turns them into troubles. A cause has exactly one finder.
 
 pub mod backups;
+pub mod balancers;
 pub mod objects;
 pub mod peers;
 pub mod readings;

@@ -28,6 +28,7 @@ pub struct Service {
     pub failed_expressions: Vec<(Purpose, String)>,
     pub unmatched_expressions: Vec<UnmatchedExpression>,
     pub balancing_failure: Option<ScalingFailure>,
+    pub balancers: Vec<super::balancers::Balancer>,
     pub is_all_unhealthy: bool,
     /// A host that the balancers list although it is out of service.
     pub fallback: Option<Name>,
@@ -229,13 +230,14 @@ fn rule_without_data(cluster: &Cluster) -> Option<Cause> {
 }
 
 fn of_balancers_and_provider(cluster: &Cluster) -> impl Iterator<Item = Cause> {
-    let balancers = cluster.service.balancing_failure.clone().map(|failure| Cause::BalancersFail { failure });
+    let balancers =
+        super::balancers::find(&cluster.service.balancers, cluster.service.balancing_failure.as_ref());
     let attachment = cluster.machines.iter().find_map(|it| {
         Some(Cause::AttachmentFails { why: it.attachment_failure.clone()?, host: it.host.clone() })
     });
     // A machine that is set up waits only if its provider can't be asked about it.
     let wait = cluster.machines.iter().filter(|it| it.is_set_up).find_map(|it| it.wait.clone());
-    [balancers, attachment, wait.map(|(why, _)| Cause::ProviderFails { why })].into_iter().flatten()
+    balancers.into_iter().chain(attachment).chain(wait.map(|(why, _)| Cause::ProviderFails { why }))
 }
 
 /// The first matching host, and a summary of all matching hosts.

@@ -68,6 +68,7 @@ pub(crate) fn rows() -> Vec<Entry> {
     step.excused = 1;
     step.is_evidence = true;
     let others = [
+        row("balancer", prefix::BALANCERS, (name("web"), 7u64), balancer()),
         row("host-in-a-batch", prefix::HOSTS, name("web01"), Host { turn, stranding, ..Host::default() }),
         row("quiet-host", prefix::QUIET_HOSTS, name("web01"), at),
         row("run-with-a-rollout", prefix::RUNS, RunId(7), rollout),
@@ -83,4 +84,19 @@ pub(crate) fn rows() -> Vec<Entry> {
         row("policy-readings-with-signs", prefix::POLICY_READINGS, name("web"), readings),
     ];
     hosts.chain(others).chain(crate::scaling::golden::rows()).collect()
+}
+
+fn balancer() -> balancers::BalancerRecord {
+    let last = ScalingFailure { run: Some(RunId(6)), reason: "why".to_string() };
+    balancers::BalancerRecord {
+        sent: [(name("web01"), "10.0.0.1".to_string())].into(),
+        run: Some(RunId(7)),
+        defers_drain: true,
+        failure: Some(balancers::RepeatedFailure { last, at: Elapsed(300), count: 2 }),
+        confirmed: Some([name("web02")].into()),
+        listed: [name("web03")].into(),
+        draining: [(name("web04"), Some(RunId(5)))].into(),
+        drain_runs: [RunId(5)].into(),
+        ..balancers::BalancerRecord::new(balancers::BalancerId::Host(name("lb")), Timestamp(1))
+    }
 }

@@ -43,8 +43,7 @@ impl State {
 
     /// Keeps a new node out of the balancers until it is healthy, if they have others.
     pub(crate) fn await_first_reading(&mut self, cluster: &Name, node: &Name) {
-        let confirmed = self.scaling.balancing.get(cluster).and_then(|row| row.confirmed.as_ref());
-        if self.acts_on_health(cluster) && confirmed.is_some_and(|members| !members.is_empty()) {
+        if self.acts_on_health(cluster) && super::balancers::has_members(self, cluster) {
             let now = self.globals.clock.wall;
             self.scaling.change_host(node, |host| host.doubt = Some((Doubt::New, now)));
         }

@@ -293,9 +293,9 @@ impl State {
             }
         }
         if self.service_of(cluster).balancers.is_empty() {
-            self.scaling.balancing.remove(cluster);
+            balancers::delete_records(self, cluster);
         } else if before.balancers != after.balancers {
-            self.change_balancing(cluster, |row| row.sent = None);
+            balancers::frozen::entries_edited(self, cluster);
         }
     }
 }

@@ -41,12 +41,13 @@ pub(crate) fn cordon(driver: &mut Driver, node: &str, seconds: Option<u64>) {
 }
 
 /// Reports a reading of a counter that logs in to a node.
-fn log_in(driver: &mut Driver, node: &str, counter_name: &str, answers: bool) {
+pub(crate) fn log_in(driver: &mut Driver, node: &str, counter_name: &str, answers: bool) {
     let source =
         CounterSource::Ssh(SshCounter { script: Value::Inline("nproc".to_string()), parse: Parse::Number });
+    let clusters = vec![ClusterSelector::Named(driver.state.node(&name(node)).unwrap().cluster.clone())];
     driver.put(
         counter_name,
-        Spec::Counter(Counter { source, ..counter(10).get::<Counter>().unwrap().clone() }.into()),
+        Spec::Counter(Counter { source, clusters, ..counter(10).get::<Counter>().unwrap().clone() }.into()),
     );
     driver.pass(1000);
     let report = CheckReport {

@@ -1,5 +1,4 @@
-//! Gives the members of a cluster to its `balancers`. They always get the whole list, one run at a time, until a run
-//! with the present list has succeeded. So no kind of change can get lost, and none has to be undone.
+//! Before [`level::PLANS`], `apply` gave the members of a cluster to all its `balancers` in one run.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -9,9 +8,10 @@ use serde::{Deserialize, Serialize};
 use crate::runs::plans::Planned;
 use crate::tasks::shorten;
 use crate::{Notice, State};
+use rscaler_decide::observed_balancers::Handover;
 use rscaler_model::{
-    Cause, Elapsed, MachineStage, Name, OnFailure, PlanId, Run, RunId, RunState, Scaling, ScalingFailure,
-    Scope, Step, Target, TaskState, stored,
+    Cause, Elapsed, MachineStage, Name, OnFailure, PlanId, RunId, RunState, Scaling, ScalingFailure, Scope,
+    Step, Target, TaskState, level, stored,
 };
 use rscaler_util::backoff;
 
@@ -48,52 +48,28 @@ pub(crate) struct Sending {
     pub(crate) steps: Vec<(PlanId, Vec<Name>)>,
 }
 
+/// How far these rules have come with a cluster. `None` once the planner has taken over.
+pub(super) fn handover(state: &State, cluster: &Name) -> Option<Handover> {
+    let row = state.scaling.balancing.get(cluster)?;
+    if row.run.and_then(|run| state.run(run)).is_some_and(|run| run.state == RunState::Running) {
+        return Some(Handover::Running);
+    }
+    let (wanted, _) = state.wanted_sending(cluster);
+    let is_current = row.run.is_none() && row.failure.is_none() && row.sent == Some(wanted);
+    Some(if is_current { Handover::Current } else { Handover::Outdated })
+}
+
+/// Called when the `balancers` of a cluster were edited.
+pub(crate) fn entries_edited(state: &mut State, cluster: &Name) {
+    if state.level_in_log() < level::PLANS || state.scaling.balancing.contains(cluster) {
+        state.change_balancing(cluster, |row| row.sent = None);
+    }
+}
+
 impl State {
-    /// Why the balancers of a cluster don't have its present members.
-    pub fn balancing_failure(&self, cluster: &Name) -> Option<&ScalingFailure> {
-        self.scaling.balancing.get(cluster)?.failure.as_ref()
-    }
-
-    /// The members with their host names.
-    fn addresses_of(&self, cluster: &Name) -> BTreeMap<Name, String> {
-        let members = self.members_of(cluster).into_iter();
-        members.filter_map(|name| Some((name.clone(), self.node(name)?.hostname.clone()))).collect()
-    }
-
-    /// The variable `RSCALER_MEMBERS` for a step with this action. A person who runs a balancer's action for its cluster gets it, too.
-    pub(crate) fn members_for(&self, run: &Run, action: Option<&Name>) -> Option<String> {
-        let cluster = run.scope.cluster.as_ref()?;
-        let lines = |members: &BTreeMap<Name, String>| {
-            members.iter().map(|(node, hostname)| format!("{node} {hostname}")).collect::<Vec<_>>().join("\n")
-        };
-        let own = self.scaling.balancing.get(cluster).filter(|row| row.run == Some(run.id));
-        if let Some(sent) = own.and_then(|row| row.sent.as_ref()) {
-            return Some(lines(&sent.members));
-        }
-        let of_policy = self.policy_of(cluster).into_iter().flat_map(|(_, policy)| &policy.balancers);
-        let is_balancer = self
-            .service_of(cluster)
-            .balancers
-            .iter()
-            .chain(of_policy)
-            .any(|step| action.is_some() && step.named() == action);
-        is_balancer.then(|| lines(&self.addresses_of(cluster)))
-    }
-
-    /// Whether a balancer may still send requests to a node.
-    pub(crate) fn is_listed(&self, cluster: &Name, node: &Name) -> bool {
-        self.scaling.balancing.get(cluster).is_some_and(|row| row.listed.contains(node))
-    }
-
-    /// Whether a node gets no requests, because the balancers know only others.
-    pub(crate) fn is_unlisted(&self, cluster: &Name, node: &Name) -> bool {
-        let confirmed = self.scaling.balancing.get(cluster).and_then(|row| row.confirmed.as_ref());
-        confirmed.is_some_and(|members| !members.contains(node))
-    }
-
     /// Takes the result of the last run, and begins another if that is needed. Returns whether it has.
     pub(crate) fn tell_balancers(&mut self, cluster: &Name) -> bool {
-        if self.service_of(cluster).balancers.is_empty() {
+        if self.level_in_log() >= level::PLANS || self.service_of(cluster).balancers.is_empty() {
             return false;
         }
         if let Some(run) = self.scaling.balancing.get(cluster).and_then(|row| row.run) {
@@ -106,10 +82,7 @@ impl State {
                 ),
             }
         }
-        let members = self.addresses_of(cluster);
-        let mut steps = self.plan_steps(&self.steps_of_balancers(cluster), None).unwrap_or_default();
-        steps.retain(|step| *step.target() != Target::Cluster || !members.is_empty());
-        let wanted = Sending { members, steps: steps.iter().map(|step| self.reach_of(step)).collect() };
+        let (wanted, steps) = self.wanted_sending(cluster);
         let is_sent = self.scaling.balancing.get(cluster).is_some_and(|row| {
             let is_due = row.failure.is_some() && row.not_before <= self.globals.clock.elapsed;
             row.sent.as_ref() == Some(&wanted) && !is_due
@@ -133,6 +106,14 @@ impl State {
             }
         }
         false
+    }
+
+    fn wanted_sending(&self, cluster: &Name) -> (Sending, Vec<Planned>) {
+        let members = self.addresses_of(cluster);
+        let mut steps = self.plan_steps(&self.steps_of_balancers(cluster), None).unwrap_or_default();
+        steps.retain(|step| *step.target() != Target::Cluster || !members.is_empty());
+        let wanted = Sending { members, steps: steps.iter().map(|step| self.reach_of(step)).collect() };
+        (wanted, steps)
     }
 
     /// A balancer that is down must not keep the list from the others. Steps on the same nodes may depend on each other.
@@ -193,7 +174,7 @@ impl State {
         }
     }
 
-    pub(crate) fn change_balancing(&mut self, cluster: &Name, change: impl FnOnce(&mut Balancing)) {
+    fn change_balancing(&mut self, cluster: &Name, change: impl FnOnce(&mut Balancing)) {
         let mut row = self.scaling.balancing.get(cluster).map(|row| (**row).clone()).unwrap_or_default();
         change(&mut row);
         self.scaling.balancing.insert(cluster.clone(), row);

@@ -1,0 +1,52 @@
+//! The balancers of a cluster as its planner sees them. These types are not stored.
+#![allow(missing_docs, reason = "most comments would only repeat a field's name")]
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use rscaler_model::balancers::{BalancerHost, BalancerRecord, Members};
+use rscaler_model::{Action, Name, Step, Timestamp};
+
+/// The most hosts of a cluster's balancers that are watched, and told, one by one. Each needs its own copy of the list.
+pub const HOSTS_MAX: usize = 32;
+
+#[derive(Clone, Debug, Default)]
+pub struct Balancers {
+    /// For [`rscaler_model::balancers::BalancerChanges::version`].
+    pub version: [u8; 32],
+    pub entries: Vec<Entry>,
+    /// The first [`HOSTS_MAX`] hosts of the entries, beginning with the smallest targets.
+    pub hosts: BTreeMap<Name, BalancerHost>,
+    pub members: Members,
+    pub records: Vec<Arc<BalancerRecord>>,
+    /// Set after an upgrade, until the planner has taken over.
+    pub handover: Option<Handover>,
+}
+
+#[derive(Clone, Debug)]
+pub struct Entry {
+    pub step: Step,
+    pub action: Arc<Action>,
+    /// A digest of the step without its target, of its action, and of the files, secrets and projects that these use.
+    pub content: [u8; 32],
+    /// The hosts of its target, each with a digest of its identity and address.
+    pub hosts: BTreeMap<Name, [u8; 32]>,
+    /// By host, if a counter reads the balancer.
+    pub readings: BTreeMap<Name, ServerReading>,
+}
+
+/// The servers that a balancer has reported.
+#[derive(Clone, Debug)]
+pub struct ServerReading {
+    pub at: Timestamp,
+    pub servers: BTreeSet<String>,
+}
+
+/// The state of the single run with which an earlier release told all balancers.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Handover {
+    Running,
+    /// It succeeded with the present members and entries.
+    Current,
+    Outdated,
+}

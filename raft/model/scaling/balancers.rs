@@ -1,0 +1,168 @@
+//! What each load balancer of a cluster was told, and the changes that the planner makes to that.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use crate::{Elapsed, Name, RunId, ScalingFailure, Target, Timestamp, stored};
+
+/// An action that declares this parameter is run with `list` to set the members, and then with `drain` to wait for old requests.
+pub const PHASE_PARAMETER: &str = "rscaler_phase";
+
+/// The address of each member.
+pub type Members = BTreeMap<Name, String>;
+
+/// The entries of a cluster's `balancers` that share a run. Each such balancer gets one list at a time.
+#[stored(variants = 3)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum BalancerId {
+    /// The entries that act on this host.
+    Host(Name),
+    /// The entries with this target, which can't be split by host.
+    Target(Target),
+    /// All entries, because one depends on an entry with another target.
+    All,
+}
+
+/// What a balancer was told, and what it has confirmed.
+#[stored(fields = 12)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct BalancerRecord {
+    /// The balancer.
+    pub id: BalancerId,
+    /// Only the planner reads this.
+    pub baseline: Baseline,
+    /// The list of the last run.
+    pub sent: Members,
+    /// That run, until it ends.
+    pub run: Option<RunId>,
+    /// When that run began or, if it is over, ended.
+    pub since: Timestamp,
+    /// Whether that run leaves the wait for old requests to a further run.
+    pub defers_drain: bool,
+    /// Set from a failed run until one succeeds.
+    pub failure: Option<RepeatedFailure>,
+    /// The members in the last run that succeeded, and in those that partly succeeded since. `None` before the first success.
+    pub confirmed: Option<BTreeSet<Name>>,
+    /// The hosts to which it may send new requests.
+    pub listed: BTreeSet<Name>,
+    /// The hosts that have left its list, and may still answer old requests. Each has the run that waits for these, if one does.
+    pub draining: BTreeMap<Name, Option<RunId>>,
+    /// The open runs that wait for old requests.
+    pub drain_runs: BTreeSet<RunId>,
+    /// Set from a failure of such a run until no host drains.
+    pub drain_failure: Option<RepeatedFailure>,
+}
+
+impl BalancerRecord {
+    /// A balancer that was never told anything.
+    pub fn new(id: BalancerId, since: Timestamp) -> BalancerRecord {
+        BalancerRecord {
+            id,
+            baseline: Baseline::default(),
+            sent: Members::new(),
+            run: None,
+            since,
+            defers_drain: false,
+            failure: None,
+            confirmed: None,
+            listed: BTreeSet::new(),
+            draining: BTreeMap::new(),
+            drain_runs: BTreeSet::new(),
+            drain_failure: None,
+        }
+    }
+}
+
+/// Runs that failed in a row.
+#[stored(fields = 3)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct RepeatedFailure {
+    /// Why the last one failed.
+    pub last: ScalingFailure,
+    /// When it failed.
+    pub at: Elapsed,
+    /// How many failed.
+    pub count: u32,
+}
+
+/// The balancer as the planner last saw it. If it differs now, it may have lost its list.
+#[stored(fields = 4)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Baseline {
+    /// A digest of its entries, their actions and files, and the identities of its hosts. A restore clears it.
+    pub configuration: Option<[u8; 32]>,
+    /// Of a large target, this has only the first hosts.
+    pub hosts: BTreeMap<Name, BalancerHost>,
+    /// Whether a reading has ever shown exactly the members. If not, the action may name its servers in another way.
+    pub has_matched: bool,
+    /// How often it got the list again since a reading last matched.
+    pub corrections: u32,
+}
+
+/// What rscaler has learned about the host of a balancer.
+#[stored(fields = 3)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct BalancerHost {
+    /// A digest of its recorded host keys.
+    pub keys: Option<[u8; 32]>,
+    /// When it booted, by its own clock.
+    pub booted: Option<Timestamp>,
+    /// Whether its last reading got no answer.
+    pub is_unreachable: bool,
+}
+
+/// The changes of one cluster's balancers. They are stored together, so that a new record can succeed an old one without a gap.
+#[stored(fields = 3)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct BalancerChanges {
+    /// The cluster.
+    pub cluster: Name,
+    /// A digest of its `balancers` and their actions. Nothing is stored if they were edited since.
+    pub version: [u8; 32],
+    /// In the order in which they are applied.
+    pub changes: Vec<(BalancerId, BalancerChange)>,
+}
+
+/// A change of one balancer. Entries are named by their positions in `balancers`.
+#[stored(variants = 4, fields = 4)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum BalancerChange {
+    /// Begins a run with the cluster's members as they are when this is applied.
+    Tell {
+        /// The steps of the run.
+        entries: Vec<u32>,
+        /// Those that get `list` for [`PHASE_PARAMETER`].
+        phased: Vec<u32>,
+        /// Replaces the stored one.
+        baseline: Baseline,
+        /// Why it is told.
+        reason: TellReason,
+    },
+    /// Begins a run in which these entries wait for old requests.
+    Drain(Vec<u32>),
+    /// Replaces the baseline, and begins no run.
+    Note(Baseline),
+    /// Deletes the record, because the cluster no longer has this balancer.
+    Forget,
+}
+
+/// Why a balancer gets the list.
+#[stored(variants = 7)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum TellReason {
+    /// It was never told.
+    New,
+    /// The members or their addresses have changed.
+    Members,
+    /// The last run failed.
+    Retry,
+    /// Its configuration or a host key has changed.
+    Changed,
+    /// Its host has rebooted, or answers again.
+    Returned,
+    /// The control plane was restored from a backup.
+    Restored,
+    /// A reading shows other members.
+    Differs,
+}

@@ -1,0 +1,168 @@
+//! Records what each balancer of a cluster knows. The cluster's planner decides when a balancer is told.
+//!
+//! ```text
+//!            a run with the host begins         a run without it succeeds           old requests have ended
+//! no requests ------------------------> listed -------------------------> draining ------------------------> no requests
+//! ```
+//!
+//! If an action waits for old requests itself, its success ends both states.
+
+#[cfg(test)]
+mod balancers_test;
+pub(crate) mod frozen;
+mod observe;
+mod runs;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use rscaler_model::balancers::{BalancerId, BalancerRecord, Members};
+use rscaler_model::{Kind, MachineStage, Name, Run, ScalingFailure};
+
+pub(crate) use self::observe::observe;
+pub(crate) use self::runs::{apply, run_ended};
+use crate::{Notice, State};
+
+/// What the balancers of a cluster were told.
+pub fn records<'a>(
+    state: &'a State,
+    cluster: &Name,
+) -> impl Iterator<Item = &'a Arc<BalancerRecord>> + use<'a> {
+    let keys = (cluster.clone(), 0)..=(cluster.clone(), u64::MAX);
+    state.scaling.balancers.range(keys).map(|(_, record)| record)
+}
+
+/// What the queries need of a record. Until the planner takes over after an upgrade, one row stands for all balancers.
+struct Listing<'a> {
+    confirmed: Option<&'a BTreeSet<Name>>,
+    listed: &'a BTreeSet<Name>,
+    failure: Option<&'a ScalingFailure>,
+}
+
+fn listings<'a>(state: &'a State, cluster: &Name) -> impl Iterator<Item = Listing<'a>> + use<'a> {
+    let joint = state.scaling.balancing.get(cluster).map(|row| Listing {
+        confirmed: row.confirmed.as_ref(),
+        listed: &row.listed,
+        failure: row.failure.as_ref(),
+    });
+    let separate = records(state, cluster).map(|record| Listing {
+        confirmed: record.confirmed.as_ref(),
+        listed: &record.listed,
+        failure: record.failure.as_ref().or(record.drain_failure.as_ref()).map(|failure| &failure.last),
+    });
+    separate.chain(joint)
+}
+
+/// Whether any balancer has accepted a list that is not empty.
+pub(crate) fn has_members(state: &State, cluster: &Name) -> bool {
+    listings(state, cluster).filter_map(|it| it.confirmed).any(|members| !members.is_empty())
+}
+
+impl State {
+    /// Why a balancer of a cluster does not have its present members.
+    pub fn balancing_failure(&self, cluster: &Name) -> Option<&ScalingFailure> {
+        listings(self, cluster).find_map(|it| it.failure)
+    }
+
+    /// Whether a node may still get requests from a balancer, or be answering them.
+    pub(crate) fn is_listed(&self, cluster: &Name, node: &Name) -> bool {
+        listings(self, cluster).any(|it| it.listed.contains(node))
+            || records(self, cluster).any(|record| record.draining.contains_key(node))
+    }
+
+    /// Whether a node lacks its share of the requests. A failing balancer counts only if no balancer has the node.
+    pub(crate) fn is_unlisted(&self, cluster: &Name, node: &Name) -> bool {
+        let mut is_in_any = false;
+        let mut is_missing = false;
+        for listing in listings(self, cluster) {
+            match listing.confirmed {
+                Some(members) if members.contains(node) => is_in_any = true,
+                Some(_) if listing.failure.is_none() => return true,
+                Some(_) => is_missing = true,
+                None => {}
+            }
+        }
+        is_missing && !is_in_any
+    }
+
+    fn addresses_of(&self, cluster: &Name) -> Members {
+        let members = self.members_of(cluster).into_iter();
+        members.filter_map(|name| Some((name.clone(), self.node(name)?.hostname.clone()))).collect()
+    }
+
+    /// The variable `RSCALER_MEMBERS` for a step with this action. A person who runs a balancer's action for its cluster gets it, too.
+    pub(crate) fn members_for(&self, run: &Run, action: Option<&Name>) -> Option<String> {
+        let cluster = run.scope.cluster.as_ref()?;
+        if let Some(record) = runs::record_of(self, run) {
+            return Some(lines(&record.sent));
+        }
+        let joint = self.scaling.balancing.get(cluster).filter(|row| row.run == Some(run.id));
+        if let Some(sent) = joint.and_then(|row| row.sent.as_ref()) {
+            return Some(lines(&sent.members));
+        }
+        let action = action?;
+        let of_policy = self.policy_of(cluster).into_iter().flat_map(|(_, policy)| &policy.balancers);
+        let mut entries = self.service_of(cluster).balancers.iter().chain(of_policy);
+        entries.any(|step| step.named() == Some(action)).then(|| lines(&self.addresses_of(cluster)))
+    }
+}
+
+fn lines(members: &Members) -> String {
+    members.iter().map(|(node, hostname)| format!("{node} {hostname}")).collect::<Vec<_>>().join("\n")
+}
+
+fn key(cluster: &Name, id: &BalancerId) -> (Name, u64) {
+    let digest = rscaler_codec::fingerprint(id);
+    (cluster.clone(), u64::from_be_bytes(std::array::from_fn(|at| digest[at])))
+}
+
+fn store(state: &mut State, cluster: &Name, record: BalancerRecord) {
+    let before = state.scaling.balancers.insert(key(cluster, &record.id), record);
+    record_replaced(state, cluster, before);
+}
+
+fn forget(state: &mut State, cluster: &Name, id: &BalancerId) {
+    let before = state.scaling.balancers.remove(&key(cluster, id));
+    record_replaced(state, cluster, before);
+}
+
+/// A leaving machine may have had work until its last balancer let go of it. Only a later reading can show that it is idle.
+fn record_replaced(state: &mut State, cluster: &Name, before: Option<Arc<BalancerRecord>>) {
+    let now = state.clock().wall;
+    for node in before.iter().flat_map(|record| record.listed.iter().chain(record.draining.keys())) {
+        let is_leaving = state.machine(node).is_some_and(|machine| machine.stage == MachineStage::Leaving);
+        if is_leaving && !state.is_listed(cluster, node) {
+            state.scaling.change_host(node, |host| host.leaving.unlisted_at = Some(now));
+        }
+    }
+    state.notify(Notice::Scaling(cluster.clone()));
+}
+
+/// Called when a cluster has no balancers.
+pub(crate) fn delete_records(state: &mut State, cluster: &Name) {
+    state.scaling.balancing.remove(cluster);
+    for record in records(state, cluster).cloned().collect::<Vec<_>>() {
+        forget(state, cluster, &record.id);
+    }
+}
+
+/// Records that the balancers of a cluster may list any of its hosts. The planner then tells each of them again.
+pub(crate) fn forget_lists(state: &mut State, cluster: &Name) {
+    let nodes: Vec<Name> = state.nodes_of(cluster).cloned().collect();
+    for mut record in records(state, cluster).map(|it| BalancerRecord::clone(it)).collect::<Vec<_>>() {
+        record.baseline.configuration = None;
+        record.listed.extend(nodes.iter().cloned());
+        store(state, cluster, record);
+    }
+    if let Some(joint) = state.scaling.balancing.get_mut(cluster) {
+        joint.sent = None;
+        joint.listed.extend(nodes);
+    }
+}
+
+/// Called by a restore, because the balancers may have got other lists since the backup.
+pub(crate) fn forget_all_lists(state: &mut State) {
+    for cluster in state.objects_of(Kind::Cluster).map(|(name, _)| name.clone()).collect::<Vec<_>>() {
+        forget_lists(state, &cluster);
+    }
+}

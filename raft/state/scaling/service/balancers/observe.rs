@@ -1,0 +1,150 @@
+//! Collects what the planner needs to know about the balancers of a cluster.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use rscaler_codec::fingerprint;
+use rscaler_decide::observed_balancers::{Balancers, Entry, HOSTS_MAX, ServerReading};
+use rscaler_labels::NAME;
+use rscaler_model::balancers::BalancerHost;
+use rscaler_model::{
+    Argument, Credential, Kind, Name, ObjectContent, References, RunId, SeriesId, Step, Target, Timestamp,
+};
+use rscaler_series::labelled::PLACE;
+
+use super::{frozen, records};
+use crate::State;
+use crate::runs::plans::Planned;
+
+pub(crate) fn observe(state: &State, cluster: &Name) -> Balancers {
+    let steps = state.service_of(cluster).balancers;
+    if steps.is_empty() {
+        return Balancers::default();
+    }
+    let planned = state.plan_steps(steps, None).unwrap_or_default();
+    let mut entries: Vec<Entry> =
+        steps.iter().zip(&planned).map(|(step, planned)| entry(state, cluster, step, planned)).collect();
+    let hosts = watched_hosts(state, &entries);
+    for entry in &mut entries {
+        let Some(Argument::Text(backend)) = entry.step.options.with.get("backend") else { continue };
+        for host in hosts.keys().filter(|host| entry.hosts.contains_key(*host)) {
+            entry.readings.extend(haproxy_servers(state, host, backend).map(|it| (host.clone(), it)));
+        }
+    }
+    Balancers {
+        version: version(state, cluster),
+        entries,
+        hosts,
+        members: state.addresses_of(cluster),
+        records: records(state, cluster).cloned().collect(),
+        handover: frozen::handover(state, cluster),
+    }
+}
+
+/// A digest of a cluster's entries and their actions.
+pub(super) fn version(state: &State, cluster: &Name) -> [u8; 32] {
+    let steps = state.service_of(cluster).balancers;
+    let actions: Vec<_> =
+        steps.iter().map(|step| state.objects.plans_of_actions().get(step.named()?)).collect();
+    fingerprint(&(steps, actions))
+}
+
+fn entry(state: &State, cluster: &Name, step: &Step, planned: &Planned) -> Entry {
+    let names = match &step.target {
+        Target::Named(host) => vec![host.clone()],
+        Target::These(hosts) => hosts.clone(),
+        Target::Selected(selector) => state.select(selector),
+        Target::Cluster => {
+            state.nodes_of(cluster).filter(|it| state.serves_in(RunId(0), it)).cloned().collect()
+        }
+        _ => Vec::new(),
+    };
+    let mut hosts = BTreeMap::new();
+    for name in names {
+        let uid = state.object(Kind::Node, &name).map(|object| object.meta.uid);
+        let identity = fingerprint(&(&name, uid, state.host_path(&name)));
+        hosts.insert(name, identity);
+    }
+    Entry {
+        step: step.clone(),
+        action: Arc::clone(planned.action()),
+        content: content(state, step, planned),
+        hosts,
+        readings: BTreeMap::new(),
+    }
+}
+
+fn content(state: &State, step: &Step, planned: &Planned) -> [u8; 32] {
+    let mut references = References::default();
+    planned.action().refer(&mut references);
+    for argument in step.options.with.values() {
+        if let Argument::Hidden(Credential::Secret(secret)) = argument {
+            references.add("/with", Kind::Secret, secret);
+        }
+    }
+    let mut objects = Vec::new();
+    let mut projects = Vec::new();
+    for ((kind, name), _) in &references.found {
+        objects.push(state.object(*kind, name).map(|object| (object.meta.uid, object.meta.version)));
+        if *kind == Kind::Project {
+            projects.push(state.current_version(name).map(|version| version.number));
+        }
+    }
+    fingerprint(&(planned.plan(), &step.options, step.on_failure, objects, projects))
+}
+
+fn watched_hosts(state: &State, entries: &[Entry]) -> BTreeMap<Name, BalancerHost> {
+    let mut entries: Vec<&Entry> = entries.iter().collect();
+    entries.sort_by_key(|entry| entry.hosts.len());
+    let mut hosts = BTreeMap::new();
+    for name in entries.into_iter().flat_map(|entry| entry.hosts.keys()) {
+        if hosts.len() == HOSTS_MAX {
+            break;
+        }
+        hosts.entry(name.clone()).or_insert_with(|| host(state, name));
+    }
+    hosts
+}
+
+fn host(state: &State, name: &Name) -> BalancerHost {
+    let keys = state.host_keys(name);
+    // Exporters for other machines may be read through this host, so always take the same series.
+    let series = series_of(state, name, "node_boot_time_seconds").into_iter();
+    let booted = series.filter_map(|id| state.series.latest(id)).find(|(_, seconds)| seconds.is_finite());
+    BalancerHost {
+        keys: (!keys.is_empty()).then(|| fingerprint(&keys)),
+        booted: booted.map(|(_, seconds)| Timestamp((seconds * 1000.0) as i64)),
+        is_unreachable: state.is_silent(name),
+    }
+}
+
+/// The servers of a backend in its last reading. HAProxy reports a backend after its servers, so a truncated reading does not count.
+fn haproxy_servers(state: &State, host: &Name, backend: &str) -> Option<ServerReading> {
+    // A quota may have kept out the series of a new server.
+    if state.checks_of(host).any(|(_, check)| check.full_at(state.clock().wall).is_some()) {
+        return None;
+    }
+    let mut backends = series_of(state, host, "haproxy_backend_status");
+    backends.retain(|id| label(state, *id, "proxy") == Some(backend));
+    let at = backends.into_iter().filter_map(|id| state.series.live_at(id)).max()?;
+    let mut servers = series_of(state, host, "haproxy_server_status");
+    servers.retain(|id| label(state, *id, "proxy") == Some(backend) && state.series.live_at(*id) >= Some(at));
+    let servers = servers.into_iter().filter_map(|id| label(state, id, "server")).map(str::to_string);
+    Some(ServerReading { at: Timestamp(at), servers: servers.collect() })
+}
+
+fn series_of(state: &State, host: &Name, metric: &str) -> Vec<SeriesId> {
+    let postings = state.series.postings();
+    let mut series = Vec::new();
+    if let Some(of_metric) = postings.list(NAME, metric)
+        && let Some(of_host) = postings.list(PLACE, host.as_str())
+    {
+        postings.intersect(of_metric, &[of_host], SeriesId(0), usize::MAX, &mut series);
+    }
+    series
+}
+
+fn label<'a>(state: &'a State, id: SeriesId, name: &str) -> Option<&'a str> {
+    let mut labels = state.series.key(id)?.parts().labels();
+    labels.find(|(label, _)| *label == name).map(|(_, value)| value)
+}
