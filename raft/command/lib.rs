@@ -12,6 +12,7 @@ pub mod plans;
 mod projects;
 mod readings;
 mod reports;
+pub mod restore;
 mod rules;
 mod runs;
 mod scaling;
@@ -543,6 +544,9 @@ pub enum Command {
         /// The host, unless the activity is for the whole cluster.
         node: Option<Name>,
     },
+    /// Stores what a provider has told a restored control plane about its machines.
+    #[since(level::PLANS)]
+    NoteProvider(restore::ProviderAnswer),
 }
 
 impl Command {

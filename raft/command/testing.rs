@@ -324,7 +324,34 @@ variants!(pub commands: Command {
     }),
     Command::NotePeer { .. } => Command::NotePeer { peer: PeerId(3), report: peer_reports().remove(0) },
     Command::RecordActivityAt { .. } => Command::RecordActivityAt { activity: Activity::Backup, cluster: name("web"), node: Some(name("web01")) },
+    Command::NoteProvider(_) => Command::NoteProvider(provider_answer()),
 });
+
+fn provider_answer() -> crate::restore::ProviderAnswer {
+    use crate::restore::{Comparison, Difference, LaunchedMachine, ProviderAnswer};
+    let launched = LaunchedMachine {
+        node: name("web-3"),
+        cluster: name("web"),
+        deploy: name("add"),
+        hostname: "10.0.0.3".to_string(),
+        port: Some(22),
+        instance: "i-3".to_string(),
+        token: "token".to_string(),
+        details: "t3.small".to_string(),
+        started: Some(Timestamp(7)),
+        registered: Vec::new(),
+        host_keys: vec!["key".to_string()],
+    };
+    let differences = vec![
+        Difference::Gone("i-1".to_string()),
+        Difference::Moved("i-2".to_string(), "10.0.0.2".to_string()),
+        Difference::Launched(Box::new(launched)),
+    ];
+    ProviderAnswer {
+        source: rscaler_model::MachineSource::Demo,
+        comparison: Comparison::Differs(differences),
+    }
+}
 
 variants!(premises: Premise {
     Premise::Object { .. } => Premise::Object { kind: Kind::Node, name: name("web01"), uid: 7 },

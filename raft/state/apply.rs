@@ -140,6 +140,7 @@ impl State {
             }
             Command::NoteFollow { cluster, version, report } => self.note_follow(cluster, *version, report),
             Command::ReadPolicy(readings) => self.take_policy_readings(readings),
+            Command::NoteProvider(answer) => crate::ownership::inquiries::note_provider(self, index, answer),
             Command::ReclaimMachines { forget } => self.reclaim_machines(origin, *forget),
             Command::ReplaceNode(node) => self.replace_by_hand(origin, node),
             Command::Renew { cluster, change } => self.change_renewal(origin, cluster, *change),

@@ -28,6 +28,7 @@
 //! | log entries before the last snapshot, for peers that lag a little | [`LOG_BYTES_KEPT`], and at most 20,000 entries |
 
 use rscaler_command::plans::{PeerReport, Plan};
+use rscaler_command::restore::ProviderAnswer;
 use rscaler_command::{Change, Command, FieldError, Rejection, RejectionKind, What};
 pub use rscaler_model::{ACTION_BYTES_MAX, STEPS_MAX};
 use rscaler_model::{Action, File, KIB, MIB, Spec};
@@ -134,6 +135,7 @@ pub fn check(command: &Command) -> Result<(), Rejection> {
         Command::NoteFollow { report, .. } => {
             over("", "a report", rscaler_codec::size_plain(report), rscaler_model::FollowReport::BYTES_MAX)
         }
+        Command::NoteProvider(answer) => over("", "an answer", rscaler_codec::size_plain(answer), ProviderAnswer::BYTES_MAX),
         Command::Plan(plan) => return check_plan(plan),
         Command::NotePeer { report, .. } => over("", "a report", rscaler_codec::size_plain(report), PeerReport::BYTES_MAX),
         Command::StartJob(start) => over("", "the start of a job", rscaler_codec::size_plain(start), 64 * KIB),

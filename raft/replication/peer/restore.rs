@@ -95,6 +95,9 @@ async fn restore_into(
         if setup.config.feature_level >= level::BELONGINGS {
             state.remember_original(&original.to_string());
         }
+        if setup.config.feature_level >= level::PLANS {
+            rscaler_state::ownership::await_providers(&mut state);
+        }
         state
     };
     let key = certificate::generate_key()?;

@@ -37,6 +37,7 @@ impl State {
             return Err(Rejection::stale("the cluster has changed"));
         }
         self.follow.reports.insert(cluster.clone(), report.clone());
+        crate::ownership::inquiries::note_inventory(self, cluster, report);
         self.notify(Notice::Scaling(cluster.clone()));
         Ok(Reply::Done)
     }

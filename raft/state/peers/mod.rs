@@ -363,6 +363,10 @@ impl State {
         self.set_wall(wall.max(self.globals.clock.wall));
         self.want_key_above(newest_key);
         self.record_change_of_keys(origin);
+        // The entries that the survivor lacks may have launched and deleted machines.
+        if self.level_in_log() >= rscaler_model::level::PLANS {
+            crate::ownership::await_providers(self);
+        }
         Ok(Reply::Done)
     }
 

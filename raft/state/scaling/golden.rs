@@ -39,8 +39,12 @@ pub(super) fn rows() -> Vec<Entry> {
     let kept =
         Kept { name: name("app"), object, is_deleted: true, was_name_taken: false, at, until, belongings };
     let disowned = Disowned { node_uid: 9, row: testing::machine().into() };
-    let owners =
-        Owners { disowned: vec!["a".to_string()], reclaimed: vec!["b".to_string()], has_own_machines: true };
+    let owners = Owners {
+        disowned: vec!["a".to_string()],
+        reclaimed: vec!["b".to_string()],
+        has_own_machines: true,
+        ..Owners::default()
+    };
     vec![
         row("belongings", prefix::BELONGINGS, 3_u64, kept),
         row("shelved-release", prefix::SHELVED_RELEASES, RunId(7), shelved),

@@ -50,6 +50,7 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
         | Command::Renew { .. }
         | Command::ReplaceNode(_)
         | Command::ReclaimMachines { .. }
+        | Command::NoteProvider(_)
         | Command::Cordon { .. }
         | Command::Uncordon(_)
         | Command::HoldDesired { .. }

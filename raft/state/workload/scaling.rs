@@ -79,6 +79,12 @@ impl Workload<'_> {
         let note = Command::NoteFollow { cluster: name("web"), version, report: Box::default() };
         self.apply("a cluster that follows nothing has no report", note).unwrap_err();
         self.apply("there is no machine to reclaim", Command::ReclaimMachines { forget: false }).unwrap();
+        let comparison = rscaler_command::restore::Comparison::Equal;
+        let answer = rscaler_command::restore::ProviderAnswer {
+            source: rscaler_model::MachineSource::Demo,
+            comparison,
+        };
+        self.apply("no cluster waits for a provider", Command::NoteProvider(answer)).unwrap_err();
         let rename = Command::RenamePeer { peer: rscaler_model::PeerId(1), name: name("restored") };
         self.apply("a peer is renamed", rename).unwrap();
         self.configure("a scaling policy is deleted", vec![delete(Kind::ScalingPolicy, "web")]);

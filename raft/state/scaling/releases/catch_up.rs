@@ -50,6 +50,8 @@ impl State {
     pub(crate) fn await_releases(&mut self, cluster: &Name, node: &Name) {
         if self.has_rotation()
             && !self.releases_of(cluster).is_empty()
+            // A host that has joined since the backup may have a later release.
+            && !crate::ownership::awaits_provider(self, cluster)
             && !self.service_of(cluster).balancers.is_empty()
         {
             self.scaling.change_host(node, |host| host.backlog = Some(Backlog::default()));

@@ -4,10 +4,19 @@
 //! nodes stay as if people had added them. Only a person can tell that the original is gone, and let this one *reclaim* them. From
 //! then on it also goes by the original's id, so no machine has to be marked anew, and the rights at the provider still fit.
 
+mod differences;
+pub(crate) mod inquiries;
+
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+pub use self::differences::{UNKNOWN_RUN, dismissed_instances, is_name_used, known_machines};
+use self::inquiries::Inquiries;
+pub use self::inquiries::{
+    Inquiry, Wait, asks_about_others, await_providers, awaits_provider, doubtful_pools, ends_wait,
+    inquired_owners, inquiries, wait_of,
+};
 use super::tables::MachineRow;
 use crate::history::NewFact;
 use crate::{Notice, State};
@@ -28,6 +37,8 @@ pub(crate) struct Owners {
     pub(crate) reclaimed: Vec<String>,
     /// Whether it had ordered machines under its own id before it reclaimed others.
     pub(crate) has_own_machines: bool,
+    #[since(level::PLANS)]
+    pub(crate) inquiries: Inquiries,
 }
 
 /// A machine as the backup had it.
@@ -37,11 +48,6 @@ pub(crate) struct Disowned {
     /// Tells its node from a later one of the same name.
     pub(crate) node_uid: u64,
     pub(crate) row: MachineRow,
-}
-
-/// Whether the hosts of a restored cluster are still those of the backup. Such a cluster sends no list and deletes nothing.
-pub fn awaits_provider(state: &State, cluster: &Name) -> bool {
-    !state.disowned_nodes_of(cluster).is_empty()
 }
 
 impl State {
@@ -74,6 +80,11 @@ impl State {
 
     /// `None` if a person has deleted or moved the node since, or has deleted the profile that is needed to delete the machine.
     pub fn disowned_machine(&self, node: &Name) -> Option<&Arc<Machine>> {
+        if inquiries::has_abandoned(self) { None } else { self.backed_up_machine(node) }
+    }
+
+    /// Like [`State::disowned_machine`], even if the machine was given up.
+    fn backed_up_machine(&self, node: &Name) -> Option<&Arc<Machine>> {
         let disowned = self.scaling.disowned.get(node)?;
         let machine = &disowned.row.machine;
         let is_same = self.object(Kind::Node, node)?.meta.uid == disowned.node_uid
@@ -98,6 +109,7 @@ impl State {
         }
         // An older peer could not read these rows, so it must not join.
         self.remember_level(level::BELONGINGS);
+        inquiries::drop_abandoned(self);
         let mut disowned = self.machine_owners(original);
         disowned.extend(self.owners().disowned);
         disowned.truncate(OWNERS_MAX);
@@ -129,17 +141,28 @@ impl State {
     /// Takes the disowned machines back or, with `forget`, leaves them to others for good.
     pub(crate) fn reclaim_machines(&mut self, origin: &Origin, forget: bool) -> Outcome {
         let Owners { disowned, .. } = self.owners();
+        if forget {
+            inquiries::give_up(self);
+        }
         if disowned.is_empty() {
             return Ok(Reply::Done);
         }
-        let mut owners = Owners::default();
+        if !forget {
+            inquiries::ask_again(self);
+        }
+        let mut owners = Owners { inquiries: self.owners().inquiries, ..Owners::default() };
         if !forget {
             owners.reclaimed = disowned;
             owners.has_own_machines = !self.scaling.machines.is_empty();
         }
         self.scaling.owners.insert((), owners);
+        let is_asking = !inquiries(self).is_empty();
         for node in self.scaling.disowned.iter().map(|(node, _)| node.clone()).collect::<Vec<_>>() {
             let is_valid = self.disowned_machine(&node).is_some();
+            // The comparison with its provider still needs the row.
+            if !is_valid && is_asking {
+                continue;
+            }
             let Some(disowned) = self.scaling.disowned.remove(&node).filter(|_| is_valid) else { continue };
             if !forget {
                 self.reclaim(&node, &disowned.row);

@@ -1,0 +1,159 @@
+//! Stores what has happened to the machines of a provider since the backup.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::{Disowned, Inquiry, asks_about_others};
+use crate::State;
+use crate::history::NewFact;
+use crate::scaling::tables::MachineRow;
+use crate::tasks::shorten;
+use rscaler_command::restore::{Difference, LaunchedMachine, ProviderAnswer};
+use rscaler_command::{Change, Expect, Rejection};
+use rscaler_model::{
+    ActionKind, Actor, Application, Elapsed, FactType, Kind, Machine, MachineFacts, MachineSource,
+    MachineStage, Name, Node, RunId, Spec,
+};
+
+/// The [`Machine::made_by`] of a machine that was launched since the backup. No run has this id.
+pub const UNKNOWN_RUN: RunId = RunId(0);
+
+/// The machines of this control plane, and the disowned ones.
+pub fn known_machines(state: &State) -> impl Iterator<Item = (&Name, &Arc<Machine>)> {
+    let disowned =
+        state.scaling.disowned.iter().filter_map(|(node, _)| Some((node, state.backed_up_machine(node)?)));
+    state.machines().chain(disowned)
+}
+
+/// The ids of the disowned machines whose hosts a person has deleted or moved. They must not come back.
+pub fn dismissed_instances(state: &State) -> BTreeSet<&str> {
+    let dismissed = state.scaling.disowned.iter().filter(|(node, _)| state.backed_up_machine(node).is_none());
+    dismissed.filter_map(|(_, it)| it.row.machine.instance.as_deref()).collect()
+}
+
+/// Whether a host or a dismissed machine has this name.
+pub fn is_name_used(state: &State, name: &Name) -> bool {
+    state.node(name).is_some() || state.scaling.disowned.contains(name)
+}
+
+/// Stops at the first difference that can't be stored.
+pub(super) fn apply(
+    state: &mut State,
+    index: u64,
+    source: &MachineSource,
+    inquiry: &mut Inquiry,
+    differences: &[Difference],
+) -> Result<(), Rejection> {
+    for difference in differences.iter().take(ProviderAnswer::DIFFERENCES_MAX) {
+        match difference {
+            Difference::Gone(instance) => {
+                if let Some(node) = node_of(state, source, instance) {
+                    remove(state, &node);
+                }
+            }
+            Difference::Moved(instance, hostname) => {
+                if let Some(node) = node_of(state, source, instance) {
+                    state.move_node(index, &node, hostname);
+                }
+            }
+            Difference::Launched(found) if node_of(state, source, &found.instance).is_some() => {}
+            Difference::Launched(found) => {
+                let node_uid = put_node(state, index, found)?;
+                inquiry.clusters.insert(found.cluster.clone());
+                let row = row_of(state, source, found);
+                if inquiry.is_reclaimed {
+                    state.reclaim(&found.node, &row);
+                } else if asks_about_others(state) {
+                    state.scaling.disowned.insert(found.node.clone(), Disowned { node_uid, row });
+                }
+            }
+        }
+    }
+    Ok(())
+}
+
+fn node_of(state: &State, source: &MachineSource, instance: &str) -> Option<Name> {
+    known_machines(state)
+        .find(|(_, it)| it.source == *source && it.instance.as_deref() == Some(instance))
+        .map(|(node, _)| node.clone())
+}
+
+/// Runs no steps of a `remove-node` action: the original has done that, and the name may be another machine's by now.
+fn remove(state: &mut State, node: &Name) {
+    if let Some(disowned) = state.scaling.disowned.remove(node)
+        && state.machine(node).is_none()
+    {
+        // With its row, the host goes like that of any machine, and an inventory that lags does not bring it back.
+        state.reclaim(node, &disowned.row);
+    }
+    let reason = "it was deleted since the backup, or never came into service";
+    state.forget_machine(node, NewFact::new(FactType::MachineGone).reason(reason));
+}
+
+/// Creates the host of a machine, unless a person or an inventory has added it. Returns its uid.
+fn put_node(state: &mut State, index: u64, found: &LaunchedMachine) -> Result<u64, Rejection> {
+    let name = &found.node;
+    let is_another =
+        state.node(name).is_some_and(|it| it.hostname != found.hostname || it.cluster != found.cluster);
+    if is_another || state.machine(name).or(state.backed_up_machine(name)).is_some() {
+        return Err(Rejection::conflict(format!("the name `{name}` is taken")));
+    }
+    if state.node(name).is_none() {
+        let action =
+            state.action(&found.deploy).ok_or_else(|| Rejection::not_found("action", &found.deploy))?;
+        let ActionKind::DeployNode(deploy) = &action.kind else {
+            return Err(Rejection::stale("the deploy-node action has changed"));
+        };
+        let node = Node {
+            cluster: found.cluster.clone(),
+            hostname: found.hostname.clone(),
+            port: found.port,
+            ssh_profile: Some(deploy.ssh_profile.clone()),
+            jvms: deploy.jvms.clone(),
+            peer_labels: action.peer_labels.clone(),
+        };
+        let change = Change::Put {
+            name: name.clone(),
+            spec: Spec::Node(node),
+            labels: deploy.labels.clone(),
+            description: String::new(),
+            expect: Expect::Any,
+        };
+        state.configure_untold(index, &[change])?;
+        state.scaling.change_host(name, |host| host.backlog = None);
+        if !found.host_keys.is_empty() {
+            state.set_host_keys(&Actor::System.into(), name, &found.host_keys)?;
+        }
+        state.record(Actor::System, NewFact::new(FactType::HostInService).host(name));
+    }
+    state.object(Kind::Node, name).map(|it| it.meta.uid).ok_or_else(|| Rejection::not_found("node", name))
+}
+
+fn row_of(state: &State, source: &MachineSource, found: &LaunchedMachine) -> MachineRow {
+    let now = state.globals.clock.wall;
+    let created = found.started.map_or(now, |started| started.min(now));
+    // The original has given it the backup's releases or later ones, so it must not catch up.
+    let release = state.scaling.releases.get(&found.cluster).map_or(0, |row| row.count);
+    let machine = Machine {
+        cluster: found.cluster.clone(),
+        source: source.clone(),
+        stage: MachineStage::InService,
+        since: created,
+        created,
+        made_by: UNKNOWN_RUN,
+        run: None,
+        token: Some(shorten(&found.token, Machine::TEXT_BYTES_MAX)),
+        instance: Some(shorten(&found.instance, Machine::TEXT_BYTES_MAX)),
+        details: shorten(&found.details, Machine::TEXT_BYTES_MAX),
+        failures: 0,
+        not_before: Elapsed(0),
+        unreachable: None,
+        unreached_by: BTreeSet::new(),
+        impaired: false,
+        replace: None,
+        facts: None,
+        application: Application { release, ..Application::default() },
+    };
+    let facts = MachineFacts { registered: Some(found.registered.clone()), ..MachineFacts::default() };
+    MachineRow { facts: Some(Arc::new(facts)), ..machine.into() }
+}

@@ -1,0 +1,291 @@
+//! A backup has the hosts of its own time. So a restored cluster waits until its provider has said which hosts exist now.
+//!
+//! ```text
+//! restore or recover --> unanswered --(the machines are equal)--> answered
+//!                            ^----------------(reclaim)--------------'
+//! ```
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Owners, differences};
+use crate::scaling::service::Absence;
+use crate::tasks::shorten;
+use crate::{Notice, State};
+use rscaler_command::restore::{Comparison, ProviderAnswer};
+use rscaler_command::{Outcome, Rejection, Reply};
+use rscaler_model::{
+    ActionKind, Cluster, FollowReport, Kind, MachineProfile, MachineSource, Name, Scaling, Supply, Timestamp,
+    level, stored,
+};
+
+/// The longest wait for the first health readings of the hosts that a provider has added.
+const FIRST_READINGS_MAX: Duration = Duration::from_secs(120);
+
+/// What a restored control plane has to ask, and what was answered.
+#[stored(fields = 4)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Inquiries {
+    pub(crate) providers: BTreeMap<MachineSource, Inquiry>,
+    /// The clusters whose inventory or tag has not been read yet.
+    pub(crate) inventories: BTreeSet<Name>,
+    /// When each cluster got its last answer.
+    pub(crate) answered: BTreeMap<Name, Timestamp>,
+    /// The owners whose machines a person gave up before the providers were asked about them.
+    pub(crate) abandoned: Vec<String>,
+}
+
+/// The question to one provider.
+#[stored(fields = 4)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Inquiry {
+    /// The clusters that get machines from it.
+    pub clusters: BTreeSet<Name>,
+    /// Whether the state has caught up with it.
+    pub is_answered: bool,
+    /// Whether a person has reclaimed its machines.
+    pub is_reclaimed: bool,
+    /// Why the last comparison failed.
+    pub failure: Option<String>,
+}
+
+/// What a restored cluster waits for.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Wait<'a> {
+    /// The list of this provider's machines. With the reason, if asking has failed.
+    Provider(&'a MachineSource, Option<&'a str>),
+    /// A person: only the original control plane knew which hosts of this pool were in use.
+    Pool(&'a Name),
+    /// A reading of its inventory or its tag.
+    Inventory,
+    /// The first health readings of the hosts that were found. A list that is sent earlier would drop these hosts.
+    FirstReadings,
+}
+
+/// Whether the hosts of a restored cluster may still be those of the backup. Such a cluster sends no list and deletes nothing.
+pub fn awaits_provider(state: &State, cluster: &Name) -> bool {
+    wait_of(state, cluster).is_some()
+}
+
+/// The reason for [`awaits_provider`].
+pub fn wait_of<'a>(state: &'a State, cluster: &Name) -> Option<Wait<'a>> {
+    let all = &state.scaling.owners.get(&())?.inquiries;
+    for (source, inquiry) in &all.providers {
+        if inquiry.is_answered || !inquiry.clusters.contains(cluster) || !exists(state, source) {
+            continue;
+        }
+        match pool_of(state, source) {
+            Some(_) if state.service_of(cluster).balancers.is_empty() => {}
+            Some(pool) => return Some(Wait::Pool(pool)),
+            None => return Some(Wait::Provider(source, inquiry.failure.as_deref())),
+        }
+    }
+    if all.inventories.contains(cluster) && follows(state, cluster) {
+        return Some(Wait::Inventory);
+    }
+    let answered = *all.answered.get(cluster)?;
+    if state.globals.clock.wall.since(answered) >= FIRST_READINGS_MAX {
+        return None;
+    }
+    let is_untried = |node: &Name| {
+        state.object(Kind::Node, node).is_some_and(|it| it.meta.created <= answered)
+            && state.absences(node) == [Absence::Untried]
+    };
+    state.nodes_of(cluster).any(is_untried).then_some(Wait::FirstReadings)
+}
+
+/// The providers to ask. One that has answered is asked again until a person decides, because the original may still be at work.
+pub fn inquiries(state: &State) -> BTreeMap<&MachineSource, &Inquiry> {
+    let Some(owners) = state.scaling.owners.get(&()) else { return BTreeMap::new() };
+    let open =
+        owners.inquiries.providers.iter().filter(|(_, it)| !it.is_answered || !owners.disowned.is_empty());
+    open.filter(|(source, _)| exists(state, source) && pool_of(state, source).is_none()).collect()
+}
+
+/// The ids with which the machines in question are marked. `own` is the id of this control plane.
+pub fn inquired_owners(state: &State, own: &str) -> Vec<String> {
+    let Owners { disowned, inquiries, .. } = state.owners();
+    let originals = [disowned, inquiries.abandoned].concat();
+    if originals.is_empty() { state.machine_owners(own) } else { originals }
+}
+
+/// Whether the [`inquired_owners`] are other control planes, whose lists lack the machines of this one.
+pub fn asks_about_others(state: &State) -> bool {
+    has_abandoned(state) || !state.disowned_owners().is_empty()
+}
+
+/// For each pool that waits for a person, the hosts that count as free. The original may have taken them since the backup.
+pub fn doubtful_pools(state: &State) -> BTreeMap<Name, Vec<String>> {
+    let mut pools = BTreeMap::new();
+    for (source, inquiry) in &state.owners().inquiries.providers {
+        if !inquiry.is_answered
+            && let Some(pool) = pool_of(state, source)
+            && let Some(Supply::Pool { hosts, .. }) = state.machine_profile(pool).map(|it| &it.supply)
+        {
+            pools.insert(pool.clone(), state.free_hosts(hosts, None).into_iter().cloned().collect());
+        }
+    }
+    pools
+}
+
+/// Makes the clusters of a state that has lost entries wait for their providers. In a restore, this comes after
+/// [`State::remember_original`].
+pub fn await_providers(state: &mut State) {
+    let mut all = Inquiries { abandoned: state.owners().inquiries.abandoned, ..Inquiries::default() };
+    for (_, machine) in state.machines().chain(state.disowned_machines()) {
+        all.providers.entry(machine.source.clone()).or_default().clusters.insert(machine.cluster.clone());
+    }
+    for (cluster, _) in state.objects_of(Kind::Cluster) {
+        let action = state.policy_of(cluster).and_then(|(_, policy)| state.action(&policy.deploy));
+        if let Some(ActionKind::DeployNode(deploy)) = action.map(|it| &it.kind) {
+            all.providers.entry(deploy.source.clone()).or_default().clusters.insert(cluster.clone());
+        }
+        if follows(state, cluster) && state.is_managed(cluster) {
+            all.inventories.insert(cluster.clone());
+        }
+    }
+    if state.disowned_owners().is_empty() {
+        // There is nothing to reclaim, so no person could end the wait.
+        all.providers.retain(|source, _| pool_of(state, source).is_none());
+    }
+    if all != Inquiries::default() {
+        // An older peer would not wait, so it must not join.
+        state.remember_level(level::PLANS);
+        change(state, |inquiries| *inquiries = all);
+    }
+}
+
+/// Whether this report ends a cluster's wait for its inventory. Hosts that are kept in doubt may well be deleted ones.
+pub fn ends_wait(state: &State, cluster: &Name, report: &FollowReport) -> bool {
+    state.scaling.owners.get(&()).is_some_and(|it| it.inquiries.inventories.contains(cluster))
+        && report.failure.is_none()
+        && (report.doubt.is_none() || report.missing.is_empty())
+}
+
+pub(crate) fn note_inventory(state: &mut State, cluster: &Name, report: &FollowReport) {
+    if ends_wait(state, cluster, report) {
+        change(state, |all| _ = all.inventories.remove(cluster));
+        end_wait(state, cluster);
+    }
+}
+
+pub(crate) fn note_provider(state: &mut State, index: u64, answer: &ProviderAnswer) -> Outcome {
+    let source = &answer.source;
+    let Some(mut inquiry) = inquiries(state).remove(source).cloned() else {
+        return Err(Rejection::stale("no cluster waits for this provider"));
+    };
+    let failure = match &answer.comparison {
+        Comparison::Equal => {
+            inquiry.is_answered = true;
+            inquiry.clusters.iter().for_each(|cluster| end_wait(state, cluster));
+            None
+        }
+        Comparison::Differs(found) => {
+            // No list may go out between two parts of an answer.
+            inquiry.is_answered = false;
+            change(state, |all| all.answered.retain(|cluster, _| !inquiry.clusters.contains(cluster)));
+            differences::apply(state, index, source, &mut inquiry, found).err().map(|it| it.message)
+        }
+        Comparison::Failed(why) => Some(why.clone()),
+    };
+    inquiry.failure = failure.map(|why| shorten(&why, Scaling::REASON_BYTES_MAX));
+    inquiry.clusters.iter().for_each(|cluster| state.notify(Notice::Scaling(cluster.clone())));
+    change(state, |all| _ = all.providers.insert(source.clone(), inquiry));
+    if inquiries(state).is_empty() {
+        drop_abandoned(state);
+    }
+    Ok(Reply::Done)
+}
+
+/// Called before the disowned machines are reclaimed. The original may have worked until now, so each provider is asked again.
+pub(super) fn ask_again(state: &mut State) {
+    for (source, inquiry) in state.owners().inquiries.providers {
+        if pool_of(state, &source).is_some() {
+            close(state, &source);
+        } else {
+            let again = Inquiry { clusters: inquiry.clusters, is_reclaimed: true, ..Inquiry::default() };
+            change(state, |all| _ = all.providers.insert(source, again));
+        }
+    }
+}
+
+/// Called before the disowned machines are given up. This ends the wait for a provider that fails. One that was not asked yet is
+/// still asked once.
+pub(super) fn give_up(state: &mut State) {
+    let Owners { disowned, inquiries: before, .. } = state.owners();
+    for (source, inquiry) in before.providers {
+        if !inquiry.is_answered && (inquiry.failure.is_some() || pool_of(state, &source).is_some()) {
+            close(state, &source);
+        }
+    }
+    if inquiries(state).values().all(|it| it.is_answered) {
+        drop_abandoned(state);
+    } else {
+        change(state, |all| all.abandoned.extend(disowned));
+    }
+}
+
+/// Whether the disowned machines were given up, and are kept only for the comparison with their providers.
+pub(super) fn has_abandoned(state: &State) -> bool {
+    state.scaling.owners.get(&()).is_some_and(|it| !it.inquiries.abandoned.is_empty())
+}
+
+/// Deletes the rows that were kept after a person's decision only for the comparison.
+pub(super) fn drop_abandoned(state: &mut State) {
+    if state.disowned_owners().is_empty() {
+        for node in Vec::from_iter(state.scaling.disowned.iter().map(|(node, _)| node.clone())) {
+            state.scaling.disowned.remove(&node);
+        }
+    }
+    if has_abandoned(state) {
+        change(state, |all| all.abandoned.clear());
+    }
+}
+
+/// Stops waiting for a provider without an answer.
+fn close(state: &mut State, source: &MachineSource) {
+    let mut closed = None;
+    change(state, |all| closed = all.providers.remove(source));
+    for cluster in closed.unwrap_or_default().clusters {
+        state.notify(Notice::Scaling(cluster));
+    }
+}
+
+fn end_wait(state: &mut State, cluster: &Name) {
+    let now = state.globals.clock.wall;
+    let mut is_first = false;
+    change(state, |all| is_first = all.answered.insert(cluster.clone(), now).is_none());
+    // The backup's size is outdated, too. If the cluster has grown for a peak, only its rules may shrink it again.
+    let present = state.size_of(cluster).staying();
+    state.change_scaling(cluster, |row| {
+        // A size that was chosen after the last difference was found stands.
+        if is_first && present > row.desired {
+            row.desired = present;
+            row.grown = Some(now);
+            row.low = None;
+        }
+    });
+    crate::scaling::service::balancers::forget_lists(state, cluster);
+    state.notify(Notice::Scaling(cluster.clone()));
+}
+
+fn change(state: &mut State, change: impl FnOnce(&mut Inquiries)) {
+    let mut owners = state.owners();
+    change(&mut owners.inquiries);
+    state.scaling.owners.insert((), owners);
+}
+
+fn exists(state: &State, source: &MachineSource) -> bool {
+    source.profile().is_none_or(|(kind, name)| state.object(kind, name).is_some())
+}
+
+fn pool_of<'a>(state: &State, source: &'a MachineSource) -> Option<&'a Name> {
+    let MachineSource::Profile(name) = source else { return None };
+    state.machine_profile(name).is_some_and(MachineProfile::is_pool).then_some(name)
+}
+
+fn follows(state: &State, cluster: &Name) -> bool {
+    state.spec(Kind::Cluster, cluster).and_then(|spec| spec.get()).is_some_and(Cluster::follows)
+}
