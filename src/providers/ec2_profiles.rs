@@ -6,8 +6,10 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use rscaler_handle::Handle;
 use rscaler_model::{Credential, Ec2Profile, Kind, MachineSource, Name, Value};
+use rscaler_state::State;
 use rscaler_types::Ec2Policy;
 
+use crate::known::OwnerIds;
 use rscaler_cloud::Provider;
 use rscaler_ec2::policy::{InUse, policy};
 use rscaler_ec2::{Ec2, Texts};
@@ -17,6 +19,7 @@ use rscaler_ec2::{Ec2, Texts};
 pub(crate) struct Profiles {
     handle: Handle,
     control_plane: String,
+    owner_ids: OwnerIds,
     open: Mutex<HashMap<Name, (Origin, Arc<Ec2>)>>,
 }
 
@@ -31,7 +34,12 @@ struct Origin {
 impl Profiles {
     /// Reads the state of `handle`. `control_plane` marks instances as those of this control plane.
     pub(crate) fn new(handle: Handle, control_plane: String) -> Profiles {
-        Profiles { handle, control_plane, open: Mutex::default() }
+        Profiles { handle, control_plane, owner_ids: State::machine_owners, open: Mutex::default() }
+    }
+
+    /// The same profiles, for the instances of other owners.
+    pub(crate) fn with_owners(&self, owner_ids: OwnerIds) -> Profiles {
+        Profiles { owner_ids, ..Profiles::new(self.handle.clone(), self.control_plane.clone()) }
     }
 
     /// The provider of a profile.
@@ -70,7 +78,7 @@ impl Profiles {
                 state.object(kind, &name).map_or((0, 0), |object| (object.meta.uid, object.meta.version))
             };
             let versions = objects.into_iter().flatten().map(version).collect();
-            Some((profile, Origin { versions, owners: state.machine_owners(&self.control_plane) }))
+            Some((profile, Origin { versions, owners: (self.owner_ids)(state, &self.control_plane) }))
         });
         let (profile, origin) = found.ok_or_else(|| format!("there is no ec2-profile `{name}`"))?;
         if let Some((from, provider)) = self.open.lock().get(name)

@@ -4,7 +4,8 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use rscaler_command::MachineState;
-use rscaler_model::Timestamp;
+use rscaler_model::{Kind, MachineSource, Name, Timestamp};
+use rscaler_state::State;
 
 use rscaler_cloud::InstanceState;
 use rscaler_cloud::survey::{Health, Sight};
@@ -13,6 +14,8 @@ use rscaler_cloud::survey::{Health, Sight};
 #[derive(Clone, Default)]
 pub(super) struct Stored {
     pub(super) hostname: String,
+    /// See [`follows_list`].
+    pub(super) follows_list: bool,
     pub(super) is_impaired: bool,
     pub(super) is_unhealthy: bool,
 }
@@ -47,7 +50,8 @@ impl Doubts {
                 }
             }
             InstanceState::Running { hostname, .. } => {
-                if hostname != stored.hostname && is_lent(&hostname) && is_lent(&stored.hostname) {
+                let follows = stored.follows_list || is_lent(&hostname) && is_lent(&stored.hostname);
+                if hostname != stored.hostname && follows {
                     reports.push((MachineState::Moved, hostname));
                 }
                 if stored.is_impaired {
@@ -73,6 +77,15 @@ impl Doubts {
         }
         reports
     }
+}
+
+/// Whether a host takes any address that the script `list` prints. A person may have given an edited host its address, so that
+/// host keeps a DNS name for good, and an IP address for as long as it is reachable.
+pub(super) fn follows_list(state: &State, node: &Name, source: &MachineSource) -> bool {
+    let is_unedited = state.object(Kind::Node, node).is_some_and(|it| it.meta.version == 1);
+    let has_ip = state.node(node).is_some_and(|it| it.hostname.parse::<IpAddr>().is_ok());
+    matches!(source, MachineSource::Profile(_))
+        && (is_unedited || has_ip && state.has_unreachable_check(node))
 }
 
 /// Whether an instance loses this address when it is stopped: a public IPv4 address, or the name that EC2 makes of it. A node that
@@ -136,6 +149,13 @@ mod tests {
                 }
             }
         }
+    }
+
+    #[test]
+    fn a_scripts_machine_follows_a_new_private_address() {
+        let stored = Stored { hostname: "10.0.0.7".to_string(), follows_list: true, ..Stored::default() };
+        let reports = Doubts::default().judge(&stored, running("10.0.0.8"), None, Timestamp(0));
+        assert_eq!(reports, [(Moved, "10.0.0.8".to_string())]);
     }
 
     #[test]

@@ -12,6 +12,9 @@ use rscaler_cloud::{InstanceState, Provider};
 use rscaler_inventory::Targets;
 use rscaler_ssh::Pool;
 
+/// Finds the ids that mark the machines in question, given the id of this control plane.
+pub(crate) type OwnerIds = fn(&rscaler_state::State, &str) -> Vec<String>;
+
 /// The providers that this peer can use.
 pub struct Providers {
     #[cfg(feature = "aws")]
@@ -35,6 +38,17 @@ impl Providers {
             #[cfg(feature = "aws")]
             ec2: crate::ec2_profiles::Profiles::new(handle, control_plane),
             demo,
+        }
+    }
+
+    /// The same providers, for listing the machines of the control plane that was backed up.
+    pub(super) fn of_original(&self) -> Providers {
+        let owner_ids = rscaler_state::ownership::inquired_owners;
+        Providers {
+            profiles: Arc::new(self.profiles.with_owners(owner_ids)),
+            #[cfg(feature = "aws")]
+            ec2: self.ec2.with_owners(owner_ids),
+            demo: self.demo.clone(),
         }
     }
 

@@ -11,6 +11,7 @@ mod follow;
 mod judge;
 mod known;
 mod profile;
+pub mod restore;
 mod spot;
 pub mod sweep;
 

@@ -10,7 +10,7 @@ use futures::future::BoxFuture;
 use rscaler_command::{Command, MachineSeen, MachineState};
 use rscaler_handle::Handle;
 use rscaler_model::{Actor, Kind, MachineSource, MachineStage, Name, Timestamp};
-use rscaler_state::State;
+use rscaler_state::{State, ownership};
 use tokio::time::{Interval, MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
@@ -18,7 +18,7 @@ use tracing::warn;
 use super::Providers;
 use super::attachments::{self, Attachments};
 use super::follow;
-use super::judge::{Doubts, Stored};
+use super::judge::{Doubts, Stored, follows_list};
 use super::spot::{self, Notices};
 use rscaler_cloud::survey::{Sight, Survey, Watched};
 use rscaler_cloud::{InstanceState, OwnInstance, Provider, ProviderError};
@@ -115,6 +115,13 @@ impl Sweeper {
         });
         self.doubts.retain(|source, _| sources.contains(source));
         for source in sources {
+            // After a restore, the machines that were launched since the backup would look like orphans.
+            if self
+                .handle
+                .read(|state| ownership::inquiries(state).get(&source).is_some_and(|it| !it.is_answered))
+            {
+                continue;
+            }
             match self.providers.of(&source).await {
                 Ok(provider) => {
                     let now = self.handle.read(|state| state.clock().wall);
@@ -287,6 +294,7 @@ fn in_service(state: &State, source: &MachineSource) -> (Vec<Serving>, Vec<Watch
         let facts = state.machine_facts(node);
         let stored = Stored {
             hostname: state.node(node).map(|node| node.hostname.clone()).unwrap_or_default(),
+            follows_list: follows_list(state, node, source),
             is_impaired: machine.impaired,
             is_unhealthy: facts.is_some_and(|facts| facts.unhealthy),
         };

@@ -63,6 +63,7 @@ pub use exec::probe::Probe;
 pub use host_keys::HostKeys;
 pub use host_keys::HostKeysUnavailable;
 pub use host_keys::MemoryHostKeys;
+pub use keys::console::keys_on_console;
 pub use options::Options;
 pub use pool::{Pool, Urgency};
 pub use quote::word as shell_word;

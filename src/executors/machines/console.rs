@@ -6,8 +6,7 @@ use std::time::Duration;
 
 use rscaler_command::Command;
 use rscaler_model::{Actor, MachineSource};
-use rscaler_ssh::{Endpoint, HostKeyPolicy};
-use russh::keys::PublicKey;
+use rscaler_ssh::{Endpoint, HostKeyPolicy, keys_on_console};
 
 use super::polling::pause;
 use super::{Job, MachineExecutor};
@@ -30,7 +29,7 @@ impl MachineExecutor {
         let mut time = LOOK_PAUSE;
         let keys = loop {
             let console = job.ask(work, "read its console", || job.provider.console(instance)).await?;
-            if let Some(keys) = console.as_deref().and_then(host_keys) {
+            if let Some(keys) = console.as_deref().and_then(keys_on_console) {
                 break keys;
             }
             job.waits(work, "waiting", &format!("{place} no host keys yet, which `host_key: strict` needs"))
@@ -58,31 +57,5 @@ impl MachineExecutor {
         let command = Command::SetHostKeys { node: job.node.clone(), keys };
         let recorded = self.handle.submit(Actor::Peer(self.handle.local()), command).await;
         recorded.map(drop).map_err(|error| format!("its host keys can't be recorded: {error}"))
-    }
-}
-
-/// The keys in the last block that cloud-init has printed, if that is complete. Lines may begin with the time or a program's name.
-fn host_keys(console: &str) -> Option<Vec<String>> {
-    let (_, after) = console.rsplit_once("-----BEGIN SSH HOST KEY KEYS-----")?;
-    let (block, _) = after.split_once("-----END SSH HOST KEY KEYS-----")?;
-    let words: Vec<&str> = block.split_whitespace().collect();
-    let pairs = words.windows(2).map(|pair| pair.join(" "));
-    let keys: Vec<String> = pairs.filter(|pair| PublicKey::from_openssh(pair).is_ok()).collect();
-    (!keys.is_empty()).then_some(keys)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_keys_in_a_complete_block_count() {
-        let key = format!("ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI{}", "A".repeat(43));
-        let begun = format!(
-            "authorized: {key}\r\n-----BEGIN SSH HOST KEY KEYS-----\r\n[9.1] ec2: {key} root@web\r\n"
-        );
-        assert_eq!(host_keys(&begun), None);
-        let complete = begun + "ssh-rsa broken\r\n-----END SSH HOST KEY KEYS-----\r\n";
-        assert_eq!(host_keys(&complete), Some(vec![key]));
     }
 }

@@ -294,6 +294,9 @@ impl Running {
         let collecting = collectors.run(stops.collection.clone());
         services.start_plain("collectors", pause::after(&handle, &stops.collection, collecting));
 
+        let asking =
+            rscaler_providers::restore::run(handle.clone(), Arc::clone(&providers), stops.collection.clone());
+        services.start_plain("restore", asking);
         let sweeper = Sweeper::new(handle.clone(), Arc::clone(&providers));
         let sweeping = sweeper.run(stops.collection.clone());
         services.start_plain("sweeper", pause::after(&handle, &stops.collection, sweeping));

@@ -154,7 +154,9 @@ impl Round<'_> {
             ..FollowReport::default()
         });
         shorten(&mut report);
-        if report != *before {
+        if report != *before
+            || self.handle.read(|state| rscaler_state::ownership::ends_wait(state, self.name, &report))
+        {
             self.note(report).await;
         }
     }

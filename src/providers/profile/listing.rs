@@ -71,6 +71,8 @@ pub(super) struct Listed {
     pub(super) token: String,
     /// The `RSCALER_OWNER` with which `list` has printed it.
     pub(super) owner: String,
+    /// The `RSCALER_MACHINE` of its order, if `list` prints that.
+    pub(super) name: Option<Name>,
     state: Option<ListedState>,
     /// What `state` holds, if that is none of [`STATES`].
     unknown_state: Option<String>,
@@ -96,6 +98,7 @@ impl Listed {
             id: host.to_string(),
             token: token.to_string(),
             owner: String::new(),
+            name: None,
             state: None,
             unknown_state: None,
             address: Some(address.to_string()),
@@ -117,11 +120,6 @@ impl Listed {
     /// The id that `delete` gets. Stored machines have it as it was printed.
     pub(super) fn bare_id(&self) -> &str {
         bare(&self.id)
-    }
-
-    /// Whether its token has the form of those that rscaler makes.
-    pub(super) fn has_valid_token(&self) -> bool {
-        self.token.len() == 32 && self.token.bytes().all(|byte| byte.is_ascii_hexdigit())
     }
 
     pub(super) fn is_deleted(&self) -> bool {
@@ -161,6 +159,11 @@ impl Listed {
         let keys = self.host_keys.as_ref()?.join("\n");
         Some(format!("-----BEGIN SSH HOST KEY KEYS-----\n{keys}\n-----END SSH HOST KEY KEYS-----\n"))
     }
+}
+
+/// Whether a text has the form of the tokens that rscaler makes.
+pub(crate) fn is_token(text: &str) -> bool {
+    text.len() == 32 && text.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
 /// # Errors
@@ -282,6 +285,7 @@ fn machine(entry: &Value) -> Result<Listed, String> {
         id,
         token: word(&["token"])?.unwrap_or_default().to_lowercase(),
         owner: String::new(),
+        name: word(&["name"]).ok().flatten().and_then(|it| Name::new(&it).ok()),
         state,
         unknown_state,
         address: address.map(|(hostname, _)| hostname.to_string()),

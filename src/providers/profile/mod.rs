@@ -15,6 +15,7 @@ use rscaler_state::State;
 use rscaler_util::encodings::StrayMachine;
 
 use self::listing::Listed;
+pub(crate) use self::listing::is_token;
 pub(crate) use self::runner::Runner;
 use self::runner::{Call, Failure};
 use rscaler_cloud::survey::{Sight, Survey, Watched};
@@ -158,7 +159,7 @@ impl Profile {
                 .await
                 .map_err(|error| ProviderError::Unknown(error.to_string()))?;
             let is_new = |it: &&Listed| before.iter().all(|old| old.id != it.id);
-            let is_sure = |it: &&Listed| left == 0 || !it.token.is_empty() && !it.has_valid_token();
+            let is_sure = |it: &&Listed| left == 0 || !it.token.is_empty() && !is_token(&it.token);
             if let Some(stray) = self.strays(&all).into_iter().filter(is_new).find(is_sure) {
                 return Err(ProviderError::Refused(stray_reason(stray)));
             }
@@ -214,7 +215,7 @@ impl Profile {
                 instance: it.instance(),
                 token: it.token.clone(),
                 served: node.is_none(),
-                node: node.unwrap_or_else(|| self.name.clone()).to_string(),
+                node: node.or_else(|| it.name.clone()).unwrap_or_else(|| self.name.clone()).to_string(),
                 cluster: String::new(),
                 started: 0,
                 tags: BTreeMap::new(),

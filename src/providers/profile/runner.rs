@@ -8,10 +8,12 @@ use std::time::Duration;
 use ring::digest::{SHA256, digest};
 use rscaler_handle::Handle;
 use rscaler_model::{MIB, MachineProfile, Name, Value};
+use rscaler_state::State;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 
 use super::listing::Listed;
 use super::shared::Shared;
+use crate::known::OwnerIds;
 use rscaler_inventory::Targets;
 use rscaler_sandbox::{Confinement, Process, Script};
 use rscaler_ssh::exec::{CommandEnd, Fence, Request, Sudo};
@@ -27,6 +29,7 @@ const REASON_CHARS_MAX: usize = 300;
 pub(crate) struct Runner {
     pub(super) handle: Handle,
     control_plane: String,
+    owner_ids: OwnerIds,
     targets: Arc<Targets>,
     pool: Pool,
     pub(super) lists: Shared<Result<Vec<Listed>, String>>,
@@ -60,7 +63,20 @@ impl Runner {
         control_plane: String,
         (targets, pool): (Arc<Targets>, Pool),
     ) -> Runner {
-        Runner { handle, control_plane, targets, pool, lists: Shared::default() }
+        Runner {
+            handle,
+            control_plane,
+            owner_ids: State::machine_owners,
+            targets,
+            pool,
+            lists: Shared::default(),
+        }
+    }
+
+    /// A runner for the machines of other owners. It shares no list with this one.
+    pub(crate) fn with_owners(&self, owner_ids: OwnerIds) -> Runner {
+        let ssh = (Arc::clone(&self.targets), self.pool.clone());
+        Runner { owner_ids, ..Runner::new(self.handle.clone(), self.control_plane.clone(), ssh) }
     }
 
     /// Returns what the script has printed.
@@ -116,7 +132,7 @@ impl Runner {
     pub(super) fn owners(&self, profile: &Name) -> Vec<String> {
         let owner =
             |id: &String| hex::encode(&digest(&SHA256, format!("{id} {profile}").as_bytes()).as_ref()[..16]);
-        self.handle.read(|state| state.machine_owners(&self.control_plane)).iter().map(owner).collect()
+        self.handle.read(|state| (self.owner_ids)(state, &self.control_plane)).iter().map(owner).collect()
     }
 
     async fn on_node(&self, node: &Name, sudo: bool, mut request: Request) -> Ended {

@@ -4,6 +4,7 @@
 //! in memory. It is looked up by a hash of the key file and the passphrase.
 
 pub(super) mod certificates;
+pub(super) mod console;
 pub(super) mod key_file;
 pub(super) mod pem_ciphers;
 pub(super) mod wide_rsa;

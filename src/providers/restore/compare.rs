@@ -1,0 +1,230 @@
+//! Compares the machines of a restored state with those that their provider lists.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rscaler_cloud::{InstanceState, OwnInstance};
+use rscaler_command::restore::{Comparison, Difference, LaunchedMachine, ProviderAnswer};
+use rscaler_model::{ActionKind, Kind, Machine, MachineSource, MachineStage, Name, ReplaceReason, Timestamp};
+use rscaler_state::{State, ownership};
+
+use crate::judge::{follows_list, is_lent};
+
+/// A machine that its provider lists.
+#[derive(Clone)]
+pub(super) struct Existing {
+    pub(super) own: OwnInstance,
+    pub(super) state: InstanceState,
+}
+
+/// The answers of all providers.
+pub(super) struct Listings {
+    /// The lists say nothing about a machine that came into service after this time.
+    pub(super) asked: Timestamp,
+    pub(super) lists: BTreeMap<MachineSource, Result<Vec<Existing>, String>>,
+}
+
+/// The next thing to store about a provider. `None` if the state has it all.
+pub(super) fn compare(state: &State, source: &MachineSource, listings: &Listings) -> Option<Comparison> {
+    let inquiry = ownership::inquiries(state).remove(source)?;
+    let differences = match listings.lists.get(source)? {
+        Ok(list) => Comparer { state, source, listings, list }.differences(),
+        Err(why) => Err(why.clone()),
+    };
+    match differences {
+        Ok(found) if !found.is_empty() => Some(Comparison::Differs(found)),
+        _ if inquiry.is_answered => None,
+        Ok(_) => Some(Comparison::Equal),
+        Err(why) if inquiry.failure.as_ref() == Some(&why) => None,
+        Err(why) => Some(Comparison::Failed(why)),
+    }
+}
+
+struct Comparer<'a> {
+    state: &'a State,
+    source: &'a MachineSource,
+    listings: &'a Listings,
+    list: &'a [Existing],
+}
+
+impl Comparer<'_> {
+    /// Deleted machines go first, in a command of their own. Their names and addresses are then free, and their host keys are gone.
+    fn differences(&self) -> Result<Vec<Difference>, String> {
+        let mut changed = self.changed()?;
+        changed.truncate(ProviderAnswer::DIFFERENCES_MAX);
+        if changed.is_empty() { self.launched() } else { Ok(changed) }
+    }
+
+    fn is_script(&self) -> bool {
+        matches!(self.source, MachineSource::Profile(_))
+    }
+
+    fn changed(&self) -> Result<Vec<Difference>, String> {
+        let state = self.state;
+        let listed: BTreeMap<&String, &Existing> =
+            self.list.iter().map(|it| (&it.own.instance, it)).collect();
+        let is_of_others = ownership::asks_about_others(state);
+        let mut gone = Vec::new();
+        let mut moved = Vec::new();
+        for (node, machine) in ownership::known_machines(state).filter(|(_, it)| it.source == *self.source) {
+            let Some(instance) = &machine.instance else { continue };
+            let is_settled = machine.stage == MachineStage::InService && machine.since <= self.listings.asked;
+            if state.machine(node).is_some() && (is_of_others || !is_settled) {
+                continue;
+            }
+            match listed.get(instance) {
+                // A provider may not list a machine that people have stopped.
+                None if state.cordon(node).is_some() => {}
+                None if listed.is_empty() && state.is_reached(node) => {
+                    return Err(format!(
+                        "it lists no machine, but `{node}` answered its last check: are its credentials those of another account?"
+                    ));
+                }
+                None => gone.push(Difference::Gone(instance.clone())),
+                // Scripts don't tell whether a machine has served.
+                Some(found) if is_unfinished(machine) && !found.own.served && !self.is_script() => {
+                    gone.push(Difference::Gone(instance.clone()));
+                }
+                Some(Existing { state: InstanceState::Running { hostname, .. }, .. })
+                    if self.has_moved(node, hostname) =>
+                {
+                    moved.push(Difference::Moved(instance.clone(), hostname.clone()));
+                }
+                Some(_) => {}
+            }
+        }
+        gone.append(&mut moved);
+        Ok(gone)
+    }
+
+    fn has_moved(&self, node: &Name, listed: &str) -> bool {
+        let Some(host) = self.state.node(node).filter(|it| it.hostname != listed) else { return false };
+        follows_list(self.state, node, self.source) || is_lent(listed) && is_lent(&host.hostname)
+    }
+
+    /// The sweep deals with new machines that never served or don't run, once they are reclaimed.
+    fn launched(&self) -> Result<Vec<Difference>, String> {
+        let state = self.state;
+        let tokens: BTreeSet<&String> =
+            ownership::known_machines(state).filter_map(|(_, it)| it.token.as_ref()).collect();
+        let dismissed = ownership::dismissed_instances(state);
+        let mut names: BTreeSet<Name> =
+            ownership::known_machines(state).map(|(node, _)| node.clone()).collect();
+        let is_reclaimed = ownership::inquiries(state).get(self.source).is_some_and(|it| it.is_reclaimed);
+        // After `recover`, no person has agreed to take machines, so they only become hosts.
+        let takes_machines = is_reclaimed || ownership::asks_about_others(state);
+        let mut found = Vec::new();
+        for Existing { own, state: sight } in self.list {
+            let InstanceState::Running { hostname, port, .. } = sight else { continue };
+            let is_foreign = self.is_script() && !crate::profile::is_token(&own.token);
+            if !own.served
+                || is_foreign
+                || tokens.contains(&own.token)
+                || dismissed.contains(own.instance.as_str())
+            {
+                continue;
+            }
+            let host = self.host_at(hostname, *port, &names);
+            if host.is_some() && !takes_machines {
+                continue;
+            }
+            let Some(cluster) = self.cluster_of(own, hostname, host.as_ref())? else { continue };
+            let node = match host {
+                Some(host) if state.node(&host).is_some_and(|it| it.cluster == cluster) => host,
+                _ => self.free_name(own, &cluster, &names)?,
+            };
+            names.insert(node.clone());
+            found.push(Difference::Launched(Box::new(LaunchedMachine {
+                node,
+                deploy: self.deploy_action(&cluster)?,
+                cluster,
+                hostname: hostname.clone(),
+                port: *port,
+                instance: own.instance.clone(),
+                token: own.token.clone(),
+                details: String::new(),
+                started: (own.started > 0).then_some(Timestamp(own.started)),
+                registered: Vec::new(),
+                host_keys: Vec::new(),
+            })));
+            if found.len() == ProviderAnswer::DIFFERENCES_MAX {
+                break;
+            }
+        }
+        Ok(found)
+    }
+
+    /// The host without a machine that a person or an inventory has added for this address.
+    fn host_at(&self, hostname: &str, port: Option<u16>, taken: &BTreeSet<Name>) -> Option<Name> {
+        let mut free = self.state.nodes_at_host(hostname).filter(|name| !taken.contains(*name));
+        free.find(|name| self.state.node(name).is_some_and(|it| it.hostname == hostname && it.port == port))
+            .cloned()
+    }
+
+    /// `None` if the machine belongs to no cluster of this provider.
+    fn cluster_of(
+        &self,
+        own: &OwnInstance,
+        hostname: &str,
+        host: Option<&Name>,
+    ) -> Result<Option<Name>, String> {
+        if !self.is_script() {
+            return Ok(Name::new(&own.cluster)
+                .ok()
+                .filter(|it| self.state.object(Kind::Cluster, it).is_some()));
+        }
+        let inquiries = ownership::inquiries(self.state);
+        let mut possible = BTreeSet::new();
+        for (source, list) in &self.listings.lists {
+            if list.iter().flatten().any(|it| it.own.token == own.token) {
+                possible.extend(inquiries.get(source).into_iter().flat_map(|it| &it.clusters));
+            }
+        }
+        possible.retain(|it| self.state.object(Kind::Cluster, it).is_some());
+        let of_host = host.and_then(|it| self.state.node(it)).map(|it| &it.cluster);
+        let of_name = possible.iter().copied().find(|it| is_name_in(&own.node, it));
+        let cluster = match of_host.or(of_name) {
+            None if possible.len() > 1 => {
+                return Err(format!(
+                    "the cluster of the machine at {hostname} is not known: add it as a host, or let `list` print its `name`"
+                ));
+            }
+            known => known.or(possible.first().copied()),
+        };
+        Ok(cluster
+            .filter(|it| inquiries.get(self.source).is_some_and(|own| own.clusters.contains(*it)))
+            .cloned())
+    }
+
+    /// The name that the original gave it, if that is known and free.
+    fn free_name(&self, own: &OwnInstance, cluster: &Name, taken: &BTreeSet<Name>) -> Result<Name, String> {
+        let original = Name::new(&own.node).ok().filter(|it| is_name_in(it.as_str(), cluster));
+        let numbered = (1_u32..).map_while(|number| Name::new(&format!("{cluster}-{number}")).ok());
+        let mut names = original.into_iter().chain(numbered);
+        names
+            .find(|name| !taken.contains(name) && !ownership::is_name_used(self.state, name))
+            .ok_or_else(|| format!("the name of cluster `{cluster}` is too long for names of hosts"))
+    }
+
+    fn deploy_action(&self, cluster: &Name) -> Result<Name, String> {
+        let state = self.state;
+        let of_policy = state.policy_of(cluster).map(|(_, policy)| &policy.deploy);
+        let mut actions = of_policy.into_iter().chain(state.objects_of(Kind::Action).map(|(name, _)| name));
+        let fitting = actions.find(|name| {
+            let kind = state.action(name).map(|it| &it.kind);
+            matches!(kind, Some(ActionKind::DeployNode(it)) if it.source == *self.source)
+        });
+        let missing = "it has new machines, but no deploy-node action says how to log in to them: create one";
+        fitting.or(of_policy).cloned().ok_or_else(|| missing.to_string())
+    }
+}
+
+/// Whether the machine was not in service at the backup. Reclaiming turns its stage into a mark.
+fn is_unfinished(machine: &Machine) -> bool {
+    machine.stage != MachineStage::InService || machine.replace == Some(ReplaceReason::Requested)
+}
+
+/// Whether the name has the form that scaling gives to the hosts of this cluster.
+fn is_name_in(name: &str, cluster: &Name) -> bool {
+    name.rsplit_once('-')
+        .is_some_and(|(prefix, number)| prefix == cluster.as_str() && number.parse::<u32>().is_ok())
+}

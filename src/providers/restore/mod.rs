@@ -1,0 +1,155 @@
+//! After a restore, asks the providers which machines exist, and brings the hosts up to date. Only the leader does this, and it
+//! changes nothing at a provider. See [`rscaler_state::ownership`].
+
+mod compare;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::{BoxFuture, join_all, try_join_all};
+use rscaler_cloud::{Provider, ProviderError};
+use rscaler_command::Command;
+use rscaler_command::restore::{Comparison, Difference, LaunchedMachine, ProviderAnswer};
+use rscaler_handle::Handle;
+use rscaler_model::{ActionKind, Actor, MachineSource};
+use rscaler_state::State;
+use rscaler_state::ownership::{self, Inquiry};
+use tokio::time::{Instant, timeout};
+use tokio_util::sync::CancellationToken;
+use tracing::warn;
+
+use self::compare::{Existing, Listings, compare};
+use crate::Providers;
+use crate::sweep::every;
+
+const TICK: Duration = Duration::from_secs(1);
+/// The pause between two rounds while a cluster waits, and while none does.
+const RETRY: Duration = Duration::from_secs(10);
+const PERIOD: Duration = Duration::from_secs(60);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(300);
+/// The most commands for one list. They can replace 10,000 machines.
+const PARTS_MAX: usize = 1000;
+
+/// Asks until `stop`. A paused control plane asks only once a person has reclaimed its machines.
+pub fn run(handle: Handle, providers: Arc<Providers>, stop: CancellationToken) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        stop.run_until_cancelled(ask_regularly(&handle, &providers)).await;
+    })
+}
+
+async fn ask_regularly(handle: &Handle, providers: &Providers) {
+    let mut ticks = every(TICK);
+    let mut due = Instant::now();
+    let mut was_reclaimed = false;
+    loop {
+        ticks.tick().await;
+        let open = handle.read(open_inquiries);
+        let is_leader = handle.leadership().borrow().is_local();
+        let is_reclaimed = open.values().any(|it| it.is_reclaimed);
+        if !is_leader || open.is_empty() || (Instant::now() < due && is_reclaimed == was_reclaimed) {
+            continue;
+        }
+        was_reclaimed = is_reclaimed;
+        ask_all(handle, providers, open.into_keys().collect()).await;
+        let is_answered = handle.read(open_inquiries).values().all(|it| it.is_answered);
+        due = Instant::now() + if is_answered { PERIOD } else { RETRY };
+    }
+}
+
+fn open_inquiries(state: &State) -> BTreeMap<MachineSource, Inquiry> {
+    let open =
+        ownership::inquiries(state).into_iter().filter(|(_, it)| it.is_reclaimed || !state.is_plane_paused());
+    open.map(|(source, inquiry)| (source.clone(), inquiry.clone())).collect()
+}
+
+/// All lists are read before any is compared, because the scripts of two profiles may print the same machines.
+async fn ask_all(handle: &Handle, providers: &Providers, sources: Vec<MachineSource>) {
+    let disowned = handle.read(State::disowned_owners);
+    let asked = handle.read(|state| state.clock().wall);
+    let providers = providers.of_original();
+    let mut questions = Vec::new();
+    for source in &sources {
+        questions.push(existing(&providers, source));
+    }
+    let lists = join_all(questions).await;
+    let listings = Listings { asked, lists: sources.iter().cloned().zip(lists).collect() };
+    for source in &sources {
+        let mut last = None;
+        for _ in 0..PARTS_MAX {
+            // A list from before a person's decision is too old, and may be that of other owners.
+            if handle.linearize().await.is_err() || handle.read(State::disowned_owners) != disowned {
+                return;
+            }
+            let next = handle.read(|state| compare(state, source, &listings));
+            let Some(comparison) = next.filter(|it| last.as_ref() != Some(it)) else { break };
+            last = Some(comparison.clone());
+            let completed = in_time(with_details(handle, &providers, source, comparison)).await;
+            let comparison = completed.unwrap_or_else(Comparison::Failed);
+            let answer = ProviderAnswer { source: source.clone(), comparison };
+            if let Err(error) = handle.submit(Actor::System, Command::NoteProvider(answer)).await {
+                warn!(?source, %error, "the machines of a provider could not be stored");
+                break;
+            }
+        }
+    }
+}
+
+async fn in_time<T>(question: impl Future<Output = Result<T, ProviderError>>) -> Result<T, String> {
+    match timeout(ANSWER_TIMEOUT, question).await {
+        Ok(answer) => answer.map_err(|error| error.to_string()),
+        Err(_) => Err(format!("it has not answered within {} s", ANSWER_TIMEOUT.as_secs())),
+    }
+}
+
+async fn existing(providers: &Providers, source: &MachineSource) -> Result<Vec<Existing>, String> {
+    let provider = providers.of(source).await?;
+    let own = in_time(provider.own_instances()).await?;
+    let mut questions = Vec::new();
+    for machine in &own {
+        questions.push(provider.describe(&machine.instance));
+    }
+    // Providers merge the questions that are asked at the same time.
+    let states = in_time(try_join_all(questions)).await?;
+    Ok(own.into_iter().zip(states).map(|(own, state)| Existing { own, state }).collect())
+}
+
+/// Adds what costs further requests, and is needed only for new machines.
+async fn with_details(
+    handle: &Handle,
+    providers: &Providers,
+    source: &MachineSource,
+    mut comparison: Comparison,
+) -> Result<Comparison, ProviderError> {
+    if let Comparison::Differs(differences) = &mut comparison {
+        let provider = providers.of(source).await.map_err(ProviderError::Refused)?;
+        let mut questions = Vec::new();
+        for difference in differences {
+            if let Difference::Launched(machine) = difference {
+                questions.push(add_details(handle, &*provider, machine));
+            }
+        }
+        try_join_all(questions).await?;
+    }
+    Ok(comparison)
+}
+
+async fn add_details(
+    handle: &Handle,
+    provider: &dyn Provider,
+    machine: &mut LaunchedMachine,
+) -> Result<(), ProviderError> {
+    machine.details = provider.find(&machine.token).await?.map(|it| it.details).unwrap_or_default();
+    machine.registered = provider.registrations(&machine.instance).await?;
+    let needs_keys = handle.read(|state| {
+        let kind = state.action(&machine.deploy).map(|it| &it.kind);
+        matches!(kind, Some(ActionKind::DeployNode(it)) if state.needs_recorded_keys(&it.ssh_profile))
+    });
+    if needs_keys {
+        let console = provider.console(&machine.instance).await?;
+        machine.host_keys = console.as_deref().and_then(rscaler_ssh::keys_on_console).unwrap_or_default();
+    }
+    Ok(())
+}
