@@ -1,8 +1,10 @@
 //! Disowned machines, the size of the configuration, schedules and inventories.
 
 use rscaler_model::{Cluster, FollowedInventory, Kind, Name, Node, Overlap, Schedule};
+use rscaler_planners::troubles::Cause;
 use rscaler_planners::troubles::finders::objects::{BusySchedule, Inventory, Objects};
 use rscaler_state::State;
+use rscaler_state::ownership::{self, Wait};
 use rscaler_types::FollowState;
 
 /// The input of [`rscaler_planners::troubles::finders::objects`].
@@ -18,12 +20,26 @@ pub fn observe(state: &State) -> Objects {
         objects.schedules.extend(schedule.and_then(|it| busy_schedule(state, name, it)));
     }
     for (cluster, _) in state.objects_of(Kind::Cluster) {
+        objects.waits.extend(restore_wait(state, cluster).map(|cause| (cluster.clone(), cause)));
         let Some(full) = follow_state(state, cluster) else { continue };
         let mut restricted = full.clone();
         withhold_reasons(state, cluster, &mut restricted);
         objects.inventories.push(Inventory { cluster: cluster.clone(), full, restricted });
     }
     objects
+}
+
+/// Why a restored cluster sends no list and deletes nothing yet.
+pub fn restore_wait(state: &State, cluster: &Name) -> Option<Cause> {
+    Some(match ownership::wait_of(state, cluster)? {
+        Wait::Provider(source, None) => Cause::AwaitsProvider { provider: Some(source.clone()) },
+        Wait::Provider(source, Some(why)) => {
+            Cause::ProviderUnanswered { provider: source.clone(), why: why.to_string() }
+        }
+        Wait::Pool(pool) => Cause::PoolUnconfirmed { pool: pool.clone() },
+        Wait::Inventory => Cause::AwaitsProvider { provider: None },
+        Wait::FirstReadings => Cause::AwaitsFirstReadings,
+    })
 }
 
 /// A schedule waits for the oldest open run of its job, or else for its own last run.

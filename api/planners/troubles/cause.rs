@@ -5,7 +5,7 @@ use std::time::Duration;
 use rscaler_command::built_in::BuiltIn;
 use rscaler_command::plans::{MachineFault, SampleLoss};
 use rscaler_model::balancers::BalancerId;
-use rscaler_model::{FailureKind, Name, Purpose, RunId, ScalingFailure};
+use rscaler_model::{FailureKind, MachineSource, Name, Purpose, RunId, ScalingFailure};
 use rscaler_types::{DiagnosisStatus, PackObject};
 
 use super::finders::scaling::ReleaseSplit;
@@ -102,6 +102,11 @@ causes! {
     ReleasesDiffer { split: ReleaseSplit } => Scaling, Warning, "release", ReleasesDiffer;
     JoinedAfterRelease { hosts: Hosts, job: Name } => Scaling, Warning, "release", ReleasesDiffer;
     Disowned { hosts: Vec<Name> } => Scaling, Warning, "disowned", NeedsCare;
+    /// `provider` is `None` for an inventory or a tag, whose failures are troubles of their own.
+    AwaitsProvider { provider: Option<MachineSource> } => Scaling, Warning, "restored";
+    ProviderUnanswered { provider: MachineSource, why: String } => Scaling, Warning, "restored", NeedsCare;
+    PoolUnconfirmed { pool: Name } => Scaling, Warning, "disowned", NeedsCare;
+    AwaitsFirstReadings => Scaling, Warning, "restored";
     ReachabilityUnmeasured => Scaling, Warning, "";
     CannotGrowFromZero => Scaling, Warning, "";
 

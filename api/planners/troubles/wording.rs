@@ -238,6 +238,19 @@ pub fn detail(trouble: &Trouble, audience: Audience) -> String {
             "cluster `{cluster}` neither removes nor replaces {}: their machines belong to the control plane that was backed up",
             some_of(hosts)
         ),
+        Cause::AwaitsProvider { provider: Some(source) } => {
+            format!("{RESTORED} {} has listed its machines.", provider(source))
+        }
+        Cause::AwaitsProvider { provider: None } => {
+            format!("{RESTORED} its hosts match the inventory or the tag that it follows.")
+        }
+        Cause::ProviderUnanswered { provider: source, why } => {
+            format!("{RESTORED} {} has listed its machines. That fails: {why}", provider(source))
+        }
+        Cause::PoolUnconfirmed { pool } => format!(
+            "{RESTORED} `rscaler machines reclaim`: the pool `{pool}` can't tell which of its hosts serve now."
+        ),
+        Cause::AwaitsFirstReadings => format!("{RESTORED} its new hosts have had a health check."),
         Cause::ReachabilityUnmeasured => {
             "`replace_unreachable` has no effect until the cluster has a counter of type ssh.".into()
         }
@@ -388,6 +401,16 @@ pub fn advice(trouble: &Trouble) -> String {
         Cause::ClusterUnwatched => "`rscaler hosts add HOST --cluster NAME --triggers` \
              adds the usual triggers, even for a known host"
             .into(),
+        Cause::AwaitsProvider { .. } | Cause::AwaitsFirstReadings => {
+            "this ends by itself, unless the control plane is paused or the inventory has a problem".into()
+        }
+        Cause::ProviderUnanswered { .. } => {
+            "fix that, or go on with the hosts of the backup: `rscaler machines reclaim --forget`".into()
+        }
+        Cause::PoolUnconfirmed { .. } => {
+            "first look at the balancer: add the hosts that only it has, and delete those that it lacks"
+                .into()
+        }
         Cause::Disowned { .. } => {
             "if that one no longer runs, take them back with `rscaler machines reclaim`; \
              in a copy, add `--forget`"
@@ -448,6 +471,13 @@ pub fn advice(trouble: &Trouble) -> String {
             _ => String::new(),
         },
     }
+}
+
+const RESTORED: &str = "It was restored, and sends no list to its balancers and deletes no machine until";
+
+/// The name of a provider in a sentence.
+pub fn provider(source: &rscaler_model::MachineSource) -> String {
+    source.profile().map_or_else(|| "the demo".to_string(), |(kind, name)| format!("{kind} `{name}`"))
 }
 
 /// [`Cause::Disowned`] with its advice, for the explanation of a cluster's size.

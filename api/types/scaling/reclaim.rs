@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::Machine;
+use crate::Name;
 
 /// What a restored control plane should do with the machines of the one that was backed up.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
@@ -23,6 +24,13 @@ pub struct Reclaimed {
     /// The ids of the control planes that have made them, as in the EC2 tag `rscaler:control-plane`. Empty if there is nothing to
     /// take back.
     pub owners: Vec<String>,
-    /// The machines, as the backup had them.
+    /// The machines. They are those of the backup until their provider has been asked.
     pub machines: Vec<Machine>,
+    /// The hosts of the `machines` that were launched since the backup.
+    #[serde(default)]
+    #[schema(value_type = Vec<String>)]
+    pub launched_since: Vec<Name>,
+    /// Why `machines` may be outdated: a provider has not answered yet, or can't be asked.
+    #[serde(default)]
+    pub warnings: Vec<String>,
 }

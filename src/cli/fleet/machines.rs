@@ -2,7 +2,7 @@
 
 use clap::Subcommand;
 use rscaler_client::Client;
-use rscaler_types::{CheckMachines, Kind, Machine, Name, Reclaim};
+use rscaler_types::{CheckMachines, Kind, Machine, Name, Reclaim, Reclaimed};
 
 use super::nodes::given_or_only;
 use crate::failure::{Done, Failure};
@@ -29,7 +29,8 @@ pub enum MachinesCommand {
     /// After a restore, take back the machines of the control plane that was backed up
     ///
     /// Until then, they are neither removed nor replaced. Do this only if the other control plane no longer runs: each would delete
-    /// the machines that the other launches.
+    /// the machines that the other launches. This asks the providers, even while the control plane is paused, and also takes the
+    /// machines that were launched since the backup.
     Reclaim {
         /// Give them up for good instead, as a copy should. Their hosts stay, as if you had added them
         #[arg(long)]
@@ -69,7 +70,12 @@ async fn reclaim(client: &Client, format: Format, request: &Reclaim, is_confirme
     trial.dry_run = true;
     let plan = client.reclaim_machines(&trial).await?;
     output::items(format, &plan.machines, RECLAIMED)?;
-    if plan.owners.is_empty() {
+    tell_news(&Reclaimed::default(), &plan);
+    if plan.owners.is_empty() && request.forget && !request.dry_run && !plan.warnings.is_empty() {
+        confirm(is_confirmed, "stop waiting for the providers that fail")?;
+        client.reclaim_machines(request).await?;
+        eprintln!("the clusters of providers that fail go on with the hosts that they have");
+    } else if plan.owners.is_empty() {
         eprintln!(
             "there is nothing to take back: this control plane knows no machines of one that was backed up"
         );
@@ -84,10 +90,36 @@ async fn reclaim(client: &Client, format: Format, request: &Reclaim, is_confirme
             "the control plane that was backed up must not run any more: each would delete the other's new machines"
         );
         confirm(is_confirmed, "take back its machines")?;
-        client.reclaim_machines(request).await?;
+        tell_news(&plan, &client.reclaim_machines(request).await?);
         eprintln!("taken back: this control plane now removes and replaces these machines");
     }
     Ok(())
+}
+
+/// Prints what the providers have told between two answers, and what is still unknown.
+fn tell_news(before: &Reclaimed, after: &Reclaimed) {
+    for machine in lacking_in(after, before) {
+        eprintln!(
+            "gone since the backup: {} ({})",
+            machine.node,
+            machine.instance.as_deref().unwrap_or("no id")
+        );
+    }
+    for machine in lacking_in(before, after).filter(|it| after.launched_since.contains(&it.node)) {
+        eprintln!(
+            "launched since the backup: {} ({})",
+            machine.node,
+            machine.instance.as_deref().unwrap_or("no id")
+        );
+    }
+    for warning in &after.warnings {
+        eprintln!("warning: {warning}");
+    }
+}
+
+/// The machines of `other` that `answer` lacks.
+fn lacking_in<'a>(answer: &'a Reclaimed, other: &'a Reclaimed) -> impl Iterator<Item = &'a Machine> {
+    other.machines.iter().filter(|machine| answer.machines.iter().all(|it| it.instance != machine.instance))
 }
 
 /// Says so if a restored control plane has machines to take back. `doctor` names them too, so a failure is not reported.

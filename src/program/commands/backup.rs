@@ -314,6 +314,10 @@ pub(crate) async fn restore(args: RestoreArgs) -> Done {
         eprintln!("it is paused: it contacts no host, cloud, store or receiver until `rscaler resume`");
     }
     eprintln!("it leaves the machines of the original alone until `rscaler machines reclaim`");
+    eprintln!(
+        "a cluster with a provider sends no list and deletes nothing until that provider has been asked"
+    );
+    eprintln!("cordons that were set after the backup are lost: set them again, or those hosts get requests");
     eprintln!("it writes a new admin token to {} when you start it with", token.display());
     println!("{}", start_command(&args));
     eprintln!(

@@ -15,6 +15,8 @@ const BUDGET_PERCENT_MAX: u64 = 90;
 pub struct Objects {
     /// The hosts of each cluster whose machines belong to the control plane that was backed up.
     pub disowned: BTreeMap<Name, Vec<Name>>,
+    /// Why each restored cluster still waits.
+    pub waits: BTreeMap<Name, Cause>,
     pub bytes: u64,
     pub bytes_max: u64,
     pub schedules: Vec<BusySchedule>,
@@ -43,6 +45,9 @@ pub fn find(objects: &Objects) -> Vec<Trouble> {
     let mut troubles = Vec::new();
     for (cluster, hosts) in &objects.disowned {
         troubles.push(Trouble::new(Cause::Disowned { hosts: hosts.clone() }).in_cluster(cluster));
+    }
+    for (cluster, cause) in &objects.waits {
+        troubles.push(Trouble::new(cause.clone()).in_cluster(cluster));
     }
     if objects.bytes * 100 > objects.bytes_max * BUDGET_PERCENT_MAX {
         troubles.push(Trouble::new(Cause::ConfigurationFull {

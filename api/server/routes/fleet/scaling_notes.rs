@@ -18,6 +18,9 @@ pub(super) fn warnings(state: &State, cluster: &Cluster) -> Vec<String> {
         RuleWithoutData { .. } => cluster.is_warm(),
         _ => true,
     });
+    if let Some(cause) = rscaler_observe::troubles::objects::restore_wait(state, &cluster.name) {
+        found.insert(0, troubles::Trouble::new(cause).in_cluster(&cluster.name));
+    }
     let disowned = Hosts::of(state.disowned_nodes_of(&cluster.name)).map(|hosts| wording::disowned(&hosts));
     disowned.into_iter().chain(found.iter().map(|it| wording::detail(it, Audience::Restricted))).collect()
 }

@@ -23,6 +23,7 @@ export default function Reclaim() {
     },
   });
   const hosts = plan.data?.machines.map(({ node }) => node) ?? [];
+  const launched = plan.data?.launched_since ?? [];
   return (
     isAllowed && (
       <>
@@ -32,6 +33,10 @@ export default function Reclaim() {
         <Modal opened={plan.isSuccess} onClose={plan.reset} title={`Reclaim ${plural(hosts.length, "machine")}?`}>
           <div className="stack">
             <p className="quiet">{listText(hosts, 20)}</p>
+            {launched.length > 0 && <p>Launched since the backup: {listText(launched, 20)}.</p>}
+            {plan.data?.warnings?.map((warning) => (
+              <p key={warning}>Warning: {warning}</p>
+            ))}
             <p>
               Take them back only if the control plane that was backed up no longer runs. Otherwise each would delete
               the machines that the other launches.
