@@ -11,11 +11,29 @@ parameters:
   - {name: drain, description: How many seconds old requests may take, default: "60", pattern: '[0-9]+'}
   - {name: directory, default: /etc/haproxy}
   - {name: pid_file, default: /run/haproxy.pid}
+  - {name: rscaler_phase, description: rscaler sets this, default: both, pattern: 'list|drain|both'}
 script: |
   set -eu
   # Without a list, as in a run by hand, it must not empty the backend.
-  : "${RSCALER_MEMBERS?is not set: name this action in the balancers of a scaling policy}"
+  : "${RSCALER_MEMBERS?is not set: name this action in the balancers of a cluster}"
   cd "$directory/conf.d"
+  old_workers=.$backend.old-workers
+
+  # An old worker ends after its last request. rscaler deletes or changes a host that has left only after this wait.
+  wait_for() {
+      master=$(cat "$pid_file")
+      end=$(($(date +%s) + drain))
+      while pgrep -P "$master" | grep -qxF "$1"; do
+          [ "$(date +%s)" -lt "$end" ] || { echo "Old connections are still open after $drain s."; break; }
+          sleep 0.2
+      done
+  }
+  # This phase takes no lock, so that the next list need not wait for it.
+  if [ "$rscaler_phase" = drain ]; then
+      [ ! -f "$old_workers" ] || wait_for "$(cat "$old_workers")"
+      exit
+  fi
+
   exec 9<.
   flock 9
 
@@ -45,11 +63,11 @@ script: |
       [ "$(date +%s)" -lt "$end" ] || { echo "HAProxy has started no new worker: see its log" >&2; exit 1; }
       sleep 0.2
   done
+  echo "$old" >"$old_workers.new"
+  mv "$old_workers.new" "$old_workers"
+  # The master needs a moment to stop the old workers, before the next reload may begin.
+  sleep 0.3
+  exec 9<&-
 
-  # An old worker ends after its last request. rscaler deletes a leaving host only after this script.
-  end=$(($(date +%s) + drain))
-  while pgrep -P "$master" | grep -qxF "$old"; do
-      [ "$(date +%s)" -lt "$end" ] || { echo "Old connections are still open after $drain s."; break; }
-      sleep 0.2
-  done
+  [ "$rscaler_phase" = list ] || wait_for "$old"
   cat "$file"
