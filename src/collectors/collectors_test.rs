@@ -296,3 +296,42 @@ async fn a_reading_that_was_lost_with_the_peer_before_is_made_at_once() {
     assert_eq!(samples()[1], (due, 2.0));
     assert_eq!(world.handle.read(|state| state.series().count_of_counter("linux")), 1);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
+async fn without_its_series_the_reading_decides_a_health_check() {
+    use rscaler_command::Command;
+    use rscaler_model::{Actor, Cluster, Purpose, Sign, Spec};
+    let host = Sshd::start(Setup::default());
+    let world = World::start().await;
+    world.add_host("web01", &host).await;
+    // This check never has a usable result, so the uncordoned host keeps waiting for a sign.
+    world
+        .put("web", Spec::Cluster(Cluster { unhealthy: Some("vector(1)".to_string()), ..Cluster::default() }))
+        .await;
+    let cordon = Command::Cordon { node: name("web01"), reason: String::new(), length: None };
+    for command in [cordon, Command::Uncordon(name("web01"))] {
+        world.handle.submit(Actor::System, command).await.unwrap();
+    }
+    let file = host.dir().join("metrics");
+    world.add_counter("app", &format!("cat {}", file.display()), Parse::Metrics).await;
+    let _stop = collect(&world);
+    let read = |expression: &str| {
+        let deadline = std::time::Instant::now() + rscaler_inventory::testing::DEADLINE;
+        let querier =
+            || rscaler_querier::Querier::new(world.handle.clone(), deadline, Arc::default(), |_, _| true);
+        let checks = [(Purpose::Unhealthy, expression)].into_iter();
+        let at = rscaler_handle::wall_clock();
+        let mut readings = rscaler_querier::policy::read(&world.handle, &name("web"), checks, at, querier);
+        (
+            readings.sign(Purpose::Unhealthy, Some(&name("web01"))),
+            readings.unmatched.remove(&Purpose::Unhealthy),
+        )
+    };
+    let errors = r#"requests{code="500"} > 0"#;
+    until("a failing reading", || matches!(read(errors), (Some(Sign::Stopped(_)), _)), || read(errors)).await;
+    std::fs::write(&file, "requests{code=\"200\"} 1\n").unwrap();
+    until("a good reading", || matches!(read(errors), (Some(Sign::Measured(_)), None)), || read(errors))
+        .await;
+    assert_eq!(read("reqests > 0").1.as_deref(), Some("reqests"));
+}

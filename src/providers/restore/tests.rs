@@ -7,8 +7,8 @@ use rscaler_cloud::{InstanceState, OwnInstance};
 use rscaler_command::Command;
 use rscaler_command::restore::ProviderAnswer;
 use rscaler_model::{
-    ActionKind, DeployNodeAction, DeployPart, Kind, MachineProfile, MachineSource, Node, OnExecutorLoss,
-    ScalingPolicy, Spec, Supply, Target, Value,
+    ActionKind, Cluster, DeployNodeAction, DeployPart, FollowReport, FollowedInventory, InventorySource,
+    Kind, MachineProfile, MachineSource, Node, OnExecutorLoss, ScalingPolicy, Spec, Supply, Target, Value,
 };
 use rscaler_state::ownership::{self, Wait};
 use rscaler_state::testing::{Driver, cluster, command, founder, name, node, secs, step};
@@ -237,4 +237,46 @@ fn after_a_recovery_unknown_machines_become_hosts_but_are_not_taken() {
     site.answer(Ok(vec![vm(2, "web-2"), vm(3, "web-3")]));
     assert_eq!(site.hosts("web"), ["web-2 10.0.0.2", "web-3 10.0.0.3"]);
     assert_eq!((site.wait(), site.owned()), (None, 1));
+}
+
+#[test]
+fn a_following_cluster_waits_for_a_reading_without_failure_or_doubt() {
+    let mut site = Site::new(scripts());
+    let (username, password, token, headers, ca) = Default::default();
+    let inventory = FollowedInventory {
+        source: InventorySource::Url {
+            url: "http://127.0.0.1/hosts".to_string(),
+            username,
+            password,
+            token,
+            headers,
+            ca,
+        },
+        group: None,
+        keep_labels: Vec::new(),
+        ssh_profile: None,
+        interval: secs(60),
+        timeout: secs(60),
+    };
+    site.driver
+        .put("web", Spec::Cluster(Cluster { inventory: Some(Box::new(inventory)), ..Cluster::default() }));
+    site.restore();
+    site.answer(Ok(vec![vm(1, "web-1")]));
+    let meta = site.driver.state.object(Kind::Cluster, &name("web")).unwrap().meta.clone();
+    let failed = FollowReport { failure: Some("503".to_string()), ..FollowReport::default() };
+    let doubted = FollowReport {
+        doubt: Some("it shrinks".to_string()),
+        missing: [name("old")].into(),
+        ..FollowReport::default()
+    };
+    for report in [failed, doubted, FollowReport::default()] {
+        assert_eq!(site.wait(), Some(Wait::Inventory));
+        let note = Command::NoteFollow {
+            cluster: name("web"),
+            version: (meta.uid, meta.version),
+            report: Box::new(report),
+        };
+        site.driver.apply(note).unwrap();
+    }
+    assert_eq!(site.wait(), None);
 }

@@ -49,9 +49,13 @@ async fn a_release_outlasts_an_undo_and_machines_are_reclaimed_after_a_restore()
     original.cli_ok(&["undo", "--yes"]);
     let file = original.path("backup");
     original.cli_ok(&["backup", file.to_str().unwrap()]);
+    original.cli_ok(&["jobs", "run", "ship", "--with", "version=3"]);
+    original.cli_ok(&["scale", "web", "2"]);
+    settled(&original, &["web-1", "web-2"]).await;
     original.peers[0].kill();
 
     let plane = Plane::restore_with(&original, &file, &["--paused"]).await;
+    assert!(said(&plane, "scale explain web").1.contains("sends no list"));
     for (line, works) in
         [("resume", true), ("scale replace web", false), ("scale replace web --host web-1", false)]
     {
@@ -60,19 +64,24 @@ async fn a_release_outlasts_an_undo_and_machines_are_reclaimed_after_a_restore()
     }
     let (_, doctor) = said(&plane, "doctor");
     assert!(doctor.contains("cluster `web` neither removes nor replaces web-1"), "{doctor}");
-    plane.cli_ok(&["scale", "web", "2"]);
-    settled(&plane, &["web-2"]).await;
-    assert_eq!(host.read("web-2").as_deref(), Some("2\n"), "a new host gets the release");
-    assert_eq!(machines(&host), [1, 1], "the restored control plane is another owner");
+    plane.cli_ok(&["scale", "web", "3"]);
+    settled(&plane, &["web-3"]).await;
+    assert_eq!(host.read("web-3").as_deref(), Some("2\n"), "a new host gets the release");
+    assert_eq!(machines(&host), [1, 2], "the restored control plane is another owner");
 
     assert!(!said(&plane, "machines reclaim").0, "it needs a confirmation");
-    assert!(plane.cli_ok(&["machines", "reclaim", "--yes"]).contains("web-1"));
+    let (has_worked, text) = said(&plane, "machines reclaim --yes");
+    assert!(
+        has_worked && text.contains("web-1") && text.contains("launched since the backup: web-2"),
+        "{text}"
+    );
     assert!(!said(&plane, "doctor").1.contains("reclaim"));
-    plane.cli_ok(&["scale", "replace", "web", "--batch", "2"]);
-    settled(&plane, &["web-3", "web-4"]).await;
+    plane.cli_ok(&["scale", "replace", "web", "--batch", "3"]);
+    settled(&plane, &["web-4", "web-5", "web-6"]).await;
+    assert_eq!(host.read("web-2").as_deref(), Some("3\n"), "it has kept its later release");
     assert_eq!(
         machines(&host),
-        [0, 2],
+        [0, 3],
         "each machine is deleted with its own owner, and the new ones get the old owner"
     );
 }
