@@ -75,6 +75,10 @@ pub fn read(bytes: &[u8], choice: &Choice) -> Result<Answer, String> {
         }
         readable += 1;
         if !choice.takes(&host) {
+            // Ansible tells such groups apart, so the host is not added. But a typing error must not delete it.
+            if choice.differs_only_in_case(&host) {
+                of_chosen.leave_out(&host.name, "its group differs from `group` in upper and lower case");
+            }
             continue;
         }
         let name = host.name.to_lowercase();
@@ -135,6 +139,11 @@ impl Choice {
         self.group.as_deref().is_none_or(|group| {
             group == "all" || host.cluster.as_deref() == Some(group) || host.groups().contains(group)
         })
+    }
+
+    fn differs_only_in_case(&self, host: &Host) -> bool {
+        let Some(wanted) = self.group.as_deref().map(str::to_lowercase) else { return false };
+        host.groups().into_iter().chain(host.cluster.as_deref()).any(|group| group.to_lowercase() == wanted)
     }
 
     fn keeps(&self, label: &str) -> bool {

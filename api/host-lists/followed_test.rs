@@ -52,6 +52,15 @@ fn a_cluster_chooses_a_group_and_labels() {
 }
 
 #[test]
+fn a_capital_letter_in_its_group_deletes_no_host() {
+    let choice = Choice { group: Some("web".to_string()), ..Choice::default() };
+    let answer =
+        read(b"name,hostname,group\na,10.0.0.1,web\nb,10.0.0.2,Web\nc,10.0.0.3,db\n", &choice).unwrap();
+    assert_eq!(Vec::from_iter(&answer.unusable), ["b"]);
+    assert!(answer.remarks.concat().contains("upper and lower case"), "{answer:?}");
+}
+
+#[test]
 fn the_targets_of_one_host_are_one_host_in_any_order() {
     let groups = [
         r#"{"targets": ["10.0.0.1:9100", "[fd00::1]:9100"], "labels": {"job": "node", "__meta_site": "a", "__scheme__": "https"}}"#,
