@@ -1,7 +1,7 @@
 //! Applies an entry of the log: once for each request, and by the file that knows its command.
 
 use super::State;
-use crate::limits;
+use crate::{identity, limits};
 use rscaler_command::{Command, Outcome, Proposal, Readings, Rejection, Reply};
 use rscaler_model::EventId;
 use rscaler_util::planted::{Bug, is_planted};
@@ -70,7 +70,14 @@ impl State {
             Command::RunSchedules(due) => self.run_schedules(due),
             Command::ExecuteSchedule(schedule) => self.execute_schedule(origin, schedule),
             Command::TaskReports(reports) => self.take_reports(index, reports),
-            Command::RecordHostKey { node, path, key } => self.record_host_key(node, path, key),
+            Command::RecordHostKey { node, path, key } => {
+                identity::note_key(self, index, node, path, key);
+                self.record_host_key(node, path, key)
+            }
+            Command::IdentifyHost { node, path, key } => {
+                identity::note_key(self, index, node, path, key);
+                Ok(Reply::HostKeys(self.host_keys_at(path)))
+            }
             Command::SetHostKeys { node, keys } => self.set_host_keys(origin, node, keys),
             Command::CreateJoinToken { hash, ttl_ms, role, proof } => {
                 self.create_join_token(origin, *hash, *ttl_ms, *role, proof)

@@ -53,6 +53,7 @@ impl State {
         self.expire_requests();
         self.expire_join_tokens();
         self.expire_audit();
+        crate::identity::expire(self);
         self.set_future_samples_aside(index);
         self.tend_former_nodes();
         self.expire_samples(index);

@@ -194,7 +194,10 @@ fn rows_of_alerts() -> Vec<Entry> {
         is_unwatched: false,
         changes: Vec::new(),
         series: Some(AlertSeries { subject, alert: Arc::clone(&alert), ended: Some(Timestamp(9)) }),
+        detached: None,
     };
+    let detached = crate::messages::detached::Detached { since: Elapsed(1), clear_since: Some(Elapsed(2)) };
+    let detached = AlertRow { detached: Some(detached), ..told.clone() };
     let progress = super::RuleProgress {
         version: (7, 2),
         first: Some(Timestamp(1)),
@@ -209,6 +212,7 @@ fn rows_of_alerts() -> Vec<Entry> {
     let times = (Timestamp(1), Timestamp(2));
     let mut all = vec![
         row("alert-of-series", prefix::ALERTS, (name("hot"), Some(name("r5"))), told),
+        row("alert-detached", prefix::ALERTS, (name("hot"), Some(name("d5"))), detached),
         row("alerting-edited", prefix::ALERTING, name("hot"), edited),
         row("gathered", prefix::GATHERED, (name("hot"), "trigger approval".to_string()), gathered),
         row("result", prefix::RESULTS, (name("hot"), 5u64), Alert::clone(&alert)),
@@ -499,6 +503,7 @@ pub(crate) fn family() -> Vec<Entry> {
             has_fired: true,
             is_unwatched: false,
             changes: changes.clone(),
+            detached: None,
             series: None,
         };
         all.push(row(&format!("alert-{at}"), prefix::ALERTS, (name("hot"), Some(name("web01"))), alert));
@@ -666,6 +671,7 @@ pub(crate) fn family() -> Vec<Entry> {
         &Globals { last_logged_event: Some(EventId(8)), ..globals() },
     ));
     all.push(entry("globals-with-messages-given-up", &Globals { messages_given_up: 3, ..globals() }));
+    all.extend(crate::identity::golden::rows());
     all.extend(super::holds::golden::all());
     all.extend(super::history::golden::facts());
     all.push(raw("prefix-of-globals", vec![prefix::GLOBALS], |bytes| Ok(bytes.to_vec())));

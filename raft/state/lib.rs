@@ -20,6 +20,7 @@
 //! | `holds` | what holds back an alert, a run or a task |
 //! | `scaling` | which nodes of a cluster serve, with which release, how many it has, and their machines |
 //! | `follow` | how clusters compare with the inventories and tags that they follow |
+//! | `identity` | the facts of a machine whose host is renamed or dropped |
 //! | `plans` | checks and stores what the leader's planners have decided |
 //! | `peers` | the members of the control plane, their sessions, keys and feature levels |
 //! | `backups` | how far backup plans have come, and the pause after a restore |
@@ -43,6 +44,7 @@ pub mod fuzz;
 mod golden;
 mod history;
 pub mod holds;
+pub mod identity;
 mod import;
 mod incidents;
 pub mod limits;
@@ -149,6 +151,7 @@ pub struct State {
     tasks: tasks::Tables,
     scaling: scaling::Tables,
     follow: follow::Tables,
+    identity: identity::Tables,
     plans: plans::Tables,
     peers: peers::Tables,
     backups: backups::Tables,
@@ -256,7 +259,7 @@ pub fn is_measurement(key: &[u8]) -> bool {
 macro_rules! all_tables {
     ($state:expr, $rows:ident) => {
         all_tables!($state, $rows;
-            objects projects samples triggers messages incidents runs tasks scaling follow plans peers backups history requests old_forms;
+            objects projects samples triggers messages incidents runs tasks scaling follow identity plans peers backups history requests old_forms;
             globals globals_changed series notices tasks_made changes_made views memo)
     };
     ($state:expr, $rows:ident; $($topic:ident)*; $($other:ident)*) => {{
@@ -356,6 +359,7 @@ impl State {
         self.index_runs();
         self.index_projects();
         self.index_belongings();
+        self.identity.build_index();
         self.index_task_files();
         self.index_due_runs();
         self.index_incidents();

@@ -16,6 +16,7 @@
 //! | fired triggers whose run can't start yet | [`DUE_RUNS_BYTES`]: triggers that fire beyond it start no run |
 //! | alerts of expressions | [`ALERTS_BYTES`]: a rule that finds more fails |
 //! | pinned files | [`PINS_BYTES`]: a release that pins more is refused |
+//! | the facts of departed machines | [`DEPARTURES_BYTES`], and a day: the oldest is deleted |
 //! | what belonged to removed objects | [`BELONGINGS_BYTES`], and a day: the oldest is deleted |
 //! | incidents | [`INCIDENTS_BYTES`]: the oldest that are over are deleted |
 //! | output of tasks | [`OUTPUT_BYTES`], and 4 MiB for each task |
@@ -56,6 +57,8 @@ pub const INCIDENTS_BYTES: u64 = 48 << 20;
 pub const PINS_BYTES: u64 = 64 << 20;
 /// Budget of removed objects with what belonged to them. The files of projects count for [`CONFIG_BYTES`].
 pub const BELONGINGS_BYTES: u64 = if cfg!(test) { 16 << 20 } else { 64 << 20 };
+/// The facts of machines whose hosts were deleted or got other addresses.
+pub const DEPARTURES_BYTES: u64 = 64 << 20;
 /// Budget of the output of tasks.
 pub const OUTPUT_BYTES: u64 = if cfg!(test) { 16 << 20 } else { 128 << 20 };
 /// Budget of the files that tasks leave behind.
@@ -146,7 +149,7 @@ pub fn check(command: &Command) -> Result<(), Rejection> {
         Command::CreateJoinToken { proof, .. } => {
             over("/proof", "the proof of a join token", rscaler_codec::size_plain(proof), KIB)
         }
-        Command::RecordHostKey { key, .. } => over("/key", "a host key", key.len(), 4 * KIB),
+        Command::RecordHostKey { key, .. } | Command::IdentifyHost { key, .. } => over("/key", "a host key", key.len(), 4 * KIB),
         Command::OpenTerminal { command: Some(command), .. } => {
             over("/command", "a command", command.len(), ACTION_BYTES_MAX / 2)
         }

@@ -466,6 +466,8 @@ impl Workload<'_> {
         let terminal = Command::OpenTerminal { node: node_name.clone(), command: None, peer, session };
         self.apply("a terminal", terminal).unwrap();
         let path = self.driver.state.host_path(&node_name).unwrap();
+        let shown = Command::IdentifyHost { node: node_name.clone(), path: path.clone(), key: key.clone() };
+        self.apply("a host shows its key", shown).unwrap();
         self.apply("a host key", Command::RecordHostKey { node: node_name.clone(), path, key }).unwrap();
         self.apply("host keys", Command::SetHostKeys { node: node_name, keys }).unwrap();
         let settings = Settings { keep_raw: secs(86_400), ..Settings::default() };

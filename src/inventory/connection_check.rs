@@ -65,6 +65,17 @@ impl HostKeys for ReadOnlyKeys {
         Ok(vec![key.to_owned()])
     }
 
+    fn expected(&self, host: &HostPath) -> Vec<String> {
+        self.record.expected(host)
+    }
+
+    async fn identify(&self, host: &HostPath, key: &str) -> Option<Vec<String>> {
+        let expected = self.expected(host);
+        let recorded = self.recorded(host).await.ok()?;
+        let is_recognised = recorded.is_empty() && expected.iter().any(|known| known == key);
+        Some(if is_recognised { expected } else { recorded })
+    }
+
     fn node(&self, host: &HostPath) -> Option<String> {
         self.record.node(host)
     }

@@ -4,7 +4,7 @@ use async_trait::async_trait;
 use rscaler_command::{Command, Reply};
 use rscaler_handle::Handle;
 use rscaler_model::{Actor, Name};
-use rscaler_state::State;
+use rscaler_state::{State, identity};
 use tokio::time::Duration;
 
 use rscaler_lease::awake;
@@ -38,6 +38,14 @@ fn node_at(state: &State, path: &rscaler_model::HostPath) -> Option<Name> {
     state.nodes_at_host(hostname).filter(|name| state.host_path(name).as_ref() == Some(path)).min().cloned()
 }
 
+/// A node that is this host, and has yet to show which machine it is.
+fn unidentified_at<'a>(state: &'a State, path: &rscaler_model::HostPath) -> Option<&'a Name> {
+    let (hostname, _) = path.0.last()?;
+    state
+        .nodes_at_host(hostname)
+        .find(|name| identity::awaits_key(state, name) && state.host_path(name).as_ref() == Some(path))
+}
+
 #[async_trait]
 impl HostKeys for ReplicatedHostKeys {
     async fn recorded(&self, host: &HostPath) -> Result<Vec<String>, HostKeysUnavailable> {
@@ -59,6 +67,26 @@ impl HostKeys for ReplicatedHostKeys {
             Ok(Reply::HostKeys(keys)) => Ok(keys),
             Ok(other) => Err(HostKeysUnavailable(format!("an unexpected answer: {other:?}"))),
             Err(error) => Err(HostKeysUnavailable(error.to_string())),
+        }
+    }
+
+    fn expected(&self, host: &HostPath) -> Vec<String> {
+        self.handle.read(|state| match unidentified_at(state, &replicated(host)) {
+            Some(node) => identity::expected_keys(state, node).to_vec(),
+            None => Vec::new(),
+        })
+    }
+
+    async fn identify(&self, host: &HostPath, key: &str) -> Option<Vec<String>> {
+        let path = replicated(host);
+        let Some(node) = self.handle.read(|state| unidentified_at(state, &path).cloned()) else {
+            // Another connection may have identified the host since this one began.
+            return Some(self.handle.read(|state| state.host_keys_at(&path))).filter(|keys| !keys.is_empty());
+        };
+        let command = Command::IdentifyHost { node, path, key: key.to_string() };
+        match self.handle.submit_within(TIMEOUT, None, Actor::Peer(self.handle.local()), command).await {
+            Ok(Reply::HostKeys(keys)) => Some(keys),
+            _ => None,
         }
     }
 

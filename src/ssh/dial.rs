@@ -228,7 +228,8 @@ impl Dialer {
             host_keys: self.host_keys.clone(),
             ended: ended.clone(),
         };
-        let config = Arc::new(self.config(endpoint, &recorded));
+        let known = if recorded.is_empty() { self.host_keys.expected(&endpoint.path()) } else { recorded };
+        let config = Arc::new(self.config(endpoint, &known));
         let cut = CancellationToken::new();
         // If anything fails from here on, or the future is dropped, this closes the half-open session.
         let cut_unless_done = cut.clone().drop_guard();
@@ -429,6 +430,11 @@ impl client::Handler for Client {
         let offered = offered.public_key();
         let fingerprint = offered.fingerprint(russh::keys::HashAlg::Sha256).to_string();
         let host = self.host.to_string();
+        if let Some(text) = host_keys::record_form(&offered)
+            && let Some(keys) = self.host_keys.identify(&self.host, &text).await
+        {
+            self.recorded = keys;
+        }
         let verdict = host_keys::judge(&host, &self.endpoint.host_key, &self.recorded, &offered);
         if !self.authorities.is_empty() && verdict != Verdict::Accept {
             let certified =

@@ -19,6 +19,17 @@ pub trait HostKeys: Send + Sync + 'static {
     /// host at the same time, both get the key that was recorded first, and must compare it with the one they saw.
     async fn record_first(&self, host: &HostPath, key: &str) -> Result<Vec<String>, HostKeysUnavailable>;
 
+    /// The keys of the machine that `host` is presumed to be. The server is asked for one of their algorithms.
+    fn expected(&self, _host: &HostPath) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// Called with the key that a server has shown, before it is judged. The store may recognise a machine that it has trusted
+    /// before. If it returns keys, they replace those from [`HostKeys::recorded`].
+    async fn identify(&self, _host: &HostPath, _key: &str) -> Option<Vec<String>> {
+        None
+    }
+
     /// Waits until keys can be recorded again after a failure. Returns false if that does not happen soon. Cancel safe.
     async fn recovers(&self) -> bool {
         false

@@ -9,12 +9,14 @@ mod tables;
 #[cfg(test)]
 mod incidents_test;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub(super) use runs::repair_at_work;
 pub(super) use tables::Tables;
 
 use crate::limits::INCIDENTS_BYTES;
+use crate::messages::detached;
 use crate::tasks::shorten;
 use crate::triggers::firing::DETAIL_BYTES_MAX;
 use crate::{Notice, State};
@@ -175,6 +177,22 @@ impl State {
                 alert.cluster = Some(cluster.clone());
             }
             self.change_incident(id, |incident| incident.alert = alert);
+        }
+    }
+
+    /// Gives incidents the new names of their hosts. If a host has an incident of the same trigger already, that one continues.
+    pub(crate) fn move_incidents(&mut self, hosts: &BTreeMap<u64, Name>) {
+        self.incidents.current.retain(|_, id| !hosts.contains_key(id));
+        for (&id, host) in hosts {
+            let Some(trigger) = self.incident(id).map(|it| it.trigger.clone()) else { continue };
+            self.change_incident(id, |incident| detached::set_host(&mut incident.alert, host));
+            self.note_in_incident(id, &format!("its host is now called `{host}`"));
+            let place = (trigger, Place::Node(host.clone()));
+            let other = self.incidents.current.get(&place).copied();
+            if other.is_some() {
+                self.end_incident(id, self.globals.clock.wall, IncidentEnd::Removed, true);
+            }
+            self.incidents.current.insert(place, other.unwrap_or(id));
         }
     }
 

@@ -10,13 +10,14 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::conversation::Conversation;
+use super::detached::{self, Detached};
 use crate::tasks::shorten;
 use crate::triggers::Around;
 use crate::triggers::firing::{self, DETAIL_BYTES_MAX};
 use crate::triggers::windows::WindowTarget;
 use crate::{ActiveAlert, State};
 use rscaler_decide::watch::AlarmKey;
-use rscaler_model::level::ALERTS;
+use rscaler_model::level::{ALERTS, FACTS};
 use rscaler_model::{
     Alert, Detail, Elapsed, EntryKind, IncidentEntry, Kind, Name, Notify, Paging, Phase as AlertPhase,
     Subject, Timestamp, WindowPart, key_for, stored,
@@ -61,6 +62,9 @@ pub(crate) struct AlertRow {
     /// `None` in the row of an alarm.
     #[since(ALERTS)]
     pub(crate) series: Option<AlertSeries>,
+    /// Set if its host was renamed or dropped. Its subject then says nothing about it.
+    #[since(FACTS)]
+    pub(crate) detached: Option<Detached>,
 }
 
 /// What a row is about.
@@ -129,7 +133,7 @@ impl AlertRow {
         }
     }
 
-    fn open_series(&self) -> Option<(&AlertSeries, AlertPhase)> {
+    pub(super) fn open_series(&self) -> Option<(&AlertSeries, AlertPhase)> {
         let series = self.series.as_ref().filter(|series| series.ended.is_none())?;
         Some((series, AlertPhase::Firing { held_since: self.detail.at, since: self.detail.at }))
     }
@@ -180,6 +184,7 @@ impl State {
             return;
         }
         let Some(alert) = self.alert_of(name, subject) else { return };
+        detached::reattach(self, name, &key, subject, &alert);
         let at = match self.phase_of(name, subject) {
             AlertPhase::Firing { since, .. } | AlertPhase::Recovering { since, .. } => since,
             _ => self.globals.clock.wall,
@@ -210,7 +215,16 @@ impl State {
         // It has come back after its trigger was changed, and has never ended for the receivers.
         let unbroken = old.filter(|old| series.is_some() && old.phase == Phase::Firing);
         detail.at = unbroken.map_or(detail.at, |old| old.detail.at);
-        let mut row = AlertRow { detail, phase, told, has_fired: true, is_unwatched: false, changes, series };
+        let mut row = AlertRow {
+            detail,
+            phase,
+            told,
+            has_fired: true,
+            is_unwatched: false,
+            changes,
+            series,
+            detached: None,
+        };
         if unbroken.is_none() {
             row.change(Phase::Firing, self.globals.clock.elapsed, notify.flapping);
             if self.has_incidents() {
@@ -228,7 +242,7 @@ impl State {
         }
     }
 
-    fn lower(&mut self, name: &Name, key: &AlarmKey) {
+    pub(super) fn lower(&mut self, name: &Name, key: &AlarmKey) {
         let clock = self.globals.clock;
         let flapping = self.trigger(name).map_or(0, |it| it.notify.flapping);
         if let Some(row) = self.messages.alerts.get_mut(&(name.clone(), key.clone())) {
@@ -449,6 +463,7 @@ impl State {
     /// Returns how many alerts the trigger had.
     fn look_at_alerts(&mut self, name: &Name, haste: Haste) -> usize {
         self.raise_missing_alerts(name);
+        detached::review(self, name);
         let Some(mut row) = self.messages.alerting.get(name).map(|row| (**row).clone()) else { return 0 };
         if let Some(conversation) = &row.conversation {
             self.adopt_conversation(name, conversation);
@@ -534,6 +549,7 @@ impl State {
         let seen = |(key, row): (&AlarmKey, &Arc<AlertRow>)| {
             let mut row = AlertRow::clone(row);
             let mut fires = match &row.series {
+                Some(series) if row.detached.is_some() => series.ended.is_none(),
                 Some(series) => self.phase_of(name, &series.subject).is_active(),
                 None => self.triggers.alarms().get(&(name.clone(), key.clone())).is_some_and(|it| it.raised),
             };
@@ -552,7 +568,7 @@ impl State {
             if let Some(series) = &mut row.series {
                 series.ended = series.ended.or(Some(clock.wall)).filter(|_| !fires);
                 // The labels of the trigger may have changed, and mutes and routes go by them.
-                let present = matches!(series.subject, Subject::Result { .. })
+                let present = (matches!(series.subject, Subject::Result { .. }) && row.detached.is_none())
                     .then(|| self.identify(name, &series.subject));
                 if let Some(present) = present.flatten().filter(|it| it.labels != series.alert.labels) {
                     // Whoever has heard of a warning has not heard of this.
@@ -567,7 +583,10 @@ impl State {
                     series.alert = present;
                 }
             }
-            let is_silenced = causes.explain(key, &row) || self.is_muted(name, key, &mut row, &around);
+            // The mutes of a dropped host have gone with it, so only a first message that was due is still sent.
+            let is_dropped = row.detached.is_some() && !row.has_fired;
+            let is_silenced =
+                is_dropped || causes.explain(key, &row) || self.is_muted(name, key, &mut row, &around);
             row.has_fired &= !is_silenced && row.told == Phase::Ok;
             let fires = fires && (row.phase == Phase::Firing || row.series.is_some());
             let incident = self.incident_of_row(name, &row);

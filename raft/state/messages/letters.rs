@@ -301,6 +301,9 @@ impl State {
 
     /// Gives a row the present value of its alert, and says what has become of its repair.
     fn refresh(&self, name: &Name, row: &mut AlertRow) {
+        if row.detached.is_some() {
+            return;
+        }
         let Some(series) = row.series.as_mut().filter(|it| self.phase_of(name, &it.subject).is_active())
         else {
             return;

@@ -5,6 +5,7 @@ pub(super) mod announcements;
 mod causes;
 pub(super) mod conversation;
 pub(super) mod deliveries;
+pub(super) mod detached;
 pub(super) mod gathered;
 pub(super) mod letters;
 pub(super) mod notifications;

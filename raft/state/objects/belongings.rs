@@ -2,7 +2,7 @@
 //! it back. Another object that gets the same name inherits nothing.
 //!
 //! The leader sends that command, too, for a node that an inventory lists again. Nobody then vouches for the machine, which may have
-//! been installed anew. So the node gets neither its host keys back, nor the releases that it had.
+//! been installed anew. So the node gets its host keys and releases only from [`crate::identity`], once it has shown its key.
 //!
 //! Such a change deletes an object, gives a node another cluster or address, lets a job be no release any more, or removes a password.
 
@@ -248,6 +248,16 @@ impl State {
     /// Whether the series of a deleted cluster stay for now. They are stored under its name, so they go once another one has that.
     pub(crate) fn keeps_series_of_cluster(&self, cluster: &Name) -> bool {
         self.last_deletion(Kind::Cluster, cluster).is_some()
+    }
+
+    /// Removes the cordon and the stranding from the newest row of a node. They now follow its machine, which may get another name.
+    pub(crate) fn forget_kept_orders(&mut self, node: &Name) {
+        let newest = self.kept_under(Kind::Node, node).next().map(|(number, _)| number);
+        let kept = newest.and_then(|number| self.objects.kept.get_mut(&number));
+        if let Some(stay) = kept.and_then(|kept| kept.belongings.stay.as_mut()) {
+            stay.cordon = None;
+            stay.stranding = None;
+        }
     }
 
     /// Called when an object is created.

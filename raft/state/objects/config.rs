@@ -12,7 +12,7 @@ use rscaler_command::{
     Change, Changed, Effect, Expect, FieldError, Outcome, Rejection, RejectionKind, Reply,
 };
 use rscaler_model::{
-    Conditions, Counter, Ec2Profile, FactType, Group, HostKeyPolicy, Job, JvmProfile, Kind,
+    Actor, Conditions, Counter, Ec2Profile, FactType, Group, HostKeyPolicy, Job, JvmProfile, Kind,
     MaintenanceWindow, Meta, Name, Node, Object, Origin, PlanId, Revision, Role, ScalingPolicy, Spec,
     SshProfile, Token, TokenHash, Trigger,
 };
@@ -97,9 +97,11 @@ impl State {
         versioned::record_changes(self, origin, &preview);
         let departures = samples::versioned::keep_former_nodes(self, &preview, &keys);
         versioned::keep_belongings(self, &preview, departures);
+        let hosts = versioned::note_departures(self, origin, &preview);
         self.count_nodes_of_people(&preview, &keys);
         self.put_objects(&preview, &keys);
         self.give_back(returning);
+        hosts.hand_over(self, index);
         Ok(self.follow_objects(preview, &keys))
     }
 
@@ -127,6 +129,14 @@ impl State {
     pub(crate) fn configure_untold(&mut self, index: u64, changes: &[Change]) -> Outcome {
         let (preview, keys) = self.draft(index, changes)?;
         Ok(self.put_drafted(preview, keys))
+    }
+
+    /// Moves a maintenance window along with its host, unless the change's expectation fails. The window was checked before,
+    /// and no object refers to a window.
+    pub(crate) fn change_window(&mut self, index: u64, change: Change) {
+        let Ok((_, preview, keys)) = self.draft_unchecked(index, &[change]) else { return };
+        record_each_change(self, &Actor::System.into(), &preview);
+        self.put_objects(&preview, &keys);
     }
 
     /// Refuses to create, move or delete nodes whose machine the control plane makes or has made.
@@ -375,7 +385,7 @@ impl State {
             referring.flat_map(|kind| draft.of_kind(kind).map(move |(name, object)| (kind, name, object)));
         for (kind, name, object) in all {
             for (referred, _) in object.spec.references() {
-                if gone.contains(&referred) {
+                if gone.contains(&referred) && !versioned::goes_with_host(self, &object.spec) {
                     users.entry(referred).or_default().push(format!("{kind} `{name}`"));
                 }
             }

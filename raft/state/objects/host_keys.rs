@@ -2,7 +2,7 @@
 //!
 //! A host is identified by its whole path, from the first jump host on ([`HostPath`]). So two nodes with the same address
 //! behind different jump hosts are two hosts, each with its own keys. Two nodes with the same path are one host, and share
-//! its keys. A node that gets another address is another host from then on.
+//! its keys. A node that gets another address is another host, until [`crate::identity`] recognises its key.
 //!
 //! The keys are stored with one of the host's nodes. If that node is deleted, or gets the keys of another host, they move to
 //! another node of the same host. They are deleted only with the host's last node, because the next key that an unknown host
@@ -75,11 +75,10 @@ impl State {
         if keys.len() > HOST_KEYS_MAX || keys.iter().any(|key| key.len() > 4096) {
             return Err(State::too_many(format!("at most {HOST_KEYS_MAX} keys of up to 4096 bytes")));
         }
-        // They may be stored with another node of the same host.
-        if let Some(holder) = self.objects.known_hosts.get(&path).cloned() {
-            self.take_host_keys_of(&holder);
-        }
+        self.forget_host_keys(node);
         let kind = if keys.is_empty() {
+            // Otherwise the host could bring back a revoked key by showing it.
+            self.identity.end_arrival(node);
             FactType::HostKeyForgotten
         } else {
             self.put_host_keys(node, path, keys.to_vec());
@@ -89,6 +88,21 @@ impl State {
         self.record(origin.clone(), NewFact::new(kind).host(node));
         self.notify(Notice::HostKeys(node.clone()));
         Ok(Reply::HostKeys(keys.to_vec()))
+    }
+
+    pub(crate) fn forget_host_keys(&mut self, node: &Name) {
+        // They may be stored with another node of the same host.
+        if let Some(holder) =
+            self.host_path(node).and_then(|path| self.objects.known_hosts.get(&path).cloned())
+        {
+            self.take_host_keys_of(&holder);
+        }
+    }
+
+    /// The hosts for which this key is recorded. Reads all recorded keys.
+    pub(crate) fn paths_with_key(&self, key: &str) -> impl Iterator<Item = &HostPath> {
+        let recorded = self.objects.host_keys.iter().map(|(_, recorded)| recorded);
+        recorded.filter(move |it| it.keys.iter().any(|known| known == key)).map(|it| &it.path)
     }
 
     /// Stores keys with a node. A node holds the keys of only one host, so if it had those of another one, they move to

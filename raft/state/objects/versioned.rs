@@ -5,11 +5,16 @@ use std::collections::BTreeMap;
 use super::config::{self, Preview};
 use super::{belongings, deletion_delay, pending_deletions, validate};
 use crate::State;
+use crate::identity::changes::{self, HostChanges};
+use crate::identity::mutes;
 use rscaler_model::{Action, Kind, Name, Origin, SeriesId, Settings, Spec, ValidationErrors};
 
 crate::versioned_rules! {
     fn keep_belongings(state: &mut State, preview: &Preview, departures: BTreeMap<Name, Vec<u64>>)
         = belongings::keep_belongings;
+    fn note_departures(state: &mut State, origin: &Origin, preview: &Preview) -> HostChanges
+        = changes::note_departures;
+    fn goes_with_host(state: &State, spec: &Spec) -> bool = mutes::goes_with_host;
     fn delay_deletions(state: &mut State, origin: &Origin, wanted: &Settings)
         = deletion_delay::delay_deletions;
     fn record_changes(state: &mut State, origin: &Origin, preview: &Preview) = config::record_changes;

@@ -52,6 +52,7 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
         | Command::ReclaimMachines { .. }
         | Command::NoteProvider(_)
         | Command::Cordon { .. }
+        | Command::IdentifyHost { .. }
         | Command::Uncordon(_)
         | Command::HoldDesired { .. }
         | Command::NoteAttachment { .. }

@@ -14,8 +14,9 @@ use rscaler_model::{
 use rscaler_state::State;
 use rscaler_types::lowercase_without_accents;
 
-use super::jvms_of;
+use super::renames::{self, Step};
 use super::sizes::Sizes;
+use super::{frozen, jvms_of, singly};
 
 /// With this value of the label, a person hands a node over to the inventory.
 const HANDED_OVER: &str = "true";
@@ -37,6 +38,8 @@ pub(super) struct Fleet {
     jvm_profiles: BTreeMap<Name, Arc<Object>>,
     jvms: BTreeSet<Name>,
     now: Elapsed,
+    /// False while older peers would give a new machine the keys of the one that had its address.
+    knows_renames: bool,
 }
 
 /// For which cluster, and when, a machine was ordered.
@@ -48,9 +51,8 @@ struct Launch {
 /// The changes that make a cluster follow an answer.
 pub(super) struct Plan {
     pub(super) deletions: Vec<Change>,
-    pub(super) others: Vec<Change>,
-    /// The uids of the deleted nodes that `others` bring back.
-    pub(super) returning: BTreeMap<Name, u64>,
+    /// Each group is one change, or the changes of a rename.
+    pub(super) others: Vec<Vec<Change>>,
     pub(super) report: FollowReport,
 }
 
@@ -93,6 +95,7 @@ impl Fleet {
             jvm_profiles: all(Kind::JvmProfile),
             jvms: jvms_of(state, cluster),
             now: state.clock().elapsed,
+            knows_renames: frozen::knows_identity(state),
         }
     }
 
@@ -138,7 +141,8 @@ pub(super) fn compare(
     let mut taken = BTreeSet::new();
     let mut created = Vec::new();
     let mut updated = Vec::new();
-    let mut returning = BTreeMap::new();
+    let vacated = comparison.vacated(&listed, &missing);
+    let (renamed, missing) = comparison.split_renamed(missing, &listed);
     let mut launched = BTreeSet::new();
     let mut twins = Vec::new();
     for (key, host) in &answer.hosts {
@@ -153,16 +157,17 @@ pub(super) fn compare(
             notes.leave_out(key, &why);
         } else if let Some((name, was)) = fleet.earlier(key, host).filter(|(name, _)| !taken.contains(name)) {
             taken.insert(name.clone());
-            returning.insert(name.clone(), was.meta.uid);
             // Which labels another cluster's inventory has set is not known here.
             let earlier = fleet.is_in_cluster(was).then_some(&**was);
             created.push(comparison.create(name.clone(), key, host, earlier));
         } else {
-            created.push(comparison.create(comparison.take_name(key, &mut taken), key, host, None));
+            let address = comparison.address_of_listed(host);
+            let earlier = renamed.get(&address).map(|member| member.object);
+            created.push(comparison.create(comparison.take_name(key, &mut taken), key, host, earlier));
         }
     }
     let sizes = Sizes::new(before, had, fleet.now);
-    let left = had - missing.len() + created.len();
+    let left = had - missing.len() - renamed.len() + created.len();
     let doubt = comparison.doubt(had, missing.len(), left, &sizes);
     if doubt.is_some() {
         launched.extend(before.launched.iter().cloned());
@@ -183,12 +188,11 @@ pub(super) fn compare(
             name: member.name.clone(),
             expect: Expect::Version(member.object.meta.version),
         };
-        created.extend(updated);
+        let changes = renamed.values().map(deletion).chain(created).chain(updated);
         report.earlier_sizes = sizes.after_answer(left);
         return Plan {
             deletions: missing.iter().chain(&twins).map(deletion).collect(),
-            others: created,
-            returning,
+            others: renames::groups(changes.map(|change| comparison.step(change)).collect()),
             report,
         };
     }
@@ -196,12 +200,15 @@ pub(super) fn compare(
     if missing.len() == had {
         created.clear();
     }
+    // The old name of a renamed host stays for now. Under a second name, a cordoned machine would serve.
+    created
+        .retain(|change| comparison.address_after(change).is_none_or(|address| !vacated.contains(&address)));
     let names: BTreeSet<&Name> = missing.iter().map(|member| member.name).collect();
     report.missing = names.into_iter().take(MISSING_MAX).cloned().collect();
     report.doubt = doubt;
     report.earlier_sizes = sizes.after_doubt();
     report.ssh_profile.clone_from(&before.ssh_profile);
-    Plan { deletions: Vec::new(), others: created, returning, report }
+    Plan { deletions: Vec::new(), others: singly(created), report }
 }
 
 struct Comparison<'a> {
@@ -275,6 +282,64 @@ impl<'a> Comparison<'a> {
                 Some(_) | None => {}
             }
         }
+    }
+
+    /// The addresses that the answer takes from the inventory's nodes.
+    fn vacated(&self, listed: &BTreeMap<&str, Member<'a>>, missing: &[Member<'a>]) -> BTreeSet<Address> {
+        let moved = listed.iter().filter(|(key, member)| self.has_moved(member, &self.answer.hosts[**key]));
+        moved
+            .map(|(_, member)| member)
+            .chain(missing)
+            .map(|member| self.address_of_own(member.node))
+            .collect()
+    }
+
+    fn has_moved(&self, member: &Member<'_>, host: &Listed) -> bool {
+        self.address_of_own(member.node) != self.address_of_listed(host)
+    }
+
+    /// Separates the missing nodes whose addresses the answer gives to other names from those that are really missing.
+    fn split_renamed(
+        &self,
+        missing: Vec<Member<'a>>,
+        listed: &BTreeMap<&str, Member<'a>>,
+    ) -> (BTreeMap<Address, Member<'a>>, Vec<Member<'a>>) {
+        let mut renamed = BTreeMap::new();
+        if missing.is_empty() || !self.fleet.knows_renames {
+            return (renamed, missing);
+        }
+        let mut taken = BTreeSet::new();
+        for (key, host) in &self.answer.hosts {
+            if listed.get(key.as_str()).is_none_or(|member| self.has_moved(member, host)) {
+                taken.insert(self.address_of_listed(host));
+            }
+        }
+        let mut others = Vec::new();
+        for member in missing {
+            match taken.take(&self.address_of_own(member.node)) {
+                Some(address) => _ = renamed.insert(address, member),
+                None => others.push(member),
+            }
+        }
+        (renamed, others)
+    }
+
+    fn step(&self, change: Change) -> Step<Change, Address> {
+        let (Change::Put { name, .. } | Change::Delete { name, .. }) = &change;
+        let present = self.fleet.nodes.get(name).and_then(|object| object.spec.get());
+        let frees = present.map(|node| self.address_of_own(node));
+        let takes = self.address_after(&change);
+        if frees == takes { Step { change, frees: None, takes: None } } else { Step { change, frees, takes } }
+    }
+
+    fn address_after(&self, change: &Change) -> Option<Address> {
+        let Change::Put { spec: Spec::Node(node), .. } = change else { return None };
+        Some(self.address_of_own(node))
+    }
+
+    /// The address under which the inventory lists one of its nodes, even if a person has given that another profile.
+    fn address_of_own(&self, node: &Node) -> Address {
+        self.address(&node.hostname, node.port, self.inventory.ssh_profile.as_ref())
     }
 
     fn address_of(&self, node: &Node) -> Address {

@@ -10,8 +10,8 @@ use rscaler_ssh::mask::Secrets;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
-use super::Round;
 use super::compare::{Fleet, Plan, compare};
+use super::{Round, singly};
 use crate::profile::Runner;
 
 /// Without it, `ansible-inventory` only warns of a source that has failed, prints the others, and exits with 0.
@@ -24,14 +24,12 @@ pub(super) async fn follow(
 ) -> Result<FollowReport, String> {
     let mut reader = Reader { round, inventory, secrets: Secrets::default() };
     let planned = reader.plan(before).await;
-    let Plan { deletions, others, returning, mut report } =
-        planned.map_err(|why| reader.secrets.clean_text(&why))?;
+    let Plan { deletions, others, mut report } = planned.map_err(|why| reader.secrets.clean_text(&why))?;
     for remark in &mut report.remarks {
         *remark = reader.secrets.clean_text(remark);
     }
-    // Deletions go first and apart: a new host with the address of an old one must not get its host keys.
-    report.refused = round.change(&deletions).await;
-    report.refused.extend(round.change_and_bring_back(&others, &returning).await);
+    report.refused = round.change(&singly(deletions)).await;
+    report.refused.extend(round.change(&others).await);
     Ok(report)
 }
 

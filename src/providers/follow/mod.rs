@@ -4,8 +4,10 @@
 //! troubles shows that note. A slow inventory delays only its own cluster.
 
 mod compare;
+mod frozen;
 mod inventory;
-mod mutes;
+mod probes;
+mod renames;
 mod sizes;
 mod tag;
 #[cfg(test)]
@@ -18,9 +20,11 @@ use std::time::Duration;
 use futures::future::{AbortHandle, Abortable, BoxFuture, abortable};
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
-use rscaler_command::{Change, Command, SubmitError};
+use rscaler_command::{Change, Command, Expect, Rejection, SubmitError};
 use rscaler_handle::Handle;
-use rscaler_model::{Actor, Cluster, CounterSource, FollowReport, Kind, Name, Object, Spec};
+use rscaler_model::{
+    Actor, Cluster, CounterSource, FollowReport, FollowedInventory, Kind, Name, Node, Object, Spec,
+};
 use rscaler_state::State;
 use tokio::time::{Instant, timeout};
 use tracing::{debug, warn};
@@ -33,7 +37,7 @@ const TICK: Duration = Duration::from_secs(1);
 const TAG_PERIOD: Duration = Duration::from_secs(60);
 /// The most clusters that are read at once.
 const ROUNDS_MAX: usize = 16;
-/// The most changes in one entry of the log.
+/// The most groups of changes in one entry of the log.
 const BATCH_MAX: usize = 200;
 /// The most reasons of one sort in a report, and the length of each.
 const REASONS_MAX: usize = 20;
@@ -41,6 +45,10 @@ const REASON_BYTES_MAX: usize = 600;
 
 /// Follows for as long as it is polled.
 pub(super) async fn run(handle: &Handle, providers: &Providers) {
+    tokio::join!(read_all(handle, providers), probes::run(handle, providers));
+}
+
+async fn read_all(handle: &Handle, providers: &Providers) {
     let start = Instant::now();
     let mut following: BTreeMap<Name, Following> = BTreeMap::new();
     let mut rounds: FuturesUnordered<Abortable<BoxFuture<'_, Name>>> = FuturesUnordered::new();
@@ -168,23 +176,14 @@ impl Round<'_> {
     }
 
     /// Makes all changes that are possible, and returns why the others are not.
-    async fn change(&self, changes: &[Change]) -> Vec<String> {
-        self.change_and_bring_back(changes, &BTreeMap::new()).await
-    }
-
-    /// As [`Round::change`]. `returning` has the uids of deleted nodes that the changes put again.
-    async fn change_and_bring_back(
-        &self,
-        changes: &[Change],
-        returning: &BTreeMap<Name, u64>,
-    ) -> Vec<String> {
+    /// The changes of one group are made together or not at all.
+    async fn change(&self, groups: &[Vec<Change>]) -> Vec<String> {
         let mut refused = Vec::new();
-        let mut batches: Vec<&[Change]> = changes.chunks(BATCH_MAX).rev().collect();
+        let mut batches: Vec<&[Vec<Change>]> = groups.chunks(BATCH_MAX).rev().collect();
         while let Some(batch) = batches.pop().filter(|_| self.is_current()) {
-            let whole = self.handle.read(|state| mutes::with_mutes(state, batch, returning));
             // A change that is refused in every round must not fill the log.
-            let done = match self.handle.read(|state| state.preview(&whole).map(drop)) {
-                Ok(()) => self.handle.submit(Actor::System, command(whole, returning)).await.map(drop),
+            let done = match self.handle.read(|state| command(state, batch.concat())) {
+                Ok(command) => self.handle.submit(Actor::System, command).await.map(drop),
                 Err(rejection) => Err(SubmitError::Rejected(rejection)),
             };
             match done {
@@ -221,17 +220,43 @@ impl Round<'_> {
     }
 }
 
-fn command(changes: Vec<Change>, returning: &BTreeMap<Name, u64>) -> Command {
-    let uid = |change: &Change| match change {
-        Change::Put { name, spec: Spec::Node(_), .. } => returning.get(name).copied(),
-        _ => None,
-    };
-    let uids: Vec<Option<u64>> = changes.iter().map(uid).collect();
-    if uids.iter().any(Option::is_some) {
+fn singly(changes: Vec<Change>) -> Vec<Vec<Change>> {
+    changes.into_iter().map(|change| vec![change]).collect()
+}
+
+/// A host that is listed again is restored as by an undo, so that it has its samples.
+fn command(state: &State, mut changes: Vec<Change>) -> Result<Command, Rejection> {
+    let mut deleted = BTreeMap::<&Name, Vec<&Object>>::new();
+    for (name, object, _) in state.deleted_objects(Kind::Node) {
+        deleted.entry(name).or_default().push(object);
+    }
+    let mut uids: Vec<Option<u64>> = changes.iter().map(|change| former_uid(&deleted, change)).collect();
+    let mutes = frozen::changes_of_mutes(state, &changes, &uids);
+    changes.extend(mutes);
+    uids.resize(changes.len(), None);
+    state.preview(&changes)?;
+    Ok(if uids.iter().any(Option::is_some) {
         Command::Undo { changes, uids }
     } else {
         Command::Configure(changes)
+    })
+}
+
+/// The uid that a new host had before an inventory dropped it: in the same cluster, or at the same address in another.
+fn former_uid(deleted: &BTreeMap<&Name, Vec<&Object>>, change: &Change) -> Option<u64> {
+    let Change::Put { name, spec: Spec::Node(new), labels, expect: Expect::Absent, .. } = change else {
+        return None;
+    };
+    let key = labels.get(FollowedInventory::HOST)?;
+    for object in deleted.get(name)?.iter().rev() {
+        let old: &Node = object.spec.get()?;
+        let has_key =
+            object.meta.labels.get(FollowedInventory::HOST).is_some_and(|it| it.to_lowercase() == *key);
+        if has_key && (old.cluster == new.cluster || old.hostname == new.hostname && old.port == new.port) {
+            return Some(object.meta.uid);
+        }
     }
+    None
 }
 
 fn shorten(report: &mut FollowReport) {

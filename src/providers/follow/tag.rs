@@ -9,7 +9,7 @@ use rscaler_model::{FollowReport, FollowedTag, Kind, Name, Node, Object, Spec};
 use rscaler_state::State;
 use rscaler_types::Ec2Instance;
 
-use super::{Round, jvms_of};
+use super::{Round, jvms_of, singly};
 use crate::judge::is_lent;
 use rscaler_cloud::InstanceState;
 
@@ -31,7 +31,7 @@ pub(super) async fn follow(round: &Round<'_>, tag: &FollowedTag) -> Result<Follo
         Ok(states) => changes.extend(unseen.into_iter().filter_map(|it| it.deletion(&states))),
         Err(why) => report.refused.push(format!("its instances that do not run can't be looked at: {why}")),
     }
-    report.refused.extend(round.change(&changes).await);
+    report.refused.extend(round.change(&singly(changes)).await);
     Ok(report)
 }
 

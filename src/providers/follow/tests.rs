@@ -12,6 +12,7 @@ use rscaler_model::{
     Actor, Cluster, FollowReport, FollowedInventory, InventorySource, Kind, MaintenanceWindow, Name, Node,
     Spec, SshProfile, WindowScope,
 };
+use rscaler_test_support::sshd::{KeyKind, Setup, Sshd};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpListener;
 
@@ -315,6 +316,59 @@ async fn a_host_that_is_listed_again_is_the_same_one_but_its_machine_may_be_new(
     follow_now(&site.world, &site.providers, "db").await;
     assert_eq!(site.node("web3").cluster, name("db"));
     assert!(handle.read(|state| state.cordon(&web3).is_some()), "a host that moves stays cordoned");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_cordon_follows_its_address_through_renames() {
+    let site = Site::start().await;
+    let handle = &site.world.handle;
+    for (names, expected, cordoned) in [
+        ("a b c d e", "a b c d e", "a"),
+        ("f g h i j", "f g h i j", "f"),
+        ("g f h i j", "f g h i j", "g"),
+        ("b a h i j", "a b h i j", "b"),
+        // This answer is doubted.
+        ("k a", "a b h i j", "b"),
+    ] {
+        let lines = names.split(' ').zip(1..).map(|(host, at)| format!("{host} ansible_host=127.0.0.{at}"));
+        site.follow(&format!("[all]\n{}", Vec::from_iter(lines).join("\n"))).await;
+        if cordoned == "a" {
+            let cordon = Command::Cordon { node: name("a"), reason: String::new(), length: None };
+            handle.submit(Actor::System, cordon).await.unwrap();
+        }
+        let mut hosts = site.names();
+        assert_eq!(hosts.join(" "), expected);
+        hosts.retain(|host| handle.read(|state| state.cordon(&name(host)).is_some()));
+        assert_eq!(hosts, [cordoned], "{names}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
+async fn under_strict_a_returning_host_is_trusted_only_with_its_old_key() {
+    let mut site = Site::start().await;
+    let servers = [Sshd::start(Setup::default()), Sshd::start(Setup::default())];
+    site.put_ssh_profile("ops", None).await;
+    let handle = site.world.handle.clone();
+    let mut profile = handle.read(|state| state.ssh_profile(&name("ops")).cloned()).unwrap();
+    profile.host_key = rscaler_model::HostKeyPolicy::Strict;
+    site.world.put("ops", Spec::SshProfile(Box::new(profile))).await;
+    site.inventory.ssh_profile = Some(name("ops"));
+    site.save().await;
+    let with = |it: &Sshd| format!("[all]\nweb[1:2]\nweb3 ansible_host={} ansible_port={}", it.host, it.port);
+    site.follow(&with(&servers[0])).await;
+    let keys = vec![servers[0].host_key(KeyKind::Ed25519)];
+    handle
+        .submit(Actor::System, Command::SetHostKeys { node: name("web3"), keys: keys.clone() })
+        .await
+        .unwrap();
+    for (server, trusted) in servers.iter().zip([keys, Vec::new()]) {
+        site.follow("web[1:2]").await;
+        site.follow(&with(server)).await;
+        super::probes::probe(&handle, &site.providers).await;
+        assert!(!handle.read(|state| rscaler_state::identity::awaits_key(state, &name("web3"))));
+        assert_eq!(handle.read(|state| state.host_keys(&name("web3"))), trusted);
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

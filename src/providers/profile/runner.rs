@@ -79,6 +79,16 @@ impl Runner {
         Runner { owner_ids, ..Runner::new(self.handle.clone(), self.control_plane.clone(), ssh) }
     }
 
+    /// Opens a new connection to a node, and closes it. Does nothing if this peer must not connect to the node.
+    pub(crate) async fn connect_anew(&self, node: &Name) {
+        if self.targets.unsuited(node).is_none()
+            && let Ok(endpoint) = self.targets.endpoint(node)
+            && let Err(error) = self.pool.dedicated(&endpoint).await
+        {
+            tracing::debug!(%node, %error, "the connection to identify a host has failed");
+        }
+    }
+
     /// Returns what the script has printed.
     pub(super) async fn run(
         &self,

@@ -15,7 +15,10 @@ pub(super) fn rules(level: u16) -> &'static Rules {
 }
 
 /// A webhook must also fill the optional parameters that a script reads. Two refusals depend on the levels of the peers.
+/// Facts belong to the name of a host, and its maintenance windows block its deletion.
 const BEFORE_PARSED_SCRIPTS: Rules = Rules {
+    note_departures: |_, _, _| Default::default(),
+    goes_with_host: |_, _| false,
     check_content: |state, spec, errors| {
         spec.content().check(errors);
         agree_with_older_peers(state, spec, errors);

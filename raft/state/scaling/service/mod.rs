@@ -7,6 +7,7 @@ pub(crate) mod cordons;
 #[cfg(test)]
 pub(crate) mod golden;
 mod health;
+pub(crate) mod inheritance;
 #[cfg(test)]
 pub(crate) mod service_test;
 mod silence;

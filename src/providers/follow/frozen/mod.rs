@@ -1,22 +1,29 @@
-//! A mute names its node, also after it has ended, and would keep it from being deleted. So it goes and returns with the node.
+//! Before [`level::FACTS`], a mute blocks the deletion of its node, so the leader deletes it and puts it back. A node that was dropped
+//! before the upgrade gets its mutes back in this way, too.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use rscaler_command::{Change, Expect};
-use rscaler_model::{Kind, MaintenanceWindow, Name, Object, Timestamp, WindowScope};
+use rscaler_model::{Kind, MaintenanceWindow, Name, Object, Timestamp, WindowScope, level};
 use rscaler_state::State;
 
-/// These changes, and those of the mutes of their nodes. `returning` has the uids of deleted nodes that they put again.
-pub(super) fn with_mutes(state: &State, changes: &[Change], returning: &BTreeMap<Name, u64>) -> Vec<Change> {
+/// Whether the state keeps the facts of a machine when its host is renamed or dropped.
+pub(super) fn knows_identity(state: &State) -> bool {
+    state.level_in_log() >= level::FACTS
+}
+
+/// The changes of the mutes of these nodes. `uids` has the former uid of each node that returns.
+pub(super) fn changes_of_mutes(state: &State, changes: &[Change], uids: &[Option<u64>]) -> Vec<Change> {
     let mut going = BTreeSet::new();
     let mut coming = BTreeMap::new();
-    for change in changes {
-        match change {
-            Change::Delete { name, .. } => _ = going.insert(name),
-            Change::Put { name, .. } => coming.extend(returning.get_key_value(name)),
+    for (change, uid) in changes.iter().zip(uids) {
+        match (change, uid) {
+            (Change::Delete { name, .. }, _) if !knows_identity(state) => _ = going.insert(name),
+            (Change::Put { name, .. }, Some(uid)) => _ = coming.insert(name, uid),
+            _ => {}
         }
     }
-    let mut all = changes.to_vec();
+    let mut all = Vec::new();
     for (name, object) in state.objects_of(Kind::MaintenanceWindow) {
         if node_of(object).is_some_and(|node| going.contains(node)) {
             let expect = Expect::Version(object.meta.version);

@@ -1,0 +1,297 @@
+//! Finds the hosts that a change of the configuration takes from their machines, and the heirs of their facts.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use rscaler_model::{FollowedInventory, FollowedTag, HostPath, Kind, Name, Node, Object, Origin};
+
+use super::{Arrival, CANDIDATES_MAX, Departure, DepartureCause, KEY_WAIT, Lookup, mutes};
+use crate::messages::detached;
+use crate::objects::belongings::KEPT_FOR;
+use crate::scaling::service::{Host, inheritance};
+use crate::{Preview, State};
+
+/// The hosts that one request deletes, creates, or gives another address.
+#[derive(Default)]
+pub(crate) struct HostChanges {
+    is_by_person: bool,
+    /// By the numbers of their departures.
+    departed: BTreeMap<u64, DepartedHost>,
+    arrived: Vec<ArrivedHost>,
+}
+
+struct DepartedHost {
+    object: Arc<Object>,
+    /// `None` if a job was working on the host.
+    service: Option<Host>,
+}
+
+struct ArrivedHost {
+    name: Name,
+    object: Arc<Object>,
+    is_created: bool,
+}
+
+/// What a host has in common with a departure. The strongest match comes first.
+#[derive(Clone, Copy)]
+enum Match {
+    NameAndAddress,
+    Address,
+    Name,
+}
+
+/// Stores the departures of a request. Call it before the objects change, and [`HostChanges::hand_over`] afterwards.
+pub(crate) fn note_departures(state: &mut State, origin: &Origin, preview: &Preview) -> HostChanges {
+    let mut changes = HostChanges { is_by_person: origin.actor.is_client(), ..HostChanges::default() };
+    let mut leaving = Vec::new();
+    for (changed, (before, after)) in preview.changed.iter().zip(&preview.objects) {
+        let name = &changed.name;
+        if address_of(before.as_deref()) == address_of(after.as_deref()) || state.machine(name).is_some() {
+            continue;
+        }
+        if let Some(object) = after.clone() {
+            changes.arrived.push(ArrivedHost { name: name.clone(), object, is_created: before.is_none() });
+        }
+        if let Some(object) = before {
+            let cause = match after {
+                Some(_) => DepartureCause::Moved,
+                None if changes.is_by_inventory(object) => DepartureCause::Unlisted,
+                None => DepartureCause::Deleted,
+            };
+            leaving.push((name, object, cause));
+        }
+    }
+    if leaving.is_empty() {
+        return changes;
+    }
+    let mut all_mutes = mutes::by_host(state, preview);
+    for (name, object, cause) in leaving {
+        let unproven = state.identity.end_arrival(name);
+        let mutes = all_mutes.remove(name).unwrap_or_default();
+        let has_orders = !mutes.is_empty() || inheritance::has_orders(state, name);
+        if cause == DepartureCause::Deleted && !has_orders && changes.arrived.is_empty() {
+            continue;
+        }
+        let Some(departure) = departure_of(state, name, object, cause, unproven.as_deref()) else { continue };
+        if cause == DepartureCause::Unlisted {
+            state.forget_kept_orders(name);
+        }
+        let number = state.identity.add(Departure { mutes, ..departure });
+        let service = inheritance::settled_service(state, name);
+        changes.departed.insert(number, DepartedHost { object: Arc::clone(object), service });
+    }
+    changes
+}
+
+fn address_of(object: Option<&Object>) -> Option<(&str, Option<u16>)> {
+    object?.spec.get::<Node>().map(|node| (node.hostname.as_str(), node.port))
+}
+
+/// `unproven` is the departure whose heir the host was. Its keys and releases still wait for their proof.
+fn departure_of(
+    state: &State,
+    name: &Name,
+    object: &Object,
+    cause: DepartureCause,
+    unproven: Option<&Departure>,
+) -> Option<Departure> {
+    let mut keys = state.host_keys(name);
+    let mut stay = state.stay_of(name)?;
+    if let Some(earlier) = unproven.filter(|it| it.is_trusted() && keys.is_empty()) {
+        keys.clone_from(&earlier.keys);
+        if stay.releases.is_empty() && stay.cluster_uid == earlier.stay.cluster_uid {
+            stay.releases.clone_from(&earlier.stay.releases);
+            stay.released = earlier.stay.released;
+        }
+    }
+    if inheritance::is_busy(state, name) {
+        // Nobody knows how far the job has come.
+        stay.releases.clear();
+        stay.released = 0;
+    }
+    Some(Departure {
+        name: name.clone(),
+        uid: object.meta.uid,
+        cause,
+        at: state.globals.clock.elapsed,
+        path: state.host_path(name)?,
+        instance: object.meta.labels.get(FollowedTag::INSTANCE).cloned(),
+        keys,
+        stay,
+        mutes: Vec::new(),
+        heir: None,
+    })
+}
+
+pub(super) fn cluster_uid_of(state: &State, node: &Name) -> Option<u64> {
+    Some(state.object(Kind::Cluster, &state.node(node)?.cluster)?.meta.uid)
+}
+
+impl HostChanges {
+    fn is_by_inventory(&self, host: &Object) -> bool {
+        !self.is_by_person && host.meta.labels.contains_key(FollowedInventory::HOST)
+    }
+
+    /// Takes the facts from the hosts that have left their machines, and gives them to the heirs.
+    pub(crate) fn hand_over(self, state: &mut State, index: u64) {
+        if state.identity.departures.is_empty() {
+            return;
+        }
+        let heirs = self.find_heirs(state);
+        // All hosts lose their facts before any gets new ones, because two hosts may swap.
+        let mut unwatched = BTreeSet::new();
+        for (number, host) in &self.departed {
+            let Some(departure) = state.identity.departures.get(number).cloned() else { continue };
+            let heir = heirs.get(number);
+            if heir.is_some_and(|heir| heir.name == departure.name) {
+                continue;
+            }
+            mutes::take(state, &departure, &departure.name);
+            inheritance::take_orders(state, &departure.name, &departure.stay);
+            inheritance::take_releases(state, &departure.name);
+            if departure.cause != DepartureCause::Deleted || heir.is_some() {
+                unwatched.insert(departure.name.clone());
+            }
+            if heir.is_none()
+                && let Some(copy) = recent_copy(state, &departure, &host.object)
+            {
+                mutes::give(state, index, &departure, &copy);
+                inheritance::give_orders(state, &copy, &departure.stay);
+            }
+        }
+        let mut renamed = BTreeMap::new();
+        for (number, heir) in &heirs {
+            let Some(departure) = state.identity.departures.get(number).cloned() else { continue };
+            if departure.name != heir.name {
+                renamed.insert(departure.name.clone(), heir.name.clone());
+            }
+            self.inherit(state, index, *number, &departure, &heir.name);
+        }
+        self.await_keys_of_others(state, &heirs);
+        detached::detach(state, &unwatched);
+        detached::rename(state, &renamed);
+        super::expire(state);
+    }
+
+    /// The heirs by the numbers of their departures.
+    fn find_heirs(&self, state: &State) -> BTreeMap<u64, &ArrivedHost> {
+        let mut heirs = BTreeMap::new();
+        let mut unmatched: Vec<(&ArrivedHost, HostPath)> =
+            self.arrived.iter().filter_map(|host| Some((host, state.host_path(&host.name)?))).collect();
+        for wanted in [Match::NameAndAddress, Match::Address, Match::Name] {
+            unmatched.retain(|(host, path)| {
+                let lookup = match wanted {
+                    Match::Address => Lookup::Path(path.clone()),
+                    Match::NameAndAddress | Match::Name => {
+                        Lookup::Host(host.name.clone(), host.object.meta.uid)
+                    }
+                };
+                for (number, departure) in state.identity.find(lookup) {
+                    let fits = match wanted {
+                        Match::NameAndAddress => departure.path == *path && self.is_open_to(number, host),
+                        Match::Address => self.may_inherit_by_address(state, number, departure, host),
+                        Match::Name => self.is_open_to(number, host),
+                    };
+                    if fits && departure.heir.is_none() && !heirs.contains_key(&number) {
+                        heirs.insert(number, *host);
+                        return false;
+                    }
+                }
+                true
+            });
+        }
+        heirs
+    }
+
+    /// Addresses are reused, so a host that gets an address which was free keeps its own facts.
+    fn is_open_to(&self, number: u64, host: &ArrivedHost) -> bool {
+        host.is_created || self.departed.contains_key(&number)
+    }
+
+    fn may_inherit_by_address(
+        &self,
+        state: &State,
+        number: u64,
+        departure: &Departure,
+        host: &ArrivedHost,
+    ) -> bool {
+        let instance = host.object.meta.labels.get(FollowedTag::INSTANCE);
+        if instance.zip(departure.instance.as_ref()).is_some_and(|(new, old)| new != old) {
+            return false;
+        }
+        if self.departed.contains_key(&number) {
+            return true;
+        }
+        // A person deletes a host and creates it again to start afresh.
+        let is_reset = departure.cause == DepartureCause::Deleted && departure.name == host.name;
+        // The admin of one cluster must not get the facts of another. Only global admins choose inventories.
+        let is_allowed = cluster_uid_of(state, &host.name) == Some(departure.stay.cluster_uid)
+            || departure.cause == DepartureCause::Unlisted && self.is_by_inventory(&host.object);
+        host.is_created && !is_reset && is_allowed
+    }
+
+    fn inherit(&self, state: &mut State, index: u64, number: u64, departure: &Departure, heir: &Name) {
+        let just_departed = self.departed.get(&number);
+        let is_renamed = departure.name != *heir;
+        if is_renamed || just_departed.is_none() {
+            mutes::give(state, index, departure, heir);
+            inheritance::give_orders(state, heir, &departure.stay);
+        }
+        if is_renamed && let Some(old) = just_departed {
+            // Its address is in the balancers already, so it goes on serving. Its key corrects a wrong guess of an inventory.
+            let is_checked =
+                self.is_by_person || departure.is_trusted() || departure.stay.releases.is_empty();
+            if is_checked && let Some(service) = &old.service {
+                inheritance::continue_service(state, heir, &departure.stay, service);
+            }
+            if departure.cause == DepartureCause::Unlisted {
+                // If this is a new machine at a reused address, the old keys would lock it out.
+                let keys = state.take_host_keys_of(heir);
+                state.pass_on_host_keys(keys.filter(|it| it.path != departure.path));
+            }
+        }
+        let is_settled =
+            departure.cause == DepartureCause::Deleted && (just_departed.is_some() || !is_renamed);
+        if is_settled || departure.keys.is_empty() {
+            state.identity.remove(number);
+        } else {
+            if let Some(departure) = state.identity.departures.get_mut(&number) {
+                departure.heir = Some(heir.clone());
+            }
+            await_key(state, heir, Some(number));
+        }
+    }
+
+    /// A machine may have both a new name and a new address. Then only its key identifies it.
+    fn await_keys_of_others(&self, state: &mut State, heirs: &BTreeMap<u64, &ArrivedHost>) {
+        let matched: BTreeSet<&Name> = heirs.values().map(|heir| &heir.name).collect();
+        for host in self.arrived.iter().filter(|host| !matched.contains(&host.name)) {
+            if (!host.is_created || self.is_by_inventory(&host.object))
+                && let Some(cluster) = cluster_uid_of(state, &host.name)
+                && state.identity.find(Lookup::TrustedIn(cluster)).count() > 0
+            {
+                await_key(state, &host.name, None);
+            }
+        }
+    }
+}
+
+pub(super) fn await_key(state: &mut State, node: &Name, departure: Option<u64>) {
+    let at = state.globals.clock.elapsed;
+    state.identity.arrivals.insert(node.clone(), Arrival { at, departure });
+    inheritance::catch_up_from(state, node, at + KEY_WAIT);
+}
+
+/// The only other host at the address of a deleted one, if it was added within a day. The host was then renamed in two
+/// steps, and the new name came first.
+fn recent_copy(state: &State, departure: &Departure, deleted: &Object) -> Option<Name> {
+    let (hostname, _) = departure.path.0.last()?;
+    let nearby = state.nodes_at_host(hostname).take(CANDIDATES_MAX);
+    let mut copies = nearby.filter(|node| state.host_path(node).as_ref() == Some(&departure.path));
+    let copy = copies.next()?;
+    let created = state.object(Kind::Node, copy)?.meta.created;
+    let is_recent = created > deleted.meta.created && state.globals.clock.wall.since(created) < KEPT_FOR;
+    let is_in_cluster = cluster_uid_of(state, copy) == Some(departure.stay.cluster_uid);
+    (is_recent && is_in_cluster && state.machine(copy).is_none() && copies.next().is_none())
+        .then(|| copy.clone())
+}

@@ -1,0 +1,261 @@
+//! Machine `n` has the address `10.0.0.n` and the key `kn`, unless a test says otherwise.
+#![allow(clippy::unwrap_used)]
+
+use rscaler_command::{Change, Command, Expect, Proposal};
+use rscaler_model::*;
+
+use crate::objects::belongings::KEPT_FOR;
+use crate::scaling::application_test::{cluster_of, only, start_release, work};
+use crate::scaling::service::service_test::cordon;
+use crate::testing::*;
+
+const ALL: &str = "cordon mute trust release";
+const ORDERS: &str = "cordon mute";
+const SERVING: &str = "trust release";
+
+fn listed(host: &str, address: u8) -> Change {
+    let node = Node { hostname: format!("10.0.0.{address}"), ..node("web").get::<Node>().unwrap().clone() };
+    Change::Put {
+        name: name(host),
+        spec: Spec::Node(node),
+        labels: [(FollowedInventory::HOST.to_string(), host.to_string())].into(),
+        description: String::new(),
+        expect: Expect::Any,
+    }
+}
+
+fn dropped(host: &str) -> Change {
+    delete(Kind::Node, host)
+}
+
+fn by_inventory(driver: &mut Driver, changes: &[Change]) {
+    driver.configure(changes.to_vec()).unwrap();
+    driver.restart();
+}
+
+fn by_person(driver: &mut Driver, changes: &[Change]) {
+    let command = Command::Configure(changes.to_vec());
+    driver.propose(Proposal { request: None, origin: Actor::User(name("ada")).into(), command }).unwrap();
+    driver.restart();
+}
+
+fn shows(driver: &mut Driver, host: &str, key: &str) {
+    let path = driver.state.host_path(&name(host)).unwrap();
+    driver.apply(Command::IdentifyHost { node: name(host), path, key: key.to_string() }).unwrap();
+    driver.restart();
+}
+
+fn trust(driver: &mut Driver, host: &str, key: &str) {
+    driver.apply(Command::SetHostKeys { node: name(host), keys: vec![key.to_string()] }).unwrap();
+}
+
+/// Hosts `a` and `b` have a release, and `a` is cordoned and muted.
+fn site() -> Driver {
+    let mut driver = cluster_of(0, |_| ());
+    driver.try_delete(Kind::ScalingPolicy, "web").unwrap();
+    by_inventory(&mut driver, &[listed("a", 1), listed("b", 2)]);
+    let balancers = vec![step("balance", Target::Named(name("lb")), |_| ())];
+    driver.put("web", Spec::Cluster(Cluster { balancers, ..Cluster::default() }));
+    trust(&mut driver, "a", "k1");
+    trust(&mut driver, "b", "k2");
+    start_release(&mut driver, "1");
+    work(&mut driver, "nothing");
+    cordon(&mut driver, "a", None);
+    driver.put("mute-node-a", window(WindowScope::Node(name("a")), 0, 100_000));
+    driver
+}
+
+fn facts(driver: &Driver, host: &str) -> String {
+    let state = &driver.state;
+    let host = name(host);
+    let mute = state.maintenance_windows().find(|(_, it)| it.scope == WindowScope::Node(host.clone()));
+    let all = [
+        ("cordon", state.cordon(&host).is_some()),
+        ("mute", mute.is_some_and(|(window, _)| window.as_str() == format!("mute-node-{host}"))),
+        ("trust", !state.host_keys(&host).is_empty()),
+        ("release", !state.releases_on(&host).is_empty()),
+    ];
+    Vec::from_iter(all.into_iter().filter_map(|(fact, holds)| holds.then_some(fact))).join(" ")
+}
+
+#[test]
+fn the_host_key_decides_what_a_returning_host_gets() {
+    for (case, host, address, key, before, after) in [
+        ("unchanged", "a", 1, "k1", ORDERS, ALL),
+        ("installed anew", "a", 1, "k9", ORDERS, ORDERS),
+        ("renamed", "c", 1, "k1", ORDERS, ALL),
+        ("its address is reused", "c", 1, "k9", ORDERS, ""),
+        ("renamed and moved", "c", 3, "k1", "", ALL),
+        ("a new machine", "c", 3, "k9", "", ""),
+    ] {
+        let mut driver = site();
+        by_inventory(&mut driver, &[dropped("a")]);
+        assert_eq!(facts(&driver, "a"), "", "{case}");
+        by_inventory(&mut driver, &[listed(host, address)]);
+        assert_eq!(only(&work(&mut driver, "nothing"), "install"), [""; 0], "{case}");
+        assert_eq!(facts(&driver, host), before, "{case}");
+        shows(&mut driver, host, key);
+        assert_eq!(facts(&driver, host), after, "{case}");
+        let installed = only(&work(&mut driver, "nothing"), "install");
+        assert_eq!(installed.len(), usize::from(after.is_empty()), "{case}");
+    }
+}
+
+#[test]
+fn a_host_that_is_dropped_twice_installs_only_the_release_that_it_has_missed() {
+    let mut driver = site();
+    driver.apply(Command::Uncordon(name("a"))).unwrap();
+    for change in [dropped("b"), listed("b", 2), dropped("b"), listed("b", 2)] {
+        by_inventory(&mut driver, &[change]);
+    }
+    shows(&mut driver, "b", "k2");
+    assert_eq!(only(&work(&mut driver, "nothing"), "install"), [""; 0]);
+    assert!(driver.state.is_in_service(&name("b")));
+    by_inventory(&mut driver, &[dropped("b")]);
+    start_release(&mut driver, "2");
+    work(&mut driver, "nothing");
+    by_inventory(&mut driver, &[listed("b", 2)]);
+    shows(&mut driver, "b", "k2");
+    assert_eq!(only(&work(&mut driver, "nothing"), "install"), ["b: install 2"]);
+}
+
+#[test]
+fn renamed_hosts_go_on_as_they_were() {
+    for rename in [by_inventory, by_person] {
+        let mut driver = site();
+        rename(&mut driver, &[dropped("a"), dropped("b"), listed("c", 1), listed("d", 2)]);
+        assert_eq!(driver.state.members_of(&name("web")), [&name("d")].into());
+        shows(&mut driver, "c", "k1");
+        shows(&mut driver, "d", "k2");
+        assert_eq!([facts(&driver, "c"), facts(&driver, "d")], [ALL, SERVING]);
+    }
+}
+
+#[test]
+fn a_rename_in_two_requests_keeps_the_cordon_and_a_reset_does_not() {
+    for (first, second, host, expected) in [
+        (dropped("a"), listed("c", 1), "c", ORDERS),
+        (listed("c", 1), dropped("a"), "c", "cordon mute trust"),
+        (dropped("a"), listed("a", 1), "a", ""),
+    ] {
+        let mut driver = site();
+        by_person(&mut driver, &[first]);
+        by_person(&mut driver, &[second]);
+        shows(&mut driver, host, "k1");
+        assert_eq!(facts(&driver, host), expected);
+    }
+}
+
+#[test]
+fn the_keys_tell_swapped_names_from_swapped_addresses() {
+    for (keys, expected) in [(["k2", "k1"], [SERVING, ALL]), (["k1", "k2"], [ALL, SERVING])] {
+        let mut driver = site();
+        by_inventory(&mut driver, &[listed("a", 2), listed("b", 1)]);
+        assert_eq!([facts(&driver, "a"), facts(&driver, "b")], [SERVING, ALL]);
+        shows(&mut driver, "a", keys[0]);
+        shows(&mut driver, "b", keys[1]);
+        assert_eq!([facts(&driver, "a"), facts(&driver, "b")], expected);
+        assert_eq!(["a", "b"].map(|host| driver.state.host_keys(&name(host)).concat()), keys);
+    }
+}
+
+#[test]
+fn a_key_is_trusted_at_a_new_address_unless_a_person_has_revoked_it() {
+    let mut driver = site();
+    by_inventory(&mut driver, &[listed("a", 3), listed("b", 4)]);
+    driver.apply(Command::SetHostKeys { node: name("b"), keys: Vec::new() }).unwrap();
+    shows(&mut driver, "a", "k1");
+    shows(&mut driver, "b", "k2");
+    assert_eq!([facts(&driver, "a"), facts(&driver, "b")], [ALL, "release"]);
+}
+
+#[test]
+fn a_key_that_several_machines_share_identifies_none() {
+    let mut driver = site();
+    trust(&mut driver, "b", "k1");
+    by_inventory(&mut driver, &[dropped("a"), listed("c", 3)]);
+    shows(&mut driver, "c", "k1");
+    assert_eq!(facts(&driver, "c"), "");
+}
+
+/// Host `a` has incident 1, of which the receiver was told.
+fn alerting() -> Driver {
+    let mut driver = Driver::with_peers(1);
+    driver.fleet(&[]);
+    by_inventory(&mut driver, &[listed("a", 1), listed("b", 2)]);
+    driver.put("tell", webhook());
+    let hot = trigger(|trigger| {
+        trigger.per = Per::Node;
+        trigger.steps = Vec::new();
+        trigger.notify.to = Some(vec![name("tell")]);
+        trigger.notify.repeat = Some(secs(300));
+    });
+    driver.put("hot", hot);
+    driver.pass(1000);
+    assert_eq!(messages_while(&mut driver, "a", 9.0), [(Status::Firing, Occasion::Change)]);
+    driver
+}
+
+fn messages(driver: &mut Driver, seconds: u64) -> Vec<(Status, Occasion)> {
+    driver.deliver(seconds).iter().map(|(_, message, _)| (message.status, message.occasion)).collect()
+}
+
+/// The messages of 50 seconds in which a host has this value.
+fn messages_while(driver: &mut Driver, host: &str, value: f64) -> Vec<(Status, Occasion)> {
+    let mut all = Vec::new();
+    for _ in 0..5 {
+        driver.push_instances(&[(host, "/", value)]);
+        all.extend(messages(driver, 10));
+    }
+    all
+}
+
+#[test]
+fn an_acknowledged_incident_follows_its_machine_without_a_message() {
+    let mut driver = alerting();
+    driver.apply(Command::AcknowledgeIncidents { ids: vec![1], note: String::new() }).unwrap();
+    by_inventory(&mut driver, &[dropped("a")]);
+    assert_eq!(messages(&mut driver, 20), []);
+    for (changes, host) in [
+        (vec![listed("a", 1)], "a"),
+        (vec![dropped("a"), listed("c", 1)], "c"),
+        (vec![listed("b", 1), listed("c", 2)], "b"),
+    ] {
+        by_inventory(&mut driver, &changes);
+        assert_eq!(messages_while(&mut driver, host, 9.0), [], "{host}");
+        let incident = driver.state.incident(1).unwrap();
+        assert_eq!(incident.alert.node, Some(name(host)));
+        assert!(incident.end.is_none() && incident.acknowledged.is_some(), "{incident:?}");
+    }
+    assert_eq!(messages_while(&mut driver, "b", 1.0), [(Status::Recovered, Occasion::Change)]);
+    assert!(driver.state.incident(2).is_none());
+}
+
+#[test]
+fn a_returning_host_recovers_only_on_readings() {
+    let mut driver = alerting();
+    by_inventory(&mut driver, &[dropped("a")]);
+    by_inventory(&mut driver, &[listed("a", 1)]);
+    assert_eq!(messages(&mut driver, 60), []);
+    assert_eq!(messages_while(&mut driver, "a", 1.0), [(Status::Recovered, Occasion::Change)]);
+    assert_eq!(driver.state.incident(1).unwrap().end.unwrap().1, IncidentEnd::Recovered);
+}
+
+#[test]
+fn a_host_that_stays_away_reminds_nobody_and_is_forgotten_after_a_day() {
+    let mut driver = alerting();
+    by_inventory(&mut driver, &[dropped("a"), dropped("b")]);
+    assert_eq!(messages(&mut driver, KEPT_FOR.as_secs() - 1), []);
+    assert_eq!(messages(&mut driver, 10), [(Status::Recovered, Occasion::Unwatched)]);
+    assert_eq!(driver.state.incident(1).unwrap().end.unwrap().1, IncidentEnd::Removed);
+    assert!(driver.state.identity.departures.is_empty() && driver.state.identity.index.is_empty());
+}
+
+#[test]
+fn a_person_can_close_the_incident_of_a_dropped_host() {
+    let mut driver = alerting();
+    by_inventory(&mut driver, &[dropped("a")]);
+    driver.apply(Command::CloseIncident { id: 1, note: String::new() }).unwrap();
+    assert_eq!(messages(&mut driver, 10).len(), 1);
+    assert!(driver.state.incident(1).unwrap().is_final);
+}

@@ -1,0 +1,22 @@
+//! The tables of machines that have lost their hosts. Only this folder can change them.
+
+use std::collections::BTreeSet;
+
+use rscaler_model::Name;
+
+use super::{Arrival, Departure, Lookup};
+use crate::storage::prefix;
+use crate::storage::table::Table;
+use crate::storage::topic::tables;
+
+tables! {
+    stored {
+        /// Oldest first.
+        departures: Table<u64, Departure> = Table::sized(prefix::DEPARTURES, 1024),
+        /// At most one row for each host.
+        arrivals: Table<Name, Arrival> = Table::new(prefix::ARRIVALS),
+    }
+    derived {
+        index: BTreeSet<(Lookup, u64)>,
+    }
+}

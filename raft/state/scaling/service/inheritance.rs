@@ -1,0 +1,88 @@
+//! Moves the service of a machine from one host to another, for [`crate::identity`]. A host's *orders* are its cordon and its stranding.
+
+use rscaler_model::{Elapsed, Kind, Name};
+
+use super::Host;
+use crate::State;
+use crate::scaling::belongings::Stay;
+
+pub(crate) fn has_orders(state: &State, node: &Name) -> bool {
+    state.cordon(node).is_some() || state.scaling.host(node).stranding.is_some()
+}
+
+/// Whether a job has the host in its batch, or installs a missed release on it.
+pub(crate) fn is_busy(state: &State, node: &Name) -> bool {
+    state.turn_of(node).is_some() || state.scaling.application(node).catch_up.is_some()
+}
+
+/// The health and the releases of a host, unless a job is changing them.
+pub(crate) fn settled_service(state: &State, node: &Name) -> Option<Host> {
+    (!is_busy(state, node)).then(|| state.scaling.host(node).clone())
+}
+
+/// Lets a renamed host go on as it was, if it is still in the same cluster.
+pub(crate) fn continue_service(state: &mut State, node: &Name, stay: &Stay, service: &Host) {
+    if is_in_cluster_of(state, node, stay) && !is_busy(state, node) {
+        state.change_service(node, |tables| tables.change_host(node, |host| host.clone_from(service)));
+    }
+}
+
+/// A cordon that the host has already stays. A stranding holds only in the cluster whose job has caused it.
+pub(crate) fn give_orders(state: &mut State, node: &Name, stay: &Stay) {
+    if let Some(cordon) = &stay.cordon
+        && state.cordon(node).is_none()
+    {
+        state.change_service(node, |tables| _ = tables.cordons.insert(node.clone(), cordon.clone()));
+        state.leave_out_waiting_tasks(node);
+    }
+    if stay.stranding.is_some() && is_in_cluster_of(state, node, stay) {
+        state.change_service(node, |tables| {
+            tables.change_host(node, |host| host.stranding.clone_from(&stay.stranding));
+        });
+    }
+}
+
+/// Orders that were given after `stay` remain.
+pub(crate) fn take_orders(state: &mut State, node: &Name, stay: &Stay) {
+    if stay.cordon.is_some() && state.cordon(node) == stay.cordon.as_ref() {
+        state.change_service(node, |tables| _ = tables.cordons.remove(node));
+        state.release_held_steps();
+    }
+    if stay.stranding.is_some() && state.scaling.host(node).stranding == stay.stranding {
+        state.change_service(node, |tables| tables.change_host(node, |host| host.stranding = None));
+    }
+}
+
+/// Does nothing if a release has reached the host meanwhile, because that is newer.
+pub(crate) fn give_releases(state: &mut State, node: &Name, stay: &Stay) {
+    if state.releases_on(node).is_empty() && !is_busy(state, node) {
+        let stranding = state.scaling.host(node).stranding.clone();
+        state.continue_stay(node, &Stay { stranding, ..stay.clone() }, false, true);
+    }
+}
+
+/// Lets a host get the releases as a new host does.
+pub(crate) fn take_releases(state: &mut State, node: &Name) {
+    let Some(cluster) = state.node(node).map(|it| it.cluster.clone()) else { return };
+    state.change_service(node, |tables| {
+        tables.change_host(node, |host| {
+            host.releases.clear();
+            host.application.release = 0;
+        });
+    });
+    state.await_releases(&cluster, node);
+}
+
+/// Sets when a host that lacks a release begins to install it.
+pub(crate) fn catch_up_from(state: &mut State, node: &Name, time: Elapsed) {
+    state.scaling.change_host(node, |host| {
+        if let Some(backlog) = &mut host.backlog {
+            backlog.not_before = time;
+        }
+    });
+}
+
+fn is_in_cluster_of(state: &State, node: &Name, stay: &Stay) -> bool {
+    let cluster = state.node(node).and_then(|it| state.object(Kind::Cluster, &it.cluster));
+    cluster.is_some_and(|it| it.meta.uid == stay.cluster_uid)
+}
