@@ -4,6 +4,7 @@
 mod audit;
 mod backups;
 pub mod built_in;
+pub mod cluster_changes;
 pub mod frozen;
 mod outcome;
 mod packed;

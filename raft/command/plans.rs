@@ -6,6 +6,8 @@ use rscaler_model::balancers::BalancerChanges;
 use rscaler_model::{Alert, Kind, Name, PeerId, stored};
 use serde::{Deserialize, Serialize};
 
+use crate::cluster_changes::ClusterChange;
+
 /// The result of one round of a planner, or a part of it.
 #[stored(fields = 4)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -32,10 +34,18 @@ impl Plan {
     pub fn fitting(changes: &[PlannedChange]) -> usize {
         let mut bytes = 0;
         let mut premises = 0;
+        let mut of_clusters = 0;
         for (count, change) in changes.iter().enumerate() {
             bytes += rscaler_codec::size_plain(change);
             premises += change.premises.len();
-            if count == Plan::CHANGES_MAX || bytes > Plan::BYTES_MAX || premises > Plan::PREMISES_MAX {
+            if let Operation::ChangeCluster(_, parts) = &change.operation {
+                of_clusters += parts.len();
+            }
+            if count == Plan::CHANGES_MAX
+                || of_clusters > ClusterChange::COUNT_MAX
+                || bytes > Plan::BYTES_MAX
+                || premises > Plan::PREMISES_MAX
+            {
                 return count;
             }
         }
@@ -53,8 +63,8 @@ pub struct PlannedChange {
     pub operation: Operation,
 }
 
-/// A fact that `apply` can check with one lookup.
-#[stored(variants = 2, fields = 3)]
+/// A fact that `apply` can check.
+#[stored(variants = 3, fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Premise {
     /// The object exists. It may have been edited.
@@ -68,10 +78,12 @@ pub enum Premise {
     },
     /// The peer was not removed.
     Peer(PeerId),
+    /// The cluster's documents, desired number, hosts and machines still have this fingerprint.
+    Cluster(Name, [u8; 32]),
 }
 
 /// The kinds of change that a plan can make.
-#[stored(variants = 3, fields = 5)]
+#[stored(variants = 4, fields = 5)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub enum Operation {
     /// Begins, updates or confirms an alert. A pending alert fires if it is confirmed after its trigger's `for`.
@@ -92,6 +104,8 @@ pub enum Operation {
     },
     /// Gives the members of a cluster to some of its balancers, or updates their records.
     Balancers(BalancerChanges),
+    /// Makes these changes of a cluster together, in their order.
+    ChangeCluster(Name, Vec<ClusterChange>),
 }
 
 /// Faults that only one peer can see. A report replaces that peer's last report of the same variant.

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use crate::cluster_changes::ClusterChange;
 use crate::payload::Payload;
 use crate::plans::{MachineFault, Operation, PeerReport, Plan, PlannedChange, Premise, SampleLoss};
 use crate::*;
@@ -356,12 +357,28 @@ fn provider_answer() -> crate::restore::ProviderAnswer {
 variants!(premises: Premise {
     Premise::Object { .. } => Premise::Object { kind: Kind::Node, name: name("web01"), uid: 7 },
     Premise::Peer(_) => Premise::Peer(PeerId(3)),
+    Premise::Cluster(..) => Premise::Cluster(name("web"), [7; 32]),
 });
 
 variants!(operations: Operation {
     Operation::RaiseAlert { .. } => Operation::RaiseAlert { trigger: name("rscaler.peer-lost"), id: 300, alert: Arc::default() },
     Operation::EndAlert { .. } => Operation::EndAlert { trigger: name("rscaler.peer-lost"), id: 301 },
     Operation::Balancers(_) => Operation::Balancers(balancer_changes()),
+    Operation::ChangeCluster(..) => Operation::ChangeCluster(name("web"), cluster_changes()),
+});
+
+variants!(cluster_changes: ClusterChange {
+    ClusterChange::SetHealth(..) => ClusterChange::SetHealth(name("web-1"), Default::default()),
+    ClusterChange::Mark(..) => ClusterChange::Mark(name("web-1"), Some(rscaler_model::ReplaceReason::Surplus)),
+    ClusterChange::Record(..) => ClusterChange::Record(Some(name("web-1")), rscaler_model::FactType::HostHealthy, None),
+    ClusterChange::Launch(_) => ClusterChange::Launch("why".to_string()),
+    ClusterChange::NoteLaunch(_) => ClusterChange::NoteLaunch(None),
+    ClusterChange::CancelLaunch(_) => ClusterChange::CancelLaunch(name("web-1")),
+    ClusterChange::Remove(..) => ClusterChange::Remove(name("web-1"), "why".to_string()),
+    ClusterChange::CancelRemoval(_) => ClusterChange::CancelRemoval(name("web-1")),
+    ClusterChange::Reassign(_) => ClusterChange::Reassign(name("web-1")),
+    ClusterChange::RestartUnreachable(_) => ClusterChange::RestartUnreachable(name("web-1")),
+    ClusterChange::EndRenewal => ClusterChange::EndRenewal,
 });
 
 fn balancer_changes() -> rscaler_model::balancers::BalancerChanges {

@@ -9,6 +9,7 @@ pub mod replay;
 pub mod rolled;
 pub mod scale;
 pub mod scale_replay;
+pub mod shrinking;
 pub mod spread;
 pub mod threshold;
 pub mod watch;

@@ -1,11 +1,148 @@
 //! A cluster as its planner sees it. `rscaler-state` fills these types, and `rscaler-planners` reads them. They are not stored.
 #![allow(missing_docs, reason = "most comments would only repeat a field's name")]
 
-use rscaler_model::{Elapsed, Name, Timestamp};
+use std::sync::Arc;
+use std::time::Duration;
+
+use rscaler_model::health::{Health, Verdict};
+use rscaler_model::{Elapsed, Machine, MachineStage, Name, ReplaceReason, Scaling, Sign, Timestamp};
+
+use crate::observed_balancers::Balancers;
+use crate::shrinking::Candidates;
 
 #[derive(Clone, Debug)]
 pub struct Cluster {
     pub name: Name,
     pub now: Timestamp,
     pub elapsed: Elapsed,
+    /// For the premise of the plan.
+    pub fingerprint: [u8; 32],
+    /// Sorted by name. A machine that has no host yet is among them.
+    pub hosts: Vec<Host>,
+    pub check: Option<HealthCheck>,
+    /// `None` also in a dry run, and until the cluster's inventory has been read.
+    pub policy: Option<Policy>,
+    pub balancers: Balancers,
+    /// Whether the hosts are still those of a restored backup.
+    pub awaits_provider: bool,
+}
+
+#[derive(Clone, Debug)]
+pub struct HealthCheck {
+    /// Whether the cluster has the expression, and not its policy.
+    pub is_own: bool,
+    /// Whether the check takes hosts out of service. In a dry run it does not.
+    pub is_enforced: bool,
+    pub unhealthy_for: Duration,
+    pub warm_up: Duration,
+    /// `None` if the last evaluation has failed or is too old.
+    pub evaluated_at: Option<Timestamp>,
+}
+
+#[derive(Clone, Debug)]
+pub struct Policy {
+    pub scaling: Arc<Scaling>,
+    /// The lower bound that holds now.
+    pub min: u32,
+    /// The policy's `max`, or a higher one that holds now.
+    pub max: u32,
+    pub replace_unreachable: Option<Duration>,
+    /// A new machine that has not passed the renewal's health gate.
+    pub renewal_waits_for: Option<Name>,
+    /// Filled only if a machine is marked or broken.
+    pub full_pool: Option<FullPool>,
+    /// Filled only if the cluster has more capacity than it wants.
+    pub removable: Candidates,
+}
+
+/// The policy's machines come from a pool that has no free host.
+#[derive(Clone, Copy, Debug)]
+pub struct FullPool {
+    pub has_start_script: bool,
+}
+
+#[derive(Clone, Debug)]
+pub struct Host {
+    pub name: Name,
+    pub machine: Option<Arc<Machine>>,
+    pub health: Health,
+    pub verdict: Verdict,
+    /// Whether the host is set up, unmarked, and counts towards the desired number.
+    pub is_capacity: bool,
+    /// Whether the balancers should send requests to the host.
+    pub is_member: bool,
+    /// Whether the host is a member, and the balancers have confirmed it.
+    pub gets_requests: bool,
+    pub orders: Orders,
+    pub readings: Readings,
+    pub progress: Progress,
+}
+
+/// What people and their jobs have done to a host.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Orders {
+    pub is_protected: bool,
+    pub is_cordoned: bool,
+    pub is_in_batch: bool,
+    /// Whether a job has drained the host, or installs a missed release on it.
+    pub is_worked_on: bool,
+    /// Whether the host is stranded, or has missed a release.
+    pub awaits_job: bool,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Readings {
+    /// Whether the host is among the results of `unhealthy`.
+    pub is_named: bool,
+    pub sign: Option<Sign>,
+    /// For how long logins have had no answer.
+    pub silence: Option<Duration>,
+    /// Whether the last login was answered. Filled only if a host of the cluster is silent.
+    pub answers_login: bool,
+    /// Whether any check shows that the host answers. Filled only if a machine of the cluster fails.
+    pub is_reached: bool,
+    /// Whether the peer that reads the unreachable machine now has tried it.
+    pub has_collector_tried: bool,
+    /// Whether another peer could read the unreachable machine.
+    pub has_other_collector: bool,
+    /// Filled only for a marked machine.
+    pub is_busy: bool,
+}
+
+/// How far the launch or the removal of a machine has come.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Progress {
+    /// Whether scaling has begun the machine's open run, and not a person or a trigger.
+    pub is_own_run: bool,
+    pub is_cancelled: bool,
+    /// Whether the removal has not got past a failing balancer.
+    pub is_reversible: bool,
+    /// Filled only for a leaving machine.
+    pub is_in_avoided_subnet: bool,
+    /// Filled only for a machine that is not capacity.
+    pub has_pool_host: bool,
+    /// When the provider announced that it takes the machine back.
+    pub interrupted_at: Option<Timestamp>,
+}
+
+impl Host {
+    pub fn stage(&self) -> MachineStage {
+        self.machine.as_ref().map_or(MachineStage::InService, |machine| machine.stage)
+    }
+
+    pub fn is_set_up(&self) -> bool {
+        self.stage() == MachineStage::InService
+    }
+
+    pub fn is_coming(&self) -> bool {
+        self.stage() < MachineStage::InService
+    }
+
+    pub fn is_leaving(&self) -> bool {
+        self.stage() == MachineStage::Leaving
+    }
+
+    pub fn mark(&self) -> Option<ReplaceReason> {
+        self.machine.as_ref()?.replace
+    }
 }

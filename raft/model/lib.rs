@@ -84,6 +84,7 @@ pub use runs::task::{
 pub use runs::task_facts::{TaskCheckpoint, TaskFailure};
 pub use scaling::balancers;
 pub use scaling::demand::Demand;
+pub use scaling::health;
 pub use scaling::load::{Load, LoadReading};
 pub use scaling::machine::{Application, Machine, MachineReport, MachineSource, MachineStage, ReplaceReason};
 pub use scaling::machine_facts::{

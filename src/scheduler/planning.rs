@@ -8,28 +8,58 @@ use std::time::Duration;
 use rscaler_command::plans::{Plan, PlannedChange};
 use rscaler_command::{Command, Reply};
 use rscaler_handle::aside::aside;
+use rscaler_handle::shared_state::Committed;
 use rscaler_handle::{Handle, SubmitError};
 use rscaler_model::{Actor, Name};
 use rscaler_observe::troubles::frozen;
-use rscaler_planners::troubles;
+use rscaler_planners::{clusters, troubles};
+use rscaler_state::Notice;
+use rscaler_state::clusters::planned_clusters;
 use rscaler_state::plans::next_revision;
+use tokio::sync::broadcast::Receiver;
+use tokio::sync::broadcast::error::RecvError;
 use tokio::task::JoinSet;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep, timeout};
 use tracing::{Instrument, debug, info_span, warn};
 
 const SUBMIT_TIMEOUT: Duration = Duration::from_secs(10);
+/// After a round, a planner rests this many times as long as the round took. So a flood of notices takes only a part of a core.
+const REST_FACTOR: u32 = 4;
+const REST_MIN: Duration = Duration::from_millis(10);
 
 struct Planner {
     /// The state counts the planner's plans under this name.
     name: &'static str,
-    /// The pause before each round.
+    /// The longest pause before a round.
     pause: Duration,
+    /// The notices that end the pause.
+    wakes_on: Option<fn(&Notice) -> bool>,
     /// Observes and plans. It gets the number of the round.
     plan: fn(&Handle, u64) -> Vec<PlannedChange>,
 }
 
-const TROUBLES: Planner = Planner { name: "troubles", pause: Duration::from_secs(5), plan: plan_troubles };
-const PLANNERS: [Planner; 1] = [TROUBLES];
+const TROUBLES: Planner =
+    Planner { name: "troubles", pause: Duration::from_secs(5), wakes_on: None, plan: plan_troubles };
+const CLUSTERS: Planner = Planner {
+    name: "clusters",
+    pause: Duration::from_secs(1),
+    wakes_on: Some(concerns_clusters),
+    plan: plan_clusters,
+};
+const PLANNERS: [Planner; 2] = [TROUBLES, CLUSTERS];
+
+fn concerns_clusters(notice: &Notice) -> bool {
+    matches!(notice, Notice::Scaling(_) | Notice::Machine(_) | Notice::Object(..) | Notice::Everything)
+}
+
+fn plan_clusters(handle: &Handle, _: u64) -> Vec<PlannedChange> {
+    let mut changes = Vec::new();
+    for name in handle.read(planned_clusters) {
+        let observed = handle.read(|state| rscaler_state::clusters::observe(state, &name));
+        changes.extend(clusters::plan(&observed).changes);
+    }
+    changes
+}
 
 fn plan_troubles(handle: &Handle, round: u64) -> Vec<PlannedChange> {
     let (baseline, found) = rscaler_observe::troubles::with_baseline(handle, || {
@@ -49,15 +79,36 @@ pub async fn run(handle: Handle) {
 }
 
 async fn run_planner(handle: Handle, planner: Planner) {
+    let mut notices = None;
     for round in 0..u64::MAX {
-        sleep(planner.pause).await;
+        match notices.take().zip(planner.wakes_on) {
+            Some((notices, matches)) => _ = timeout(planner.pause, next_notice(notices, matches)).await,
+            None => sleep(planner.pause).await,
+        }
         let leadership = *handle.leadership().borrow();
         if !leadership.is_local() {
             continue;
         }
+        // Subscribing before the round ensures that a change during the round leads to another one.
+        notices = planner.wakes_on.map(|_| handle.subscribe());
+        let began = Instant::now();
         let span = info_span!("plan", planner = planner.name, term = leadership.term, round);
         let commands = span.in_scope(|| aside(|| commands(&handle, &planner, leadership.term, round)));
+        let rest = sleep((began.elapsed() * REST_FACTOR).clamp(REST_MIN, planner.pause));
         propose(&handle, commands).instrument(span).await;
+        if notices.is_some() {
+            rest.await;
+        }
+    }
+}
+
+async fn next_notice(mut notices: Receiver<Committed>, matches: fn(&Notice) -> bool) {
+    loop {
+        match notices.recv().await {
+            Ok(committed) if !committed.notices.iter().any(matches) => {}
+            Ok(_) | Err(RecvError::Lagged(_)) => return,
+            Err(RecvError::Closed) => std::future::pending().await,
+        }
     }
 }
 

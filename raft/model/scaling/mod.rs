@@ -1,5 +1,6 @@
 pub mod balancers;
 pub(super) mod demand;
+pub mod health;
 pub(super) mod load;
 pub(super) mod machine;
 pub(super) mod machine_facts;

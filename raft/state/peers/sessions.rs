@@ -241,16 +241,19 @@ impl State {
 
     /// Lets another peer collect a node. Returns false if no other one can.
     pub(crate) fn assign_to_another_peer(&mut self, node: &Name) -> bool {
-        let Some((spec, present)) = self.node(node).zip(self.assignment(node)) else { return false };
+        let Some(other) = self.other_collector(node) else { return false };
+        self.assign_node(node.clone(), Some(other));
+        true
+    }
+
+    pub(crate) fn other_collector(&self, node: &Name) -> Option<PeerId> {
+        let spec = self.node(node)?;
+        let present = self.assignment(node)?;
         let mut working = self.working_sessions();
         working
             .retain(|(peer, session)| *peer != present.peer && session.capabilities.takes(Capabilities::SSH));
         let able = able(&working, |(_, session)| &session.capabilities, &self.needs_of_node(spec));
-        let other = able.first().map(|(peer, _)| *peer);
-        if other.is_some() {
-            self.assign_node(node.clone(), other);
-        }
-        other.is_some()
+        able.first().map(|(peer, _)| *peer)
     }
 
     fn assign_node(&mut self, node: Name, peer: Option<PeerId>) {

@@ -64,6 +64,7 @@ impl State {
                     alerts.entry(trigger).or_default().raised.push((*id, Arc::clone(alert)));
                 }
                 Operation::EndAlert { trigger, id } => alerts.entry(trigger).or_default().ended.push(*id),
+                Operation::ChangeCluster(cluster, changes) => crate::clusters::store(self, cluster, changes),
                 Operation::Balancers(changes) => crate::scaling::service::balancers::apply(self, changes),
             }
         }
@@ -97,6 +98,7 @@ fn holds(state: &State, premise: &Premise) -> bool {
         Premise::Object { kind, name, uid } => {
             state.object(*kind, name).is_some_and(|it| it.meta.uid == *uid)
         }
+        Premise::Cluster(cluster, expected) => crate::clusters::fingerprint(state, cluster) == *expected,
         Premise::Peer(peer) => state.peer(*peer).is_some(),
     }
 }

@@ -44,11 +44,6 @@ impl State {
             || self.scaling.application(node).is_unhealthy
     }
 
-    /// Whether its provider, a peer or a load balancer finds that a machine does not work.
-    pub(crate) fn fails(&self, node: &Name, machine: &Machine) -> bool {
-        machine.is_failing() || self.is_unhealthy(node)
-    }
-
     /// Notes what a machine waits for. The time stays if the reason does.
     pub(crate) fn set_waiting(&mut self, node: &Name, reason: Option<&str>) {
         let since = self.globals.clock.wall;

@@ -1,11 +1,9 @@
 //! Clusters that have a scaling policy. [`rscaler_decide::scale`] decides how many nodes a cluster should have, whenever samples of
-//! its counters or a new second come. The same entry begins the runs that add or remove nodes. So a change of leader can't make
-//! the cluster scale twice, and no two decisions overlap.
-//!
-//! Each time, the actual nodes are compared with the desired number. So a node that failed to start, or whose machine is gone, is
-//! replaced in the same way as the cluster grows.
+//! its counters or a new second come. The leader's planner compares the hosts with that number, and decides which machines are
+//! launched, replaced and removed: see [`planning`].
 
 pub(super) mod belongings;
+mod frozen;
 pub(super) mod gates;
 #[cfg(test)]
 mod golden;
@@ -24,8 +22,10 @@ pub(super) mod renewal;
 pub(super) mod scaling_history;
 mod schedules;
 pub(super) mod service;
+mod shrinking;
 pub(super) mod situation;
 pub(super) mod tables;
+mod versioned;
 pub(super) mod zones;
 
 #[cfg(test)]
@@ -56,15 +56,13 @@ use rscaler_decide::scale;
 use rscaler_decide::scale::{Reason, Situation, Verdict};
 use rscaler_model::{
     ActionKind, Actor, Cause, Choose, DAY, Elapsed, FactDetail, FactType, Kind, Load, Name, Object,
-    OnFailure, Origin, RemovePart, RuleInput, Scaling, ScalingDecision, ScalingFailure, ScalingPolicy,
-    ScalingRule, Scope, SeriesId, Spec, Target, Timestamp, cluster_of_place,
+    OnFailure, Origin, RuleInput, Scaling, ScalingDecision, ScalingFailure, ScalingPolicy, ScalingRule,
+    Scope, SeriesId, Spec, Target, Timestamp, cluster_of_place,
 };
 use rscaler_util::backoff;
 
 /// Up to this number of nodes, a cluster is looked at with each of its samples, otherwise once a second.
 const PROMPT_NODES_MAX: usize = 256;
-/// The most runs that one look at a cluster begins.
-const RUNS_MAX: u32 = 50;
 /// The pause before a node is added again after the last one failed. It doubles each time.
 const FAILURE_PAUSE: Duration = Duration::from_secs(30);
 const FAILURE_PAUSE_MAX: Duration = Duration::from_secs(900);
@@ -152,12 +150,12 @@ impl State {
         self.catch_up_in_service();
     }
 
-    /// Lets a cluster follow its policy, and its balancers its members. Returns whether any run has begun.
+    /// Lets a cluster follow its policy. Returns whether any run has begun.
     pub(super) fn scale(&mut self, cluster: &Name) -> bool {
-        !self.is_plane_paused() && self.follow_policy(cluster) | self.tell_balancers(cluster)
+        !self.is_plane_paused() && versioned::scale(self, cluster)
     }
 
-    /// Decides how many nodes a cluster should have, and begins what is missing for that.
+    /// Decides how many nodes a cluster should have.
     fn follow_policy(&mut self, cluster: &Name) -> bool {
         let now = self.globals.clock.wall;
         if self.scaling(cluster).and_then(|row| row.hold).is_some_and(|(_, until)| until <= now) {
@@ -192,7 +190,7 @@ impl State {
             }
             self.scaling.clusters.insert(cluster.clone(), row);
         }
-        !policy.dry_run && self.meet(cluster, policy)
+        !policy.dry_run && versioned::meet(self, cluster, policy)
     }
 
     /// Records a decision of a person or a schedule.
@@ -236,46 +234,6 @@ impl State {
             row.decisions.pop_front();
         }
         self.notify(Notice::Scaling(cluster.clone()));
-    }
-
-    /// Begins runs until the cluster has, or will have, the nodes that it should have.
-    fn meet(&mut self, cluster: &Name, policy: &ScalingPolicy) -> bool {
-        self.mark_failing(cluster, policy);
-        self.renew_some(cluster);
-        let Some(row) = self.scaling.clusters.get(cluster).map(Arc::clone) else { return false };
-        self.use_surplus(cluster, row.desired);
-        self.take_back_leaving(cluster, row.desired);
-        let mut begun = self.drain_interrupted(cluster);
-        self.withdraw_orders(cluster, row.desired);
-        let size = self.size_of(cluster);
-        let now = self.globals.clock.elapsed;
-        let missing = row.desired.saturating_sub(size.staying());
-        let may_order = row.not_before <= now && !self.make_room_in_pool(cluster, policy, missing);
-        if missing > 0 && may_order {
-            let reason =
-                row.decisions.back().filter(|last| last.to > last.from).map(|last| last.reason.clone());
-            let reason = reason.filter(|_| size.replaced == 0 && row.failures == 0);
-            let reason = reason.unwrap_or_else(|| {
-                format!("{} nodes are there, and {} should be", size.staying(), row.desired)
-            });
-            for _ in 0..missing.min(RUNS_MAX) {
-                if let Err(refused) = self.begin_deployment(cluster, &policy.deploy, &reason) {
-                    self.put_off(cluster, &refused.message);
-                    break;
-                }
-                begun = true;
-            }
-        }
-        // Nodes that are still on their way leave once they serve, so that the present ones stay until then.
-        for _ in 0..size.serving.saturating_sub(row.desired).min(RUNS_MAX) {
-            let choose = self.choose_of(policy);
-            let Some(node) = self.choose_leaving(cluster, Some(&choose), &[]) else { break };
-            begun |= self.begin_removal(&node, RemovePart::LeaveService, "the cluster shrinks").is_some();
-        }
-        if size.replaced > 0 && size.serving >= row.desired {
-            begun |= self.remove_replaced(cluster);
-        }
-        begun
     }
 
     /// How a policy chooses the node that leaves.
@@ -370,7 +328,8 @@ impl State {
         self.record(origin.clone(), fact.lasting(hold, self.globals.clock.wall));
         self.decide_without_rules(cluster, &mut row, nodes, by, false);
         self.scaling.clusters.insert(cluster.clone(), row);
-        self.meet(cluster, &policy);
+        self.notify(Notice::Scaling(cluster.clone()));
+        versioned::meet(self, cluster, &policy);
         self.dispatch();
         Ok(Reply::Done)
     }

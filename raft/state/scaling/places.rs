@@ -2,23 +2,20 @@
 //! and it enters service. When a run begins, these steps are put into it, and the places of new and leaving nodes are taken by
 //! the same entry. So runs that begin at the same time can't exceed the bounds of a cluster together.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::removals::removal;
+use super::versioned;
 use crate::State;
 use crate::limits::STEPS_MAX;
 use crate::runs::plans::Planned;
 use rscaler_command::{Rejection, RejectionKind};
 use rscaler_decide::scale;
 use rscaler_model::{
-    Action, ActionKind, Cause, Choose, DeployNodeAction, DeployPart, Kind, Machine, MachineFacts,
-    MachineSource, MachineStage, MachineStep, Name, OnExecutorLoss, OnFailure, RemoveNodeAction, RemovePart,
-    Scope, Target, Timestamp,
+    Action, ActionKind, Cause, Choose, DeployNodeAction, DeployPart, Kind, MachineFacts, MachineSource,
+    MachineStage, MachineStep, Name, OnExecutorLoss, OnFailure, RemoveNodeAction, RemovePart, Scope, Target,
 };
-
-/// An hour in ms, for [`Choose::BillingHour`].
-const HOUR_MS: i64 = 3_600_000;
 
 /// The places that a run takes when it begins.
 #[derive(Default)]
@@ -261,7 +258,7 @@ impl State {
             let of_cluster =
                 |other: &&Name| self.machine(other).is_some_and(|machine| machine.cluster == *cluster);
             let leaving = places.leaving.iter().filter(of_cluster).count();
-            if self.size_of(cluster).serving as usize <= min as usize + leaving {
+            if versioned::size_before_removal(self, cluster, node) as usize <= min as usize + leaving {
                 return Err(Rejection::conflict(format!(
                     "scaling-policy `{name}` wants at least {min} nodes in service in cluster `{cluster}`"
                 )));
@@ -270,7 +267,7 @@ impl State {
         Ok(())
     }
 
-    /// The node of a cluster that leaves next. Machines that fail come first. Those that are being replaced leave anyway.
+    /// The node of a cluster that leaves next. The worst machine comes first.
     ///
     /// `choose` decides among the machines of the fullest zones that the base of on-demand machines does not need. Without it,
     /// the newest machine leaves, wherever it is.
@@ -280,44 +277,7 @@ impl State {
         choose: Option<&Choose>,
         without: &[Name],
     ) -> Option<Name> {
-        let zones = BTreeMap::new();
-        let census =
-            (choose.is_some() && self.keeps_machine_facts()).then(|| self.census(cluster, &zones, without));
-        let machines = self.machines_of(cluster).filter(|(node, machine)| {
-            machine.stage == MachineStage::InService
-                && machine.replace.is_none()
-                && self.may_go(cluster, node)
-                && !without.contains(*node)
-        });
-        let now = self.globals.clock.wall;
-        // The smallest key leaves first. Equal ones leave in the order of their age and then of their names.
-        let key = |(node, machine): &(&Name, &Arc<Machine>)| {
-            let age = machine.created.0;
-            let order = match choose.unwrap_or(&Choose::Newest) {
-                Choose::Oldest => age as f64,
-                Choose::Newest => -(age as f64),
-                // Without data, a node may be idle or broken.
-                Choose::Lowest(counter) => self.latest_on(counter, node).unwrap_or(f64::NEG_INFINITY),
-                Choose::BillingHour => {
-                    let Timestamp(now) = now;
-                    -((now - age).rem_euclid(HOUR_MS) as f64)
-                }
-            };
-            let place = census.as_ref().map(|census| {
-                (self.is_of_base(node, machine, census), std::cmp::Reverse(census.beside(node)))
-            });
-            ((!self.fails(node, machine), place), order, age)
-        };
-        let first = machines.min_by(|one, other| {
-            let (one_stays, one_order, one_age) = key(one);
-            let (stays, order, age) = key(other);
-            one_stays
-                .cmp(&stays)
-                .then(one_order.total_cmp(&order))
-                .then(one_age.cmp(&age))
-                .then(one.0.cmp(other.0))
-        });
-        first.map(|(node, _)| node.clone())
+        versioned::choose_leaving(self, cluster, choose, without)
     }
 
     pub(crate) fn is_protected(&self, node: &Name) -> bool {

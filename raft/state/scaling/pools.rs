@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::versioned;
 use crate::State;
 use rscaler_model::{
     ActionKind, DeployPart, HostKeyPolicy, Machine, MachineProfile, MachineSource, Name, RecordedKeys,
@@ -39,9 +40,8 @@ impl State {
 
     /// A standby host that has failed goes back to its pool, but others come first.
     pub(super) fn avoid_failed_host(&mut self, node: &Name) {
-        let failed =
-            self.machine(node).filter(|it| self.standby_host(node).is_some() && self.fails(node, it));
-        if let Some(machine) = failed.cloned() {
+        let has_failed = self.standby_host(node).is_some() && versioned::has_fault(self, node);
+        if has_failed && let Some(machine) = self.machine(node).cloned() {
             self.subnet_failed(node, &machine);
         }
     }

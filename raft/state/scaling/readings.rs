@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::versioned;
 use crate::State;
 use crate::history::NewFact;
 use rscaler_command::{Outcome, PolicyReadings, Rejection, Reply};
@@ -78,7 +79,7 @@ impl State {
         }
         self.scaling.readings.insert(cluster.clone(), PolicyReadings { at, ..readings.clone() });
         if let Some(Ok(unhealthy)) = readings.results.get(&Purpose::Unhealthy) {
-            self.judge_health(readings, unhealthy);
+            versioned::judge_health(self, readings, unhealthy);
         }
         if let Some(Ok(busy)) = readings.results.get(&Purpose::Busy) {
             self.note_busy(readings, busy);

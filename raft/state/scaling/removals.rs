@@ -10,12 +10,12 @@ use rscaler_command::Attachment;
 use rscaler_model::{
     Action, ActionKind, Actor, Argument, Arguments, Cause, Choose, FactCause, FactDetail, FactType, Machine,
     MachineSource, MachineStage, Name, Node, OnExecutorLoss, OnFailure, RemoveNodeAction, RemovePart,
-    ReplaceReason, Retry, RetryOn, Run, RunId, RunStep, Scope, Spread, StepState, Target,
+    ReplaceReason, Retry, RetryOn, RunId, RunStep, Scope, Spread, StepState, Target,
 };
 use rscaler_util::backoff;
 
 /// The pause before a failed removal is repeated. It doubles each time.
-const REMOVAL_PAUSE: Duration = Duration::from_secs(10);
+pub(super) const REMOVAL_PAUSE: Duration = Duration::from_secs(10);
 const REMOVAL_PAUSE_MAX: Duration = Duration::from_secs(900);
 /// The most removals that one tick begins.
 const REMOVALS_MAX: usize = 100;
@@ -53,38 +53,30 @@ impl State {
         }
     }
 
-    /// Lets machines serve again that the cluster lacks, and whose removal has not got past a balancer that is down.
-    pub(super) fn take_back_leaving(&mut self, cluster: &Name, desired: u32) {
-        if !self.has_rotation() || self.balancing_failure(cluster).is_none() {
-            return;
-        }
-        let is_untouched = |run: &Arc<Run>| {
-            matches!(run.cause, Cause::Scaling { .. }) && run.current == 1 && self.step_wait(run.id).is_some()
-        };
-        let held = self.machines_of(cluster).filter_map(|(node, machine)| {
-            let is_wanted = machine.stage == MachineStage::Leaving
-                && machine.failures == 0
-                && self.is_listed(cluster, node);
-            let is_sound =
-                matches!(machine.replace, None | Some(ReplaceReason::Surplus)) && self.cordon(node).is_none();
-            Some((
-                node.clone(),
-                self.run(machine.run?).filter(|run| is_wanted && is_sound && is_untouched(run))?.id,
-            ))
-        });
-        let missing = desired.saturating_sub(self.size_of(cluster).staying());
+    /// The run that removes a sound machine, if that run has not got past a balancer that is down.
+    pub(super) fn reversible_removal(&self, node: &Name) -> Option<RunId> {
+        let machine =
+            self.machine(node).filter(|it| it.stage == MachineStage::Leaving && it.failures == 0)?;
+        self.balancing_failure(&machine.cluster)?;
+        let run = self.run(machine.run?)?;
+        let is_sound =
+            matches!(machine.replace, None | Some(ReplaceReason::Surplus)) && self.cordon(node).is_none();
+        let is_untouched = matches!(run.cause, Cause::Scaling { .. })
+            && run.current == 1
+            && self.step_wait(run.id).is_some();
+        (is_sound && is_untouched && self.is_listed(&machine.cluster, node)).then_some(run.id)
+    }
+
+    pub(super) fn reverse_removal(&mut self, node: &Name, run: RunId) {
         let now = self.globals.clock.wall;
-        for (node, run) in held.take(missing as usize).collect::<Vec<_>>() {
-            self.change_machine(&node, |it| {
-                (it.stage, it.since, it.run, it.replace) = (MachineStage::InService, now, None, None)
-            });
-            self.set_waiting(&node, None);
-            let attachment = if self.may_drain(&node) { Attachment::Detached } else { Attachment::Attached };
-            self.scaling.change_host(&node, |host| {
-                (host.attachment, host.leaving) = (attachment, Default::default())
-            });
-            self.drop_run(run, "its cluster needs the node again");
-        }
+        self.change_machine(node, |it| {
+            (it.stage, it.since, it.run, it.replace) = (MachineStage::InService, now, None, None)
+        });
+        self.set_waiting(node, None);
+        let attachment = if self.may_drain(node) { Attachment::Detached } else { Attachment::Attached };
+        self.scaling
+            .change_host(node, |host| (host.attachment, host.leaving) = (attachment, Default::default()));
+        self.drop_run(run, "its cluster needs the node again");
     }
 
     /// Notes that a run has ended without deleting the machine that it was to remove.

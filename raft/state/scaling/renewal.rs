@@ -1,14 +1,11 @@
 //! Replaces all machines of a cluster, some at a time, because a person has asked for it.
 
-use std::sync::Arc;
-
 use super::situation::Source;
+use super::versioned;
 use crate::State;
 use crate::history::NewFact;
 use rscaler_command::{Outcome, Rejection, RenewalChange, Reply};
-use rscaler_model::{
-    Actor, Elapsed, FactType, Machine, MachineStage, Name, Origin, Renewal, ReplaceReason, RunId,
-};
+use rscaler_model::{Elapsed, FactType, MachineStage, Name, Origin, Renewal, ReplaceReason, RunId};
 
 const ORIGINAL: &str = "the control plane that was backed up. If that no longer runs, take its machines back with `rscaler machines reclaim`";
 
@@ -46,38 +43,12 @@ impl State {
             })
             .collect();
         measures.retain(|(measure, source)| old.iter().any(|node| self.has_series(measure, *source, node)));
-        let unproven = new.find(|(node, machine)| {
+        let unproven = new.find(|(node, _)| {
             !self.is_warm(node, policy)
-                || self.fails(node, machine)
-                || self.is_in_doubt(cluster, node)
+                || !versioned::is_proven(self, cluster, node)
                 || measures.iter().any(|(measure, source)| self.value_on(measure, *source, node).is_none())
         });
         unproven.map(|(node, _)| node)
-    }
-
-    /// Continues the renewal of a cluster once the last machines have been replaced.
-    pub(crate) fn renew_some(&mut self, cluster: &Name) {
-        let Some(renewal) = self.scaling.clusters.get(cluster).and_then(|row| row.renewal) else { return };
-        let size = self.size_of(cluster);
-        // A machine that can't be deleted, for example while its zone is down, does not hold up the others.
-        let holds_up = |(node, machine): (&Name, &Arc<Machine>)| {
-            let is_stuck = || machine.failures > 0 || self.is_in_avoided_subnet(node, cluster);
-            machine.stage == MachineStage::Leaving && !(self.keeps_machine_facts() && is_stuck())
-        };
-        if renewal.paused || size.replaced + size.coming > 0 || self.machines_of(cluster).any(holds_up) {
-            return;
-        }
-        let old: Vec<Name> = self.left_to_renew(cluster).into_iter().cloned().collect();
-        if old.is_empty() {
-            self.change_scaling(cluster, |row| row.renewal = None);
-            let kind =
-                if renewal.undoes.is_some() { FactType::RenewalUndone } else { FactType::RenewalFinished };
-            self.record(Actor::System, NewFact::new(kind).cluster(cluster));
-        }
-        let free: Vec<Name> = old.into_iter().filter(|node| self.cordon(node).is_none()).collect();
-        for node in free.into_iter().take(renewal.batch as usize) {
-            self.replace(&node, ReplaceReason::Renewed, NewFact::new(FactType::MachineRenewing));
-        }
     }
 
     /// Replaces one machine. No brake applies, because a person has chosen it.
@@ -169,7 +140,7 @@ impl State {
                 machine.replace == Some(ReplaceReason::Renewed) && machine.stage == MachineStage::InService
             });
             let marked: Vec<Name> = marked.map(|(node, _)| node.clone()).collect();
-            self.keep_machines(cluster, &marked);
+            versioned::keep_machines(self, cluster, &marked);
         }
         self.scale(cluster);
         self.dispatch();

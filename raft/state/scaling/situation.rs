@@ -1,6 +1,7 @@
 //! What the decision for a cluster is based on: its nodes, and what the rules measure on them.
 
 use super::readings::Values;
+use super::versioned;
 use crate::{Absence, State};
 use rscaler_command::PolicyReadings;
 use rscaler_decide::hold;
@@ -194,7 +195,7 @@ impl State {
     /// Whether a node may be chosen when its cluster shrinks. While a job drains some nodes, the others carry their load.
     pub(super) fn may_go(&self, cluster: &Name, node: &Name) -> bool {
         !self.is_protected(node)
-            && !self.is_set_aside(node)
+            && versioned::is_capacity(self, node)
             && !self.has_turn_in(cluster)
             && !self.is_busy(cluster, node)
     }

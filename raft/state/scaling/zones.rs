@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use super::versioned;
 use crate::State;
 use crate::history::NewFact;
 use crate::tasks::shorten;
@@ -38,7 +39,7 @@ pub(crate) struct Census<'a> {
     /// The zones of subnets, as far as they are known.
     zones: BTreeMap<&'a str, &'a str>,
     /// The zone of each machine.
-    zone_of_node: BTreeMap<&'a Name, &'a str>,
+    pub(super) zone_of_node: BTreeMap<&'a Name, &'a str>,
     /// Machines that stay, by zone and by subnet.
     in_zone: BTreeMap<&'a str, u32>,
     in_subnet: BTreeMap<&'a str, u32>,
@@ -46,7 +47,7 @@ pub(crate) struct Census<'a> {
     health: BTreeMap<&'a str, (u32, u32)>,
     /// How many machines that stay are on demand, and how many of these are in service.
     on_demand: u32,
-    on_demand_serving: u32,
+    pub(super) on_demand_serving: u32,
 }
 
 impl<'a> Census<'a> {
@@ -113,7 +114,7 @@ impl State {
             *census.in_zone.entry(zone).or_default() += u32::from(stays);
             if serves {
                 let (working, failing) = census.health.entry(zone).or_default();
-                *(if self.fails(node, machine) { failing } else { working }) += 1;
+                *(if versioned::has_fault(self, node) { failing } else { working }) += 1;
             }
         }
         census
@@ -140,10 +141,10 @@ impl State {
         self.machine_facts(node)?.choice.as_ref()
     }
 
-    /// Whether the cluster would have fewer machines on demand than its profile wants if this one left.
-    pub(crate) fn is_of_base(&self, node: &Name, machine: &Machine, census: &Census<'_>) -> bool {
-        let base = self.profile_of(machine).map_or(0, |profile| profile.options.on_demand_base);
-        self.choice_of(node).is_some_and(|choice| !choice.spot) && census.on_demand_serving <= base
+    /// If a machine is on demand: how many such machines its profile wants.
+    pub(super) fn on_demand_base(&self, node: &Name, machine: &Machine) -> Option<u32> {
+        self.choice_of(node).filter(|choice| !choice.spot)?;
+        Some(self.profile_of(machine).map_or(0, |profile| profile.options.on_demand_base))
     }
 
     /// Chooses what the next order of a machine asks for. `missed` says why there is none from the last order.

@@ -5,6 +5,8 @@
 #[cfg(test)]
 mod early_fields;
 #[cfg(test)]
+mod planner;
+#[cfg(test)]
 mod recorded_logs;
 mod rules;
 
@@ -159,6 +161,14 @@ impl Driver {
     }
 
     pub fn propose(&mut self, proposal: Proposal) -> Outcome {
+        let outcome = self.commit(proposal);
+        #[cfg(test)]
+        self.run_planner();
+        outcome
+    }
+
+    /// Applies one entry, and does not let the planner react.
+    pub fn commit(&mut self, proposal: Proposal) -> Outcome {
         self.index += 1;
         let outcome = self.state.apply(self.index, &proposal);
         if let Some(other) = &mut self.other {

@@ -1,5 +1,9 @@
 //! The state's side of the planner for clusters: it collects the planner's input, and stores its decisions.
 
 mod observe;
+mod premise;
+mod store;
 
-pub use observe::{observe, planned_clusters};
+pub use observe::{is_planned, observe, planned_clusters};
+pub(crate) use premise::fingerprint;
+pub(crate) use store::store;

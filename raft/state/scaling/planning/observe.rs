@@ -1,20 +1,169 @@
-//! Copies a cluster into the planner's input.
+//! Copies a cluster into the planner's input. What is costly to find out is filled in only if the planner can need it.
 
-use rscaler_decide::observed::Cluster;
-use rscaler_model::{Kind, Name, level};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
 
+use rscaler_command::PolicyReadings;
+use rscaler_decide::observed::{Cluster, FullPool, HealthCheck, Host, Orders, Policy, Progress, Readings};
+use rscaler_decide::scale;
+use rscaler_decide::shrinking::Candidates;
+use rscaler_model::{Cause, Kind, Name, Purpose, Supply};
+
+use super::premise::fingerprint;
 use crate::State;
+use crate::scaling::service::{balancers, verdict};
+use crate::scaling::{ownership, shrinking, versioned};
 
 /// The clusters that the planner looks after.
 pub fn planned_clusters(state: &State) -> Vec<Name> {
-    if state.level_in_log() < level::PLANS {
-        return Vec::new();
-    }
     let names = state.objects_of(Kind::Cluster).map(|(name, _)| name);
-    names.filter(|name| state.is_managed(name)).cloned().collect()
+    names.filter(|name| is_planned(state, name)).cloned().collect()
+}
+
+/// Whether the planner looks after a cluster.
+pub fn is_planned(state: &State, cluster: &Name) -> bool {
+    versioned::is_planned(state, cluster)
 }
 
 /// The planner's input for one cluster.
 pub fn observe(state: &State, cluster: &Name) -> Cluster {
-    Cluster { name: cluster.clone(), now: state.clock().wall, elapsed: state.clock().elapsed }
+    let readings = state.fresh_readings(cluster);
+    let members = state.members_of(cluster);
+    let mut hosts = Vec::new();
+    for name in host_names(state, cluster) {
+        let mut host = host(state, cluster, name, members.contains(name));
+        host.readings = readings_of(state, cluster, &host, readings);
+        host.progress = progress(state, cluster, &host);
+        hosts.push(host);
+    }
+    add_witnesses(state, &mut hosts);
+    Cluster {
+        name: cluster.clone(),
+        now: state.clock().wall,
+        elapsed: state.clock().elapsed,
+        fingerprint: fingerprint(state, cluster),
+        check: health_check(state, cluster, readings),
+        policy: policy(state, cluster, &hosts),
+        balancers: balancers::observe(state, cluster),
+        awaits_provider: ownership::awaits_provider(state, cluster),
+        hosts,
+    }
+}
+
+pub(super) fn host_names<'a>(state: &'a State, cluster: &'a Name) -> BTreeSet<&'a Name> {
+    let machines = state.scaling.machines_of.get(cluster).into_iter().flatten();
+    state.nodes_of(cluster).chain(machines).collect()
+}
+
+fn host(state: &State, cluster: &Name, name: &Name, is_member: bool) -> Host {
+    let row = state.scaling.host(name);
+    let machine = state.machine(name);
+    let mut host = Host {
+        name: name.clone(),
+        machine: machine.cloned(),
+        health: verdict::health(row, machine),
+        verdict: verdict::of(state, name),
+        is_capacity: false,
+        is_member,
+        gets_requests: is_member && !state.awaits_balancers(cluster, name),
+        orders: Orders {
+            is_protected: machine.is_some() && state.is_protected(name),
+            is_cordoned: state.cordon(name).is_some(),
+            is_in_batch: row.turn.is_some(),
+            is_worked_on: row.turn.is_some_and(|turn| turn.is_drained)
+                || row.backlog.is_some() && state.is_catching_up(name),
+            awaits_job: row.backlog.is_some() || row.stranding.is_some(),
+        },
+        readings: Readings::default(),
+        progress: Progress::default(),
+    };
+    host.is_capacity = host.is_set_up() && host.mark().is_none() && verdict::is_capacity(state, name);
+    host
+}
+
+fn readings_of(state: &State, cluster: &Name, host: &Host, all: Option<&PolicyReadings>) -> Readings {
+    let name = &host.name;
+    let mut readings = Readings::default();
+    if let Some(all) = all
+        && let Some(Ok(results)) = all.results.get(&Purpose::Unhealthy)
+    {
+        readings.is_named = results.contains_key(&Some(name.clone()));
+        readings.sign = all.sign(Purpose::Unhealthy, Some(name));
+        if verdict::has_failing_reading(state, name) {
+            readings.silence = state.silence_of(name);
+        }
+    }
+    if let Some(machine) = host.machine.as_ref().filter(|it| it.unreachable.is_some()) {
+        readings.has_collector_tried =
+            state.assignment(name).is_some_and(|it| machine.unreached_by.contains(&it.peer));
+        readings.has_other_collector = state.other_collector(name).is_some();
+    }
+    readings.is_busy = host.mark().is_some() && state.is_busy(cluster, name);
+    readings
+}
+
+/// Finds out which hosts answer. That reads all checks of the cluster, and matters only if some host does not.
+fn add_witnesses(state: &State, hosts: &mut [Host]) {
+    let has_silent = hosts.iter().any(|host| host.readings.silence.is_some());
+    let has_failing = hosts.iter().flat_map(|host| &host.machine).any(|machine| machine.is_failing());
+    for Host { name, readings, .. } in hosts {
+        readings.answers_login = has_silent && readings.silence.is_none() && state.last_login(name).is_some();
+        readings.is_reached = has_failing && state.is_reached(name);
+    }
+}
+
+fn progress(state: &State, cluster: &Name, host: &Host) -> Progress {
+    if host.is_capacity {
+        return Progress::default();
+    }
+    let run = host.machine.as_ref().and_then(|machine| state.run(machine.run?));
+    Progress {
+        is_own_run: run.is_some_and(|run| matches!(run.cause, Cause::Scaling { .. })),
+        is_cancelled: run.is_some_and(|run| run.cancel_requested),
+        is_reversible: state.reversible_removal(&host.name).is_some(),
+        is_in_avoided_subnet: host.is_leaving() && state.is_in_avoided_subnet(&host.name, cluster),
+        has_pool_host: state.standby_host(&host.name).is_some(),
+        interrupted_at: state.scaling.host(&host.name).notice,
+    }
+}
+
+fn health_check(state: &State, cluster: &Name, readings: Option<&PolicyReadings>) -> Option<HealthCheck> {
+    let service = state.service_of(cluster);
+    service.unhealthy?;
+    let evaluated = readings.filter(|it| it.results.get(&Purpose::Unhealthy).is_some_and(Result::is_ok));
+    Some(HealthCheck {
+        is_own: state.own_service_of(cluster).unhealthy.is_some(),
+        is_enforced: state.acts_on_health(cluster),
+        unhealthy_for: service.patience(),
+        warm_up: state.policy_of(cluster).map_or(Duration::ZERO, |(_, policy)| policy.warm_up),
+        evaluated_at: evaluated.map(|it| it.at),
+    })
+}
+
+fn policy(state: &State, cluster: &Name, hosts: &[Host]) -> Option<Policy> {
+    let (_, policy) = state.policy_of(cluster)?;
+    if policy.dry_run || state.awaits_inventory(cluster) {
+        return None;
+    }
+    let scaling = Arc::clone(state.scaling(cluster)?);
+    let (min, max) = scale::bounds(policy, &scaling);
+    let needs_room = hosts.iter().any(|host| host.mark().is_some() || host.verdict.is_broken());
+    let full_pool = if needs_room { state.full_pool_of(policy) } else { None };
+    let mut removable = Candidates::default();
+    let capacity: Vec<&Name> = hosts.iter().filter(|host| host.is_capacity).map(|host| &host.name).collect();
+    if capacity.len() > scaling.desired as usize {
+        let free = capacity.into_iter().filter(|name| state.may_go(cluster, name)).collect();
+        removable = shrinking::candidates(state, cluster, free, Some(&state.choose_of(policy)), &[]);
+    }
+    Some(Policy {
+        scaling,
+        min,
+        max: max.max(policy.max),
+        replace_unreachable: policy.replace_unreachable,
+        renewal_waits_for: state.renewal_waits_for(cluster).cloned(),
+        full_pool: full_pool
+            .map(|pool| FullPool { has_start_script: matches!(pool, Supply::Pool { start: Some(_), .. }) }),
+        removable,
+    })
 }

@@ -30,6 +30,7 @@ pub(crate) fn rows() -> Vec<Entry> {
         leaving: Leaving { unlisted_at: Some(at), busy_at: Some(at), is_idle: true },
         turn: None,
         stranding: None,
+        notes: Default::default(),
     };
     let kinds = [
         (Doubt::New, Attachment::Attached),
@@ -67,7 +68,18 @@ pub(crate) fn rows() -> Vec<Entry> {
         PastBatches { tasks: vec![step.tasks], failed: 2, unbegun: 1, state: Some(StepState::Failed) };
     step.excused = 1;
     step.is_evidence = true;
+    let notes = health::HealthNotes {
+        last_check: Some(health::CheckResult::Unreadable),
+        is_dead: true,
+        is_needed: false,
+        has_stand_in: true,
+        left_at: Some(at),
+        joined_at: Some(Timestamp(2)),
+        overloaded_at: None,
+        relapses: 3,
+    };
     let others = [
+        row("host-with-notes", prefix::HOSTS, name("web01"), Host { notes, ..Host::default() }),
         row("balancer", prefix::BALANCERS, (name("web"), 7u64), balancer()),
         row("host-in-a-batch", prefix::HOSTS, name("web01"), Host { turn, stranding, ..Host::default() }),
         row("quiet-host", prefix::QUIET_HOSTS, name("web01"), at),

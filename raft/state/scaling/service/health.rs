@@ -1,24 +1,9 @@
-//! The test of health takes a node out of service, and only a healthy reading brings it back.
-
-use std::time::Duration;
+//! Which hosts the health check applies to. The planner judges them.
 
 use super::Doubt;
 use crate::State;
-use crate::history::NewFact;
-use crate::scaling::readings::Values;
-use rscaler_command::PolicyReadings;
-use rscaler_model::{
-    Actor, FactCause, FactType, MachineStage, Name, Purpose, ScalingFailure, Sign, Timestamp,
-};
-
-/// What an evaluation of `unhealthy` says about a node.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Health {
-    Bad,
-    /// By a reading of this time.
-    Good(Timestamp),
-    Unknown,
-}
+use crate::scaling::versioned;
+use rscaler_model::{MachineStage, Name};
 
 impl State {
     pub(crate) fn checks_health(&self, cluster: &Name) -> bool {
@@ -34,11 +19,7 @@ impl State {
 
     /// Whether it would change anything if a node were shown to be healthy.
     pub fn awaits_health(&self, node: &Name) -> bool {
-        let application = self.scaling.application(node);
-        self.scaling.host(node).doubt.is_some()
-            || application.ailing.is_some()
-            || self.is_silent(node)
-            || self.machine(node).is_some() && !application.is_proven
+        versioned::needs_sign(self, node)
     }
 
     /// Keeps a new node out of the balancers until it is healthy, if they have others.
@@ -47,12 +28,6 @@ impl State {
             let now = self.globals.clock.wall;
             self.scaling.change_host(node, |host| host.doubt = Some((Doubt::New, now)));
         }
-    }
-
-    /// Whether the test of health has not shown yet that a machine works, or shows that it does not.
-    pub(crate) fn is_in_doubt(&self, cluster: &Name, node: &Name) -> bool {
-        let application = self.scaling.application(node);
-        self.checks_health(cluster) && (!application.is_proven || application.ailing.is_some())
     }
 
     /// If all of several nodes are unhealthy, the cause is probably something that they share, or the test. A notice of
@@ -65,7 +40,7 @@ impl State {
         self.tested_nodes(cluster).all(ails) && self.tested_nodes(cluster).nth(1).is_some()
     }
 
-    fn tested_nodes<'a>(&'a self, cluster: &'a Name) -> impl Iterator<Item = &'a Name> {
+    pub(crate) fn tested_nodes<'a>(&'a self, cluster: &'a Name) -> impl Iterator<Item = &'a Name> {
         self.nodes_of(cluster).filter(|node| {
             let is_judged =
                 self.machine(node).map_or(self.has_rotation(), |it| it.stage == MachineStage::InService);
@@ -74,104 +49,5 @@ impl State {
                 && !self.is_drained_by_job(node)
                 && !(self.scaling.host(node).backlog.is_some() && self.is_catching_up(node))
         })
-    }
-
-    pub(crate) fn judge_health(&mut self, readings: &PolicyReadings, results: &Values) {
-        let cluster = &readings.cluster;
-        let now = self.globals.clock.wall;
-        let health = |node: &Name| match readings.sign(Purpose::Unhealthy, Some(node)) {
-            _ if results.contains_key(&Some(node.clone())) => Health::Bad,
-            Some(Sign::Measured(at)) => Health::Good(at),
-            _ if self.has_rotation() && self.awaits_health(node) => Health::Unknown,
-            _ => Health::Good(now),
-        };
-        let nodes: Vec<_> = self.tested_nodes(cluster).map(|node| (node.clone(), health(node))).collect();
-        // After a fault that all have shared, each gets the whole time to recover before it is replaced.
-        let starts_anew =
-            self.is_all_unhealthy(cluster) && nodes.iter().any(|(_, it)| matches!(it, Health::Good(_)));
-        let warm_up = self.policy_of(cluster).map_or(Duration::ZERO, |(_, policy)| policy.warm_up);
-        let patience = self.service_of(cluster).patience();
-        let acts = self.acts_on_health(cluster);
-        // If none answers, it is probably the control plane that is cut off.
-        let has_witness =
-            nodes.iter().any(|(node, _)| self.last_login(node).is_some() && !self.is_silent(node));
-        for (node, health) in nodes {
-            // A new machine may fail while it warms up.
-            if self.machine(&node).is_none_or(|machine| now.since(machine.since) >= warm_up) {
-                self.count_ailing(cluster, &node, health, (patience, starts_anew));
-            }
-            if acts {
-                // Without any series, no reading could bring it back.
-                let is_lost = has_witness
-                    && readings.sign(Purpose::Unhealthy, Some(&node)).is_some()
-                    && self.silence_of(&node).is_some_and(|long| long >= patience);
-                self.settle_doubt(&node, health, is_lost, warm_up.max(patience));
-            }
-        }
-    }
-
-    /// Notes for how long a node has been among the results of `unhealthy`.
-    fn count_ailing(
-        &mut self,
-        cluster: &Name,
-        node: &Name,
-        health: Health,
-        (patience, starts_anew): (Duration, bool),
-    ) {
-        let now = self.globals.clock.wall;
-        let made_by = self.machine(node).map(|machine| machine.made_by);
-        let before = self.scaling.application(node);
-        let ailing = match health {
-            Health::Bad => Some(before.ailing.filter(|_| !starts_anew).unwrap_or(now)),
-            Health::Good(_) => None,
-            Health::Unknown => return,
-        };
-        let is_unhealthy = ailing.is_some_and(|since| now.since(since) >= patience);
-        let is_proven = made_by.is_some() && (before.is_proven || ailing.is_none());
-        self.scaling.change_application(node, |it| {
-            (it.ailing, it.is_unhealthy, it.is_proven) = (ailing, is_unhealthy, is_proven)
-        });
-        if is_proven && !before.is_proven {
-            self.node_came(cluster);
-        }
-        if is_unhealthy && !before.is_unhealthy && !is_proven && made_by.is_some() {
-            self.node_failed(
-                cluster,
-                ScalingFailure { run: made_by, reason: format!("`{node}` was never healthy") },
-            );
-        }
-        if is_unhealthy != before.is_unhealthy && (is_unhealthy || ailing.is_none()) {
-            let is_own = self.own_service_of(cluster).unhealthy.is_some();
-            let cause = if is_own { FactCause::ClusterExpression } else { FactCause::PolicyExpression };
-            let fact = if is_unhealthy {
-                NewFact::new(FactType::HostUnhealthy).cause(cause)
-            } else {
-                NewFact::new(FactType::HostHealthy)
-            };
-            self.record(Actor::System, fact.host(node));
-        }
-    }
-
-    /// A new node that has had no reading for `trial` serves all the same: its series may only begin with its first requests.
-    fn settle_doubt(&mut self, node: &Name, health: Health, is_lost: bool, trial: Duration) {
-        let now = self.globals.clock.wall;
-        let before = self.scaling.host(node).doubt;
-        let application = self.scaling.application(node);
-        let after = match (before, health) {
-            (Some((Doubt::Unhealthy, _)), _) if application.is_unhealthy => before,
-            _ if application.is_unhealthy => Some((Doubt::Unhealthy, now)),
-            (Some((Doubt::Returning, since)), Health::Good(at)) if at <= since => before,
-            (_, Health::Good(_)) => None,
-            (None | Some((Doubt::New, _)), Health::Unknown) if is_lost => Some((Doubt::Silent, now)),
-            (Some((Doubt::New, since)), Health::Unknown)
-                if now.since(since) >= trial && application.ailing.is_none() =>
-            {
-                None
-            }
-            _ => before,
-        };
-        if after != before {
-            self.change_service(node, |tables| tables.change_host(node, |host| host.doubt = after));
-        }
     }
 }

@@ -1,5 +1,4 @@
 //! Which nodes of a cluster serve. A node is in service unless it has an [`Absence`], and the balancers get those that are.
-//! Whether a machine is replaced is decided apart from that, in [`super::healing`].
 
 mod attachments;
 pub(crate) mod balancers;
@@ -14,6 +13,7 @@ mod silence;
 #[cfg(test)]
 mod storm_test;
 pub(crate) mod turns;
+pub(super) mod verdict;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -21,13 +21,14 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use self::turns::{Stranding, Turn};
-use super::healing::is_given_up_for_dead;
 use super::releases::versions::{Backlog, HostRelease};
+use super::versioned;
 use crate::{Notice, State};
 use rscaler_command::Attachment;
+pub(crate) use rscaler_model::health::Doubt;
+use rscaler_model::health::HealthNotes;
 use rscaler_model::{
-    Application, Cluster, Cordon, Kind, MachineStage, Name, Node, Object, ReplaceReason, RunId, Service,
-    Timestamp, level, stored,
+    Application, Cluster, Cordon, Kind, Name, Node, Object, RunId, Service, Timestamp, level, stored,
 };
 
 /// What is known about the service of a node.
@@ -50,18 +51,8 @@ pub(crate) struct Host {
     pub(crate) turn: Option<Turn>,
     #[since(level::ROLLOUTS)]
     pub(crate) stranding: Option<Stranding>,
-}
-
-/// Why a node needs a healthy reading.
-#[stored(variants = 4)]
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(crate) enum Doubt {
-    New,
-    /// It was cordoned, or has caught up with a release.
-    Returning,
-    Unhealthy,
-    /// It does not answer, so the test of health has no reading. That is no reason to replace it: only the peers may be cut off.
-    Silent,
+    #[since(level::PLANS)]
+    pub(crate) notes: HealthNotes,
 }
 
 /// What is known about the work of a node that is being removed.
@@ -145,103 +136,23 @@ impl State {
 
     /// All reasons for which a node is out of service.
     pub fn absences(&self, node: &Name) -> Vec<Absence<'_>> {
-        let host = self.scaling.host(node);
-        let machine = self.machine(node);
-        let of_machine = machine.and_then(|machine| match machine.stage {
-            MachineStage::InService => {
-                let is_rejected = self.machine_facts(node).is_some_and(|facts| facts.unhealthy)
-                    && !machine.application.is_retiring;
-                (is_given_up_for_dead(machine) || is_rejected).then_some(Absence::Failed)
-            }
-            MachineStage::Leaving => Some(Absence::Leaving),
-            _ => Some(Absence::SettingUp),
-        });
-        let is_marked = machine
-            .is_some_and(|it| it.replace == Some(ReplaceReason::Unhealthy) && it.application.is_unhealthy);
-        let of_health = match host.doubt {
-            Some((Doubt::New, _)) => Some(Absence::Untried),
-            Some((Doubt::Returning, _)) => Some(Absence::Unproven),
-            Some((Doubt::Unhealthy, _)) => Some(Absence::Unhealthy),
-            Some((Doubt::Silent, _)) => Some(Absence::Silent),
-            None => is_marked.then_some(Absence::Unhealthy),
-        };
-        let of_release = host.backlog.as_ref().map(|it| Absence::Outdated(it.failure.as_deref()));
-        let of_turn = host.turn.filter(|turn| turn.is_drained).map(|turn| Absence::Drained(turn.run));
-        let of_job = host.stranding.as_ref().map(|it| Absence::Stranded(it.run, &it.job));
-        [self.cordon(node).map(Absence::Cordoned), of_turn, of_job, of_machine, of_release, of_health]
-            .into_iter()
-            .flatten()
-            .collect()
+        versioned::absences(self, node)
     }
 
     /// The nodes that should get requests: those in service or, if only their health keeps all out, the unhealthy ones. The fault
     /// may then be one that they share, or that of the test.
     pub fn members_of(&self, cluster: &Name) -> BTreeSet<&Name> {
-        if !self.has_rotation() {
-            return self.members_of_older_peers(cluster);
-        }
-        // A run may hold a node for a later step that removes it.
-        let is_held = |node: &Name| {
-            self.machine(node).and_then(|it| it.run).is_some_and(|run| self.has_skipped(run, node))
-        };
-        let those = |is_excused: &dyn Fn(Absence<'_>) -> bool| {
-            let counts = |node: &&Name| {
-                self.absences(node)
-                    .into_iter()
-                    .all(|it| is_excused(it) || it == Absence::Leaving && is_held(node))
-            };
-            self.nodes_of(cluster).filter(counts).collect::<BTreeSet<_>>()
-        };
-        let serving = those(&|_| false);
-        let has_batch =
-            std::cell::LazyCell::new(|| self.nodes_of(cluster).any(|node| self.is_drained_by_job(node)));
-        if serving.is_empty() {
-            those(&|it| {
-                matches!(it, Absence::Unhealthy | Absence::Silent | Absence::Unproven | Absence::Untried)
-                    || matches!(it, Absence::Stranded(..)) && !*has_batch
-            })
-        } else {
-            serving
-        }
-    }
-
-    fn members_of_older_peers(&self, cluster: &Name) -> BTreeSet<&Name> {
-        let has_others = self.size_of(cluster).serving > 0;
-        let is_member = |node: &&Name| {
-            self.machine(node).is_none_or(|machine| match machine.stage {
-                MachineStage::InService => {
-                    !(is_given_up_for_dead(machine)
-                        || has_others && self.absences(node).contains(&Absence::Unhealthy))
-                }
-                MachineStage::Leaving => machine.run.is_some_and(|run| self.has_skipped(run, node)),
-                _ => false,
-            })
-        };
-        self.nodes_of(cluster).filter(is_member).collect()
-    }
-
-    /// Whether a node is out of service, and stays in its cluster all the same. Then it does not count as capacity.
-    pub(crate) fn is_set_aside(&self, node: &Name) -> bool {
-        let host = self.scaling.host(node);
-        let is_doubted = match host.doubt {
-            Some((Doubt::Returning | Doubt::Silent, _)) => true,
-            Some((Doubt::Unhealthy, _)) => self.machine(node).is_none() || self.is_protected(node),
-            Some((Doubt::New, _)) | None => false,
-        };
-        is_doubted && host.turn.is_none()
-            || host.backlog.is_some()
-            || host.stranding.is_some()
-            || self.cordon(node).is_some()
+        versioned::members(self, cluster)
     }
 
     /// Makes a change that may take a node out of service or bring it back. Then the machine that stood in for it leaves.
     pub(crate) fn change_service(&mut self, node: &Name, change: impl FnOnce(&mut super::Tables)) {
-        let was_aside = self.is_set_aside(node);
+        let was_aside = !versioned::is_capacity(self, node);
         change(&mut self.scaling);
         let Some(cluster) = self.node(node).map(|it| it.cluster.clone()) else { return };
         let is_unmarked = self.machine(node).is_none_or(|machine| machine.replace.is_none());
         if was_aside && is_unmarked && self.is_in_service(node) && self.acting_policy(&cluster).is_ok() {
-            self.keep_machines(&cluster, std::slice::from_ref(node));
+            versioned::keep_machines(self, &cluster, std::slice::from_ref(node));
         }
         self.notify(Notice::Machine(node.clone()));
         self.notify(Notice::Scaling(cluster));
@@ -287,6 +198,7 @@ impl State {
             for node in self.nodes_of(cluster).cloned().collect::<Vec<_>>() {
                 if before.unhealthy != after.unhealthy {
                     self.scaling.change_application(&node, |it| (it.ailing, it.is_unhealthy) = (None, false));
+                    self.scaling.change_host(&node, |host| host.notes = host.notes.without_check());
                 }
                 if !is_tested && self.scaling.host(&node).doubt.is_some() {
                     self.change_service(&node, |tables| tables.change_host(&node, |host| host.doubt = None));

@@ -127,8 +127,13 @@ impl State {
         if !absences.is_empty() {
             return absences.iter().all(is_for_health).then_some(NotBack::NoHealthyReading);
         }
+        self.awaits_balancers(cluster, node).then_some(NotBack::Unlisted)
+    }
+
+    /// Whether a balancer has yet to confirm that it sends requests to a node.
+    pub(crate) fn awaits_balancers(&self, cluster: &Name, node: &Name) -> bool {
         let is_detached = self.may_drain(node) && *self.attachment(node) != Attachment::Attached;
-        (self.is_unlisted(cluster, node) || is_detached).then_some(NotBack::Unlisted)
+        self.is_unlisted(cluster, node) || is_detached
     }
 
     /// Whether the alerts of a node wait: while it is drained, and until its readings are from after that.

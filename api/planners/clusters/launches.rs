@@ -1,0 +1,97 @@
+//! Gets a cluster the machines that it lacks.
+
+use std::cmp::Reverse;
+
+use rscaler_command::cluster_changes::ClusterChange;
+use rscaler_decide::observed::Host;
+use rscaler_model::{FactType, MachineStage, ReplaceReason};
+
+use super::census::{Census, has_fault_mark, is_replaceable, launch_order};
+use super::reasons::{Reason, ReasonKind};
+use super::{HOSTS_MAX, marks};
+
+/// Takes back earlier decisions: keeps machines that were to leave, and withdraws orders that are not needed any more.
+pub(super) fn revise(census: &Census<'_>) -> Vec<ClusterChange> {
+    let mut changes = Vec::new();
+    let mut missing = census.desired.saturating_sub(census.staying());
+    let worst =
+        census.select(|host| host.is_capacity && is_replaceable(host)).iter().map(|it| it.verdict).min();
+    for host in census.select(|host| host.mark() == Some(ReplaceReason::Surplus) && !host.is_leaving()) {
+        // Without the mark, the cluster shrinks by its worst machine.
+        let is_better = host.is_member && worst.is_some_and(|worst| worst < host.verdict);
+        if !host.progress.is_cancelled && (missing > 0 || is_better) {
+            missing = missing.saturating_sub(1);
+            changes.push(ClusterChange::Mark(host.name.clone(), None));
+        }
+    }
+    let leaving = census.select(|host| host.progress.is_reversible);
+    changes.extend(leaving.iter().take(missing).map(|host| ClusterChange::CancelRemoval(host.name.clone())));
+    changes.truncate(HOSTS_MAX);
+
+    let mut orders =
+        census.select(|host| host.is_coming() && host.mark().is_none() && host.progress.is_own_run);
+    let needless = (census.capacity + orders.len()).saturating_sub(census.desired);
+    orders.retain(|host| host.machine.as_ref().is_some_and(|machine| machine.instance.is_none()));
+    orders.sort_by_key(|host| Reverse(launch_order(host)));
+    for host in orders.into_iter().take(needless.min(HOSTS_MAX)) {
+        changes.extend(marks::dismiss(host, FactType::MachineOrderWithdrawn));
+    }
+    changes
+}
+
+pub(super) fn plan(census: &Census<'_>, reasons: &mut Vec<Reason>) -> Vec<ClusterChange> {
+    let missing = census.missing();
+    let room = census.room();
+    let deferred = census.select(|host| census.is_deferred(host) && !census.has_shared_fault(host));
+    reasons.extend(Reason::about(ReasonKind::ReplacementDeferred, deferred));
+    if missing > room {
+        let failed =
+            census.select(|host| is_replaceable(host) && (host.verdict.is_broken() || has_fault_mark(host)));
+        reasons.extend(Reason::about(ReasonKind::MachineLimit, failed));
+    }
+    if census.policy.scaling.not_before > census.cluster.elapsed {
+        return Vec::new();
+    }
+    if let Some(host) = host_to_recycle(census, missing) {
+        reasons.extend(Reason::about(ReasonKind::PoolFull, [host]));
+        if host.is_leaving() || !census.may_remove(host) {
+            return Vec::new();
+        }
+        let why = "its pool has no other host, so it is set up again";
+        return vec![ClusterChange::Remove(host.name.clone(), why.to_string())];
+    }
+    let count = missing.min(room).min(ClusterChange::RUNS_MAX);
+    if count == 0 {
+        return Vec::new();
+    }
+    vec![ClusterChange::Launch(launch_reason(census)); count]
+}
+
+fn launch_reason(census: &Census<'_>) -> String {
+    let scaling = &census.policy.scaling;
+    let is_replacement =
+        census.count(|host| host.is_set_up() && (host.mark().is_some() || host.verdict.is_broken())) > 0;
+    match scaling.decisions.back() {
+        Some(last) if last.to > last.from && !is_replacement && scaling.failures == 0 => last.reason.clone(),
+        _ => format!("{} nodes are there, and {} should be", census.staying(), census.desired),
+    }
+}
+
+/// If the cluster lacks a machine and its pool has none: the failed machine that goes back to the pool, one at a time.
+fn host_to_recycle<'a>(census: &Census<'a>, missing: usize) -> Option<&'a Host> {
+    let pool = census.policy.full_pool?;
+    let waiting = census.count(|host| host.stage() < MachineStage::Started && !host.progress.has_pool_host);
+    if missing + waiting == 0 {
+        return None;
+    }
+    let failed = census.select(|host| {
+        let is_curable = match host.mark() {
+            Some(ReplaceReason::Unhealthy) => host.is_leaving() || host.verdict.is_broken(),
+            Some(ReplaceReason::Outdated) => true,
+            Some(ReplaceReason::Unreachable) => pool.has_start_script,
+            _ => false,
+        };
+        is_curable && host.progress.has_pool_host && (host.is_leaving() || !census.is_fault_shared)
+    });
+    failed.into_iter().min_by_key(|host| (!host.is_leaving(), host.verdict))
+}

@@ -1,0 +1,167 @@
+//! Marks machines for replacement. A marked machine is no capacity, so it gets a successor, and is removed once that one serves.
+
+use std::cmp::Reverse;
+
+use rscaler_command::cluster_changes::ClusterChange;
+use rscaler_decide::observed::Host;
+use rscaler_model::health::Verdict;
+use rscaler_model::{FactCause, FactType, Machine, ReplaceReason};
+
+use super::HOSTS_MAX;
+use super::census::{Census, has_fault_mark, is_replaceable, launch_order};
+use super::health::is_judged;
+use super::reachability::Reachability;
+
+/// Marks the machines that fail, and unmarks those that have recovered. Faults that the provider or the network reports mark at
+/// most a quarter of a cluster, because many such faults usually have one cause that passes.
+pub(super) fn of_faults(census: &Census<'_>) -> Vec<ClusterChange> {
+    let reachability = Reachability::new(census.cluster);
+    let size = census.count(|host| host.is_set_up() && !host.orders.is_cordoned);
+    let marked =
+        census.count(|host| host.is_set_up() && has_fault_mark(host) && !census.has_shared_fault(host));
+    let mut left = (size / 4).max(1).saturating_sub(marked);
+    let mut changes = Vec::new();
+    for host in census.select(Host::is_set_up) {
+        let Some(machine) = &host.machine else { continue };
+        if changes.len() >= HOSTS_MAX {
+            break;
+        }
+        if is_judged(host) && host.verdict != Verdict::Dead {
+            changes.extend(reachability.investigate(host));
+        }
+        if host.mark().is_some() {
+            if host.orders.is_protected || has_recovered(census, host, machine) {
+                changes.push(ClusterChange::Mark(host.name.clone(), None));
+            }
+        } else if is_replaceable(host) {
+            if host.health.is_unhealthy && !census.is_fault_shared {
+                changes.extend(replace(host, ReplaceReason::Unhealthy));
+            } else if left > 0
+                && let Some(reason) = reported_fault(census, &reachability, host, machine)
+            {
+                left -= 1;
+                changes.extend(replace(host, reason));
+            }
+        }
+    }
+    changes
+}
+
+fn reported_fault(
+    census: &Census<'_>,
+    reachability: &Reachability<'_>,
+    host: &Host,
+    machine: &Machine,
+) -> Option<ReplaceReason> {
+    if machine.impaired {
+        return Some(ReplaceReason::Impaired);
+    }
+    if machine.application.is_retiring || is_reported_unhealthy(machine) && !census.is_fault_shared {
+        return Some(ReplaceReason::Unhealthy);
+    }
+    reachability.is_lost(host).then_some(ReplaceReason::Unreachable)
+}
+
+fn is_reported_unhealthy(machine: &Machine) -> bool {
+    machine.application.is_retiring || machine.facts.as_ref().is_some_and(|facts| facts.unhealthy)
+}
+
+fn has_recovered(census: &Census<'_>, host: &Host, machine: &Machine) -> bool {
+    match host.mark() {
+        Some(ReplaceReason::Unreachable) => machine.unreached_by.is_empty(),
+        Some(ReplaceReason::Impaired) => !machine.impaired,
+        Some(ReplaceReason::Unhealthy) => {
+            // After a relapse the replacement goes on, or each return would delete the successor. A host that has only failed
+            // under the load of others is not to blame.
+            let notes = host.health.notes;
+            let is_unreliable = notes.relapses > 0 && notes.overloaded_at.is_none() && !host.readings.is_busy;
+            let is_unhealthy = host.health.is_unhealthy || host.verdict == Verdict::Unhealthy;
+            !(is_unhealthy || is_unreliable || is_reported_unhealthy(machine))
+        }
+        _ => false,
+    }
+}
+
+pub(super) fn replace(host: &Host, reason: ReplaceReason) -> [ClusterChange; 2] {
+    let (kind, cause) = match reason {
+        ReplaceReason::Renewed => (FactType::MachineRenewing, None),
+        ReplaceReason::Impaired => (FactType::ReplacementStarted, Some(FactCause::Impaired)),
+        ReplaceReason::Unreachable => (FactType::ReplacementStarted, Some(FactCause::Unreachable)),
+        _ => (FactType::ReplacementStarted, Some(FactCause::Unhealthy)),
+    };
+    [
+        ClusterChange::Mark(host.name.clone(), Some(reason)),
+        ClusterChange::Record(Some(host.name.clone()), kind, cause),
+    ]
+}
+
+/// Marks a machine as needless, and cancels its order if the provider has not made it yet.
+pub(super) fn dismiss(host: &Host, event: FactType) -> Vec<ClusterChange> {
+    let mut changes = vec![
+        ClusterChange::Mark(host.name.clone(), Some(ReplaceReason::Surplus)),
+        ClusterChange::Record(Some(host.name.clone()), event, None),
+    ];
+    if host.is_coming() && host.progress.is_own_run {
+        changes.push(ClusterChange::CancelLaunch(host.name.clone()));
+    }
+    changes
+}
+
+/// If a host counts again, the machine that stood in for it leaves, and not the one that the policy would choose.
+pub(super) fn of_stand_ins(census: &Census<'_>) -> Vec<ClusterChange> {
+    let changed = census.select(|host| {
+        if host.health.notes.has_stand_in {
+            return host.is_capacity && host.is_member && host.verdict.may_serve();
+        }
+        host.is_set_up() && !host.is_capacity && host.mark() != Some(ReplaceReason::Surplus)
+    });
+    let mut changes = Vec::new();
+    let mut returned = 0;
+    for host in changed.into_iter().take(HOSTS_MAX) {
+        let mut health = host.health;
+        health.notes.has_stand_in = !host.is_capacity;
+        returned += usize::from(host.is_capacity);
+        changes.push(ClusterChange::SetHealth(host.name.clone(), health));
+    }
+    let surplus = census.staying().saturating_sub(census.desired).min(returned);
+    if surplus > 0 {
+        let mut others = census.select(|host| {
+            let stays = host.is_capacity || host.is_coming() && host.mark().is_none();
+            stays && host.machine.is_some() && !host.orders.is_protected && !host.health.notes.has_stand_in
+        });
+        others.sort_by_key(|host| Reverse(launch_order(host)));
+        changes.extend(
+            others.iter().take(surplus).flat_map(|host| dismiss(host, FactType::ReplacementCancelled)),
+        );
+    }
+    changes
+}
+
+/// Marks the next batch of a renewal once the last one has been replaced. The worst machines come first, and then the oldest.
+pub(super) fn of_renewal(census: &Census<'_>) -> Vec<ClusterChange> {
+    let Some(renewal) = census.policy.scaling.renewal.filter(|it| !it.paused) else { return Vec::new() };
+    if census.cluster.hosts.iter().any(holds_up_renewal) {
+        return Vec::new();
+    }
+    let mut old = census.select(|host| {
+        host.is_set_up()
+            && !host.orders.is_protected
+            && host.machine.as_ref().is_some_and(|it| renewal.means(it))
+    });
+    if old.is_empty() {
+        let kind = if renewal.undoes.is_some() { FactType::RenewalUndone } else { FactType::RenewalFinished };
+        return vec![ClusterChange::EndRenewal, ClusterChange::Record(None, kind, None)];
+    }
+    old.retain(|host| !host.orders.is_cordoned);
+    old.sort_by_key(|host| (host.verdict, launch_order(host)));
+    old.truncate((renewal.batch as usize).min(ClusterChange::COUNT_MAX / 2));
+    old.into_iter().flat_map(|host| replace(host, ReplaceReason::Renewed)).collect()
+}
+
+fn holds_up_renewal(host: &Host) -> bool {
+    if !host.is_leaving() {
+        return host.is_coming() || host.mark().is_some();
+    }
+    // A machine that can't be deleted, for example while its zone is down, does not hold up the others.
+    !host.progress.is_in_avoided_subnet && host.machine.as_ref().is_some_and(|machine| machine.failures == 0)
+}

@@ -1,0 +1,79 @@
+//! Tells a dead machine from a control plane that is cut off.
+
+use std::time::Duration;
+
+use rscaler_command::cluster_changes::ClusterChange;
+use rscaler_decide::observed::{Cluster, Host};
+use rscaler_model::Machine;
+
+use super::health::is_judged;
+
+pub(super) struct Reachability<'a> {
+    cluster: &'a Cluster,
+    /// Whether none of several hosts answers.
+    is_cut_off: bool,
+    /// Whether a host without a fault of its machine can take the requests.
+    has_survivor: bool,
+}
+
+impl<'a> Reachability<'a> {
+    pub(super) fn new(cluster: &'a Cluster) -> Self {
+        let hosts = &cluster.hosts;
+        let has_several =
+            hosts.iter().filter(|host| host.is_set_up() && !host.orders.is_cordoned).count() > 1;
+        Reachability {
+            cluster,
+            is_cut_off: has_several && !hosts.iter().any(|host| host.readings.is_reached),
+            has_survivor: hosts.iter().any(|host| {
+                is_judged(host)
+                    && !host.orders.awaits_job
+                    && host.machine.as_ref().is_none_or(|it| !it.is_failing())
+            }),
+        }
+    }
+
+    /// Whether a machine leaves the balancers. No rate limit applies, because leaving can be undone.
+    pub(super) fn is_dead(&self, host: &Host) -> bool {
+        let is_stopped = host.machine.as_ref().is_some_and(|it| it.impaired) && !host.readings.is_reached;
+        self.cluster.policy.is_some()
+            && self.has_survivor
+            && is_judged(host)
+            && (is_stopped || self.is_lost(host))
+    }
+
+    /// Whether a machine has been unreachable for `replace_unreachable`, from as many peers as can try.
+    pub(super) fn is_lost(&self, host: &Host) -> bool {
+        let is_only_collector = host.readings.has_collector_tried && !host.readings.has_other_collector;
+        !self.is_cut_off
+            && self.outage(host).is_some_and(|outage| outage.length >= outage.limit)
+            && (has_witnesses(host) || is_only_collector)
+    }
+
+    /// The next step towards knowing whether an unreachable machine is lost.
+    pub(super) fn investigate(&self, host: &Host) -> Option<ClusterChange> {
+        let Outage { length, limit } = self.outage(host)?;
+        if self.is_cut_off {
+            // When the network is back, each host gets time to answer before one is replaced.
+            return (length > limit / 4).then(|| ClusterChange::RestartUnreachable(host.name.clone()));
+        }
+        let can_ask = host.readings.has_collector_tried && host.readings.has_other_collector;
+        (length >= limit && can_ask && !has_witnesses(host))
+            .then(|| ClusterChange::Reassign(host.name.clone()))
+    }
+
+    fn outage(&self, host: &Host) -> Option<Outage> {
+        Some(Outage {
+            length: self.cluster.now.since(host.machine.as_ref()?.unreachable?),
+            limit: self.cluster.policy.as_ref()?.replace_unreachable?,
+        })
+    }
+}
+
+struct Outage {
+    length: Duration,
+    limit: Duration,
+}
+
+fn has_witnesses(host: &Host) -> bool {
+    host.machine.as_ref().is_some_and(|machine| machine.unreached_by.len() >= Machine::WITNESSES)
+}

@@ -1,0 +1,120 @@
+//! Why a cluster is not as it should be. `scale explain` prints these reasons, and those that need a person become troubles.
+
+use std::fmt;
+
+use rscaler_decide::observed::{Cluster, Host};
+use rscaler_model::health::{CheckResult, Verdict};
+
+use super::health::{do_all_fail, is_judged};
+use crate::troubles::Hosts;
+
+#[derive(Clone, Debug)]
+pub struct Reason {
+    pub kind: ReasonKind,
+    pub hosts: Hosts,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum ReasonKind {
+    AllUnhealthy,
+    Overloaded,
+    /// A member fails the health check.
+    Failing,
+    Untried,
+    Relapsed,
+    ReplacementDeferred,
+    MachineLimit,
+    PoolFull,
+    AwaitsSuccessor,
+    /// The cluster does not shrink, because worse hosts would remain.
+    KeptForWorse,
+}
+
+impl ReasonKind {
+    /// The name in the API.
+    pub fn name(self) -> &'static str {
+        match self {
+            ReasonKind::AllUnhealthy => "all-unhealthy",
+            ReasonKind::Overloaded => "overloaded",
+            ReasonKind::Failing => "failing",
+            ReasonKind::Untried => "untried",
+            ReasonKind::Relapsed => "relapsed",
+            ReasonKind::ReplacementDeferred => "replacement-deferred",
+            ReasonKind::MachineLimit => "machine-limit",
+            ReasonKind::PoolFull => "pool-full",
+            ReasonKind::AwaitsSuccessor => "awaits-successor",
+            ReasonKind::KeptForWorse => "kept-for-worse",
+        }
+    }
+
+    /// Whether hosts that count towards the cluster's size are not known to work.
+    pub fn is_degraded(self) -> bool {
+        matches!(
+            self,
+            ReasonKind::AllUnhealthy | ReasonKind::Overloaded | ReasonKind::Failing | ReasonKind::Untried
+        )
+    }
+}
+
+impl Reason {
+    /// `None` if there are no hosts.
+    pub(super) fn about<'a>(kind: ReasonKind, hosts: impl IntoIterator<Item = &'a Host>) -> Option<Reason> {
+        Some(Reason { kind, hosts: Hosts::of(hosts.into_iter().map(|host| &host.name))? })
+    }
+}
+
+impl fmt::Display for Reason {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let hosts = &self.hosts;
+        match self.kind {
+            ReasonKind::AllUnhealthy => f.write_str("No host passes the health check."),
+            ReasonKind::Overloaded => write!(
+                f,
+                "The balancers keep unhealthy host {hosts}, because taking hosts out made others fail."
+            ),
+            ReasonKind::Failing => write!(f, "The health check fails on host {hosts}, still in use."),
+            ReasonKind::Untried => write!(f, "It waits for the first healthy reading of host {hosts}."),
+            ReasonKind::Relapsed => write!(
+                f,
+                "Host {hosts} failed again soon after returning, so each further return takes longer."
+            ),
+            ReasonKind::ReplacementDeferred => write!(
+                f,
+                "It replaces host {hosts} later, because many failures at once often have one cause that passes."
+            ),
+            ReasonKind::MachineLimit => write!(
+                f,
+                "It launches no further machine while it has failed host {hosts}: it may exceed `max` only by half."
+            ),
+            ReasonKind::PoolFull => write!(f, "Its pool has no free host, so it sets up host {hosts} again."),
+            ReasonKind::AwaitsSuccessor => {
+                write!(f, "It keeps host {hosts} until enough other hosts work and get requests.")
+            }
+            ReasonKind::KeptForWorse => write!(
+                f,
+                "It keeps host {hosts}, because the remaining hosts are less healthy, or not in the balancers yet."
+            ),
+        }
+    }
+}
+
+pub(super) fn of_health(cluster: &Cluster) -> Vec<Reason> {
+    if cluster.check.as_ref().is_some_and(|check| !check.is_enforced) {
+        return Vec::new();
+    }
+    let hosts = cluster.hosts.iter().filter(|host| is_judged(host));
+    let failing = hosts.clone().filter(|host| {
+        host.is_member
+            && (host.verdict.is_broken() || host.health.notes.last_check == Some(CheckResult::Failed))
+    });
+    let of_members = if do_all_fail(cluster) {
+        Reason::about(ReasonKind::AllUnhealthy, hosts.clone())
+    } else {
+        Reason::about(ReasonKind::Overloaded, hosts.clone().filter(|host| host.health.notes.is_needed))
+            .or_else(|| Reason::about(ReasonKind::Failing, failing))
+    };
+    let untried =
+        Reason::about(ReasonKind::Untried, hosts.clone().filter(|host| host.verdict == Verdict::Untried));
+    let relapsed = Reason::about(ReasonKind::Relapsed, hosts.filter(|host| host.health.notes.relapses > 0));
+    [of_members, untried, relapsed].into_iter().flatten().collect()
+}

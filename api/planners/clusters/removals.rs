@@ -1,0 +1,205 @@
+//! Removes machines. The worst goes first, and a working one goes only if the balancers have enough hosts that are as good.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use rscaler_command::cluster_changes::ClusterChange;
+use rscaler_decide::observed::Host;
+use rscaler_model::ReplaceReason;
+use rscaler_model::health::Verdict;
+
+use super::census::{Census, has_fault_mark, launch_order};
+use super::health::is_unproven;
+use super::marks;
+use super::reasons::{Reason, ReasonKind};
+
+/// How long the last member of a cluster serves after its provider's notice of two minutes. The rest is for draining.
+const LAST_MEMBER_STAYS: Duration = Duration::from_secs(60);
+
+pub(super) fn plan(census: &Census<'_>, reasons: &mut Vec<Reason>) -> Vec<ClusterChange> {
+    let groups = [
+        (interrupted(census), "its provider takes it back"),
+        (excess_of_shared_fault(census), "it is as unhealthy as the others"),
+        (surplus(census, reasons), "the cluster shrinks"),
+        (replaced(census, reasons), "another node has taken its place"),
+    ];
+    let mut changes = Vec::new();
+    for (hosts, why) in groups {
+        for host in hosts.into_iter().filter(|host| census.may_remove(host)).take(ClusterChange::RUNS_MAX) {
+            if host.mark().is_none() && host.verdict.is_broken() {
+                // With this mark, the deletion does not wait for a sample that shows the host idle.
+                changes.extend(marks::replace(host, ReplaceReason::Unhealthy));
+            }
+            changes.push(ClusterChange::Remove(host.name.clone(), why.to_string()));
+        }
+        // Each group has counted on the hosts of the others.
+        if !changes.is_empty() {
+            break;
+        }
+    }
+    changes
+}
+
+/// The hosts that must remain. A person's removal can take the desired number below `min` for a moment.
+fn required(census: &Census<'_>) -> usize {
+    census.desired.max(census.policy.min as usize)
+}
+
+fn is_interrupted(host: &Host) -> bool {
+    host.is_set_up() && host.mark() == Some(ReplaceReason::Interrupted)
+}
+
+fn interrupted<'a>(census: &Census<'a>) -> Vec<&'a Host> {
+    let is_dispensable =
+        required(census) == 0 || census.count(|host| host.gets_requests && !is_interrupted(host)) > 0;
+    census.select(|host| {
+        let is_due =
+            host.progress.interrupted_at.is_none_or(|at| census.cluster.now.since(at) >= LAST_MEMBER_STAYS);
+        is_interrupted(host) && (is_dispensable || is_due)
+    })
+}
+
+/// During a shared fault, a trial machine that never worked makes room for the next trial. Machines that have worked may still
+/// answer requests, so they go only if the cluster has more than its trial explains.
+fn excess_of_shared_fault<'a>(census: &Census<'a>) -> Vec<&'a Host> {
+    let mut failed = census.select(|host| census.has_shared_fault(host));
+    failed.sort_by_key(|host| (!census.has_never_worked(host), host.is_member, Reverse(launch_order(host))));
+    let required = required(census);
+    let mut present =
+        failed.len() + census.count(|host| host.is_capacity && !is_unproven(census.cluster, host));
+    failed.retain(|host| {
+        let allowed = if census.has_never_worked(host) { required } else { required + required.div_ceil(2) };
+        let goes = present > allowed;
+        present -= usize::from(goes);
+        goes
+    });
+    failed
+}
+
+/// A number of hosts for each verdict.
+struct Tally(BTreeMap<Verdict, usize>);
+
+impl Tally {
+    fn of(census: &Census<'_>, matches: impl Fn(&Host) -> bool) -> Tally {
+        let mut counts = BTreeMap::new();
+        for host in census.select(matches) {
+            *counts.entry(host.verdict).or_default() += 1;
+        }
+        Tally(counts)
+    }
+
+    fn as_good_as(&self, host: &Host) -> usize {
+        self.0.range(host.verdict..).map(|(_, count)| count).sum()
+    }
+
+    fn remove(&mut self, host: &Host) {
+        self.0.entry(host.verdict).and_modify(|count| *count = count.saturating_sub(1));
+    }
+}
+
+/// The machines by which the cluster shrinks. Those that are being set up don't count, so the present ones stay until then.
+fn surplus<'a>(census: &Census<'a>, reasons: &mut Vec<Reason>) -> Vec<&'a Host> {
+    let hosts = &census.cluster.hosts;
+    let required = required(census);
+    let count = census.capacity.saturating_sub(required).min(ClusterChange::RUNS_MAX);
+    let mut capacity = Tally::of(census, |host| host.is_capacity);
+    let mut serving = Tally::of(census, |host| host.is_capacity && host.gets_requests);
+    let mut chosen = Vec::new();
+    for name in census.policy.removable.clone().take(count) {
+        let Ok(position) = hosts.binary_search_by(|host| host.name.cmp(&name)) else { continue };
+        let host = &hosts[position];
+        capacity.remove(host);
+        if host.gets_requests {
+            serving.remove(host);
+        }
+        let others = if host.gets_requests { &serving } else { &capacity };
+        if others.as_good_as(host) < required {
+            reasons.extend(Reason::about(ReasonKind::KeptForWorse, [host]));
+            break;
+        }
+        chosen.push(host);
+    }
+    chosen
+}
+
+/// The marked machines whose successors are ready.
+fn replaced<'a>(census: &Census<'a>, reasons: &mut Vec<Reason>) -> Vec<&'a Host> {
+    let mut marked = census.select(|host| {
+        host.is_set_up() && host.mark().is_some() && !is_interrupted(host) && !census.has_shared_fault(host)
+    });
+    if marked.is_empty() {
+        return marked;
+    }
+    marked.sort_by_key(|host| (host.verdict, !census.has_never_worked(host)));
+    let is_renewal_held = census.policy.renewal_waits_for.is_some()
+        || census.policy.scaling.renewal.is_some_and(|it| it.paused);
+    let is_at_limit = census.missing() > 0 && census.room() == 0;
+    let mut successors = Successors::new(census);
+    let mut deletions_left = census.deletions_left();
+    let mut chosen = Vec::new();
+    let mut waiting = Vec::new();
+    for host in marked {
+        let is_limited = host.mark() == Some(ReplaceReason::Unhealthy) && host.health.is_unhealthy;
+        if is_limited && deletions_left == 0 || is_renewal_held && host.mark() == Some(ReplaceReason::Renewed)
+        {
+            continue;
+        }
+        let is_in_the_way = is_at_limit && census.has_never_worked(host) && !host.is_member;
+        if !is_in_the_way && successors.count_for(census, host) < required(census) {
+            waiting.push(host);
+            continue;
+        }
+        deletions_left -= usize::from(is_limited);
+        if has_fault_mark(host) {
+            successors.failed.remove(host);
+        }
+        chosen.push(host);
+    }
+    reasons.extend(Reason::about(ReasonKind::AwaitsSuccessor, waiting));
+    chosen
+}
+
+/// The hosts that can take the place of a marked machine.
+struct Successors {
+    serving: Tally,
+    /// Those of `serving` that pass the health check after their warm-up.
+    proven: Tally,
+    /// Each failed machine waits for one successor, and not for those of all the others.
+    failed: Tally,
+}
+
+impl Successors {
+    fn new(census: &Census<'_>) -> Successors {
+        Successors {
+            serving: Tally::of(census, |host| host.is_capacity && host.gets_requests),
+            proven: Tally::of(census, |host| {
+                let passes = !is_unproven(census.cluster, host) && host.health.failing_since.is_none();
+                host.is_capacity && host.gets_requests && passes
+            }),
+            failed: Tally::of(census, |host| {
+                host.is_set_up() && has_fault_mark(host) || census.is_deferred(host)
+            }),
+        }
+    }
+
+    fn count_for(&self, census: &Census<'_>, host: &Host) -> usize {
+        let ready = match host.mark() {
+            _ if host.verdict == Verdict::Dead || census.has_never_worked(host) && !host.is_member => {
+                census.capacity
+            }
+            // The successor may share the fault.
+            Some(ReplaceReason::Unhealthy | ReplaceReason::Requested) if !is_retiring(host) => {
+                self.proven.as_good_as(host)
+            }
+            _ if host.is_member => self.serving.as_good_as(host),
+            _ => census.capacity,
+        };
+        let others = if has_fault_mark(host) { self.failed.as_good_as(host).saturating_sub(1) } else { 0 };
+        ready + others
+    }
+}
+
+fn is_retiring(host: &Host) -> bool {
+    host.machine.as_ref().is_some_and(|machine| machine.application.is_retiring)
+}

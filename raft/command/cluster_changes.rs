@@ -1,0 +1,40 @@
+//! What the planner for clusters can change.
+
+use rscaler_model::health::Health;
+use rscaler_model::{FactCause, FactType, Name, ReplaceReason, ScalingFailure, stored};
+use serde::{Deserialize, Serialize};
+
+/// One part of [`crate::plans::Operation::ChangeCluster`]. Each name is that of a host of the cluster.
+#[stored(variants = 11)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub enum ClusterChange {
+    /// Stores the planner's conclusion about a host.
+    SetHealth(Name, Health),
+    /// Marks a machine for replacement, or takes its mark away.
+    Mark(Name, Option<ReplaceReason>),
+    /// Records an event about a host, or about the cluster.
+    Record(Option<Name>, FactType, Option<FactCause>),
+    /// Begins a run that adds a machine, with the reason for people.
+    Launch(String),
+    /// Notes that a new machine has failed, which delays the next launch. `None` notes that one works.
+    NoteLaunch(Option<ScalingFailure>),
+    /// Cancels the run that orders a machine, unless the provider has made the machine.
+    CancelLaunch(Name),
+    /// Begins a run that removes a machine, with the reason for people.
+    Remove(Name, String),
+    /// Lets a machine serve again whose removal still waits for a balancer.
+    CancelRemoval(Name),
+    /// Lets another peer try to reach a host.
+    Reassign(Name),
+    /// Counts the time for which a machine is unreachable from now on.
+    RestartUnreachable(Name),
+    /// Ends the cluster's renewal.
+    EndRenewal,
+}
+
+impl ClusterChange {
+    /// The most changes in one plan.
+    pub const COUNT_MAX: usize = 1000;
+    /// The most launches, and the most removals, that the planner puts into one operation.
+    pub const RUNS_MAX: usize = 50;
+}

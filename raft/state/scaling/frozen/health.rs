@@ -1,0 +1,120 @@
+//! Judges the health of hosts in `apply`.
+
+use std::time::Duration;
+
+use crate::State;
+use crate::history::NewFact;
+use crate::scaling::readings::Values;
+use rscaler_command::PolicyReadings;
+use rscaler_model::health::Doubt;
+use rscaler_model::{Actor, FactCause, FactType, Name, Purpose, ScalingFailure, Sign, Timestamp};
+
+/// What an evaluation of `unhealthy` says about a node.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Health {
+    Bad,
+    /// By a reading of this time.
+    Good(Timestamp),
+    Unknown,
+}
+
+impl State {
+    pub(super) fn judge_health(&mut self, readings: &PolicyReadings, results: &Values) {
+        let cluster = &readings.cluster;
+        let now = self.globals.clock.wall;
+        let health = |node: &Name| match readings.sign(Purpose::Unhealthy, Some(node)) {
+            _ if results.contains_key(&Some(node.clone())) => Health::Bad,
+            Some(Sign::Measured(at)) => Health::Good(at),
+            _ if self.has_rotation() && self.awaits_health(node) => Health::Unknown,
+            _ => Health::Good(now),
+        };
+        let nodes: Vec<_> = self.tested_nodes(cluster).map(|node| (node.clone(), health(node))).collect();
+        // After a fault that all have shared, each gets the whole time to recover before it is replaced.
+        let starts_anew =
+            self.is_all_unhealthy(cluster) && nodes.iter().any(|(_, it)| matches!(it, Health::Good(_)));
+        let warm_up = self.policy_of(cluster).map_or(Duration::ZERO, |(_, policy)| policy.warm_up);
+        let patience = self.service_of(cluster).patience();
+        let acts = self.acts_on_health(cluster);
+        // If none answers, it is probably the control plane that is cut off.
+        let has_witness =
+            nodes.iter().any(|(node, _)| self.last_login(node).is_some() && !self.is_silent(node));
+        for (node, health) in nodes {
+            // A new machine may fail while it warms up.
+            if self.machine(&node).is_none_or(|machine| now.since(machine.since) >= warm_up) {
+                self.count_ailing(cluster, &node, health, (patience, starts_anew));
+            }
+            if acts {
+                // Without any series, no reading could bring it back.
+                let is_lost = has_witness
+                    && readings.sign(Purpose::Unhealthy, Some(&node)).is_some()
+                    && self.silence_of(&node).is_some_and(|long| long >= patience);
+                self.settle_doubt(&node, health, is_lost, warm_up.max(patience));
+            }
+        }
+    }
+
+    /// Notes for how long a node has been among the results of `unhealthy`.
+    fn count_ailing(
+        &mut self,
+        cluster: &Name,
+        node: &Name,
+        health: Health,
+        (patience, starts_anew): (Duration, bool),
+    ) {
+        let now = self.globals.clock.wall;
+        let made_by = self.machine(node).map(|machine| machine.made_by);
+        let before = self.scaling.application(node);
+        let ailing = match health {
+            Health::Bad => Some(before.ailing.filter(|_| !starts_anew).unwrap_or(now)),
+            Health::Good(_) => None,
+            Health::Unknown => return,
+        };
+        let is_unhealthy = ailing.is_some_and(|since| now.since(since) >= patience);
+        let is_proven = made_by.is_some() && (before.is_proven || ailing.is_none());
+        self.scaling.change_application(node, |it| {
+            (it.ailing, it.is_unhealthy, it.is_proven) = (ailing, is_unhealthy, is_proven)
+        });
+        if is_proven && !before.is_proven {
+            self.node_came(cluster);
+        }
+        if is_unhealthy && !before.is_unhealthy && !is_proven && made_by.is_some() {
+            self.node_failed(
+                cluster,
+                ScalingFailure { run: made_by, reason: format!("`{node}` was never healthy") },
+            );
+        }
+        if is_unhealthy != before.is_unhealthy && (is_unhealthy || ailing.is_none()) {
+            let is_own = self.own_service_of(cluster).unhealthy.is_some();
+            let cause = if is_own { FactCause::ClusterExpression } else { FactCause::PolicyExpression };
+            let fact = if is_unhealthy {
+                NewFact::new(FactType::HostUnhealthy).cause(cause)
+            } else {
+                NewFact::new(FactType::HostHealthy)
+            };
+            self.record(Actor::System, fact.host(node));
+        }
+    }
+
+    /// A new node that has had no reading for `trial` serves all the same: its series may only begin with its first requests.
+    fn settle_doubt(&mut self, node: &Name, health: Health, is_lost: bool, trial: Duration) {
+        let now = self.globals.clock.wall;
+        let before = self.scaling.host(node).doubt;
+        let application = self.scaling.application(node);
+        let after = match (before, health) {
+            (Some((Doubt::Unhealthy, _)), _) if application.is_unhealthy => before,
+            _ if application.is_unhealthy => Some((Doubt::Unhealthy, now)),
+            (Some((Doubt::Returning, since)), Health::Good(at)) if at <= since => before,
+            (_, Health::Good(_)) => None,
+            (None | Some((Doubt::New, _)), Health::Unknown) if is_lost => Some((Doubt::Silent, now)),
+            (Some((Doubt::New, since)), Health::Unknown)
+                if now.since(since) >= trial && application.ailing.is_none() =>
+            {
+                None
+            }
+            _ => before,
+        };
+        if after != before {
+            self.change_service(node, |tables| tables.change_host(node, |host| host.doubt = after));
+        }
+    }
+}

@@ -1,0 +1,171 @@
+//! Reads a host's [`Verdict`] from what the planner and the provider have stored. Membership and capacity are views of that verdict
+//! and of people's orders, so a cordon or a drain takes effect in its own entry.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use rscaler_model::health::{CheckResult, Doubt, Health, Verdict};
+use rscaler_model::{Machine, MachineStage, Name};
+
+use super::{Absence, Host};
+use crate::State;
+use crate::scaling::healing::is_given_up_for_dead;
+
+pub(crate) fn health(row: &Host, machine: Option<&Arc<Machine>>) -> Health {
+    let application = machine.map_or(row.application, |machine| machine.application);
+    Health {
+        doubt: row.doubt,
+        failing_since: application.ailing,
+        is_unhealthy: application.is_unhealthy,
+        is_proven: application.is_proven,
+        notes: row.notes,
+    }
+}
+
+pub(crate) fn of(state: &State, host: &Name) -> Verdict {
+    let row = state.scaling.host(host);
+    let machine = state.machine(host);
+    if let Some(verdict) = out_of_service(row, machine) {
+        return verdict;
+    }
+    let health = health(row, machine);
+    let last_check = health.notes.last_check;
+    let has_fault = health.failing_since.is_some()
+        || last_check.is_some_and(|it| it != CheckResult::Passed)
+        || machine.is_some_and(|it| it.is_failing() || it.application.is_retiring);
+    if has_fault {
+        return Verdict::Suspect;
+    }
+    let has_passed = health.is_proven || last_check.is_some();
+    if !has_passed && machine.is_some_and(|it| state.checks_health(&it.cluster)) {
+        return Verdict::Unconfirmed;
+    }
+    Verdict::Healthy
+}
+
+/// The verdict, if it keeps the host out of service.
+fn out_of_service(row: &Host, machine: Option<&Arc<Machine>>) -> Option<Verdict> {
+    let of_check = row.doubt.map(|(doubt, _)| match doubt {
+        Doubt::New => Verdict::Untried,
+        Doubt::Returning => Verdict::Returning,
+        Doubt::Unhealthy => Verdict::Unhealthy,
+        Doubt::Silent => Verdict::Silent,
+    });
+    let Some(machine) = machine.filter(|it| it.stage == MachineStage::InService) else { return of_check };
+    if is_given_up_for_dead(machine) || row.notes.is_dead && machine.is_failing() {
+        return Some(Verdict::Dead);
+    }
+    let is_rejected =
+        machine.facts.as_ref().is_some_and(|it| it.unhealthy) && !machine.application.is_retiring;
+    of_check.into_iter().chain(is_rejected.then_some(Verdict::Rejected)).min()
+}
+
+pub(crate) fn absences<'a>(state: &'a State, host: &Name) -> Vec<Absence<'a>> {
+    let row = state.scaling.host(host);
+    let machine = state.machine(host);
+    let mut all = Vec::from_iter(state.cordon(host).map(Absence::Cordoned));
+    all.extend(row.turn.filter(|turn| turn.is_drained).map(|turn| Absence::Drained(turn.run)));
+    all.extend(row.stranding.as_ref().map(|it| Absence::Stranded(it.run, &it.job)));
+    match machine.map(|machine| machine.stage) {
+        None | Some(MachineStage::InService) => {}
+        Some(MachineStage::Leaving) => all.push(Absence::Leaving),
+        Some(_) => all.push(Absence::SettingUp),
+    }
+    all.extend(row.backlog.as_ref().map(|it| Absence::Outdated(it.failure.as_deref())));
+    all.extend(out_of_service(row, machine).map(|verdict| match verdict {
+        Verdict::Untried => Absence::Untried,
+        Verdict::Returning => Absence::Unproven,
+        Verdict::Unhealthy => Absence::Unhealthy,
+        Verdict::Silent => Absence::Silent,
+        _ => Absence::Failed,
+    }));
+    all
+}
+
+/// In which case a host gets requests. Each variant includes the ones before it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Tier {
+    InService,
+    /// No host is in service. The fault may be one that all share, or one of the health check.
+    Fallback,
+    /// No host that has ever worked answers.
+    LastResort,
+}
+
+pub(crate) fn members<'a>(state: &'a State, cluster: &Name) -> BTreeSet<&'a Name> {
+    let hosts = state.objects.nodes().get(cluster).into_iter().flatten();
+    let has_batch = state.has_turn_in(cluster) && hosts.clone().any(|host| state.is_drained_by_job(host));
+    let mut tiers = Vec::new();
+    for host in hosts {
+        // A job that repairs stranded hosts must not send requests to those that it has not reached.
+        if !has_batch || state.scaling.host(host).stranding.is_none() {
+            tiers.extend(tier(state, host).map(|tier| (host, tier)));
+        }
+    }
+    let best = tiers.iter().map(|(_, tier)| *tier).min();
+    tiers.retain(|(host, tier)| Some(*tier) == best || is_needed(state, host));
+    tiers.into_iter().map(|(host, _)| host).collect()
+}
+
+fn is_needed(state: &State, host: &Name) -> bool {
+    state.scaling.host(host).notes.is_needed && absences(state, host) == [Absence::Unhealthy]
+}
+
+fn tier(state: &State, host: &Name) -> Option<Tier> {
+    let mut worst = Tier::InService;
+    for absence in absences(state, host) {
+        let machine = state.machine(host);
+        let has_served = machine.is_none_or(|it| it.application.is_proven)
+            || state.scaling.host(host).notes.left_at.is_some();
+        worst = worst.max(match absence {
+            // A run may hold a host for a later step that removes it.
+            Absence::Leaving if state.has_skipped(machine?.run?, host) => Tier::InService,
+            Absence::Unhealthy if has_served => Tier::Fallback,
+            Absence::Unproven | Absence::Stranded(..) => Tier::Fallback,
+            Absence::Unhealthy | Absence::Silent | Absence::Untried => Tier::LastResort,
+            _ => return None,
+        });
+    }
+    Some(worst)
+}
+
+/// Whether a host is cordoned, stranded or outdated.
+pub(crate) fn is_out_by_order(state: &State, host: &Name) -> bool {
+    let row = state.scaling.host(host);
+    row.backlog.is_some() || row.stranding.is_some() || state.cordon(host).is_some()
+}
+
+/// Whether a host counts towards the desired number. A new host does, and so does one in a job's batch: both should serve soon.
+pub(crate) fn is_capacity(state: &State, host: &Name) -> bool {
+    let row = state.scaling.host(host);
+    let is_expected = matches!(out_of_service(row, state.machine(host)), None | Some(Verdict::Untried));
+    (is_expected || row.turn.is_some()) && !is_out_by_order(state, host)
+}
+
+pub(crate) fn has_fault(state: &State, host: &Name) -> bool {
+    let verdict = of(state, host);
+    verdict.is_broken() || verdict == Verdict::Suspect
+}
+
+/// Whether a machine is healthy, and has passed its cluster's health check after its warm-up.
+pub(crate) fn is_proven(state: &State, cluster: &Name, host: &Name) -> bool {
+    of(state, host) == Verdict::Healthy
+        && (state.scaling.application(host).is_proven || !state.checks_health(cluster))
+}
+
+/// The hosts that are compared with the policy's `min` if a person removes `host`. Removing a broken host costs no capacity.
+pub(crate) fn size_before_removal(state: &State, cluster: &Name, host: &Name) -> u32 {
+    let is_uncounted = !of(state, host).may_serve() && !is_capacity(state, host);
+    state.size_of(cluster).serving + u32::from(is_uncounted)
+}
+
+pub(crate) fn has_failing_reading(state: &State, host: &Name) -> bool {
+    state.troubled_checks_after(Some(host), None).any(|(_, check)| check.failure.is_some())
+}
+
+/// Whether the planner needs to know if a host was read, and not only whether `unhealthy` names it.
+pub(crate) fn needs_sign(state: &State, host: &Name) -> bool {
+    of(state, host) != Verdict::Healthy
+        || has_failing_reading(state, host)
+        || state.machine(host).is_some_and(|machine| !machine.application.is_proven)
+}

@@ -1,0 +1,86 @@
+//! Collects the machines among which [`rscaler_decide::shrinking`] chooses.
+
+use std::collections::BTreeMap;
+
+use rscaler_decide::shrinking::{Candidate, Candidates};
+use rscaler_model::{Choose, Machine, Name};
+
+use super::service::verdict;
+use crate::State;
+
+const HOUR_MS: i64 = 3_600_000;
+
+/// The host that a `remove-node` step without a host removes. `without` are those that its run has chosen already.
+pub(super) fn choose(
+    state: &State,
+    cluster: &Name,
+    choose: Option<&Choose>,
+    without: &[Name],
+) -> Option<Name> {
+    if state.has_turn_in(cluster) {
+        return None;
+    }
+    let machines = state.machines_of(cluster);
+    let free =
+        machines.filter(|(host, machine)| !without.contains(host) && may_be_chosen(state, host, machine));
+    candidates(state, cluster, free.map(|(host, _)| host).collect(), choose, without).next()
+}
+
+fn may_be_chosen(state: &State, host: &Name, machine: &Machine) -> bool {
+    let cluster = &machine.cluster;
+    if !state.is_set_up(host) || state.is_protected(host) || verdict::is_out_by_order(state, host) {
+        return false;
+    }
+    if verdict::of(state, host).may_serve() {
+        return machine.replace.is_none() && !state.is_busy(cluster, host);
+    }
+    // A broken application has no sample that shows it idle. A working host must not leave in its place.
+    !state.is_busy(cluster, host) || state.lacks_sign_of_work(cluster, host)
+}
+
+/// Without `choose`, the newest machine leaves, whatever its zone and its market.
+pub(super) fn candidates(
+    state: &State,
+    cluster: &Name,
+    hosts: Vec<&Name>,
+    choose: Option<&Choose>,
+    without: &[Name],
+) -> Candidates {
+    let subnets = BTreeMap::new();
+    let census = state.census(cluster, &subnets, without);
+    let mut all = Candidates { on_demand: census.on_demand_serving, ..Candidates::default() };
+    let mut positions = BTreeMap::new();
+    for host in hosts {
+        let Some(machine) = state.machine(host) else { continue };
+        let mut candidate = Candidate {
+            host: host.clone(),
+            verdict: verdict::of(state, host),
+            on_demand_base: None,
+            zone: None,
+            preference: preference(state, host, machine, choose.unwrap_or(&Choose::Newest)),
+            created: machine.created,
+        };
+        if choose.is_some() {
+            candidate.on_demand_base = state.on_demand_base(host, machine);
+            candidate.zone = census.zone_of_node.get(host).map(|zone| {
+                *positions.entry(*zone).or_insert_with(|| {
+                    all.zone_sizes.push(census.beside(host));
+                    all.zone_sizes.len() - 1
+                })
+            });
+        }
+        all.machines.push(candidate);
+    }
+    all
+}
+
+fn preference(state: &State, host: &Name, machine: &Machine, choose: &Choose) -> f64 {
+    let created = machine.created.0;
+    match choose {
+        Choose::Oldest => created as f64,
+        Choose::Newest => -(created as f64),
+        // Without data, a host may be idle or broken.
+        Choose::Lowest(counter) => state.latest_on(counter, host).unwrap_or(f64::NEG_INFINITY),
+        Choose::BillingHour => -((state.clock().wall.0 - created).rem_euclid(HOUR_MS) as f64),
+    }
+}

@@ -1,0 +1,44 @@
+//! The rules for clusters that depend on the feature level. [`super::frozen`] has their earlier versions.
+
+use std::collections::BTreeSet;
+
+use super::readings::Values;
+use super::service::verdict;
+use super::shrinking;
+use crate::{Absence, Notice, State};
+use rscaler_command::PolicyReadings;
+use rscaler_model::{Choose, Name, ScalingPolicy};
+
+crate::versioned_rules! {
+    fn is_planned(state: &State, cluster: &Name) -> bool = needs_planner;
+    fn scale(state: &mut State, cluster: &Name) -> bool = State::follow_policy;
+    // The planner begins the runs.
+    fn meet(state: &mut State, cluster: &Name, policy: &ScalingPolicy) -> bool = |_, _, _| false;
+    fn judge_health(state: &mut State, readings: &PolicyReadings, results: &Values) = wake_planner;
+    fn keep_machines(state: &mut State, cluster: &Name, hosts: &[Name]) = unmark;
+    fn absences<'a>(state: &'a State, host: &Name) -> Vec<Absence<'a>> = verdict::absences;
+    fn members<'a>(state: &'a State, cluster: &Name) -> BTreeSet<&'a Name> = verdict::members;
+    fn needs_sign(state: &State, host: &Name) -> bool = verdict::needs_sign;
+    fn is_capacity(state: &State, host: &Name) -> bool = verdict::is_capacity;
+    fn has_fault(state: &State, host: &Name) -> bool = verdict::has_fault;
+    fn is_proven(state: &State, cluster: &Name, host: &Name) -> bool = verdict::is_proven;
+    fn choose_leaving(state: &State, cluster: &Name, choose: Option<&Choose>, without: &[Name])
+        -> Option<Name> = shrinking::choose;
+    fn size_before_removal(state: &State, cluster: &Name, host: &Name) -> u32 = verdict::size_before_removal;
+}
+
+fn needs_planner(state: &State, cluster: &Name) -> bool {
+    state.policy_of(cluster).is_some()
+        || state.has_own_service(cluster)
+        || state.machines_of(cluster).next().is_some()
+}
+
+fn wake_planner(state: &mut State, readings: &PolicyReadings, _: &Values) {
+    state.notify(Notice::Scaling(readings.cluster.clone()));
+}
+
+fn unmark(state: &mut State, _: &Name, hosts: &[Name]) {
+    for host in hosts {
+        state.change_machine(host, |machine| machine.replace = None);
+    }
+}
