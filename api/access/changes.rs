@@ -4,9 +4,10 @@ use std::sync::Arc;
 
 use rscaler_command::{Change, Expect};
 use rscaler_model::{
-    Cluster, Counter, CounterSource, Kind, Meta, Name, Object, QueryScope, Right, Spec, Step, Target, Via,
+    Cluster, Counter, CounterSource, FollowedTag, Kind, Meta, Name, Node, Object, QueryScope, Right, Spec,
+    Step, Target, Via,
 };
-use rscaler_state::State;
+use rscaler_state::{State, target_groups};
 
 use super::{ADMINISTER, Access, OPERATE, On};
 use crate::caller::Caller;
@@ -58,6 +59,7 @@ impl Caller {
                 self.may_refer(state, &after.spec)?;
                 self.may_reach(&after.spec)?;
             }
+            self.may_change_targets(state, name, before, after)?;
             match kind {
                 Kind::Node => self.may_attract(state, name, before.map(|it| &it.meta), &after.meta)?,
                 // Secrets, profiles and old runs may still name a cluster that was deleted.
@@ -146,6 +148,45 @@ impl Caller {
         Err(self.lacks(ADMINISTER, place))
     }
 
+    /// A cluster's target groups, and the instance ids of its hosts, decide what rscaler changes with an EC2 profile's credentials.
+    fn may_change_targets(
+        &self,
+        state: &State,
+        name: &Name,
+        before: Option<&Arc<Object>>,
+        after: &Object,
+    ) -> Result<(), Problem> {
+        let (name, cluster) = match &after.spec {
+            Spec::Cluster(cluster) => {
+                let old = before.and_then(|it| it.spec.get::<Cluster>());
+                if old.is_some_and(|it| {
+                    it.target_groups == cluster.target_groups && it.follow == cluster.follow
+                }) {
+                    return Ok(());
+                }
+                (name, Some(cluster))
+            }
+            Spec::Node(node)
+                if instance_in(after).is_some()
+                    && instance_in(after) != before.and_then(|it| instance_in(it)) =>
+            {
+                (&node.cluster, state.spec(Kind::Cluster, &node.cluster).and_then(Spec::get::<Cluster>))
+            }
+            _ => return Ok(()),
+        };
+        let Some(cluster) = cluster.filter(|it| !it.target_groups.is_empty()) else { return Ok(()) };
+        let profiles = target_groups::profiles_of(state, name, cluster);
+        if profiles.is_empty() {
+            return Err(self.lacks(
+                ADMINISTER,
+                " for the whole control plane, because `target_group` has no `ec2_profile`",
+            ));
+        }
+        profiles
+            .into_iter()
+            .try_for_each(|profile| self.may_log_in_with(state, ADMINISTER, Kind::Ec2Profile, profile))
+    }
+
     fn may_use_stored(&self, state: &State, action: &Name) -> Result<(), Problem> {
         state.action(action).map_or(Ok(()), |action| self.may_use(state, ADMINISTER, action))
     }
@@ -197,4 +238,9 @@ impl Caller {
         let lack = self.lacks(Right::Secrets, " for the whole control plane");
         Err(Problem::forbidden(format!("this would hand out a secret result: {}", lack.detail)))
     }
+}
+
+/// The cluster and the instance id of a host.
+fn instance_in(host: &Object) -> Option<(&Name, &String)> {
+    Some((&host.spec.get::<Node>()?.cluster, host.meta.labels.get(FollowedTag::INSTANCE)?))
 }

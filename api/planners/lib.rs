@@ -8,4 +8,5 @@
 )]
 
 pub mod clusters;
+pub mod target_groups;
 pub mod troubles;

@@ -548,6 +548,27 @@ pub enum Command {
     /// Stores what a provider has told a restored control plane about its machines.
     #[since(level::PLANS)]
     NoteProvider(restore::ProviderAnswer),
+    /// Stores what the leader is about to change at AWS, or that it has undone a change.
+    #[since(level::PLANS, fields = 3)]
+    NoteWithdrawals {
+        /// The EC2 profile.
+        profile: Name,
+        /// The profile's new row, with the revision that it is based on.
+        withdrawals: Box<rscaler_model::target_groups::Withdrawals>,
+        /// Further registrations of machines in service.
+        registrations: BTreeMap<Name, Vec<rscaler_model::Registration>>,
+    },
+    /// Reports the key of a host that may be a machine which had another name or address, or was dropped by an inventory. The
+    /// key is trusted only if it was that machine's. [`Reply::HostKeys`] has the keys that are recorded afterwards.
+    #[since(level::FACTS, fields = 3)]
+    IdentifyHost {
+        /// The name of the host.
+        node: Name,
+        /// The address at which the key was shown.
+        path: HostPath,
+        /// The key in OpenSSH's format, without a comment.
+        key: String,
+    },
 }
 
 impl Command {
@@ -625,6 +646,7 @@ pub const FILE_CHURN: Duration = Duration::from_secs(60);
 /// One change of a configuration object.
 #[stored(variants = 2, fields = 8)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[allow(clippy::large_enum_variant, reason = "nearly all changes are puts, so a box would save nothing")]
 pub enum Change {
     /// Creates or replaces an object.
     Put {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use rscaler_model::level::{MACHINE_FACTS, ROTATION, SCALING};
+use rscaler_model::level::{MACHINE_FACTS, PLANS, ROTATION, SCALING};
 use rscaler_model::{Measured, Name, Purpose, Sign, Timestamp, stored};
 
 /// A change of [`super::Command::Renew`].
@@ -118,4 +118,7 @@ pub enum Attachment {
     Changing(Option<String>),
     /// They send it none.
     Detached,
+    /// AWS keeps requests from it, and rscaler leaves it at that. With the reason, if a person has to act.
+    #[since(PLANS)]
+    Withheld(Option<String>),
 }

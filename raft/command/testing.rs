@@ -326,6 +326,12 @@ variants!(pub commands: Command {
     Command::NotePeer { .. } => Command::NotePeer { peer: PeerId(3), report: peer_reports().remove(0) },
     Command::RecordActivityAt { .. } => Command::RecordActivityAt { activity: Activity::Backup, cluster: name("web"), node: Some(name("web01")) },
     Command::NoteProvider(_) => Command::NoteProvider(provider_answer()),
+    Command::NoteWithdrawals { .. } => Command::NoteWithdrawals {
+        profile: name("aws"),
+        withdrawals: Box::new(rscaler_model::testing::machines::withdrawals()),
+        registrations: [(name("web-1"), Vec::new())].into(),
+    },
+    Command::IdentifyHost { .. } => Command::IdentifyHost { node: name("web01"), path: rscaler_model::HostPath(vec![("a".to_string(), 22)]), key: "key".to_string() },
 });
 
 fn provider_answer() -> crate::restore::ProviderAnswer {

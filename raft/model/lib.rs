@@ -91,6 +91,7 @@ pub use scaling::machine_facts::{
     Balancer, FailedSubnet, MachineChoice, MachineFacts, MachineWait, OrderMiss, Registration,
 };
 pub use scaling::service::{Cordon, Service, Sign};
+pub use scaling::target_groups;
 pub use scaling::{Renewal, RuleInput, Scaling, ScalingDecision, ScalingFailure, Want};
 pub use sealed::Sealed;
 pub use selector::{LabelCondition, LabelSelector, NodeSelector};

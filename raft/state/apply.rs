@@ -142,6 +142,9 @@ impl State {
             }
             Command::Cordon { node, reason, length } => self.cordon_node(origin, node, reason, *length),
             Command::Uncordon(node) => self.uncordon_node(origin, node),
+            Command::NoteWithdrawals { profile, withdrawals, registrations } => {
+                self.note_withdrawals(profile, withdrawals, registrations)
+            }
             Command::NoteAttachment { node, instance, attachment } => {
                 self.note_attachment(node, instance, attachment)
             }

@@ -111,6 +111,7 @@ pub use scaling::releases::versions::HostRelease;
 pub use scaling::scaling_history::{ACTUAL, DESIRED, SCALING_COUNTER, measure_instance, scaling_place};
 pub use scaling::service::Absence;
 pub use scaling::service::balancers::records as balancer_records;
+pub use scaling::service::target_groups;
 pub use scaling::situation::fold as fold_values;
 pub use storage::digest::{StateDigest, Undigested, digests_differ};
 use storage::prefix;

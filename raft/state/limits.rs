@@ -139,6 +139,10 @@ pub fn check(command: &Command) -> Result<(), Rejection> {
             over("", "a report", rscaler_codec::size_plain(report), rscaler_model::FollowReport::BYTES_MAX)
         }
         Command::NoteProvider(answer) => over("", "an answer", rscaler_codec::size_plain(answer), ProviderAnswer::BYTES_MAX),
+        Command::NoteWithdrawals { withdrawals, registrations, .. } => {
+            let bytes = rscaler_codec::size_plain(withdrawals) + rscaler_codec::size_plain(registrations);
+            over("", "the changes at AWS", bytes, rscaler_model::target_groups::Withdrawals::BYTES_MAX)
+        }
         Command::Plan(plan) => return check_plan(plan),
         Command::NotePeer { report, .. } => over("", "a report", rscaler_codec::size_plain(report), PeerReport::BYTES_MAX),
         Command::StartJob(start) => over("", "the start of a job", rscaler_codec::size_plain(start), 64 * KIB),

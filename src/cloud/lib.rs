@@ -5,7 +5,9 @@ pub mod survey;
 use std::collections::BTreeMap;
 
 use async_trait::async_trait;
+use rscaler_model::target_groups::Withdrawals;
 use rscaler_model::{MachineChoice, Name, Registration};
+use rscaler_planners::target_groups::{Call, Host, Observed};
 
 use crate::survey::{Sight, Survey, Watched};
 
@@ -42,8 +44,12 @@ pub trait Provider: Send + Sync {
         false
     }
 
-    /// Where the profile, as it is now, wants a machine to be registered.
-    async fn registrations(&self, _instance: &str) -> Result<Vec<Registration>, ProviderError> {
+    /// Where the profile, as it is now, wants a machine to be registered, and its registrations in its cluster's target groups.
+    async fn registrations(
+        &self,
+        _instance: &str,
+        _target_groups: &[String],
+    ) -> Result<Vec<Registration>, ProviderError> {
         Ok(Vec::new())
     }
 
@@ -73,6 +79,16 @@ pub trait Provider: Send + Sync {
         _at: &[Registration],
     ) -> Result<Option<String>, ProviderError> {
         Ok(None)
+    }
+
+    /// What load balancers and scaling groups say about these hosts, and the sizes of the groups whose limits are moved.
+    async fn observe_targets(&self, _hosts: &[Host], _withdrawals: &Withdrawals) -> Observed {
+        Observed::default()
+    }
+
+    /// Begins a change. Only [`Provider::observe_targets`] tells when it has ended.
+    async fn change_targets(&self, _call: &Call) -> Result<(), ProviderError> {
+        Err(ProviderError::Refused("this provider has no load balancers".to_string()))
     }
 
     /// All machines that this control plane has ordered through this profile and that are not deleted.

@@ -7,10 +7,10 @@ use aws_sdk_elasticloadbalancing::types::Instance;
 use aws_sdk_elasticloadbalancingv2::types::{TargetDescription, TargetTypeEnum};
 use parking_lot::Mutex;
 use rscaler_model::{Balancer, Registration};
+use rscaler_planners::target_groups::called;
 
 use super::Ec2;
 use super::error::failure;
-use super::health::TargetState;
 use rscaler_cloud::ProviderError;
 
 /// Codes which mean that the load balancer does not exist.
@@ -23,23 +23,26 @@ pub(super) const UNKNOWN_TARGET: [&str; 2] = ["InvalidInstance", "InvalidTarget"
 pub(super) struct TargetKinds(Mutex<BTreeMap<String, TargetKind>>);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum TargetKind {
+pub(super) enum TargetKind {
     Instance,
     Address,
 }
 
 impl Ec2 {
-    /// Where the profile wants an instance to be registered.
+    /// Where the profile and the cluster want an instance to be registered.
     pub(super) async fn wanted_registrations(
         &self,
         instance: &str,
+        of_cluster: &[String],
     ) -> Result<Vec<Registration>, ProviderError> {
         let classic = self.profile.load_balancers.iter().map(|name| Registration {
             balancer: Balancer::Classic(name.clone()),
             target: instance.to_string(),
         });
         let mut wanted: Vec<Registration> = classic.collect();
-        for group in &self.profile.target_groups {
+        let further = of_cluster.iter().filter(|it| !self.profile.target_groups.contains(it));
+        let groups: Vec<&String> = self.profile.target_groups.iter().chain(further).collect();
+        for group in groups {
             if let Some(target) = self.target_in(group, instance).await? {
                 wanted.push(Registration { balancer: Balancer::TargetGroup(group.clone()), target });
             }
@@ -59,15 +62,15 @@ impl Ec2 {
         Ok(found.private_ip_address)
     }
 
-    async fn target_kind(&self, group: &str) -> Result<TargetKind, ProviderError> {
+    pub(super) async fn target_kind(&self, group: &str) -> Result<TargetKind, ProviderError> {
         let known = self.reads.target_kinds.0.lock().get(group).copied();
         if let Some(kind) = known {
             return Ok(kind);
         }
         let answer = self.clients.groups.describe_target_groups().target_group_arns(group).send().await;
-        let answer = match answer
-            .map_err(|error| failure(&format!("describe target group {}", short(group)), error))
-        {
+        let answer = match answer.map_err(|error| {
+            failure(&format!("describe {}", called(&Balancer::TargetGroup(group.to_string()))), error)
+        }) {
             Ok(answer) => answer,
             // Groups of instances work without the permission to ask this.
             Err(ProviderError::Refused(_)) => return Ok(TargetKind::Instance),
@@ -82,43 +85,62 @@ impl Ec2 {
     }
 
     pub(super) async fn register(&self, registrations: &[Registration]) -> Result<(), ProviderError> {
-        for Registration { balancer, target: id } in registrations {
-            let what = format!("register {id} with {}", called(balancer));
-            match balancer {
-                Balancer::Classic(name) => {
-                    let request = self.clients.classic.register_instances_with_load_balancer();
-                    let sent = request.load_balancer_name(name).instances(member(id)).send().await;
-                    sent.map_err(|error| failure(&what, error))?;
-                }
-                Balancer::TargetGroup(group) => {
-                    let request = self.clients.groups.register_targets();
-                    let sent = request.target_group_arn(group).targets(target(id)).send().await;
-                    sent.map_err(|error| failure(&what, error))?;
-                }
-            }
+        for registration in registrations {
+            self.register_port(registration, None).await?;
         }
         Ok(())
+    }
+
+    pub(super) async fn register_port(
+        &self,
+        registration: &Registration,
+        port: Option<u16>,
+    ) -> Result<(), ProviderError> {
+        let Registration { balancer, target: id } = registration;
+        let what = format!("register {id} with {}", called(balancer));
+        match balancer {
+            Balancer::Classic(name) => {
+                let request = self.clients.classic.register_instances_with_load_balancer();
+                let sent = request.load_balancer_name(name).instances(member(id)).send().await;
+                sent.map(drop).map_err(|error| failure(&what, error))
+            }
+            Balancer::TargetGroup(group) => {
+                let request = self.clients.groups.register_targets();
+                let sent = request.target_group_arn(group).targets(target(id, port)).send().await;
+                sent.map(drop).map_err(|error| failure(&what, error))
+            }
+        }
     }
 
     /// Asks all load balancers, also if one of them refuses. Returns the error that may pass, if there are several.
     pub(super) async fn deregister(&self, registrations: &[Registration]) -> Result<(), ProviderError> {
         let mut errors = Vec::new();
-        for Registration { balancer, target: id } in registrations {
-            let what = format!("take {id} out of {}", called(balancer));
-            errors.extend(match balancer {
-                Balancer::Classic(name) => {
-                    let request = self.clients.classic.deregister_instances_from_load_balancer();
-                    let sent = request.load_balancer_name(name).instances(member(id)).send().await;
-                    sent.err().filter(|error| !is_unrelated(error)).map(|error| failure(&what, error))
-                }
-                Balancer::TargetGroup(group) => {
-                    let request = self.clients.groups.deregister_targets();
-                    let sent = request.target_group_arn(group).targets(target(id)).send().await;
-                    sent.err().filter(|error| !is_unrelated(error)).map(|error| failure(&what, error))
-                }
-            });
+        for registration in registrations {
+            errors.extend(self.deregister_port(registration, None).await.err());
         }
         errors.into_iter().min_by_key(|error| matches!(error, ProviderError::Refused(_))).map_or(Ok(()), Err)
+    }
+
+    pub(super) async fn deregister_port(
+        &self,
+        registration: &Registration,
+        port: Option<u16>,
+    ) -> Result<(), ProviderError> {
+        let Registration { balancer, target: id } = registration;
+        let what = format!("take {id} out of {}", called(balancer));
+        let error = match balancer {
+            Balancer::Classic(name) => {
+                let request = self.clients.classic.deregister_instances_from_load_balancer();
+                let sent = request.load_balancer_name(name).instances(member(id)).send().await;
+                sent.err().filter(|error| !is_unrelated(error)).map(|error| failure(&what, error))
+            }
+            Balancer::TargetGroup(group) => {
+                let request = self.clients.groups.deregister_targets();
+                let sent = request.target_group_arn(group).targets(target(id, port)).send().await;
+                sent.err().filter(|error| !is_unrelated(error)).map(|error| failure(&what, error))
+            }
+        };
+        error.map_or(Ok(()), Err)
     }
 
     /// The first load balancer that sends no requests to its target, with its reason.
@@ -130,39 +152,23 @@ impl Ec2 {
         registrations: &[Registration],
     ) -> Result<Option<String>, ProviderError> {
         for registration in registrations {
-            let balancer = called(&registration.balancer);
-            let why = match self.standing(registration).await? {
-                TargetState::Healthy => continue,
-                TargetState::Unusable(why) => {
-                    return Err(ProviderError::Refused(format!(
-                        "{balancer} will send it no requests: {why}. A load balancer must use the group, and have the \
-                         zones of all `subnets` enabled"
-                    )));
-                }
-                TargetState::Absent => "the instance is not registered yet".to_string(),
-                TargetState::Draining => "it is still draining".to_string(),
-                TargetState::Failing { why, .. } | TargetState::Out(why) | TargetState::Undecided(why) => why,
-            };
-            return Ok(Some(format!("{balancer}: {why}")));
+            let state = self.standing(registration).await?;
+            if let Some(why) = state.why_not_joined(&registration.balancer).map_err(ProviderError::Refused)? {
+                return Ok(Some(why));
+            }
         }
         Ok(None)
     }
 
-    /// The first load balancer that has not let go of its target. A read may not show the deregistration yet, so it is not
-    /// enough that a target is not draining.
+    /// The first load balancer that has not let go of its target.
     pub(super) async fn draining(
         &self,
         registrations: &[Registration],
     ) -> Result<Option<String>, ProviderError> {
         for registration in registrations {
-            let balancer = called(&registration.balancer);
-            return Ok(Some(match self.standing(registration).await? {
-                TargetState::Absent | TargetState::Unusable(_) | TargetState::Out(_) => continue,
-                TargetState::Failing { is_out: true, .. } => continue,
-                TargetState::Draining => format!("{balancer} waits until connections end"),
-                TargetState::Healthy | TargetState::Failing { .. } => format!("{balancer} still lists it"),
-                TargetState::Undecided(why) => format!("{balancer} has not let it go yet: {why}"),
-            }));
+            if let Some(why) = self.standing(registration).await?.why_not_left(&registration.balancer) {
+                return Ok(Some(why));
+            }
         }
         Ok(None)
     }
@@ -176,21 +182,8 @@ pub(super) fn member(instance: &str) -> Instance {
     Instance::builder().instance_id(instance).build()
 }
 
-pub(super) fn target(id: &str) -> TargetDescription {
-    TargetDescription::builder().id(id).build()
-}
-
-/// What messages call it.
-pub(super) fn called(balancer: &Balancer) -> String {
-    match balancer {
-        Balancer::Classic(name) => format!("load balancer {name}"),
-        Balancer::TargetGroup(group) => format!("target group {}", short(group)),
-    }
-}
-
-/// The name in the ARN of a target group, which is `arn:...:targetgroup/NAME/ID`.
-fn short(group: &str) -> &str {
-    group.split('/').nth(1).unwrap_or(group)
+pub(super) fn target(id: &str, port: Option<u16>) -> TargetDescription {
+    TargetDescription::builder().id(id).set_port(port.map(i32::from)).build()
 }
 
 #[cfg(test)]

@@ -21,7 +21,7 @@ async fn each_kind_of_load_balancer_is_believed_only_when_it_has_decided() {
     let Ok(InstanceState::Running { hostname, .. }) = ec2.describe(&id).await else {
         panic!("it does not run")
     };
-    let all = ec2.registrations(&id).await.unwrap();
+    let all = ec2.registrations(&id, &[]).await.unwrap();
     assert_eq!(all.iter().map(|it| &it.target).collect::<Vec<_>>(), [&id, &id, &hostname]);
 
     for registration in &all {

@@ -29,6 +29,7 @@ pub(super) struct Clients {
     pub(super) classic: aws_sdk_elasticloadbalancing::Client,
     /// For target groups.
     pub(super) groups: aws_sdk_elasticloadbalancingv2::Client,
+    pub(super) auto_scaling: aws_sdk_autoscaling::Client,
     /// The clients keep to it by themselves, except for the bucket of launches.
     pub(super) rate_limit: Arc<RateLimit>,
 }
@@ -76,10 +77,13 @@ impl Clients {
             .http_client(http::rate_limited(&http, &rate_limit, |rate_limit| &rate_limit.classic));
         let groups = aws_sdk_elasticloadbalancingv2::config::Builder::from(&config)
             .http_client(http::rate_limited(&http, &rate_limit, |rate_limit| &rate_limit.groups));
+        let auto_scaling = aws_sdk_autoscaling::config::Builder::from(&config)
+            .http_client(http::rate_limited(&http, &rate_limit, |rate_limit| &rate_limit.auto_scaling));
         Ok(Clients {
             ec2: aws_sdk_ec2::Client::from_conf(ec2.build()),
             classic: aws_sdk_elasticloadbalancing::Client::from_conf(classic.build()),
             groups: aws_sdk_elasticloadbalancingv2::Client::from_conf(groups.build()),
+            auto_scaling: aws_sdk_autoscaling::Client::from_conf(auto_scaling.build()),
             rate_limit,
         })
     }

@@ -129,7 +129,7 @@ async fn an_instance_is_as_its_profile_says_until_its_end() {
     assert_eq!(ec2.describe(id).await, Ok(running));
     assert!(ec2.console(id).await.unwrap().unwrap().contains("Linux version"));
 
-    let at = ec2.registrations(id).await.unwrap();
+    let at = ec2.registrations(id, &[]).await.unwrap();
     assert!(ec2.why_unhealthy(id, &at).await.unwrap().unwrap().starts_with("load balancer old: "));
     for _ in 0..2 {
         ec2.enter_service(id, &at).await.unwrap();

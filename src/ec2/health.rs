@@ -7,32 +7,15 @@ use aws_sdk_ec2::error::{ProvideErrorMetadata, SdkError};
 use aws_sdk_elasticloadbalancing::types::InstanceState;
 use aws_sdk_elasticloadbalancingv2::types::{TargetHealth, TargetHealthReasonEnum, TargetHealthStateEnum};
 use rscaler_model::{Balancer, Registration};
+use rscaler_planners::target_groups::{TargetState, called};
 
 use super::Ec2;
-use super::balancers::{DELETED, UNKNOWN_TARGET, called, member, target};
+use super::balancers::{DELETED, UNKNOWN_TARGET, member, target};
 use super::error::failure;
 use rscaler_cloud::ProviderError;
 
-/// What a load balancer says about a target. The texts are its reasons.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) enum TargetState {
-    /// It gets requests.
-    Healthy,
-    /// It fails its health checks. A classic load balancer has then taken it out; the others may still send it requests.
-    Failing {
-        why: String,
-        is_out: bool,
-    },
-    Draining,
-    /// It is not registered, or the load balancer was deleted.
-    Absent,
-    /// It gets no requests now, for example because it is stopped.
-    Out(String),
-    /// It will get none unless somebody changes the load balancer.
-    Unusable(String),
-    /// Its first checks are running, or the load balancer can't tell.
-    Undecided(String),
-}
+/// The states of targets, by their ids and ports.
+type ByPort = BTreeMap<String, BTreeMap<Option<u16>, TargetState>>;
 
 /// The standing of targets by their ids. `None` if the request was refused because one of them is unknown.
 pub(super) type Standings = Result<Option<BTreeMap<String, TargetState>>, ProviderError>;
@@ -55,6 +38,26 @@ impl Ec2 {
         of_target(&shared)
     }
 
+    /// All targets of a target group. `None` if it does not exist.
+    pub(super) async fn targets_by_port(&self, arn: &str) -> Result<Option<ByPort>, ProviderError> {
+        let answer = match self.clients.groups.describe_target_health().target_group_arn(arn).send().await {
+            Ok(answer) => answer,
+            Err(error) if error.code().is_some_and(|code| DELETED.contains(&code)) => return Ok(None),
+            Err(error) => return Err(failure(&format!("list the targets of {arn}"), error)),
+        };
+        let mut all = ByPort::new();
+        for description in answer.target_health_descriptions() {
+            let Some((target, health)) = description.target().zip(description.target_health()) else {
+                continue;
+            };
+            let port = target.port().and_then(|port| u16::try_from(port).ok());
+            all.entry(target.id().unwrap_or_default().to_string())
+                .or_default()
+                .insert(port, of_target(health));
+        }
+        Ok(Some(all))
+    }
+
     /// Without `ids`, those of all registered targets.
     pub(super) async fn standings(&self, balancer: &Balancer, ids: Vec<String>) -> Standings {
         match balancer {
@@ -63,7 +66,7 @@ impl Ec2 {
                 let request = self.clients.classic.describe_instance_health().load_balancer_name(name);
                 let answer = match request.set_instances(members).send().await {
                     Ok(answer) => answer,
-                    Err(error) => return refused(balancer, error),
+                    Err(error) => return refused(balancer, ids, error),
                 };
                 let states = answer.instance_states().iter();
                 Ok(Some(
@@ -71,11 +74,11 @@ impl Ec2 {
                 ))
             }
             Balancer::TargetGroup(group) => {
-                let targets = (!ids.is_empty()).then(|| ids.iter().map(|id| target(id)).collect());
+                let targets = (!ids.is_empty()).then(|| ids.iter().map(|id| target(id, None)).collect());
                 let request = self.clients.groups.describe_target_health().target_group_arn(group);
                 let answer = match request.set_targets(targets).send().await {
                     Ok(answer) => answer,
-                    Err(error) => return refused(balancer, error),
+                    Err(error) => return refused(balancer, ids, error),
                 };
                 let all = answer.target_health_descriptions().iter();
                 let all = all
@@ -86,12 +89,14 @@ impl Ec2 {
     }
 }
 
-fn refused<E>(balancer: &Balancer, error: SdkError<E>) -> Standings
+fn refused<E>(balancer: &Balancer, ids: Vec<String>, error: SdkError<E>) -> Standings
 where
     E: ProvideErrorMetadata + std::error::Error + 'static,
 {
     match error.code() {
-        Some(code) if DELETED.contains(&code) => Ok(Some(BTreeMap::new())),
+        Some(code) if DELETED.contains(&code) => {
+            Ok(Some(ids.into_iter().map(|id| (id, TargetState::Deleted)).collect()))
+        }
         Some(code) if UNKNOWN_TARGET.contains(&code) => Ok(None),
         _ => Err(failure(&format!("tell how {} finds its targets", called(balancer)), error)),
     }
@@ -103,7 +108,9 @@ fn of_target(health: &TargetHealth) -> TargetState {
     let why = health.description().map_or_else(|| state.to_string(), |text| format!("{state}: {text}"));
     match (health.state(), health.reason()) {
         (Some(State::Healthy), _) | (_, Some(Reason::HealthCheckDisabled)) => TargetState::Healthy,
-        (Some(State::Draining | State::UnhealthyDraining), _) => TargetState::Draining,
+        (Some(State::Draining), _) => TargetState::Draining,
+        // A network load balancer drains an unhealthy target, which stays registered.
+        (Some(State::UnhealthyDraining), _) => TargetState::Undecided(why),
         (_, Some(Reason::NotRegistered)) => TargetState::Absent,
         (_, Some(Reason::NotInUse | Reason::IpUnusable)) => TargetState::Unusable(why),
         (Some(State::Unused), _) => TargetState::Out(why),

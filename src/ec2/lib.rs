@@ -4,10 +4,12 @@
 //! - `request` and `template`: what a launch asks for.
 //! - `look`: what has become of an instance. `survey`: of all of them. `reads` and `batch`: with few requests.
 //! - `balancers`: classic load balancers and target groups. `health`: how they find their targets.
+//! - `targets`: what they and the Auto Scaling groups say about all hosts. `auto_scaling`: standby and size limits.
 //! - `check`: what is wrong with a profile or its permissions, before anything is launched. `policy`: which
 //!   permissions it needs.
 //! - `client` and `error`: how the SDK is set up, and what its errors mean. `http` and `rate_limit`: how its requests are sent.
 
+mod auto_scaling;
 mod balancers;
 mod batch;
 mod check;
@@ -25,6 +27,7 @@ mod reads;
 mod request;
 mod running;
 mod survey;
+mod targets;
 mod template;
 #[cfg(any(test, feature = "testing"))]
 #[doc(hidden)]
@@ -37,9 +40,12 @@ use async_trait::async_trait;
 use aws_sdk_ec2::error::ProvideErrorMetadata;
 use aws_sdk_ec2::types::{Filter, Instance, InstanceAttributeName, Tag};
 use futures::future::BoxFuture;
+use rscaler_model::target_groups::Withdrawals;
 use rscaler_model::{Ec2Profile, Name, Registration};
+use rscaler_planners::target_groups::{Call, Host, Observed};
 
-pub use self::check::check;
+pub use self::auto_scaling::GROUP_TAG;
+pub use self::check::{check, check_clusters};
 use self::client::Clients;
 pub use self::client::account_keys;
 use self::error::{NOT_FOUND, failure, is_forbidden};
@@ -190,8 +196,12 @@ impl Provider for Ec2 {
         answer.ok().and_then(|answer| answer.disable_api_termination?.value) == Some(true)
     }
 
-    async fn registrations(&self, instance: &str) -> Result<Vec<Registration>, ProviderError> {
-        self.wanted_registrations(instance).await
+    async fn registrations(
+        &self,
+        instance: &str,
+        target_groups: &[String],
+    ) -> Result<Vec<Registration>, ProviderError> {
+        self.wanted_registrations(instance, target_groups).await
     }
 
     async fn enter_service(&self, instance: &str, at: &[Registration]) -> Result<(), ProviderError> {
@@ -211,6 +221,23 @@ impl Provider for Ec2 {
 
     async fn why_draining(&self, _: &str, at: &[Registration]) -> Result<Option<String>, ProviderError> {
         self.draining(at).await
+    }
+
+    async fn observe_targets(&self, hosts: &[Host], withdrawals: &Withdrawals) -> Observed {
+        self.observe(hosts, withdrawals).await
+    }
+
+    async fn change_targets(&self, call: &Call) -> Result<(), ProviderError> {
+        match call {
+            Call::Register(registration, port) => self.register_port(registration, *port).await,
+            Call::Deregister(registration, port) => self.deregister_port(registration, *port).await,
+            Call::EnterStandby { group, instance, decrements } => {
+                self.enter_standby(group, instance, *decrements).await
+            }
+            Call::ExitStandby { group, instance } => self.exit_standby(group, instance).await,
+            Call::SetMinimum { group, size } => self.set_limits(group, Some(*size), None).await,
+            Call::SetMaximum { group, size } => self.set_limits(group, None, Some(*size)).await,
+        }
     }
 
     async fn own_instances(&self) -> Result<Vec<OwnInstance>, ProviderError> {

@@ -8,11 +8,27 @@ use serde_json::{Value, json};
 
 use super::{CONTROL_PLANE, IN_SERVICE, PROFILE};
 
+/// The name of an Auto Scaling group that does not exist. The check tries permissions on it.
+pub(crate) const NO_GROUP: &str = "rscaler-check";
+
+/// What clusters with target groups among their `balancers` do through a profile.
+#[derive(Default)]
+pub struct ClusterUse {
+    /// Their ARNs.
+    pub target_groups: BTreeSet<String>,
+    /// The names of the Auto Scaling groups that their hosts may be in, or `*`.
+    pub scaling_groups: BTreeSet<String>,
+    /// Hosts whose load balancers could not be changed, each with the reason.
+    pub failures: Vec<(Name, String)>,
+}
+
 /// What the machines of a profile have got from its versions so far. They need the permissions for it until they are gone.
 #[derive(Default)]
 pub struct InUse {
     balancers: BTreeSet<Balancer>,
     has_spot: bool,
+    /// What clusters need besides.
+    pub clusters: ClusterUse,
 }
 
 impl InUse {
@@ -34,6 +50,7 @@ pub fn policy(name: &Name, profile: &Ec2Profile, in_use: &InUse, owners: &[Strin
     draft.launches();
     draft.own_instances();
     draft.balancers();
+    draft.standby();
     draft.roles();
     draft.keys();
     Ec2Policy { policy: json!({"Version": "2012-10-17", "Statement": draft.statements}), notes: draft.notes }
@@ -55,8 +72,13 @@ impl Draft<'_> {
         let has_template = profile.launch_template.is_some();
         let (classic, groups) = self.former_balancers();
         let has_classic = !profile.load_balancers.is_empty() || !classic.is_empty();
-        let has_groups = !profile.target_groups.is_empty() || !groups.is_empty();
+        let has_groups = !profile.target_groups.is_empty()
+            || !groups.is_empty()
+            || !self.in_use.clusters.target_groups.is_empty();
+        let has_scaling_groups = !self.in_use.clusters.scaling_groups.is_empty();
         let reads = [
+            ("autoscaling:DescribeAutoScalingGroups", has_scaling_groups),
+            ("autoscaling:DescribeAutoScalingInstances", has_scaling_groups),
             // A load balancer makes some reads in the name of who registers a target, or asks about one.
             ("ec2:DescribeAccountAttributes", has_classic),
             ("ec2:DescribeClassicLinkInstances", has_classic),
@@ -138,6 +160,8 @@ impl Draft<'_> {
     fn balancers(&mut self) {
         let actions = ["elasticloadbalancing:DeregisterTargets", "elasticloadbalancing:RegisterTargets"];
         self.allow("TargetGroups", &actions, self.profile.target_groups.clone(), None);
+        let of_clusters = self.in_use.clusters.target_groups.iter().cloned().collect();
+        self.allow("ClusterTargetGroups", &actions, of_clusters, None);
         let actions = [
             "elasticloadbalancing:DeregisterInstancesFromLoadBalancer",
             "elasticloadbalancing:RegisterInstancesWithLoadBalancer",
@@ -149,6 +173,23 @@ impl Draft<'_> {
         self.allow("FormerClassicLoadBalancers", &actions[..1], classic, None);
     }
 
+    fn standby(&mut self) {
+        let groups = &self.in_use.clusters.scaling_groups;
+        if groups.is_empty() {
+            return;
+        }
+        let names = groups.iter().map(String::as_str).chain([NO_GROUP]);
+        let arns = names
+            .map(|name| self.arn("autoscaling", &format!("autoScalingGroup:*:autoScalingGroupName/{name}")))
+            .collect();
+        let actions =
+            ["autoscaling:EnterStandby", "autoscaling:ExitStandby", "autoscaling:UpdateAutoScalingGroup"];
+        self.allow("Standby", &actions, arns, None);
+        if groups.contains("*") {
+            self.notes.push("Standby covers all Auto Scaling groups: put your group's name into `autoScalingGroupName/*`.".to_string());
+        }
+    }
+
     /// The ARNs of the classic load balancers and of the target groups that only machines still have.
     fn former_balancers(&self) -> (Vec<String>, Vec<String>) {
         let mut classic = Vec::new();
@@ -158,7 +199,10 @@ impl Draft<'_> {
                 Balancer::Classic(name) if !self.profile.load_balancers.contains(name) => {
                     classic.push(self.classic_arn(name));
                 }
-                Balancer::TargetGroup(arn) if !self.profile.target_groups.contains(arn) => {
+                Balancer::TargetGroup(arn)
+                    if !self.profile.target_groups.contains(arn)
+                        && !self.in_use.clusters.target_groups.contains(arn) =>
+                {
                     groups.push(arn.clone());
                 }
                 _ => {}

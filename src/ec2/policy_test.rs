@@ -227,7 +227,7 @@ async fn the_policy_allows_the_life_of_an_own_instance_and_nothing_with_others()
     let ec2 = connect(&profile).await;
     let id = launch(&ec2, "web-1").await.instance;
     let own = tags(&ec2.list(Vec::new()).await.unwrap()[0]);
-    let at = ec2.registrations(&id).await.unwrap();
+    let at = ec2.registrations(&id, &[]).await.unwrap();
     ec2.describe(&id).await.unwrap();
     ec2.console(&id).await.unwrap();
     ec2.enter_service(&id, &at).await.unwrap();

@@ -29,6 +29,8 @@ pub(super) struct RateLimit {
     pub(super) classic: Bucket,
     /// The same for target groups, which have a bucket of their own.
     pub(super) groups: Bucket,
+    /// Auto Scaling gets the same rate.
+    pub(super) auto_scaling: Bucket,
 }
 
 impl RateLimit {
@@ -47,6 +49,7 @@ impl RateLimit {
             launches: bucket(3, 1000),
             classic: bucket(10, 400),
             groups: bucket(10, 400),
+            auto_scaling: bucket(10, 400),
         });
         rate_limits.retain(|_, rate_limit| rate_limit.strong_count() > 0);
         rate_limits.insert(account, Arc::downgrade(&rate_limit));

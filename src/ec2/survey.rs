@@ -6,11 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use aws_sdk_ec2::types::{EventCode, Filter, Instance, InstanceStatus, SummaryStatus};
 use futures::future::join_all;
 use rscaler_model::{Balancer, Registration};
+use rscaler_planners::target_groups::{TargetState, called};
 use tracing::warn;
 
-use super::balancers::called;
 use super::error::failure;
-use super::health::TargetState;
 use super::{Ec2, PROFILE, own_instance, tag_filter};
 use rscaler_cloud::survey::{Health, Sight, Survey, Watched};
 use rscaler_cloud::{InstanceState, ProviderError};
@@ -195,7 +194,6 @@ fn health(registered: &[Registration], status: Option<&InstanceStatus>, balanced
             Some(Some(TargetState::Failing { why, .. })) => {
                 return Health::Bad(format!("{}: {why}", called(&registration.balancer)));
             }
-            // A network load balancer drains an unhealthy target, too.
             None | Some(Some(TargetState::Undecided(_) | TargetState::Draining)) => health = Health::Unknown,
             Some(_) => {}
         }

@@ -1,111 +1,183 @@
-//! Takes machines that are out of service out of their provider's load balancers, and puts them back. Only the leader does this.
+//! Keeps the load balancers of AWS in step with the hosts in service. Only the leader does this, in rounds for each EC2 profile:
+//! it reads AWS, lets [`rscaler_planners::target_groups`] plan, stores what it is about to change, and then makes the calls.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures::StreamExt;
+use futures::stream::FuturesUnordered;
+use rscaler_cloud::Provider;
 use rscaler_command::{Attachment, Command};
 use rscaler_handle::Handle;
-use rscaler_model::{Actor, Kind, MachineSource, Name, Registration};
-use rscaler_state::State;
+use rscaler_model::target_groups::Withdrawals;
+use rscaler_model::{Actor, MachineSource, Name, Scaling};
+use rscaler_planners::target_groups::{Call, Host, HostPlan, Plan, plan};
+use rscaler_state::{State, target_groups};
 use tokio::time::{Instant, timeout};
+use tracing::{info, warn};
 
 use super::Providers;
+use crate::sweep::every;
 
-pub(super) const PERIOD: Duration = Duration::from_secs(1);
-/// How long a provider may take, and the pause after it has failed.
-const TIMEOUT: Duration = Duration::from_secs(30);
-const PAUSE: Duration = Duration::from_secs(15);
-const AT_ONCE: usize = 8;
+const TICK: Duration = Duration::from_secs(1);
+/// The pause between rounds is this fraction of the time since a host last changed, up to [`PAUSE_MAX`].
+const PAUSE_DIVISOR: u32 = 8;
+const PAUSE_MAX: Duration = Duration::from_secs(15);
+const ROUND_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// A registration that has to change.
-struct Change {
-    node: Name,
-    source: MachineSource,
-    instance: String,
-    /// `None` if an earlier release has registered the machine.
-    registered: Option<Vec<Registration>>,
-    present: Attachment,
-    wanted: Attachment,
+/// When the next round of a profile begins.
+struct Schedule {
+    /// As the last round has found them. Any change begins a round at once.
+    hosts: Vec<Host>,
+    changed: Instant,
+    due: Instant,
 }
 
-/// Remembers when the changes that have failed are tried again.
-#[derive(Default)]
-pub(super) struct Attachments(BTreeMap<Name, Instant>);
-
-impl Attachments {
-    pub(super) async fn follow(&mut self, handle: &Handle, providers: &Providers) {
-        self.0.retain(|_, due| *due > Instant::now());
-        let mut changes = handle.read(changes);
-        changes.retain(|change| !self.0.contains_key(&change.node));
-        let made = futures::stream::iter(changes)
-            .map(|change| async move { (change.make(handle, providers).await, change.node) });
-        let made: Vec<_> = made.buffer_unordered(AT_ONCE).collect().await;
-        self.0.extend(
-            made.into_iter()
-                .filter(|(done, _)| done.is_none())
-                .map(|(_, node)| (node, Instant::now() + PAUSE)),
-        );
+/// Runs for as long as it is polled. A slow account delays only its own profiles.
+pub(super) async fn run(handle: &Handle, providers: &Providers) {
+    let mut schedules = BTreeMap::<Name, Schedule>::new();
+    let mut running = BTreeSet::<Name>::new();
+    let mut rounds = FuturesUnordered::new();
+    let mut ticks = every(TICK);
+    loop {
+        tokio::select! {
+            Some(profile) = rounds.next(), if !rounds.is_empty() => {
+                running.remove::<Name>(&profile);
+                continue;
+            }
+            _ = ticks.tick() => {}
+        }
+        let wanted = hosts_by_profile(handle);
+        schedules.retain(|profile, schedule| wanted.get(profile) == Some(&schedule.hosts));
+        let now = Instant::now();
+        for (profile, hosts) in wanted {
+            let schedule =
+                schedules.entry(profile.clone()).or_insert(Schedule { hosts, changed: now, due: now });
+            if schedule.due > now || !running.insert(profile.clone()) {
+                continue;
+            }
+            schedule.due = now + PAUSE_MAX.min((now - schedule.changed) / PAUSE_DIVISOR);
+            let round = Round { handle, profile, hosts: schedule.hosts.clone() };
+            rounds.push(round.run(providers));
+        }
     }
 }
 
-fn changes(state: &State) -> Vec<Change> {
-    let clusters =
-        state.objects_of(Kind::Cluster).filter(|_| state.has_rotation() && !state.is_plane_paused());
-    let wanted = clusters.flat_map(|(cluster, _)| state.wanted_attachments(cluster));
-    let change = |(node, wanted): (&Name, Attachment)| {
-        let machine = state.machine(node)?;
-        Some(Change {
-            node: node.clone(),
-            source: machine.source.clone(),
-            instance: machine.instance.clone()?,
-            registered: state.machine_facts(node).and_then(|facts| facts.registered.clone()),
-            present: state.attachment(node).clone(),
-            wanted,
+/// Empty unless this peer may act.
+fn hosts_by_profile(handle: &Handle) -> BTreeMap<Name, Vec<Host>> {
+    let is_leader = handle.leadership().borrow().is_local();
+    if !is_leader || !handle.read(State::has_rotation) || handle.read(State::is_plane_paused) {
+        return BTreeMap::new();
+    }
+    handle.read(target_groups::hosts_by_profile)
+}
+
+struct Round<'a> {
+    handle: &'a Handle,
+    profile: Name,
+    hosts: Vec<Host>,
+}
+
+impl Round<'_> {
+    /// Returns the name of the profile. The next round finds whatever this one has left undone.
+    async fn run(self, providers: &Providers) -> Name {
+        match timeout(ROUND_TIMEOUT, self.compare(providers)).await {
+            Ok(Ok(())) => {}
+            Ok(Err(error)) => warn!(profile = %self.profile, error, "load balancers could not be updated"),
+            Err(_) => warn!(profile = %self.profile, "load balancers were not updated in time"),
+        }
+        self.profile
+    }
+
+    async fn compare(&self, providers: &Providers) -> Result<(), String> {
+        let provider = match providers.of(&MachineSource::Ec2(self.profile.clone())).await {
+            Ok(provider) => provider,
+            Err(why) => {
+                for host in self.hosts.iter().filter(|host| !host.is_settled()) {
+                    self.note(host, Attachment::Changing(Some(why.clone()))).await?;
+                }
+                return Err(why);
+            }
+        };
+        let withdrawals = self.handle.read(|state| target_groups::withdrawals(state, &self.profile));
+        let observed = provider.observe_targets(&self.hosts, &withdrawals).await;
+        let plan = plan(&self.hosts, &withdrawals, &observed);
+        self.store(&plan, &withdrawals).await?;
+        for host in &self.hosts {
+            if let Some(planned) = plan.hosts.get(&host.name) {
+                self.change(&*provider, host, planned).await?;
+            }
+        }
+        self.call(&*provider, &plan.restorations).await
+    }
+
+    async fn store(&self, plan: &Plan, before: &Withdrawals) -> Result<(), String> {
+        if plan.withdrawals == *before && plan.registrations.is_empty() {
+            return Ok(());
+        }
+        self.submit(Command::NoteWithdrawals {
+            profile: self.profile.clone(),
+            withdrawals: Box::new(plan.withdrawals.clone()),
+            registrations: plan.registrations.clone(),
         })
-    };
-    wanted.filter_map(change).collect()
-}
-
-impl Change {
-    /// The change is noted first, so that the next leader undoes it if that is wanted by then. `None` if it has failed.
-    async fn make(&self, handle: &Handle, providers: &Providers) -> Option<()> {
-        let note = |attachment| {
-            handle.submit(
-                Actor::System,
-                Command::NoteAttachment {
-                    node: self.node.clone(),
-                    instance: self.instance.clone(),
-                    attachment,
-                },
-            )
-        };
-        let begun = if matches!(self.present, Attachment::Changing(_)) {
-            self.present.clone()
-        } else {
-            Attachment::Changing(None)
-        };
-        note(begun).await.ok()?;
-        let done = timeout(TIMEOUT, self.ask(providers))
-            .await
-            .unwrap_or_else(|_| Err("no answer in time".to_string()));
-        note(done.clone().map_or_else(|why| Attachment::Changing(Some(why)), |()| self.wanted.clone()))
-            .await
-            .ok()?;
-        done.ok()
+        .await
     }
 
-    async fn ask(&self, providers: &Providers) -> Result<(), String> {
-        let provider = providers.of(&self.source).await?;
-        let registered = match self.registered.clone() {
-            Some(registered) => registered,
-            None => provider.registrations(&self.instance).await.map_err(|error| error.to_string())?,
-        };
-        let done = if self.wanted == Attachment::Attached {
-            provider.enter_service(&self.instance, &registered).await
-        } else {
-            provider.leave_service(&self.instance, &registered).await
-        };
-        done.map_err(|error| error.to_string())
+    async fn change(&self, provider: &dyn Provider, host: &Host, planned: &HostPlan) -> Result<(), String> {
+        if !planned.calls.is_empty() {
+            // From here on, no job relies on the old attachment. One may have done so while AWS was read, hence the second look.
+            if !matches!(host.attachment, Attachment::Changing(_)) {
+                self.note(host, Attachment::Changing(None)).await?;
+            }
+            self.handle.linearize().await.map_err(|error| error.to_string())?;
+            if !self.is_still_wanted(host) {
+                return Ok(());
+            }
+        }
+        match self.call(provider, &planned.calls).await {
+            Ok(()) => self.note(host, planned.attachment.clone()).await,
+            Err(why) => self.note(host, Attachment::Changing(Some(why))).await,
+        }
+    }
+
+    fn is_still_wanted(&self, host: &Host) -> bool {
+        let hosts = hosts_by_profile(self.handle).remove(&self.profile).unwrap_or_default();
+        hosts.iter().any(|it| it.name == host.name && it.instance == host.instance && it.want == host.want)
+    }
+
+    /// Makes all calls, and returns the first error.
+    async fn call(&self, provider: &dyn Provider, calls: &[Call]) -> Result<(), String> {
+        let mut result = Ok(());
+        for call in calls {
+            match provider.change_targets(call).await {
+                Ok(()) => info!(profile = %self.profile, ?call, "AWS has accepted a change"),
+                Err(error) => result = result.and(Err(error.to_string())),
+            }
+        }
+        result
+    }
+
+    /// Adds an entry to the log only if the attachment is new.
+    async fn note(&self, host: &Host, mut attachment: Attachment) -> Result<(), String> {
+        if let Attachment::Changing(Some(why)) = &mut attachment {
+            why.truncate(why.floor_char_boundary(Scaling::REASON_BYTES_MAX));
+        }
+        if self.handle.read(|state| *state.attachment(&host.name) == attachment) {
+            return Ok(());
+        }
+        self.submit(Command::NoteAttachment {
+            node: host.name.clone(),
+            instance: host.instance.clone(),
+            attachment,
+        })
+        .await
+    }
+
+    async fn submit(&self, command: Command) -> Result<(), String> {
+        self.handle.submit(Actor::System, command).await.map(drop).map_err(|error| error.to_string())
     }
 }
+
+#[cfg(all(test, feature = "aws", feature = "testing"))]
+#[path = "attachments_test.rs"]
+mod tests;

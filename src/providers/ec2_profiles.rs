@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use rscaler_handle::Handle;
-use rscaler_model::{Credential, Ec2Profile, Kind, MachineSource, Name, Value};
-use rscaler_state::State;
-use rscaler_types::Ec2Policy;
+use rscaler_model::{Balancer, Cluster, Credential, Ec2Profile, Kind, MachineSource, Name, Value};
+use rscaler_state::{State, target_groups};
+use rscaler_types::{Ec2Checked, Ec2Policy};
 
 use crate::known::OwnerIds;
 use rscaler_cloud::Provider;
-use rscaler_ec2::policy::{InUse, policy};
-use rscaler_ec2::{Ec2, Texts};
+use rscaler_ec2::policy::{ClusterUse, InUse, policy};
+use rscaler_ec2::{Ec2, GROUP_TAG, Texts};
 
 /// The providers of all profiles that were used. Each is kept until its profile, its credentials, its user data or the
 /// owners of its machines change.
@@ -58,12 +58,23 @@ impl Profiles {
         let profile = self.handle.read(|state| state.ec2_profile(name).cloned());
         let profile = profile.ok_or_else(|| format!("there is no ec2-profile `{name}`"))?;
         let source = MachineSource::Ec2(name.clone());
-        let in_use = self.handle.read(|state| {
+        let mut in_use = self.handle.read(|state| {
             let machines = state.machines().filter(|(_, machine)| machine.source == source);
             InUse::of(machines.filter_map(|(node, _)| state.machine_facts(node)).map(Arc::as_ref))
         });
         let owners = self.handle.read(|state| state.machine_owners(&self.control_plane));
+        in_use.clusters = self.handle.read(|state| cluster_use(state, name));
         Ok(policy(name, &profile, &in_use, &owners))
+    }
+
+    /// Checks a profile, and what clusters need of it.
+    pub(crate) async fn check(&self, name: &Name) -> Ec2Checked {
+        let ec2 = self.get(name).await?;
+        let used = self.handle.read(|state| cluster_use(state, name));
+        let (mut findings, of_clusters) =
+            tokio::join!(rscaler_ec2::check(&ec2), rscaler_ec2::check_clusters(&ec2, &used));
+        findings.extend(of_clusters);
+        Ok(findings)
     }
 
     /// As [`Profiles::open`], with the functions that only EC2 has.
@@ -100,6 +111,39 @@ impl Profiles {
         self.open.lock().insert(name.clone(), (origin, Arc::clone(&provider)));
         Ok(provider)
     }
+}
+
+fn cluster_use(state: &State, profile: &Name) -> ClusterUse {
+    let mut used = ClusterUse::default();
+    for (name, object) in state.objects_of(Kind::Cluster) {
+        let Some(cluster) = object.spec.get::<Cluster>() else { continue };
+        if cluster.target_groups.is_empty()
+            || !target_groups::profiles_of(state, name, cluster).contains(profile)
+        {
+            continue;
+        }
+        used.target_groups.extend(target_groups::arns_of(state, name));
+        used.failures.extend(target_groups::failure(state, name));
+        let has_imported = state
+            .nodes_of(name)
+            .any(|node| state.machine(node).is_none() && target_groups::instance_of(state, node).is_some());
+        if let Some(tag) = cluster.follow.as_ref().filter(|tag| tag.key == GROUP_TAG) {
+            used.scaling_groups.insert(tag.value.clone());
+        } else if has_imported || target_groups::named_profile(cluster).is_some() {
+            used.scaling_groups.insert("*".to_string());
+        }
+    }
+    // An instance must be able to return after its cluster has lost the entry.
+    let withdrawn = target_groups::withdrawals(state, profile).instances;
+    for withdrawal in withdrawn.into_values() {
+        used.scaling_groups.extend(withdrawal.standby_in);
+        for (registration, _) in withdrawal.targets {
+            if let Balancer::TargetGroup(arn) = registration.balancer {
+                used.target_groups.insert(arn);
+            }
+        }
+    }
+    used
 }
 
 fn secret_of(profile: &Ec2Profile) -> Option<(Kind, Name)> {

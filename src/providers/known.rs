@@ -58,7 +58,7 @@ impl Providers {
     /// Why this peer can't use the profile.
     pub async fn check(&self, profile: &Name) -> Ec2Checked {
         #[cfg(feature = "aws")]
-        return Ok(rscaler_ec2::check(&*self.ec2.get(profile).await?).await);
+        return self.ec2.check(profile).await;
         #[cfg(not(feature = "aws"))]
         no_ec2(profile)
     }

@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
 use super::Providers;
-use super::attachments::{self, Attachments};
+use super::attachments;
 use super::follow;
 use super::judge::{Doubts, Stored, follows_list};
 use super::spot::{self, Notices};
@@ -81,21 +81,11 @@ impl Sweeper {
                     }
                 }
             };
-            let registrations = async {
-                let mut ticks = every(attachments::PERIOD);
-                let mut attachments = Attachments::default();
-                loop {
-                    ticks.tick().await;
-                    if leads() {
-                        attachments.follow(&handle, &providers).await;
-                    }
-                }
-            };
             tokio::select! {
                 biased;
                 () = stop.cancelled() => {}
                 () = notices => {}
-                () = registrations => {}
+                () = attachments::run(&handle, &providers) => {}
                 () = sweeps => {}
                 () = follow::run(&handle, &providers) => {}
             }

@@ -1,6 +1,5 @@
 //! The hosts, machines, releases and scaling policy of each cluster.
 
-use rscaler_command::Attachment;
 use rscaler_decide::scale;
 use rscaler_handle::Handle;
 use rscaler_model::{Counter, CounterSource, Kind, Name, Purpose, RunId, ScalingRule};
@@ -105,10 +104,6 @@ fn machines(state: &State, cluster: &Name) -> Vec<Machine> {
             is_cordoned: state.cordon(node).is_some(),
             is_in_service: state.is_in_service(node),
             is_load_unknown: state.lacks_sign_of_work(cluster, node),
-            attachment_failure: match state.attachment(node) {
-                Attachment::Changing(why) => why.clone(),
-                _ => None,
-            },
             wait: wait.map(|it| (old_wording::machine_wait(&it.reason), now.since(it.since))),
         });
     }
@@ -123,6 +118,7 @@ fn service(state: &State, cluster: &Name) -> Service {
         balancers: rscaler_state::balancer_records(state, cluster)
             .map(|record| Balancer { record: record.clone(), age: state.clock().wall.since(record.since) })
             .collect(),
+        attachment_failure: rscaler_state::target_groups::failure(state, cluster),
         is_all_unhealthy: state.is_all_unhealthy(cluster),
         fallback: fallback(state, cluster),
         release_splits: release_splits(state, cluster),
@@ -156,7 +152,8 @@ fn service(state: &State, cluster: &Name) -> Service {
 }
 
 fn fallback(state: &State, cluster: &Name) -> Option<Name> {
-    if state.service_of(cluster).balancers.is_empty() {
+    let service = state.service_of(cluster);
+    if service.balancers.is_empty() && service.target_groups.is_empty() {
         return None;
     }
     let first = state.members_of(cluster).pop_first()?;

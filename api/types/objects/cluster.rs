@@ -1,3 +1,4 @@
+use rscaler_model::target_groups::{TargetGroup, pointer_in_balancers};
 use rscaler_model::{Kind, Purpose, Spec};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -14,6 +15,7 @@ pub struct Cluster {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub follow: Option<Follow>,
     /// Steps that get all hosts in service in `$RSCALER_MEMBERS` after each change. They are repeated until they succeed.
+    /// An entry with `target_group` keeps those hosts registered in a target group of AWS instead.
     #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "null_as_empty")]
     #[schema(default = json!([]))]
     pub balancers: Vec<Step>,
@@ -36,7 +38,8 @@ impl Document for Cluster {
         if let Some(follow) = &self.follow {
             tag = follow.check().and_then(|()| follow.tag()).map_err(|error| vec![error])?;
         }
-        let balancers = convert_balancers(self.balancers)?;
+        let (steps, target_groups) = split_balancers(self.balancers)?;
+        let balancers = convert_balancers(steps, &target_groups)?;
         if let Some(error) = self.unhealthy.as_ref().and_then(|text| mistake(Purpose::Unhealthy, text)) {
             return Err(vec![error]);
         }
@@ -46,6 +49,7 @@ impl Document for Cluster {
             unhealthy: self.unhealthy,
             unhealthy_for: self.unhealthy_for.map(Into::into),
             inventory: None,
+            target_groups,
         };
         let Some(follow) = self.follow.filter(|_| cluster.follow.is_none()) else {
             return Ok(Fields::Ready(Spec::Cluster(cluster)));
@@ -61,15 +65,72 @@ impl Document for Cluster {
         let follow = of_inventory.or_else(|| cluster.follow.as_ref().map(Follow::of_tag));
         Cluster {
             follow,
-            balancers: Step::show_all(&cluster.balancers),
+            balancers: show_balancers(cluster),
             unhealthy: cluster.unhealthy.clone(),
             unhealthy_for: cluster.unhealthy_for.map(Into::into),
         }
     }
 }
 
-pub(super) fn convert_balancers(steps: Vec<Step>) -> Result<Vec<rscaler_model::Step>, Vec<FieldError>> {
+pub(super) fn convert_balancers(
+    steps: Vec<Step>,
+    groups: &[TargetGroup],
+) -> Result<Vec<rscaler_model::Step>, Vec<FieldError>> {
     let in_balancers =
-        |error: FieldError| FieldError::new(error.pointer.replacen("/steps", "/balancers", 1), error.detail);
+        |error: FieldError| FieldError::new(pointer_in_balancers(groups, &error.pointer), error.detail);
     Step::convert_all(steps).map_err(|errors| errors.into_iter().map(in_balancers).collect())
+}
+
+fn split_balancers(entries: Vec<Step>) -> Result<(Vec<Step>, Vec<TargetGroup>), Vec<FieldError>> {
+    let mut steps = Vec::new();
+    let mut groups = Vec::new();
+    for (mut entry, position) in entries.into_iter().zip(0..) {
+        let Some(arn) = entry.target_group.take() else {
+            steps.push(entry);
+            continue;
+        };
+        groups.push(TargetGroup { arn, ec2_profile: entry.ec2_profile.take(), position });
+        if entry != Step::default() {
+            let detail = "only `ec2_profile` goes with this: give a step an entry of its own";
+            return Err(vec![FieldError::new(format!("/balancers/{position}/target_group"), detail)]);
+        }
+    }
+    Ok((steps, groups))
+}
+
+fn show_balancers(cluster: &rscaler_model::Cluster) -> Vec<Step> {
+    let mut entries = Step::show_all(&cluster.balancers);
+    for TargetGroup { arn, ec2_profile, position } in cluster.target_groups.iter().cloned() {
+        let entry = Step { target_group: Some(arn), ec2_profile, ..Step::default() };
+        entries.insert(entries.len().min(position as usize), entry);
+    }
+    entries
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn cluster(second: Value) -> Cluster {
+        serde_json::from_value(json!({"balancers": [{"target_group": "a"}, second, {"target_group": "b"}]}))
+            .unwrap()
+    }
+
+    #[test]
+    fn target_groups_and_steps_keep_their_places() {
+        let written = cluster(json!({"action": "tell", "target": {"node": "lb"}}));
+        let Ok(Fields::Ready(Spec::Cluster(stored))) = written.clone().convert() else {
+            panic!("it is refused")
+        };
+        assert_eq!(Cluster::show(&stored), written);
+        for (second, pointer) in [
+            (json!({"action": "tell", "ec2_profile": "aws"}), "/balancers/1/ec2_profile"),
+            (json!({"action": "tell", "target_group": "c"}), "/balancers/1/target_group"),
+        ] {
+            assert_eq!(cluster(second).convert().err().unwrap()[0].pointer, pointer);
+        }
+    }
 }

@@ -3,8 +3,9 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::{FollowedInventory, Kind, KindInfo, ObjectContent};
-use crate::level::{FIRST, INVENTORIES, ROTATION};
+use crate::level::{FIRST, INVENTORIES, PLANS, ROTATION};
 use crate::scaling::service::check_expression;
+use crate::target_groups::{self, TargetGroup};
 use crate::{Credential, KIB, Name, References, Service, Step, ValidationErrors, stored};
 
 /// A named group of nodes that do the same work.
@@ -25,6 +26,9 @@ pub struct Cluster {
     /// The inventory whose hosts become its nodes. Documents have it in `follow`, in place of a tag.
     #[since(INVENTORIES)]
     pub inventory: Option<Box<FollowedInventory>>,
+    /// The target groups of AWS that its members are registered in. Documents have them in `balancers`.
+    #[since(PLANS)]
+    pub target_groups: Vec<TargetGroup>,
 }
 
 impl Cluster {
@@ -47,6 +51,7 @@ impl Cluster {
     pub fn service(&self) -> Service<'_> {
         Service {
             balancers: &self.balancers,
+            target_groups: &self.target_groups,
             unhealthy: self.unhealthy.as_deref(),
             unhealthy_for: self.unhealthy_for,
         }
@@ -97,6 +102,7 @@ impl ObjectContent for Cluster {
         self.unhealthy.iter().for_each(|text| check_expression("/unhealthy", text, errors));
         self.service().check_health_test(errors);
         self.service().check_balancers(errors);
+        target_groups::check(&self.target_groups, errors);
         if let Some(inventory) = &self.inventory {
             errors.require(self.follow.is_none(), "/follow/tag", "follow a tag or an inventory, not both");
             inventory.check(errors);

@@ -5,6 +5,7 @@ pub(super) mod load;
 pub(super) mod machine;
 pub(super) mod machine_facts;
 pub(crate) mod service;
+pub mod target_groups;
 
 use std::collections::VecDeque;
 

@@ -4,13 +4,16 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Actor, DAY, KIB, References, Step, Target, Timestamp, ValidationErrors, stored};
+use crate::target_groups::{TargetGroup, pointer_in_balancers};
+use crate::{Actor, DAY, KIB, Kind, References, Step, Target, Timestamp, ValidationErrors, stored};
 
 /// The balancers and the test of health, as a cluster or its scaling policy has them.
 #[derive(Clone, Copy, PartialEq, Debug, Default)]
 pub struct Service<'a> {
     /// They get the members of the cluster after each change.
     pub balancers: &'a [Step],
+    /// The members are registered in these. Only a cluster has them.
+    pub target_groups: &'a [TargetGroup],
     /// PromQL whose results are the nodes that don't work.
     pub unhealthy: Option<&'a str>,
     /// How long a node must be among those results. `None` for the default.
@@ -24,18 +27,36 @@ impl Service<'_> {
     }
 
     /// Adds the errors that a check of steps finds to the field `balancers`.
-    pub fn check_as_balancers(errors: &mut ValidationErrors, check: impl FnOnce(&mut ValidationErrors)) {
+    pub fn check_as_balancers(
+        groups: &[TargetGroup],
+        errors: &mut ValidationErrors,
+        check: impl FnOnce(&mut ValidationErrors),
+    ) {
         let mut of_steps = ValidationErrors::default();
         check(&mut of_steps);
-        of_steps.found.into_iter().for_each(|(pointer, detail)| errors.fail(&in_balancers(&pointer), detail));
+        of_steps
+            .found
+            .into_iter()
+            .for_each(|(pointer, detail)| errors.fail(&pointer_in_balancers(groups, &pointer), detail));
     }
 
     pub(crate) fn refer(&self, references: &mut References) {
         let mut steps = References::default();
         Step::refer_all(self.balancers, &mut steps);
-        references
-            .found
-            .extend(steps.found.into_iter().map(|(object, pointer)| (object, in_balancers(&pointer))));
+        references.found.extend(
+            steps
+                .found
+                .into_iter()
+                .map(|(object, pointer)| (object, pointer_in_balancers(self.target_groups, &pointer))),
+        );
+        for group in self.target_groups {
+            if let Some(profile) = &group.ec2_profile {
+                references.found.push((
+                    (Kind::Ec2Profile, profile.clone()),
+                    format!("/balancers/{}/ec2_profile", group.position),
+                ));
+            }
+        }
     }
 
     pub(crate) fn check_health_test(&self, errors: &mut ValidationErrors) {
@@ -48,7 +69,7 @@ impl Service<'_> {
     }
 
     pub(crate) fn check_balancers(&self, errors: &mut ValidationErrors) {
-        Service::check_as_balancers(errors, |errors| {
+        Service::check_as_balancers(self.target_groups, errors, |errors| {
             Step::check_all(self.balancers, errors);
             for (position, Step { target, options, .. }) in self.balancers.iter().enumerate() {
                 let is_named = !target.needs_run_node() && !matches!(target, Target::LastNode | Target::Job);
@@ -66,10 +87,6 @@ impl Service<'_> {
 
 pub(crate) fn check_expression(pointer: &str, text: &str, errors: &mut ValidationErrors) {
     errors.require((1..=8 * KIB).contains(&text.len()), pointer, "1 byte to 8 KiB");
-}
-
-fn in_balancers(pointer: &str) -> String {
-    pointer.replacen("/steps", "/balancers", 1)
 }
 
 /// A person has taken a node out of service.

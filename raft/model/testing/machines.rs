@@ -75,6 +75,23 @@ pub(super) fn cluster_with_service() -> Cluster {
     Cluster { balancers, unhealthy, unhealthy_for, ..Cluster::default() }
 }
 
+pub fn cluster_with_target_group() -> Cluster {
+    let arn = "arn:aws:elasticloadbalancing:eu-west-1:1:targetgroup/web/1".to_string();
+    let group = crate::target_groups::TargetGroup { arn, ec2_profile: Some(super::name("aws")), position: 0 };
+    Cluster { target_groups: vec![group], ..Cluster::default() }
+}
+
+pub fn withdrawals() -> crate::target_groups::Withdrawals {
+    use crate::target_groups::{MovedLimit, Withdrawal, Withdrawals};
+    let targets = super::registrations().into_iter().map(|it| (it, Some(8080))).collect();
+    Withdrawals {
+        revision: 300,
+        instances: [("i-1".to_string(), Withdrawal { standby_in: Some("web".to_string()), targets })].into(),
+        minimums: [("web".to_string(), MovedLimit { original: 3, furthest: 2 })].into(),
+        maximums: [("web".to_string(), MovedLimit { original: 4, furthest: 5 })].into(),
+    }
+}
+
 variants!(pub inventory_sources: InventorySource {
     InventorySource::Url { .. } => InventorySource::Url {
         url: "https://cmdb/hosts".to_string(),

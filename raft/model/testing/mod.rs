@@ -1109,6 +1109,7 @@ pub fn family() -> Vec<Entry> {
         entries("release-job", vec![machines::release_job()]),
         entries("pinning-job", vec![Job { pins_files: true, ..machines::release_job() }]),
         entries("cluster-with-service", vec![machines::cluster_with_service()]),
+        entries("cluster-with-target-group", vec![machines::cluster_with_target_group()]),
         entries(
             "cluster-with-inventory",
             Vec::from_iter(machines::inventory_sources().into_iter().map(machines::cluster_with_inventory)),

@@ -89,8 +89,11 @@ impl State {
         }
     }
 
-    /// Whether a load balancer may have to let a machine go before it is deleted.
+    /// Whether a load balancer may have to let a host go before it is drained or deleted.
     pub(crate) fn may_drain(&self, node: &Name) -> bool {
+        if crate::target_groups::has_target_groups(self, node) {
+            return true;
+        }
         match self.machine_facts(node).and_then(|facts| facts.registered.as_ref()) {
             Some(registered) => !registered.is_empty(),
             None => {
@@ -176,7 +179,7 @@ impl State {
     }
 }
 
-fn balancers(profile: &Ec2Profile) -> impl Iterator<Item = Balancer> {
+pub(super) fn balancers(profile: &Ec2Profile) -> impl Iterator<Item = Balancer> {
     let classic = profile.load_balancers.iter().cloned().map(Balancer::Classic);
     classic.chain(profile.target_groups.iter().cloned().map(Balancer::TargetGroup))
 }

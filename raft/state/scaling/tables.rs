@@ -6,6 +6,7 @@ use std::sync::{Arc, LazyLock};
 use rscaler_command::PolicyReadings;
 use rscaler_model::balancers::BalancerRecord;
 use rscaler_model::level::{SCALING, TAGS};
+use rscaler_model::target_groups::Withdrawals;
 use rscaler_model::{
     Application, Cordon, Elapsed, FailedSubnet, Load, Machine, MachineFacts, Name, RecordedKeys, RunId,
     Scaling, Timestamp, stored,
@@ -61,6 +62,8 @@ tables! {
         /// Nodes about whose service something is known.
         hosts: Table<Name, Host> = Table::new(prefix::HOSTS),
         cordons: Table<Name, Cordon> = Table::new(prefix::CORDONS),
+        /// By EC2 profile.
+        withdrawals: Table<Name, Withdrawals> = Table::new(prefix::WITHDRAWALS),
         /// The nodes whose alerts wait because of a job, and until when.
         quiet: Table<Name, Timestamp> = Table::new(prefix::QUIET_HOSTS),
         /// By the run of a release that is open or remembered.

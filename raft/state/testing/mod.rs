@@ -91,7 +91,6 @@ impl Driver {
     }
 
     /// Changes the state as a restore does, before the first entry of its log.
-    #[cfg(test)]
     pub fn change_outside_log(&mut self, change: impl Fn(&mut State)) {
         change(&mut self.state);
         self.other.iter_mut().for_each(change);

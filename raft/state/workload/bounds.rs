@@ -56,6 +56,7 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
         | Command::Uncordon(_)
         | Command::HoldDesired { .. }
         | Command::NoteAttachment { .. }
+        | Command::NoteWithdrawals { .. }
         | Command::ReadPolicy(_)
         | Command::ScheduleScaling { .. }
         | Command::SeeMachines(_) => left_work + 30 * nodes,

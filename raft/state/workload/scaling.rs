@@ -76,6 +76,12 @@ impl Workload<'_> {
         let attachment = rscaler_command::Attachment::Detached;
         let note = Command::NoteAttachment { node, instance: "i-1".to_string(), attachment };
         self.apply("a node of people is not registered", note).unwrap_err();
+        let note = Command::NoteWithdrawals {
+            profile: name("none"),
+            withdrawals: Box::default(),
+            registrations: Default::default(),
+        };
+        self.apply("a profile that is gone has no withdrawals", note).unwrap_err();
         let note = Command::NoteFollow { cluster: name("web"), version, report: Box::default() };
         self.apply("a cluster that follows nothing has no report", note).unwrap_err();
         self.apply("there is no machine to reclaim", Command::ReclaimMachines { forget: false }).unwrap();

@@ -3,7 +3,9 @@
 //! - `machine`: the image, the disks, the key pair and the launch template.
 //! - `network`: subnets, security groups and load balancers, and whether they fit together.
 //! - `permissions`: dry runs.
+//! - `clusters`: the target groups of clusters, and Auto Scaling.
 
+mod clusters;
 mod machine;
 mod network;
 mod permissions;
@@ -14,6 +16,7 @@ use aws_sdk_ec2::error::{ProvideErrorMetadata, SdkError};
 use futures::future::BoxFuture;
 use rscaler_types::Ec2Finding as Finding;
 
+pub use self::clusters::check_clusters;
 use super::Ec2;
 use super::error::{failure, is_forbidden, reason};
 use rscaler_cloud::Provider;

@@ -17,7 +17,7 @@ const UNTRIED: &str = "AWS has no dry run for the permissions";
 
 /// Where instances are launched, as far as the credentials may read it.
 #[derive(Default)]
-struct LaunchSite {
+pub(super) struct LaunchSite {
     vpc: Option<String>,
     zones: BTreeSet<String>,
 }
@@ -115,7 +115,7 @@ impl Ec2 {
         lacking.into_iter().chain([found]).collect()
     }
 
-    async fn check_target_group(&self, arn: &str, site: &LaunchSite) -> Vec<Finding> {
+    pub(super) async fn check_target_group(&self, arn: &str, site: &LaunchSite) -> Vec<Finding> {
         let health = self.clients.groups.describe_target_health().target_group_arn(arn).send().await;
         let lacking = lacking("elasticloadbalancing:DescribeTargetHealth", &health);
         let answer = self.clients.groups.describe_target_groups().target_group_arns(arn).send().await;

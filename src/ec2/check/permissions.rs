@@ -14,7 +14,7 @@ use crate::{Ec2, IN_SERVICE, PROFILE, tag_filter};
 use rscaler_cloud::Order;
 
 /// Stands for an instance if none was terminated lately.
-const NO_INSTANCE: &str = "i-00000000000000000";
+pub(super) const NO_INSTANCE: &str = "i-00000000000000000";
 const LAUNCH: &str = "ec2:RunInstances";
 /// The smallest page that EC2 allows.
 const FEW: i32 = 5;
@@ -120,7 +120,7 @@ fn choices(profile: &Ec2Profile) -> Vec<MachineChoice> {
 }
 
 /// Judges the answer to a read or a dry run.
-fn permission<T, E>(action: &str, answer: Result<T, SdkError<E>>) -> Finding
+pub(super) fn permission<T, E>(action: &str, answer: Result<T, SdkError<E>>) -> Finding
 where
     E: ProvideErrorMetadata + Error + 'static,
 {

@@ -192,8 +192,11 @@ impl MachineExecutor {
         let job = self.job(work).await?;
         reached(work, MachineStage::Configured).await?;
         let instance = job.machine.instance.as_ref().ok_or("its machine is not known")?;
-        let wanted =
-            job.ask(work, "find its load balancers", || job.provider.registrations(instance)).await?;
+        let groups =
+            self.handle.read(|state| rscaler_state::target_groups::arns_of(state, &job.machine.cluster));
+        let wanted = job
+            .ask(work, "find its load balancers", || job.provider.registrations(instance, &groups))
+            .await?;
         // They are stored first, so that it is taken out of each of them, whatever becomes of this peer or of the profile.
         if job.keeps_facts {
             report(work, MachineReport::Registering(wanted.clone())).await?;

@@ -78,8 +78,10 @@ async fn drain(job: &Job, instance: &str, work: &Work) -> Result<(), String> {
     let registered = match job.facts.registered.clone() {
         Some(registered) => registered,
         None => {
-            match refusable(job, work, "find its load balancers", || job.provider.registrations(instance))
-                .await?
+            match refusable(job, work, "find its load balancers", || {
+                job.provider.registrations(instance, &[])
+            })
+            .await?
             {
                 Ok(registered) => registered,
                 Err(why) => return despite(job, instance, work, why).await,

@@ -142,7 +142,7 @@ async fn add_details(
     machine: &mut LaunchedMachine,
 ) -> Result<(), ProviderError> {
     machine.details = provider.find(&machine.token).await?.map(|it| it.details).unwrap_or_default();
-    machine.registered = provider.registrations(&machine.instance).await?;
+    machine.registered = provider.registrations(&machine.instance, &[]).await?;
     let needs_keys = handle.read(|state| {
         let kind = state.action(&machine.deploy).map(|it| &it.kind);
         matches!(kind, Some(ActionKind::DeployNode(it)) if state.needs_recorded_keys(&it.ssh_profile))

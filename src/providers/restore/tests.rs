@@ -47,7 +47,13 @@ impl Site {
         let mut site = Site { driver: Driver::with_peers(1), source };
         site.driver.fleet(&[]);
         let script = Value::Inline("true".to_string());
-        site.put_profile(Supply::Scripts { create: script.clone(), list: script.clone(), delete: script });
+        site.put_profile(Supply::Scripts {
+            create: script.clone(),
+            list: script.clone(),
+            delete: script,
+            zones: Vec::new(),
+            types: Vec::new(),
+        });
         let add = command(|action| {
             action.on_executor_loss = OnExecutorLoss::Retry;
             action.kind = ActionKind::DeployNode(DeployNodeAction {

@@ -7,7 +7,9 @@ mod crowd;
 mod moto;
 mod resources;
 mod rules;
+mod scaling_group;
 mod xml;
 
 pub use cloud::{Cloud, Faults};
 pub use moto::{Moto, values};
+pub use scaling_group::{GroupState, ScalingGroup};

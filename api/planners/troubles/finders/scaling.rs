@@ -29,6 +29,8 @@ pub struct Service {
     pub unmatched_expressions: Vec<UnmatchedExpression>,
     pub balancing_failure: Option<ScalingFailure>,
     pub balancers: Vec<super::balancers::Balancer>,
+    /// A host whose load balancers at AWS are not as they should be, with the reason.
+    pub attachment_failure: Option<(Name, String)>,
     pub is_all_unhealthy: bool,
     /// A host that the balancers list although it is out of service.
     pub fallback: Option<Name>,
@@ -93,7 +95,6 @@ pub struct Machine {
     pub is_in_service: bool,
     /// Whether no sample shows if the machine is busy.
     pub is_load_unknown: bool,
-    pub attachment_failure: Option<String>,
     /// What the machine waits for, and for how long it has done so.
     pub wait: Option<(String, Duration)>,
 }
@@ -232,9 +233,8 @@ fn rule_without_data(cluster: &Cluster) -> Option<Cause> {
 fn of_balancers_and_provider(cluster: &Cluster) -> impl Iterator<Item = Cause> {
     let balancers =
         super::balancers::find(&cluster.service.balancers, cluster.service.balancing_failure.as_ref());
-    let attachment = cluster.machines.iter().find_map(|it| {
-        Some(Cause::AttachmentFails { why: it.attachment_failure.clone()?, host: it.host.clone() })
-    });
+    let attachment =
+        cluster.service.attachment_failure.clone().map(|(host, why)| Cause::AttachmentFails { host, why });
     // A machine that is set up waits only if its provider can't be asked about it.
     let wait = cluster.machines.iter().filter(|it| it.is_set_up).find_map(|it| it.wait.clone());
     balancers.into_iter().chain(attachment).chain(wait.map(|(why, _)| Cause::ProviderFails { why }))

@@ -61,6 +61,7 @@ pub(super) fn warnings(state: &State, changes: &[Change]) -> Vec<Vec<String>> {
         all.into_iter()
             .flatten()
             .chain(of_steps)
+            .chain(super::target_group_warnings::warnings(&future, name, before, after))
             .map(|warning| format!("{kind} `{name}`: {warning}"))
             .collect()
     };

@@ -108,7 +108,7 @@ impl<'a> Future<'a> {
         let own = self.spec(Kind::Cluster, cluster).and_then(Spec::get::<Cluster>);
         let mut policies = self.all(Kind::ScalingPolicy).filter_map(Spec::get::<ScalingPolicy>);
         let policy = policies.find(|policy| policy.cluster == *cluster);
-        own.is_some_and(|own| !own.balancers.is_empty())
+        own.is_some_and(|own| !own.balancers.is_empty() || !own.target_groups.is_empty())
             || policy
                 .is_some_and(|policy| !policy.balancers.is_empty() || self.registers_machines(&policy.deploy))
     }

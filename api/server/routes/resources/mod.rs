@@ -22,6 +22,7 @@ pub(crate) mod scripts;
 mod secret;
 mod ssh_keys;
 mod surprises;
+mod target_group_warnings;
 mod token;
 mod user;
 mod write;

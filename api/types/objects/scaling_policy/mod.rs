@@ -128,7 +128,7 @@ impl ScalingPolicy {
         if !errors.is_empty() {
             return Err(errors);
         }
-        let balancers = super::cluster::convert_balancers(self.balancers)?;
+        let balancers = super::cluster::convert_balancers(self.balancers, &[])?;
         let policy = rscaler_model::ScalingPolicy {
             cluster: self.cluster,
             min: self.min,

@@ -69,6 +69,11 @@ pub struct Step {
     pub timeout: Option<Span>,
     /// Replaces the `retry` of the action.
     pub retry: Option<Retry>,
+    /// Only in a cluster's `balancers`, in place of a step: the ARN of an AWS target group for the cluster's EC2 hosts.
+    pub target_group: Option<String>,
+    /// With `target_group`: the EC2 profile for hosts that rscaler has not launched. Default: that of the cluster's `follow`.
+    #[schema(value_type = Option<String>)]
+    pub ec2_profile: Option<Name>,
 }
 
 /// On which hosts a rollback runs: those of the failed `batch`, or all that the run has `changed`.
@@ -136,6 +141,12 @@ impl Step {
     }
 
     fn convert(self) -> Result<rscaler_model::Step, FieldError> {
+        if self.target_group.is_some() {
+            return Err(FieldError::new("/target_group", "this belongs in the `balancers` of a cluster"));
+        }
+        if self.ec2_profile.is_some() {
+            return Err(FieldError::new("/ec2_profile", "this needs `target_group`"));
+        }
         if !self.approve && (self.approve_within.is_some() || self.approve_role.is_some()) {
             return Err(FieldError::new(
                 "/approve",

@@ -210,6 +210,7 @@ impl ScalingPolicy {
     pub fn service(&self) -> Service<'_> {
         Service {
             balancers: &self.balancers,
+            target_groups: &[],
             unhealthy: self.unhealthy.as_deref(),
             unhealthy_for: self.unhealthy_for,
         }

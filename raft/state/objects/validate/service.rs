@@ -28,7 +28,7 @@ pub(super) fn check_once(own: Service<'_>, other: Service<'_>, holder: &str, err
 }
 
 pub(super) fn check_balancers(draft: &Draft<'_>, service: Service<'_>, errors: &mut ValidationErrors) {
-    Service::check_as_balancers(errors, |errors| {
+    Service::check_as_balancers(service.target_groups, errors, |errors| {
         super::steps::check(draft, service.balancers, &[], errors);
         for (position, step) in service.balancers.iter().enumerate() {
             let action = step.action_in(|name| draft.spec(Kind::Action, name).and_then(Spec::get::<Action>));

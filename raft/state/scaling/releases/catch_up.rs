@@ -10,6 +10,7 @@ use crate::State;
 use crate::history::NewFact;
 use crate::runs::plans::Planned;
 use crate::scaling::service::Doubt;
+use crate::target_groups::{has_target_groups, must_leave_first};
 use crate::task_facts::has_failed_to_connect;
 use crate::tasks::shorten;
 use rscaler_command::Rejection;
@@ -52,7 +53,7 @@ impl State {
             && !self.releases_of(cluster).is_empty()
             // A host that has joined since the backup may have a later release.
             && !crate::ownership::awaits_provider(self, cluster)
-            && !self.service_of(cluster).balancers.is_empty()
+            && (!self.service_of(cluster).balancers.is_empty() || has_target_groups(self, node))
         {
             self.scaling.change_host(node, |host| host.backlog = Some(Backlog::default()));
         }
@@ -95,6 +96,7 @@ impl State {
                 || self.turn_of(node).is_some()
                 || self.has_rotation() && self.is_silent(node)
                 || backlog.is_some_and(|it| it.not_before > self.globals.clock.elapsed)
+                || backlog.is_some() && must_leave_first(self, cluster, node)
         };
         is_behind && (self.scaling.application(node).catch_up.is_some() || !must_wait())
     }

@@ -1,29 +1,30 @@
-//! Whether the load balancers of a provider should know a machine that stays. The leader carries that out, and notes how far it has come.
+//! Stores how far the load balancers of AWS have followed the service of each host, and what the leader has changed there.
 
-use super::Absence;
+use std::collections::BTreeMap;
+
+use super::target_groups::{instance_of, is_compared, wants};
 use crate::tasks::shorten;
 use crate::{Notice, State};
 use rscaler_command::{Attachment, Outcome, Rejection, Reply};
-use rscaler_model::{MachineStage, Name, Scaling};
+use rscaler_decide::observed_targets::Want;
+use rscaler_model::target_groups::Withdrawals;
+use rscaler_model::{MachineStage, Name, Registration, Scaling};
 
 impl State {
-    /// The machines of a cluster whose registration has to change, each with what it should become.
+    /// The hosts of a cluster whose registration has to change, each with what it should become.
     pub fn wanted_attachments(&self, cluster: &Name) -> Vec<(&Name, Attachment)> {
-        let machines = self
-            .machines_of(cluster)
-            .filter(|(node, machine)| machine.stage == MachineStage::InService && self.may_drain(node));
-        let members = std::cell::LazyCell::new(|| self.members_of(cluster));
-        // A load balancer goes on checking a target that it has rejected, and has found a new one healthy itself.
-        let is_out = |node: &Name| {
-            self.absences(node).iter().any(|it| !matches!(it, Absence::Failed | Absence::Untried))
-                && !members.contains(node)
-        };
-        let wanted = machines
-            .map(|(node, _)| (node, if is_out(node) { Attachment::Detached } else { Attachment::Attached }));
-        wanted.filter(|(node, wanted)| self.attachment(node) != wanted).collect()
+        let nodes = self.nodes_of(cluster).filter(|node| is_compared(self, node)).collect();
+        let mut changes = Vec::new();
+        for (node, want) in wants(self, cluster, nodes) {
+            let wanted = if want.is_out() { Attachment::Detached } else { Attachment::Attached };
+            if want != Want::Unchanged && *self.attachment(node) != wanted {
+                changes.push((node, wanted));
+            }
+        }
+        changes
     }
 
-    /// How far the load balancers of its provider have followed the service of a machine.
+    /// How far the load balancers of AWS have followed the service of a host.
     pub fn attachment(&self, node: &Name) -> &Attachment {
         &self.scaling.host(node).attachment
     }
@@ -34,21 +35,55 @@ impl State {
         instance: &str,
         attachment: &Attachment,
     ) -> Outcome {
-        let is_it = |machine: &&std::sync::Arc<rscaler_model::Machine>| {
-            machine.stage == MachineStage::InService && machine.instance.as_deref() == Some(instance)
-        };
-        let machine = self
-            .machine(node)
-            .filter(is_it)
-            .ok_or_else(|| Rejection::stale("the machine is leaving or gone"))?;
-        self.notify(Notice::Scaling(machine.cluster.clone()));
-        let attachment = match attachment {
-            Attachment::Changing(Some(why)) => {
-                Attachment::Changing(Some(shorten(why, Scaling::REASON_BYTES_MAX)))
-            }
-            other => other.clone(),
-        };
+        let cluster = self.cluster_of_target(node, instance).ok_or_else(leaving_or_gone)?;
+        self.notify(Notice::Scaling(cluster));
+        let mut attachment = attachment.clone();
+        if let Attachment::Changing(Some(why)) | Attachment::Withheld(Some(why)) = &mut attachment {
+            *why = shorten(why, Scaling::REASON_BYTES_MAX);
+        }
         self.scaling.change_host(node, |host| host.attachment = attachment);
         Ok(Reply::Done)
     }
+
+    fn cluster_of_target(&self, node: &Name, instance: &str) -> Option<Name> {
+        if let Some(machine) = self.machine(node) {
+            let is_current =
+                machine.stage == MachineStage::InService && machine.instance.as_deref() == Some(instance);
+            return is_current.then(|| machine.cluster.clone());
+        }
+        let cluster = &self.node(node)?.cluster;
+        (is_compared(self, node) && instance_of(self, node) == Some(instance)).then(|| cluster.clone())
+    }
+
+    pub(crate) fn note_withdrawals(
+        &mut self,
+        profile: &Name,
+        withdrawals: &Withdrawals,
+        registrations: &BTreeMap<Name, Vec<Registration>>,
+    ) -> Outcome {
+        let revision = self.scaling.withdrawals.get(profile).map_or(0, |row| row.revision);
+        if self.ec2_profile(profile).is_none() || withdrawals.revision != revision {
+            return Err(Rejection::stale("the profile is gone, or another leader came first"));
+        }
+        if !registrations.keys().all(|node| self.machine(node).is_some() && self.is_set_up(node)) {
+            return Err(leaving_or_gone());
+        }
+        for (node, registrations) in registrations {
+            self.add_registrations(node, registrations);
+        }
+        self.scaling
+            .withdrawals
+            .insert(profile.clone(), Withdrawals { revision: revision + 1, ..withdrawals.clone() });
+        // Only this command adds rows, so deleting those of deleted profiles here bounds the table.
+        let profiles = self.scaling.withdrawals.iter().map(|(name, _)| name);
+        let deleted: Vec<Name> = profiles.filter(|name| self.ec2_profile(name).is_none()).cloned().collect();
+        for name in deleted {
+            self.scaling.withdrawals.remove(&name);
+        }
+        Ok(Reply::Done)
+    }
+}
+
+fn leaving_or_gone() -> Rejection {
+    Rejection::stale("the machine is leaving or gone")
 }

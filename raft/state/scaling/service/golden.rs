@@ -82,6 +82,13 @@ pub(crate) fn rows() -> Vec<Entry> {
         row("host-with-notes", prefix::HOSTS, name("web01"), Host { notes, ..Host::default() }),
         row("balancer", prefix::BALANCERS, (name("web"), 7u64), balancer()),
         row("host-in-a-batch", prefix::HOSTS, name("web01"), Host { turn, stranding, ..Host::default() }),
+        row(
+            "withheld-host",
+            prefix::HOSTS,
+            name("web01"),
+            Host { attachment: Attachment::Withheld(None), ..Host::default() },
+        ),
+        row("withdrawals", prefix::WITHDRAWALS, name("aws"), testing::machines::withdrawals()),
         row("quiet-host", prefix::QUIET_HOSTS, name("web01"), at),
         row("run-with-a-rollout", prefix::RUNS, RunId(7), rollout),
         row("cordon", prefix::CORDONS, name("web01"), cordon),

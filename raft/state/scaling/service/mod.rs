@@ -12,6 +12,7 @@ pub(crate) mod service_test;
 mod silence;
 #[cfg(test)]
 mod storm_test;
+pub mod target_groups;
 pub(crate) mod turns;
 pub(super) mod verdict;
 
@@ -107,7 +108,7 @@ impl State {
         let test = if own.unhealthy.is_some() { own } else { policy.service() };
         let balancers =
             if own.balancers.is_empty() && !policy.dry_run { &policy.balancers } else { own.balancers };
-        Service { balancers, ..test }
+        Service { balancers, target_groups: own.target_groups, ..test }
     }
 
     /// Whether a cluster has balancers or a test of health besides those of its policy.

@@ -127,6 +127,10 @@ impl State {
         if !absences.is_empty() {
             return absences.iter().all(is_for_health).then_some(NotBack::NoHealthyReading);
         }
+        // Waiting does not bring back an instance that its group terminates, or that a person keeps in standby.
+        if matches!(self.attachment(node), Attachment::Withheld(_)) {
+            return None;
+        }
         self.awaits_balancers(cluster, node).then_some(NotBack::Unlisted)
     }
 

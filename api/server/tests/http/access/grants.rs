@@ -340,3 +340,31 @@ async fn a_readable_problem_suggests_only_names_that_the_caller_may_list() {
         assert_eq!(problem.contains(OTHER), suggests, "{problem}");
     }
 }
+
+#[tokio::test]
+async fn a_target_group_needs_the_right_to_its_ec2_profile() {
+    let fixture = start().await;
+    let profile = "kind: ec2-profile, region: eu-west-1, launch_template: web";
+    fixture
+        .apply("[{kind: cluster, name: web}, {kind: node, name: a, cluster: web, hostname: a.invalid}]")
+        .await;
+    fixture
+        .apply(&format!("[{{{profile}, name: other}}, {{{profile}, name: own, labels: {{cluster: web}}}}]"))
+        .await;
+    let token = fixture.token("team", json!({"grants": [{"role": "admin", "clusters": ["web"]}]})).await;
+    let arn = "arn:aws:elasticloadbalancing:eu-west-1:1:targetgroup/web/1";
+    let of_other = json!({"balancers": [{"target_group": arn, "ec2_profile": "other"}]});
+    let cases = vec![
+        ("PATCH clusters/web", json!({"balancers": [{"target_group": arn}]}), 403),
+        ("PATCH clusters/web", of_other.clone(), 403),
+        ("PATCH clusters/web", json!({"balancers": [{"target_group": arn, "ec2_profile": "own"}]}), 200),
+        ("PATCH nodes/a", json!({"labels": {"ec2-instance": "i-1"}}), 200),
+    ];
+    expect(&fixture, &token, cases).await;
+    fixture.send(Method::PATCH, "/api/v1/clusters/web", of_other).await;
+    let cases = vec![
+        ("PATCH nodes/a", json!({"labels": {"ec2-instance": "i-2"}}), 403),
+        ("PATCH nodes/a", json!({"description": "mine"}), 200),
+    ];
+    expect(&fixture, &token, cases).await;
+}

@@ -74,4 +74,13 @@ export const cluster: Hints = {
     hint: "These steps run after each change, and are repeated until they succeed. $RSCALER_MEMBERS lists all hosts in service.",
   },
   ...stepsAt("balancers"),
+  "balancers.target_group": {
+    label: "AWS target group",
+    hint: "In place of a step: the ARN of a target group for the cluster's EC2 hosts.",
+    isFor: unless("action", "script"),
+  },
+  "balancers.ec2_profile": {
+    hint: "For hosts that rscaler has not launched. If empty, the profile that the cluster follows.",
+    isFor: given("target_group"),
+  },
 };

@@ -55,6 +55,8 @@ export const STEPS: Hints = {
   },
   "steps.secret": { label: "That output is secret", hint: "It is never shown.", isRare: true },
   "steps.evidence": { hint: "Only in a trigger.", isRare: true, isFor: ({ evidence }) => evidence === true },
+  "steps.target_group": { hint: "Only among the load balancers of a cluster.", isRare: true, isFor: () => false },
+  "steps.ec2_profile": { hint: "Only with a target group.", isRare: true, isFor: () => false },
   "steps.hosts": {
     label: "Rolls back",
     hint: "Only for a job that goes host by host.",

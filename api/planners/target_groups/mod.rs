@@ -1,0 +1,107 @@
+//! Compares the hosts that should serve with what the load balancers and Auto Scaling groups of AWS report.
+//!
+//! A host has joined or left only when a read says so; an accepted call proves nothing. An instance of an Auto Scaling group leaves
+//! through standby, because the group may terminate an instance that is only deregistered.
+//!
+//! - `input`: what AWS reports. `target_state`: when a target has joined or left.
+//! - `hosts`: the calls for one host. `limits`: the size limits that a group needs for these calls.
+
+mod hosts;
+mod input;
+mod limits;
+#[cfg(test)]
+mod target_groups_test;
+mod target_state;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rscaler_command::Attachment;
+use rscaler_model::target_groups::Withdrawals;
+use rscaler_model::{Name, Registration};
+
+pub use self::input::{Group, Instance, Lifecycle, Listing, Observed, ReadError};
+pub use self::target_state::{TargetState, called};
+pub use rscaler_decide::observed_targets::{Host, Membership, Source, Want};
+
+/// A request to AWS. A port of `None` is the target group's own.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Call {
+    Register(Registration, Option<u16>),
+    Deregister(Registration, Option<u16>),
+    /// Unless the call `decrements` the desired capacity, the group launches a replacement.
+    EnterStandby {
+        group: String,
+        instance: String,
+        decrements: bool,
+    },
+    ExitStandby {
+        group: String,
+        instance: String,
+    },
+    SetMinimum {
+        group: String,
+        size: u32,
+    },
+    SetMaximum {
+        group: String,
+        size: u32,
+    },
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct HostPlan {
+    /// In order. A call that fails does not stop the others.
+    pub calls: Vec<Call>,
+    /// What holds once the calls have succeeded.
+    pub attachment: Attachment,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Plan {
+    /// Must be stored before any call is made.
+    pub withdrawals: Withdrawals,
+    /// Further registrations of machines. They are stored with the withdrawals, so that a removal finds them.
+    pub registrations: BTreeMap<Name, Vec<Registration>>,
+    /// Only the hosts that need a call or have another attachment.
+    pub hosts: BTreeMap<Name, HostPlan>,
+    /// The calls that restore the size limits of groups.
+    pub restorations: Vec<Call>,
+}
+
+/// Plans one round for all hosts of an EC2 profile.
+pub fn plan(hosts: &[Host], withdrawals: &Withdrawals, observed: &Observed) -> Plan {
+    let mut plan = Plan { withdrawals: withdrawals.clone(), ..Plan::default() };
+    // The instance of a deleted host stays out: a person may have cordoned the host in order to retire it.
+    let known: BTreeSet<&String> = hosts.iter().map(|host| &host.instance).collect();
+    plan.withdrawals.instances.retain(|instance, _| known.contains(instance));
+    limits::forget_overridden(&mut plan.withdrawals, observed);
+
+    let mut planner = hosts::Planner::new(hosts, observed, &mut plan.withdrawals);
+    for host in hosts {
+        let Some(instance) = observed.instances.get(&host.instance) else { continue };
+        if let Some(registrations) = registrations_to_store(host, instance) {
+            if plan.registrations.len() == Withdrawals::MACHINES_MAX {
+                continue;
+            }
+            plan.registrations.insert(host.name.clone(), registrations);
+        }
+        let planned = planner.plan(host, instance);
+        if !planned.calls.is_empty() || planned.attachment != host.attachment {
+            plan.hosts.insert(host.name.clone(), planned);
+        }
+    }
+    plan.restorations = limits::restore(hosts, observed, &mut plan.withdrawals);
+    plan
+}
+
+/// All registrations of a machine, if the machine's row lacks one of them.
+fn registrations_to_store(host: &Host, instance: &Instance) -> Option<Vec<Registration>> {
+    if !host.is_machine {
+        return None;
+    }
+    let mut all: BTreeSet<Registration> =
+        host.memberships.iter().filter_map(Membership::registration).collect();
+    let stored = all.len();
+    all.extend(instance.listings.iter().map(|listing| listing.registration.clone()));
+    (all.len() > stored).then(|| all.into_iter().collect())
+}

@@ -1,0 +1,254 @@
+#![allow(clippy::unwrap_used)]
+
+use rscaler_command::Attachment::{Attached, Changing, Detached, Withheld};
+use rscaler_model::Balancer;
+use rscaler_model::target_groups::{MovedLimit, Withdrawal};
+
+use super::Lifecycle::{EnteringStandby, InService, Inactive, Pending, Standby, Unknown};
+use super::TargetState::{Absent, Deleted, Draining, Healthy};
+use super::Want::{Cordoned, Drained, Serving, Unchanged, Unhealthy};
+use super::*;
+
+#[derive(Default)]
+struct Case {
+    hosts: Vec<Host>,
+    withdrawals: Withdrawals,
+    observed: Observed,
+}
+
+impl Case {
+    fn with_group(min: u32, desired: u32, max: u32) -> Case {
+        let mut case = Case::default();
+        case.observed.groups.insert("asg".to_string(), Some(Group { min, desired, max }));
+        case
+    }
+
+    fn add(&mut self, id: &str, want: Want, attachment: Attachment, state: TargetState) -> &mut Instance {
+        let balancer = Balancer::TargetGroup("web".to_string());
+        let memberships =
+            vec![Membership { balancer: balancer.clone(), target: None, source: Source::Cluster }];
+        let name = Name::new(id).unwrap();
+        self.hosts.push(Host {
+            name,
+            instance: id.to_string(),
+            is_machine: false,
+            want,
+            attachment,
+            memberships,
+        });
+        let ports = if state == Absent { BTreeMap::new() } else { [(Some(81), state)].into() };
+        let registration = Registration { balancer, target: id.to_string() };
+        let instance = self.observed.instances.entry(id.to_string()).or_default();
+        instance.group = self.observed.groups.keys().next().cloned();
+        instance.listings = vec![Listing { registration, source: Source::Cluster, ports }];
+        instance
+    }
+
+    fn own_standby(&mut self, id: &str) {
+        let withdrawal = Withdrawal { standby_in: Some("asg".to_string()), ..Withdrawal::default() };
+        self.withdrawals.instances.insert(id.to_string(), withdrawal);
+    }
+
+    fn plan(&self) -> Plan {
+        plan(&self.hosts, &self.withdrawals, &self.observed)
+    }
+
+    fn calls(&self) -> String {
+        let plan = self.plan();
+        let calls = plan.hosts.values().flat_map(|it| &it.calls).chain(&plan.restorations);
+        calls.map(in_words).collect::<Vec<_>>().join(", ")
+    }
+
+    /// That of the first host.
+    fn attachment(&self) -> Attachment {
+        let host = &self.hosts[0];
+        self.plan().hosts.get(&host.name).map_or(&host.attachment, |it| &it.attachment).clone()
+    }
+}
+
+fn in_words(call: &Call) -> String {
+    match call {
+        Call::Register(_, None) => "register".to_string(),
+        Call::Register(_, Some(port)) => format!("register {port}"),
+        Call::Deregister(..) => "deregister".to_string(),
+        Call::EnterStandby { decrements: true, .. } => "standby".to_string(),
+        Call::EnterStandby { .. } => "replace".to_string(),
+        Call::ExitStandby { .. } => "exit".to_string(),
+        Call::SetMinimum { size, .. } => format!("min {size}"),
+        Call::SetMaximum { size, .. } => format!("max {size}"),
+    }
+}
+
+fn undecided() -> TargetState {
+    TargetState::Undecided("initial".to_string())
+}
+
+fn failing() -> TargetState {
+    TargetState::Failing { why: "timeout".to_string(), is_out: false }
+}
+
+#[test]
+fn a_target_has_joined_or_left_when_aws_says_so() {
+    let stopped = TargetState::Out("stopped".to_string());
+    let missing = Changing(Some("target group web does not exist".to_string()));
+    for (name, want, before, state, calls, after) in [
+        ("idle", Serving, Attached, Healthy, "", Attached),
+        ("deregistered by hand", Serving, Attached, Absent, "register", Changing(None)),
+        ("still draining", Serving, Attached, Draining, "register 81", Changing(None)),
+        ("first checks", Serving, Changing(None), undecided(), "", Changing(None)),
+        ("returns broken", Serving, Changing(None), failing(), "", Changing(None)),
+        ("joined", Serving, Changing(None), Healthy, "", Attached),
+        ("fails later", Serving, Attached, failing(), "", Attached),
+        ("no such group", Serving, Attached, Deleted, "", missing),
+        ("leaves", Drained, Attached, Healthy, "deregister", Changing(None)),
+        ("drains", Drained, Changing(None), Draining, "", Changing(None)),
+        ("unavailable", Drained, Changing(None), undecided(), "deregister", Changing(None)),
+        ("left", Drained, Changing(None), Absent, "", Detached),
+        ("registered by hand", Cordoned, Detached, Healthy, "deregister", Changing(None)),
+        ("stopped", Cordoned, Attached, stopped.clone(), "deregister", Detached),
+        ("still stopped", Cordoned, Detached, stopped, "", Detached),
+        ("on trial", Unchanged, Attached, Absent, "", Attached),
+    ] {
+        let mut case = Case::default();
+        case.add("a", want, before, state);
+        assert_eq!(case.calls(), calls, "{name}");
+        assert_eq!(case.attachment(), after, "{name}");
+    }
+}
+
+#[test]
+fn an_instance_of_a_group_leaves_and_returns_through_standby() {
+    for (name, want, lifecycle, state, calls, after) in [
+        ("leaves", Drained, InService, Healthy, "standby", Changing(None)),
+        ("other groups drain", Drained, EnteringStandby, Absent, "", Changing(None)),
+        ("not the group's own", Drained, Standby, Healthy, "deregister", Changing(None)),
+        ("left", Drained, Standby, Absent, "", Detached),
+        ("too early to leave", Drained, Pending, Absent, "", Changing(None)),
+        ("group not read", Cordoned, Unknown, Healthy, "", Changing(None)),
+        ("AWS finds it broken", Unhealthy, InService, failing(), "", Withheld(None)),
+        ("too early to return", Serving, EnteringStandby, Draining, "", Changing(None)),
+        ("returns", Serving, Standby, Absent, "exit", Changing(None)),
+        ("launching", Serving, Pending, Absent, "", Changing(None)),
+        ("terminating", Serving, Inactive, Draining, "", Withheld(None)),
+    ] {
+        let mut case = Case::with_group(1, 2, 3);
+        case.add("a", want, Changing(None), state).lifecycle = lifecycle;
+        case.own_standby("a");
+        assert_eq!(case.calls(), calls, "{name}");
+        assert_eq!(case.attachment(), after, "{name}");
+    }
+}
+
+#[test]
+fn a_persons_standby_stays_and_only_a_cordon_takes_the_last_healthy_target() {
+    for (want, calls) in [(Drained, ""), (Unhealthy, ""), (Cordoned, "standby")] {
+        let mut case = Case::with_group(0, 1, 3);
+        case.add("a", Serving, Attached, Absent).lifecycle = Standby;
+        case.add("b", want, Attached, Healthy);
+        assert_eq!(case.calls(), calls, "{want:?}");
+        assert!(matches!(case.attachment(), Withheld(Some(_))));
+    }
+}
+
+#[test]
+fn limits_move_as_far_as_the_calls_need() {
+    for (want, lifecycle, calls) in [
+        (Cordoned, InService, "min 1, standby, min 0, standby"),
+        (Unhealthy, InService, "replace, replace"),
+        (Serving, Standby, "max 3, exit, max 4, exit"),
+    ] {
+        let mut case = Case::with_group(2, 2, 2);
+        for id in ["a", "b"] {
+            case.add(id, want, Attached, Absent).lifecycle = lifecycle;
+            case.own_standby(id);
+        }
+        assert_eq!(case.calls(), calls);
+        case.withdrawals = case.plan().withdrawals;
+        assert_eq!(case.calls(), calls, "the next leader makes the calls that were only stored");
+        assert_eq!(case.plan().withdrawals, case.withdrawals);
+    }
+}
+
+#[test]
+fn unhealthy_replacements_are_not_replaced_for_ever() {
+    let mut case = Case::with_group(1, 1, 1);
+    case.add("a", Unhealthy, Detached, Absent).lifecycle = Standby;
+    case.own_standby("a");
+    case.add("b", Unhealthy, Attached, Healthy);
+    assert_eq!(case.calls(), "min 0, standby");
+}
+
+#[test]
+fn a_minimum_is_restored_unless_a_person_has_set_another() {
+    for (name, min, desired, is_out, calls, is_remembered) in [
+        ("still out", 2, 2, true, "", true),
+        ("one of two is back", 2, 3, true, "min 3", true),
+        ("its host is deleted", 2, 2, false, "min 4", true),
+        ("restored", 4, 4, false, "", false),
+        ("lowered by a person", 1, 4, false, "", false),
+        ("raised by a person", 5, 5, true, "", false),
+    ] {
+        let mut case = Case::with_group(min, desired, 9);
+        case.withdrawals.minimums.insert("asg".to_string(), MovedLimit { original: 4, furthest: 2 });
+        case.own_standby("a");
+        if is_out {
+            case.add("a", Cordoned, Detached, Absent).lifecycle = Standby;
+        }
+        assert_eq!(case.calls(), calls, "{name}");
+        assert_eq!(case.plan().withdrawals.minimums.contains_key("asg"), is_remembered, "{name}");
+    }
+}
+
+#[test]
+fn a_maximum_is_restored_once_the_returning_host_serves() {
+    for (attachment, state, calls) in [(Changing(None), undecided(), ""), (Attached, Healthy, "max 2")] {
+        let mut case = Case::with_group(2, 3, 3);
+        case.withdrawals.maximums.insert("asg".to_string(), MovedLimit { original: 2, furthest: 3 });
+        case.own_standby("a");
+        case.add("a", Serving, attachment, state);
+        assert_eq!(case.calls(), calls);
+    }
+}
+
+#[test]
+fn a_host_returns_with_its_ports() {
+    let mut leaving = Case::default();
+    leaving.add("a", Cordoned, Attached, Healthy).listings[0].ports.insert(Some(82), Healthy);
+    let mut returning = Case { withdrawals: leaving.plan().withdrawals, ..Case::default() };
+    returning.add("a", Serving, Detached, Absent);
+    assert_eq!(returning.calls(), "register 81, register 82");
+}
+
+#[test]
+fn a_group_that_no_document_names_may_be_emptied_or_deleted() {
+    for (before, state) in [(Attached, Absent), (Detached, Deleted)] {
+        let mut case = Case::default();
+        case.add("a", Serving, before, state).listings[0].source = Source::Former;
+        assert_eq!(case.calls(), "");
+        assert_eq!(case.attachment(), Attached);
+    }
+}
+
+#[test]
+fn a_failed_read_confirms_nothing() {
+    let failed = Changing(Some("why".to_string()));
+    for (want, is_transient, after) in
+        [(Serving, true, Attached), (Serving, false, failed.clone()), (Drained, true, failed)]
+    {
+        let mut case = Case::default();
+        let instance = case.add("a", want, Attached, Healthy);
+        instance.listings.clear();
+        instance.error = Some(ReadError { why: "why".to_string(), is_transient });
+        assert_eq!(case.attachment(), after, "{want:?}");
+    }
+}
+
+#[test]
+fn a_machine_stores_a_new_target_group_once() {
+    let mut case = Case::default();
+    case.add("a", Serving, Attached, Healthy);
+    case.hosts[0].is_machine = true;
+    assert_eq!(case.plan().registrations.len(), 1);
+    case.hosts[0].memberships[0].target = Some("a".to_string());
+    assert_eq!(case.plan(), Plan::default());
+}

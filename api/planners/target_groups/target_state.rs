@@ -1,0 +1,79 @@
+//! When a target has joined or left. Launches and removals wait by the same rules as cordons and drains.
+
+use rscaler_model::Balancer;
+
+/// What a load balancer says about a target. The texts are its reasons.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum TargetState {
+    /// It gets requests.
+    Healthy,
+    /// It fails its health checks. A classic load balancer has then taken it out; the others may still send it requests.
+    Failing {
+        why: String,
+        is_out: bool,
+    },
+    Draining,
+    /// It is not registered.
+    Absent,
+    /// The load balancer does not exist.
+    Deleted,
+    /// It gets no requests now, for example because it is stopped.
+    Out(String),
+    /// It will get none unless somebody changes the load balancer.
+    Unusable(String),
+    /// Its first checks are running, or the load balancer can't tell.
+    Undecided(String),
+}
+
+impl TargetState {
+    /// `None` if the target gets requests.
+    ///
+    /// # Errors
+    /// Why it never will.
+    pub fn why_not_joined(&self, balancer: &Balancer) -> Result<Option<String>, String> {
+        let why = match self {
+            TargetState::Healthy => return Ok(None),
+            TargetState::Deleted => return Err(format!("{} does not exist", called(balancer))),
+            TargetState::Unusable(why) => {
+                return Err(format!(
+                    "{} will send it no requests: {why}. A load balancer must use the group, and have the \
+                     zones of all `subnets` enabled",
+                    called(balancer)
+                ));
+            }
+            TargetState::Absent => "the instance is not registered yet",
+            TargetState::Draining => "it is still draining",
+            TargetState::Failing { why, .. } | TargetState::Out(why) | TargetState::Undecided(why) => why,
+        };
+        Ok(Some(format!("{}: {why}", called(balancer))))
+    }
+
+    /// `None` if the target has no requests any more. A read may not show the deregistration yet, so it is not enough that the
+    /// target is not draining.
+    pub fn why_not_left(&self, balancer: &Balancer) -> Option<String> {
+        let balancer = called(balancer);
+        match self {
+            TargetState::Absent
+            | TargetState::Deleted
+            | TargetState::Unusable(_)
+            | TargetState::Out(_)
+            | TargetState::Failing { is_out: true, .. } => None,
+            TargetState::Draining => Some(format!("{balancer} waits until connections end")),
+            TargetState::Healthy | TargetState::Failing { .. } => Some(format!("{balancer} still lists it")),
+            TargetState::Undecided(why) => Some(format!("{balancer} has not let it go yet: {why}")),
+        }
+    }
+
+    pub(super) fn is_registered(&self) -> bool {
+        !matches!(self, TargetState::Absent | TargetState::Deleted | TargetState::Draining)
+    }
+}
+
+/// What messages call a load balancer.
+pub fn called(balancer: &Balancer) -> String {
+    match balancer {
+        Balancer::Classic(name) => format!("load balancer {name}"),
+        // An ARN is `arn:...:targetgroup/NAME/ID`.
+        Balancer::TargetGroup(arn) => format!("target group {}", arn.split('/').nth(1).unwrap_or(arn)),
+    }
+}

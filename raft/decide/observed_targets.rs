@@ -1,0 +1,70 @@
+//! A host as the planner of AWS's target groups sees it. `rscaler-state` fills these types. They are not stored.
+#![allow(missing_docs, reason = "most comments would only repeat a field's name")]
+
+use rscaler_command::Attachment;
+use rscaler_model::{Balancer, Name, Registration};
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Host {
+    pub name: Name,
+    pub instance: String,
+    /// Whether rscaler has launched it. Then it is in no Auto Scaling group.
+    pub is_machine: bool,
+    pub want: Want,
+    /// The result of the last round.
+    pub attachment: Attachment,
+    pub memberships: Vec<Membership>,
+}
+
+impl Host {
+    /// Whether the last round has found it where it should be.
+    pub fn is_settled(&self) -> bool {
+        match self.want {
+            Want::Unchanged => true,
+            Want::Serving => self.attachment == Attachment::Attached,
+            Want::Cordoned | Want::Drained | Want::Unhealthy => self.attachment == Attachment::Detached,
+        }
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Want {
+    Serving,
+    /// A person has ordered it out, so it leaves even if no other host serves.
+    Cordoned,
+    /// It is out for a job or a release.
+    Drained,
+    Unhealthy,
+    /// rscaler neither adds it nor takes it out.
+    Unchanged,
+}
+
+impl Want {
+    pub fn is_out(self) -> bool {
+        matches!(self, Want::Cordoned | Want::Drained | Want::Unhealthy)
+    }
+}
+
+/// A load balancer that a host belongs to.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Membership {
+    pub balancer: Balancer,
+    /// The instance id or the address under which it is registered, if that is stored.
+    pub target: Option<String>,
+    pub source: Source,
+}
+
+impl Membership {
+    pub fn registration(&self) -> Option<Registration> {
+        Some(Registration { balancer: self.balancer.clone(), target: self.target.clone()? })
+    }
+}
+
+/// Which document names a load balancer.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Source {
+    Cluster,
+    Profile,
+    /// None does any more, so people may empty or delete the load balancer.
+    Former,
+}

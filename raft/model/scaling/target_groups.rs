@@ -1,0 +1,99 @@
+//! The AWS target groups among a cluster's balancers, and the changes at AWS that rscaler has yet to undo.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use crate::{KIB, Machine, Name, Registration, ValidationErrors, stored};
+
+/// The most target groups of a cluster.
+const GROUPS_MAX: usize = 16;
+
+/// An entry of a cluster's `balancers` that names a target group.
+#[stored(fields = 3)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct TargetGroup {
+    /// Identifies the target group.
+    pub arn: String,
+    /// The profile with the credentials for hosts that rscaler has not launched. `None` for the cluster's own.
+    pub ec2_profile: Option<Name>,
+    /// The entry's index in the document, which has steps and target groups in one list.
+    pub position: u32,
+}
+
+/// Turns a pointer into a list of steps into one into `balancers`, in which target groups may precede the step.
+pub fn pointer_in_balancers(groups: &[TargetGroup], pointer: &str) -> String {
+    let index = pointer.strip_prefix("/steps/").and_then(|rest| rest.split('/').next()?.parse::<u32>().ok());
+    let Some(index) = index else { return pointer.replacen("/steps", "/balancers", 1) };
+    let position = groups.iter().fold(index, |at, group| at + u32::from(group.position <= at));
+    pointer.replacen(&format!("/steps/{index}"), &format!("/balancers/{position}"), 1)
+}
+
+pub(crate) fn check(groups: &[TargetGroup], errors: &mut ValidationErrors) {
+    errors.require(groups.len() <= GROUPS_MAX, "/balancers", "at most 16 target groups");
+    let mut seen = BTreeSet::new();
+    for group in groups.iter().take(GROUPS_MAX) {
+        let pointer = format!("/balancers/{}/target_group", group.position);
+        errors.require(
+            is_target_group_arn(&group.arn),
+            &pointer,
+            "give an ARN, such as `arn:aws:elasticloadbalancing:REGION:ACCOUNT:targetgroup/NAME/ID`",
+        );
+        errors.require(seen.insert(&group.arn), &pointer, "an earlier entry names this target group");
+        errors.require(
+            group.ec2_profile == groups[0].ec2_profile,
+            &format!("/balancers/{}/ec2_profile", group.position),
+            "all target groups of a cluster need the same `ec2_profile`",
+        );
+    }
+}
+
+fn is_target_group_arn(text: &str) -> bool {
+    let parts: Vec<&str> = text.split(':').collect();
+    let ["arn", _, "elasticloadbalancing", _, _, resource] = parts[..] else { return false };
+    // The ARN goes into the IAM policy, in which `*` and `?` are wildcards.
+    let is_plain = text.chars().all(|it| it.is_ascii_alphanumeric() || ":/-_".contains(it));
+    is_plain && resource.starts_with("targetgroup/") && text.len() <= Machine::TEXT_BYTES_MAX
+}
+
+/// What rscaler has changed through one EC2 profile to take hosts out of service. Each change is stored before AWS is called, so
+/// that any later leader can undo it.
+#[stored(fields = 4)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Withdrawals {
+    /// How often this row has changed. A write that is based on an earlier revision is refused.
+    pub revision: u64,
+    /// By the id of the instance.
+    pub instances: BTreeMap<String, Withdrawal>,
+    /// The lowered minimum sizes, by the name of the Auto Scaling group.
+    pub minimums: BTreeMap<String, MovedLimit>,
+    /// The raised maximum sizes, by the name of the Auto Scaling group.
+    pub maximums: BTreeMap<String, MovedLimit>,
+}
+
+impl Withdrawals {
+    /// The largest encoded command that stores this row.
+    pub const BYTES_MAX: usize = 512 * KIB;
+    /// The most machines whose registrations that command stores.
+    pub const MACHINES_MAX: usize = 50;
+}
+
+/// How one instance was taken out of service.
+#[stored(fields = 2)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Withdrawal {
+    /// The Auto Scaling group in which rscaler has put it in standby.
+    pub standby_in: Option<String>,
+    /// Where it was registered, with the ports. `None` is the target group's own port.
+    pub targets: BTreeSet<(Registration, Option<u16>)>,
+}
+
+/// A size limit of an Auto Scaling group. If the limit is not between these values, somebody else has changed it since.
+#[stored(fields = 2)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct MovedLimit {
+    /// The value to restore.
+    pub original: u32,
+    /// The most distant value that rscaler has asked for.
+    pub furthest: u32,
+}

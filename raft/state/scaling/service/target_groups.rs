@@ -1,0 +1,230 @@
+//! Which hosts belong to which load balancers of AWS: the input of `rscaler_planners::target_groups`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rscaler_command::Attachment;
+use rscaler_decide::observed_targets::{Host, Membership, Source, Want};
+use rscaler_model::target_groups::{Withdrawal, Withdrawals};
+use rscaler_model::{Balancer, Cluster, FollowedTag, Kind, MachineSource, Name, Registration};
+
+use super::Absence;
+use crate::State;
+use crate::scaling::machine_facts::balancers;
+use crate::scaling::ownership::awaits_provider;
+
+/// The hosts that have load balancers at AWS, by EC2 profile. A profile without hosts is listed while it has a change to undo.
+pub fn hosts_by_profile(state: &State) -> BTreeMap<Name, Vec<Host>> {
+    let mut all = BTreeMap::<Name, Vec<Host>>::new();
+    for (profile, _) in state.objects_of(Kind::Ec2Profile) {
+        if has_changes_to_undo(state, profile) {
+            all.insert(profile.clone(), Vec::new());
+        }
+    }
+    for (cluster, _) in state.objects_of(Kind::Cluster) {
+        let nodes: Vec<&Name> = state.nodes_of(cluster).filter(|node| is_compared(state, node)).collect();
+        if nodes.is_empty() {
+            continue;
+        }
+        for (node, want) in wants(state, cluster, nodes) {
+            let Some(profile) = profile_of_host(state, node) else { continue };
+            let Some(instance) = instance_of(state, node) else { continue };
+            all.entry(profile).or_default().push(Host {
+                name: node.clone(),
+                instance: instance.to_string(),
+                is_machine: state.machine(node).is_some(),
+                want,
+                attachment: state.attachment(node).clone(),
+                memberships: memberships(state, cluster, node, instance),
+            });
+        }
+    }
+    all
+}
+
+/// What rscaler has yet to undo through a profile.
+pub fn withdrawals(state: &State, profile: &Name) -> Withdrawals {
+    state.scaling.withdrawals.get(profile).map(|row| Withdrawals::clone(row)).unwrap_or_default()
+}
+
+/// Whether rscaler still needs a profile to bring back an instance, or to restore a size limit.
+pub fn has_changes_to_undo(state: &State, profile: &Name) -> bool {
+    let row = state.scaling.withdrawals.get(profile);
+    row.is_some_and(|it| !(it.instances.is_empty() && it.minimums.is_empty() && it.maximums.is_empty()))
+}
+
+/// How rscaler has taken a host out of its cluster's target groups, and through which profile.
+pub fn withdrawal_of<'a>(state: &'a State, node: &Name) -> Option<(&'a Name, &'a Withdrawal)> {
+    let mut rows =
+        state.scaling.withdrawals.iter().filter(|(profile, _)| state.ec2_profile(profile).is_some());
+    rows.find_map(|(profile, row)| Some((profile, row.instances.get(instance_of(state, node)?)?)))
+}
+
+/// The ARNs of the target groups among a cluster's `balancers`.
+pub fn arns_of(state: &State, cluster: &Name) -> Vec<String> {
+    state.own_service_of(cluster).target_groups.iter().map(|group| group.arn.clone()).collect()
+}
+
+/// All profiles whose credentials the target groups of a cluster may be changed with.
+pub fn profiles_of(state: &State, name: &Name, cluster: &Cluster) -> BTreeSet<Name> {
+    let mut profiles = BTreeSet::from_iter(named_profile(cluster).cloned());
+    profiles.extend(deploy_profile(state, name));
+    for (_, machine) in state.machines_of(name) {
+        if let MachineSource::Ec2(profile) = &machine.source {
+            profiles.insert(profile.clone());
+        }
+    }
+    profiles
+}
+
+/// The profile that a cluster's own document names for its target groups.
+pub fn named_profile(cluster: &Cluster) -> Option<&Name> {
+    let of_entry = cluster.target_groups.first().and_then(|group| group.ec2_profile.as_ref());
+    of_entry.or(cluster.follow.as_ref().map(|tag| &tag.ec2_profile))
+}
+
+/// The id of a host's EC2 instance.
+pub fn instance_of<'a>(state: &'a State, node: &Name) -> Option<&'a str> {
+    match state.machine(node) {
+        Some(machine) if matches!(machine.source, MachineSource::Ec2(_)) => machine.instance.as_deref(),
+        Some(_) => None,
+        None => state.object(Kind::Node, node)?.meta.labels.get(FollowedTag::INSTANCE).map(String::as_str),
+    }
+}
+
+/// The first host of a cluster whose load balancers are not as they should be, with the reason.
+pub fn failure(state: &State, cluster: &Name) -> Option<(Name, String)> {
+    for node in state.nodes_of(cluster) {
+        if has_target_groups(state, node) && profile_of_host(state, node).is_none() {
+            return Some((
+                node.clone(),
+                "the `target_group` of its cluster needs an `ec2_profile`".to_string(),
+            ));
+        }
+        if let Attachment::Changing(Some(why)) | Attachment::Withheld(Some(why)) = state.attachment(node)
+            && is_compared(state, node)
+        {
+            return Some((node.clone(), why.clone()));
+        }
+    }
+    None
+}
+
+/// Whether a host is an instance, and its cluster names target groups.
+pub(crate) fn has_target_groups(state: &State, node: &Name) -> bool {
+    state.node(node).is_some_and(|it| !state.own_service_of(&it.cluster).target_groups.is_empty())
+        && instance_of(state, node).is_some()
+}
+
+/// Whether a host has to leave its target groups before it catches up with a release. An Auto Scaling group registers its new
+/// instances by itself. If no other host could serve, the host gets its release while it serves.
+pub(crate) fn must_leave_first(state: &State, cluster: &Name, node: &Name) -> bool {
+    has_target_groups(state, node)
+        && *state.attachment(node) != Attachment::Detached
+        && state.nodes_of(cluster).any(|other| serves(state, other))
+}
+
+/// The runs that launch and remove a machine change its load balancers themselves.
+pub(super) fn is_compared(state: &State, node: &Name) -> bool {
+    state.is_set_up(node) && (state.may_drain(node) || withdrawal_of(state, node).is_some())
+}
+
+fn serves(state: &State, node: &Name) -> bool {
+    state.is_in_service(node) && !matches!(state.attachment(node), Attachment::Withheld(_))
+}
+
+fn deploy_profile(state: &State, cluster: &Name) -> Option<Name> {
+    let (_, policy) = state.policy_of(cluster)?;
+    let references = state.spec(Kind::Action, &policy.deploy)?.references();
+    references.into_iter().find_map(|((kind, name), _)| (kind == Kind::Ec2Profile).then_some(name))
+}
+
+fn profile_of_host(state: &State, node: &Name) -> Option<Name> {
+    if let Some(MachineSource::Ec2(profile)) = state.machine(node).map(|machine| &machine.source) {
+        return Some(profile.clone());
+    }
+    if let Some((profile, _)) = withdrawal_of(state, node) {
+        return Some(profile.clone());
+    }
+    let cluster = &state.node(node)?.cluster;
+    named_profile(state.spec(Kind::Cluster, cluster)?.get()?)
+        .cloned()
+        .or_else(|| deploy_profile(state, cluster))
+}
+
+pub(super) fn wants<'a>(state: &State, cluster: &Name, nodes: Vec<&'a Name>) -> BTreeMap<&'a Name, Want> {
+    if awaits_provider(state, cluster) {
+        return nodes.into_iter().map(|node| (node, Want::Unchanged)).collect();
+    }
+    let members = state.members_of(cluster);
+    let mut wants = BTreeMap::new();
+    let mut outdated = Vec::new();
+    for node in nodes {
+        if members.contains(node) {
+            wants.insert(node, Want::Serving);
+            continue;
+        }
+        let absences = state.absences(node);
+        let want = want_of_absent(state, node, &absences);
+        let lacks_only_release =
+            absences.iter().all(|it| matches!(it, Absence::Outdated(_) | Absence::Untried));
+        if want == Want::Drained && lacks_only_release && state.machine(node).is_none() {
+            outdated.push(node);
+        }
+        wants.insert(node, want);
+    }
+    // A group's new instances serve already, so no more of them leave for their release than there are hosts to take over.
+    outdated.sort_by_key(|node| *state.attachment(node) == Attachment::Attached);
+    let serving = members.iter().filter(|node| serves(state, node)).count();
+    for node in outdated.into_iter().skip(serving) {
+        wants.insert(node, Want::Unchanged);
+    }
+    wants
+}
+
+fn want_of_absent(state: &State, node: &Name, absences: &[Absence<'_>]) -> Want {
+    // Its cluster has lost the target group, and the host only waits to be brought back.
+    if !state.may_drain(node) {
+        return Want::Unchanged;
+    }
+    if state.cordon(node).is_some() {
+        return Want::Cordoned;
+    }
+    // A load balancer goes on checking a target that it has rejected, and finds a new one healthy itself.
+    if absences.iter().all(|it| matches!(it, Absence::Failed | Absence::Untried)) {
+        let is_returning = state.machine(node).is_some() && *state.attachment(node) != Attachment::Attached;
+        return if is_returning { Want::Serving } else { Want::Unchanged };
+    }
+    let is_for_health =
+        absences.iter().all(|it| matches!(it, Absence::Unhealthy | Absence::Silent | Absence::Failed));
+    if is_for_health { Want::Unhealthy } else { Want::Drained }
+}
+
+fn memberships(state: &State, cluster: &Name, node: &Name, instance: &str) -> Vec<Membership> {
+    let profile = state.machine(node).and_then(|machine| state.profile_of(machine));
+    let of_profile: Vec<Balancer> = profile.into_iter().flat_map(balancers).collect();
+    let mut stored = match state.machine_facts(node).and_then(|facts| facts.registered.clone()) {
+        Some(registered) => registered,
+        // Releases that stored no registrations knew only targets that are instances.
+        None => of_profile
+            .iter()
+            .map(|it| Registration { balancer: it.clone(), target: instance.to_string() })
+            .collect(),
+    };
+    if let Some((_, withdrawal)) = withdrawal_of(state, node) {
+        stored.extend(withdrawal.targets.iter().map(|(registration, _)| registration.clone()));
+    }
+    let mut all = BTreeMap::new();
+    for Registration { balancer, target } in stored {
+        let source = if of_profile.contains(&balancer) { Source::Profile } else { Source::Former };
+        all.insert(balancer.clone(), Membership { balancer, target: Some(target), source });
+    }
+    for balancer in arns_of(state, cluster).into_iter().map(Balancer::TargetGroup) {
+        let target = all.remove(&balancer).and_then(|it| it.target);
+        all.insert(balancer.clone(), Membership { balancer, target, source: Source::Cluster });
+    }
+    all.into_values().collect()
+}
+
+#[cfg(test)]
+#[path = "target_groups_test.rs"]
+mod tests;

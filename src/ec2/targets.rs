@@ -1,0 +1,217 @@
+//! Reads what [`rscaler_planners::target_groups`] needs. A failed read affects only the hosts that depend on it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use aws_sdk_ec2::types::InstanceStateName;
+use futures::future::join_all;
+use rscaler_cloud::ProviderError;
+use rscaler_model::target_groups::Withdrawals;
+use rscaler_model::{Balancer, Registration};
+use rscaler_planners::target_groups::{
+    Host, Instance, Lifecycle, Listing, Membership, Observed, ReadError, Source, TargetState,
+};
+
+use super::auto_scaling::{GROUP_TAG, lifecycle, sizes};
+use super::balancers::TargetKind;
+use super::reads::IDS_MAX;
+use super::{Ec2, tag};
+
+/// What EC2 says about instances, by their ids.
+type Described = BTreeMap<String, aws_sdk_ec2::types::Instance>;
+
+/// A host in one load balancer.
+struct Member<'a> {
+    host: &'a Host,
+    membership: &'a Membership,
+}
+
+impl Ec2 {
+    pub(super) async fn observe(&self, hosts: &[Host], withdrawals: &Withdrawals) -> Observed {
+        let mut observed = Observed::default();
+        let described = self.read_instances(hosts, &mut observed).await;
+        let mut of_clusters = BTreeMap::<&String, Vec<Member<'_>>>::new();
+        let mut of_profile = BTreeMap::<&Balancer, Vec<Member<'_>>>::new();
+        for host in hosts {
+            for membership in &host.memberships {
+                let members = match &membership.balancer {
+                    Balancer::TargetGroup(arn)
+                        if membership.source == Source::Cluster || !host.is_machine =>
+                    {
+                        of_clusters.entry(arn).or_default()
+                    }
+                    balancer => of_profile.entry(balancer).or_default(),
+                };
+                members.push(Member { host, membership });
+            }
+        }
+        for (arn, members) in &of_clusters {
+            if let Err(error) = self.read_all_ports(arn, members, &described, &mut observed).await {
+                fail_all(&mut observed, members, &error);
+            }
+        }
+        for (balancer, members) in &of_profile {
+            for members in members.chunks(IDS_MAX) {
+                if let Err(error) = self.read_own_port(balancer, members, &mut observed).await {
+                    fail_all(&mut observed, members, &error);
+                }
+            }
+        }
+        // The groups come last. Otherwise an instance whose termination begins in between would seem deregistered by hand.
+        self.read_groups(withdrawals, &described, &mut observed).await;
+        observed
+    }
+
+    /// Finds the Auto Scaling group of each instance. A machine is read only if its address may be needed.
+    async fn read_instances(&self, hosts: &[Host], observed: &mut Observed) -> Described {
+        let mut asked = Vec::new();
+        let mut reads = Vec::new();
+        for host in hosts {
+            observed.instances.insert(host.instance.clone(), Instance::default());
+            if !host.is_machine || host.memberships.iter().any(|it| it.target.is_none()) {
+                asked.push(host);
+                reads.push(self.known_instance(&host.instance));
+            }
+        }
+        let answers = join_all(reads).await;
+        let mut described = Described::new();
+        let mut untagged = Vec::new();
+        for (host, answer) in asked.into_iter().zip(answers) {
+            let instance = instance_of(observed, host);
+            let found = match answer {
+                Ok(found) => found,
+                Err(error) => {
+                    instance.lifecycle = Lifecycle::Unknown;
+                    instance.error = Some(read_error(&error));
+                    continue;
+                }
+            };
+            if state_of(&found) != Some(&InstanceStateName::Running) {
+                instance.lifecycle = Lifecycle::Inactive;
+            }
+            match tag(&found, GROUP_TAG) {
+                _ if host.is_machine => {}
+                "" => untagged.push(host.instance.clone()),
+                group => instance.group = Some(group.to_string()),
+            }
+            described.insert(host.instance.clone(), found);
+        }
+        for (id, group) in self.groups_of_untagged(&untagged).await {
+            if let Some(instance) = observed.instances.get_mut(&id) {
+                instance.group = Some(group);
+            }
+        }
+        described
+    }
+
+    async fn known_instance(&self, id: &str) -> Result<aws_sdk_ec2::types::Instance, ProviderError> {
+        let found = self.instance(id).await?;
+        found.ok_or_else(|| {
+            ProviderError::Refused(format!("ec2-profile `{}` finds no instance {id}", self.name))
+        })
+    }
+
+    /// Others may have registered these hosts, with any port. Only the list of all targets shows that.
+    async fn read_all_ports(
+        &self,
+        arn: &str,
+        members: &[Member<'_>],
+        described: &Described,
+        observed: &mut Observed,
+    ) -> Result<(), ProviderError> {
+        let kind = self.target_kind(arn).await?;
+        let listed = self.targets_by_port(arn).await?;
+        for Member { host, membership } in members {
+            let address = described.get(&host.instance).and_then(|it| it.private_ip_address.clone());
+            // `kind` is a guess if the credentials may not describe the target group.
+            let is_address_listed =
+                listed.as_ref().zip(address.as_ref()).is_some_and(|(all, it)| all.contains_key(it));
+            let target = match &membership.target {
+                Some(stored) if host.is_machine => Some(stored.clone()),
+                _ if kind == TargetKind::Address || is_address_listed => address,
+                _ => Some(host.instance.clone()),
+            };
+            // A terminated instance has lost its address, and another instance may have it now.
+            let Some(target) = target else { continue };
+            let ports = match &listed {
+                Some(all) => all.get(&target).cloned().unwrap_or_default(),
+                None => [(None, TargetState::Deleted)].into(),
+            };
+            let registration = Registration { balancer: membership.balancer.clone(), target };
+            instance_of(observed, host).listings.push(Listing {
+                registration,
+                source: membership.source,
+                ports,
+            });
+        }
+        Ok(())
+    }
+
+    /// Reads the targets that launches have registered.
+    async fn read_own_port(
+        &self,
+        balancer: &Balancer,
+        members: &[Member<'_>],
+        observed: &mut Observed,
+    ) -> Result<(), ProviderError> {
+        let ids = members.iter().filter_map(|it| it.membership.target.clone()).collect();
+        let states = self.standings(balancer, ids).await?;
+        for Member { host, membership } in members {
+            let Some(registration) = membership.registration() else { continue };
+            let state = match &states {
+                Some(states) => states.get(&registration.target).cloned().unwrap_or(TargetState::Absent),
+                None => self.standing(&registration).await?,
+            };
+            let ports = [(None, state)].into();
+            instance_of(observed, host).listings.push(Listing {
+                registration,
+                source: membership.source,
+                ports,
+            });
+        }
+        Ok(())
+    }
+
+    async fn read_groups(&self, withdrawals: &Withdrawals, described: &Described, observed: &mut Observed) {
+        let mut names: BTreeSet<String> =
+            observed.instances.values().filter_map(|it| it.group.clone()).collect();
+        names.extend(withdrawals.minimums.keys().chain(withdrawals.maximums.keys()).cloned());
+        for name in names {
+            let group = self.auto_scaling_group(&name).await;
+            for (id, instance) in
+                observed.instances.iter_mut().filter(|(_, it)| it.group.as_ref() == Some(&name))
+            {
+                instance.lifecycle = match &group {
+                    Ok(Some(group)) => lifecycle(group, id),
+                    Ok(None) => Lifecycle::Inactive,
+                    Err(error) => {
+                        instance.error = Some(read_error(error));
+                        Lifecycle::Unknown
+                    }
+                };
+                instance.is_stopped =
+                    described.get(id).and_then(state_of) != Some(&InstanceStateName::Running);
+            }
+            if let Ok(group) = group {
+                observed.groups.insert(name, group.as_ref().map(sizes));
+            }
+        }
+    }
+}
+
+fn state_of(instance: &aws_sdk_ec2::types::Instance) -> Option<&InstanceStateName> {
+    instance.state()?.name()
+}
+
+fn instance_of<'a>(observed: &'a mut Observed, host: &Host) -> &'a mut Instance {
+    observed.instances.entry(host.instance.clone()).or_default()
+}
+
+fn fail_all(observed: &mut Observed, members: &[Member<'_>], error: &ProviderError) {
+    for member in members {
+        instance_of(observed, member.host).error = Some(read_error(error));
+    }
+}
+
+fn read_error(error: &ProviderError) -> ReadError {
+    ReadError { why: error.to_string(), is_transient: !matches!(error, ProviderError::Refused(_)) }
+}

@@ -1,0 +1,146 @@
+//! Rounds against a stand-in for an Auto Scaling group. A round remembers nothing, so each is also the first of a new leader.
+#![allow(clippy::unwrap_used)]
+
+use std::sync::Arc;
+
+use rscaler_command::{Change, Expect};
+use rscaler_inventory::testing::{World, name};
+use rscaler_model::target_groups::TargetGroup;
+use rscaler_model::{Cluster, Credential, Ec2Profile, FollowedTag, Node, Spec};
+use rscaler_test_support::ec2::ScalingGroup;
+
+use super::*;
+
+/// The hosts `i-1` and `i-2`, in a group that also has `i-3`.
+struct Site {
+    world: World,
+    group: ScalingGroup,
+}
+
+impl Site {
+    async fn start() -> Site {
+        let world = World::start().await;
+        let group = ScalingGroup::start(&["i-1", "i-2", "i-3"]).await;
+        world.put_secret("aws", r#"{"access_key_id": "test", "secret_access_key": "test"}"#).await;
+        let credentials = Some(Credential::Secret(name("aws")));
+        let profile = Ec2Profile { credentials, ..rscaler_ec2::testing::profile(&group.url) };
+        world.put("aws", Spec::Ec2Profile(Box::new(profile))).await;
+        let entry = TargetGroup {
+            arn: ScalingGroup::TARGET_GROUP.to_string(),
+            ec2_profile: Some(name("aws")),
+            position: 0,
+        };
+        world.put("web", Spec::Cluster(Cluster { target_groups: vec![entry], ..Cluster::default() })).await;
+        let site = Site { world, group };
+        site.submit(Command::Configure(vec![host("i-1"), host("i-2")])).await;
+        site
+    }
+
+    fn providers(&self) -> Providers {
+        let ssh = (Arc::clone(&self.world.targets), self.world.pool.clone());
+        Providers::new(self.world.handle.clone(), "plane".to_string(), ssh, None)
+    }
+
+    async fn submit(&self, command: Command) {
+        self.world.handle.submit(Actor::System, command).await.unwrap();
+    }
+
+    async fn cordon(&self) {
+        self.submit(Command::Cordon { node: name("i-1"), reason: String::new(), length: None }).await;
+    }
+
+    /// Returns the attachment of `i-1`.
+    async fn round(&self) -> Attachment {
+        let handle = &self.world.handle;
+        for (profile, hosts) in hosts_by_profile(handle) {
+            Round { handle, profile, hosts }.compare(&self.providers()).await.unwrap();
+        }
+        handle.read(|state| state.attachment(&name("i-1")).clone())
+    }
+
+    async fn round_after(&self, seconds: u32) -> Attachment {
+        self.group.pass(seconds);
+        self.round().await
+    }
+
+    fn sizes(&self) -> [usize; 3] {
+        let state = self.group.state();
+        [state.min, state.desired, state.max]
+    }
+}
+
+fn host(instance: &str) -> Change {
+    let node = Node {
+        cluster: name("web"),
+        hostname: format!("{instance}.invalid"),
+        port: None,
+        ssh_profile: None,
+        jvms: Vec::new(),
+        peer_labels: BTreeSet::new(),
+    };
+    Change::Put {
+        name: name(instance),
+        spec: Spec::Node(node),
+        labels: [(FollowedTag::INSTANCE.to_string(), instance.to_string())].into(),
+        description: String::new(),
+        expect: Expect::Absent,
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_cordon_leaves_a_group_of_fixed_size_as_it_was_even_if_the_entry_is_removed() {
+    let site = Site::start().await;
+    site.cordon().await;
+    assert_eq!(site.round().await, Attachment::Changing(None));
+    assert_eq!(site.round_after(299).await, Attachment::Changing(None));
+    assert_eq!(site.round_after(1).await, Attachment::Detached);
+
+    site.world.put("web", Spec::Cluster(Cluster::default())).await;
+    site.round_after(3600).await;
+    assert_eq!(site.group.state().lifecycles["i-1"], "Standby");
+    assert_eq!(site.sizes(), [2, 2, 3]);
+
+    site.submit(Command::Uncordon(name("i-1"))).await;
+    site.round().await;
+    assert_eq!(site.round_after(1).await, Attachment::Changing(None));
+    assert_eq!(site.round_after(30).await, Attachment::Attached);
+    site.round().await;
+    assert_eq!(site.sizes(), [3, 3, 3]);
+    assert!(site.group.state().lifecycles.values().all(|it| *it == "InService"));
+    site.round().await;
+    assert!(hosts_by_profile(&site.world.handle).is_empty());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_own_hosts_that_the_group_keeps_are_registered_again() {
+    let site = Site::start().await;
+    site.group.state().targets.clear();
+    site.group.state().lifecycles.insert("i-2".to_string(), "Terminating:Wait");
+    site.round().await;
+    assert_eq!(Vec::from_iter(site.group.state().targets.keys()), ["i-1"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_missing_right_is_named_and_the_instance_is_not_deregistered_instead() {
+    let site = Site::start().await;
+    site.group.state().forbidden.insert("EnterStandby");
+    let findings = site.providers().check(&name("aws")).await.unwrap();
+    let missing = findings.iter().filter(|it| !it.ok && it.what.starts_with("autoscaling:"));
+    assert_eq!(Vec::from_iter(missing.map(|it| &it.what)), ["autoscaling:EnterStandby"]);
+    assert!(
+        site.providers()
+            .policy(&name("aws"))
+            .unwrap()
+            .policy
+            .to_string()
+            .contains("autoscaling:EnterStandby")
+    );
+
+    site.cordon().await;
+    let attachment = site.round().await;
+    assert!(
+        matches!(&attachment, Attachment::Changing(Some(why)) if why.contains("EnterStandby")),
+        "{attachment:?}"
+    );
+    assert_eq!(site.group.state().targets["i-1"].0, "healthy");
+}

@@ -1,0 +1,218 @@
+//! An Auto Scaling group with ELB health checks and one target group. moto has no delays, so this follows the states, limits and
+//! default delays in AWS's documents. It was never compared with AWS itself. Its time passes only when a test says so.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard};
+
+use http_body_util::{BodyExt, Full};
+use hyper::body::{Bytes, Incoming};
+use hyper::server::conn::http1;
+use hyper::service::service_fn;
+use hyper::{Request, Response, StatusCode};
+use hyper_util::rt::TokioIo;
+use tokio::net::TcpListener;
+
+use super::xml::{Answer, Parameters, balancer_refusal, listed, parameters};
+
+const DEREGISTRATION_DELAY_SECS: u32 = 300;
+const HEALTH_CHECK_INTERVAL_SECS: u32 = 30;
+
+/// The API of one group, which is called `web`.
+pub struct ScalingGroup {
+    /// The `endpoint_url` of profiles.
+    pub url: String,
+    state: Arc<Mutex<GroupState>>,
+}
+
+/// What is true at the stand-in. A test may change it, as a person would.
+#[derive(Debug, Default)]
+pub struct GroupState {
+    /// `MinSize`.
+    pub min: usize,
+    /// `DesiredCapacity`.
+    pub desired: usize,
+    /// `MaxSize`.
+    pub max: usize,
+    /// The lifecycle state of each instance.
+    pub lifecycles: BTreeMap<String, &'static str>,
+    /// The state of each target, and the seconds until the next one.
+    pub targets: BTreeMap<String, (&'static str, u32)>,
+    /// Actions without permission.
+    pub forbidden: BTreeSet<&'static str>,
+}
+
+impl ScalingGroup {
+    /// The ARN of its target group.
+    pub const TARGET_GROUP: &str = "arn:aws:elasticloadbalancing:eu-west-1:123456789012:targetgroup/web/01";
+
+    /// Starts a group of a fixed size whose instances are healthy.
+    pub async fn start(instances: &[&str]) -> ScalingGroup {
+        let size = instances.len();
+        let mut state = GroupState { min: size, desired: size, max: size, ..GroupState::default() };
+        for id in instances {
+            state.lifecycles.insert(id.to_string(), "InService");
+            state.targets.insert(id.to_string(), ("healthy", 0));
+        }
+        let state = Arc::new(Mutex::new(state));
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let group = ScalingGroup {
+            url: format!("http://{}", listener.local_addr().unwrap()),
+            state: Arc::clone(&state),
+        };
+        tokio::spawn(async move {
+            while let Ok((stream, _)) = listener.accept().await {
+                let state = Arc::clone(&state);
+                let service = service_fn(move |request| serve(Arc::clone(&state), request));
+                tokio::spawn(http1::Builder::new().serve_connection(TokioIo::new(stream), service));
+            }
+        });
+        group
+    }
+
+    /// Locks the state.
+    pub fn state(&self) -> MutexGuard<'_, GroupState> {
+        self.state.lock().unwrap()
+    }
+
+    /// Lets time pass. The group terminates each instance in service that is not registered.
+    pub fn pass(&self, seconds: u32) {
+        let state = &mut *self.state();
+        for target in state.targets.values_mut() {
+            target.1 = target.1.saturating_sub(seconds);
+            if *target == ("initial", 0) {
+                target.0 = "healthy";
+            }
+        }
+        state.targets.retain(|_, target| *target != ("draining", 0));
+        for (id, lifecycle) in &mut state.lifecycles {
+            *lifecycle = match (*lifecycle, state.targets.contains_key(id)) {
+                ("EnteringStandby", false) => "Standby",
+                ("InService", false) => "Terminating",
+                ("Pending", _) => {
+                    state.targets.insert(id.clone(), ("initial", HEALTH_CHECK_INTERVAL_SECS));
+                    "InService"
+                }
+                (same, _) => same,
+            };
+        }
+    }
+}
+
+async fn serve(
+    state: Arc<Mutex<GroupState>>,
+    request: Request<Incoming>,
+) -> hyper::Result<Response<Full<Bytes>>> {
+    let asked = parameters(&request.into_body().collect().await?.to_bytes());
+    let (status, body) = state.lock().unwrap().answer(&asked);
+    Ok(Response::builder().status(status).body(Full::new(body)).unwrap())
+}
+
+impl GroupState {
+    fn answer(&mut self, asked: &Parameters) -> Answer {
+        let action = asked["Action"].as_str();
+        if self.forbidden.contains(action) {
+            return balancer_refusal(403, "AccessDenied", &format!("no policy allows {action}"));
+        }
+        let result = match action {
+            "DescribeInstances" => return (StatusCode::OK, self.instances().into()),
+            "DescribeAutoScalingGroups" => self.group(),
+            "DescribeTargetHealth" => self.target_health(),
+            "DescribeTargetGroups" => {
+                "<TargetGroups><member><TargetType>instance</TargetType></member></TargetGroups>".to_string()
+            }
+            "DescribeAutoScalingInstances" => String::new(),
+            _ => match self.change(action, asked) {
+                Ok(()) => String::new(),
+                Err(why) => return balancer_refusal(400, "ValidationError", why),
+            },
+        };
+        let xml = format!("<{action}Response><{action}Result>{result}</{action}Result></{action}Response>");
+        (StatusCode::OK, xml.into())
+    }
+
+    fn change(&mut self, action: &str, asked: &Parameters) -> Result<(), &'static str> {
+        if asked.get("AutoScalingGroupName").is_some_and(|name| name != "web") {
+            return Err("no such group");
+        }
+        let id = [listed(asked, "InstanceIds.", ""), listed(asked, "Targets.", ".Id")]
+            .concat()
+            .pop()
+            .unwrap_or_default();
+        match (action, self.lifecycles.get(&id).copied()) {
+            ("RegisterTargets", Some(_)) => {
+                _ = self.targets.insert(id, ("initial", HEALTH_CHECK_INTERVAL_SECS))
+            }
+            ("DeregisterTargets", Some(_)) => self.drain(&id),
+            ("EnterStandby", Some("InService")) => {
+                let desired = self.desired - usize::from(asked["ShouldDecrementDesiredCapacity"] == "true");
+                self.resize(desired)?;
+                self.drain(&id);
+                self.lifecycles.insert(id, "EnteringStandby");
+            }
+            ("ExitStandby", Some("Standby")) => {
+                self.resize(self.desired + 1)?;
+                self.lifecycles.insert(id, "Pending");
+            }
+            ("UpdateAutoScalingGroup", _) => {
+                self.min = asked.get("MinSize").map_or(self.min, |size| size.parse().unwrap());
+                self.max = asked.get("MaxSize").map_or(self.max, |size| size.parse().unwrap());
+                self.desired = self.desired.clamp(self.min, self.max);
+            }
+            _ => return Err("the action is unknown, or the instance is in the wrong state"),
+        }
+        Ok(())
+    }
+
+    fn resize(&mut self, desired: usize) -> Result<(), &'static str> {
+        if !(self.min..=self.max).contains(&desired) {
+            return Err("the desired capacity would be outside the group's limits");
+        }
+        self.desired = desired;
+        Ok(())
+    }
+
+    fn drain(&mut self, id: &str) {
+        if let Some(target) = self.targets.get_mut(id) {
+            *target = ("draining", DEREGISTRATION_DELAY_SECS);
+        }
+    }
+
+    fn instances(&self) -> String {
+        let mut items = String::new();
+        for id in self.lifecycles.keys() {
+            items += &format!(
+                "<item><instanceId>{id}</instanceId><instanceState><name>running</name></instanceState>\
+                 <tagSet><item><key>aws:autoscaling:groupName</key><value>web</value></item></tagSet></item>"
+            );
+        }
+        format!(
+            "<DescribeInstancesResponse><reservationSet><item><instancesSet>{items}</instancesSet></item></reservationSet>\
+             </DescribeInstancesResponse>"
+        )
+    }
+
+    fn group(&self) -> String {
+        let GroupState { min, desired, max, .. } = self;
+        let mut members = String::new();
+        for (id, state) in &self.lifecycles {
+            members += &format!(
+                "<member><InstanceId>{id}</InstanceId><LifecycleState>{state}</LifecycleState></member>"
+            );
+        }
+        format!(
+            "<AutoScalingGroups><member><AutoScalingGroupName>web</AutoScalingGroupName><MinSize>{min}</MinSize>\
+             <MaxSize>{max}</MaxSize><DesiredCapacity>{desired}</DesiredCapacity><Instances>{members}</Instances>\
+             </member></AutoScalingGroups>"
+        )
+    }
+
+    fn target_health(&self) -> String {
+        let mut members = String::new();
+        for (id, (state, _)) in &self.targets {
+            members += &format!(
+                "<member><Target><Id>{id}</Id><Port>80</Port></Target><TargetHealth><State>{state}</State></TargetHealth></member>"
+            );
+        }
+        format!("<TargetHealthDescriptions>{members}</TargetHealthDescriptions>")
+    }
+}
