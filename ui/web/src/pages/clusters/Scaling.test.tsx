@@ -50,6 +50,11 @@ it("says that there is no policy", () => {
   );
 });
 
+it("names a balancer that lags, also without a policy", () => {
+  const warnings = ["Its balancer on `lb2` did not confirm the list of members yet."];
+  expect(textOf({ ...SIZE, policy: null, warnings })).toContain("Its balancer on lb2 did not confirm");
+});
+
 it("says which hosts in service are down", () => {
   const nodes = [..."abc"].map((name) => ({ name, cluster: name === "c" ? "db" : "web" }));
   const states = nodes.map(({ name }) => ({ node: name, state: "unreachable" }));

@@ -6,7 +6,7 @@ import { objects } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { scaling } from "../../api/scaling";
 import { AbsenceLines } from "../../components/hosts/Service";
-import { Empty, Loaded, Section } from "../../components/parts";
+import { Empty, Loaded, Section, Words } from "../../components/parts";
 import { isChanging, isGivenUp, saturationText } from "../../lib/fleet/scaling";
 import { SET_UP_SCALING } from "../../lib/navigation/paths";
 import { Decisions } from "./Decisions";
@@ -33,6 +33,12 @@ export function Scaling({ name }: { name: string }) {
         return (
           <div className="scaling">
             {now.policy ? <Size scaling={now} /> : <NoPolicy cluster={name} />}
+            {!now.policy &&
+              now.warnings?.map((warning) => (
+                <p className="prose" key={warning}>
+                  <Words text={warning} />
+                </p>
+              ))}
             {!now.policy && <Release scaling={now} />}
             {now.out_of_service && <OutOfService hosts={now.out_of_service} />}
             {policy && <SizeGraph scaling={now} policy={policy} />}
