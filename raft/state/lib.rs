@@ -108,7 +108,9 @@ pub use scaling::profiles::profile_check;
 pub use scaling::readings::Expressions;
 pub use scaling::releases::Release;
 pub use scaling::releases::versions::HostRelease;
-pub use scaling::scaling_history::{ACTUAL, DESIRED, SCALING_COUNTER, measure_instance, scaling_place};
+pub use scaling::scaling_history::{
+    ACTUAL, DESIRED, SCALING_COUNTER, measure_instance, recorded_measure, scaling_place,
+};
 pub use scaling::service::Absence;
 pub use scaling::service::balancers::records as balancer_records;
 pub use scaling::service::target_groups;

@@ -50,6 +50,12 @@ pub struct Scaling {
     /// The number of nodes that a person has set, and until when it holds.
     #[since(crate::level::ROTATION)]
     pub hold: Option<(u32, Timestamp)>,
+    /// The desired number without that hold.
+    #[since(crate::level::PLANS)]
+    pub size_without_hold: Option<u32>,
+    /// Since when the rules measure what they do now. `None` if only since the policy's last edit.
+    #[since(crate::level::PLANS)]
+    pub measured_since: Option<Timestamp>,
 }
 
 impl Scaling {

@@ -838,6 +838,8 @@ pub fn scaling() -> Scaling {
         renewal: Some(Renewal { before: RunId(6), undoes: Some(RunId(5)), batch: 2, paused: true }),
         demand,
         hold: None,
+        size_without_hold: None,
+        measured_since: None,
         decisions: [ScalingDecision {
             at: Timestamp(7),
             from: 2,
@@ -1113,6 +1115,10 @@ pub fn family() -> Vec<Entry> {
         entries(
             "cluster-with-inventory",
             Vec::from_iter(machines::inventory_sources().into_iter().map(machines::cluster_with_inventory)),
+        ),
+        entries(
+            "scaling-with-earlier-size",
+            vec![Scaling { size_without_hold: Some(2), measured_since: Some(Timestamp(8)), ..scaling() }],
         ),
         entries("scaling-with-hold", vec![Scaling { hold: Some((6, Timestamp(9))), ..scaling() }]),
         entries("left-out", machines::left_out()),

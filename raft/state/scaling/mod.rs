@@ -159,8 +159,7 @@ impl State {
     fn follow_policy(&mut self, cluster: &Name) -> bool {
         let now = self.globals.clock.wall;
         if self.scaling(cluster).and_then(|row| row.hold).is_some_and(|(_, until)| until <= now) {
-            self.change_scaling(cluster, |row| row.hold = None);
-            self.record(Actor::System, NewFact::new(FactType::ClusterSizeExpired).cluster(cluster));
+            schedules::end_hold(self, cluster);
         }
         if self.awaits_inventory(cluster) {
             return false;
@@ -321,6 +320,7 @@ impl State {
             return Err(Rejection::new(RejectionKind::Invalid, message));
         }
         row.hold = hold.map(|length| (nodes, self.globals.clock.wall + length));
+        row.size_without_hold = versioned::size_without_hold(self, &row);
         let by = format!("{} asked for it", origin.actor.in_words());
         let policy = policy.clone();
         let fact =
@@ -363,6 +363,7 @@ impl State {
         let policy = |object: Option<&Arc<Object>>| {
             object.and_then(|object| object.spec.get::<ScalingPolicy>().cloned())
         };
+        let old_object = before;
         let before = policy(before);
         let after = policy(after);
         self.forget_measured(before.as_ref(), after.as_ref());
@@ -379,6 +380,7 @@ impl State {
             ..Scaling::default()
         });
         row.policy = Some(name.clone());
+        row.measured_since = old_object.and_then(|old| versioned::measured_since(self, old, &after));
         let level = self.level_in_log();
         let as_seen = |rule: &ScalingRule| rule.as_seen_at(level);
         let old = Vec::from_iter(before.iter().flat_map(|before| &before.rules).map(as_seen));

@@ -6,7 +6,9 @@
 use std::collections::BTreeMap;
 
 use crate::State;
-use rscaler_model::{Name, ScalingMeasure, ScalingRule, Timestamp};
+use rscaler_model::{
+    Kind, MeasureSource, Name, Object, ScalingMeasure, ScalingPolicy, ScalingRule, Timestamp,
+};
 use rscaler_series::{At, KeyRef};
 
 /// The counter of these series.
@@ -30,6 +32,33 @@ pub fn measure_instance(measure: &ScalingMeasure) -> String {
         Some(instance) => format!("{aggregate}({counter}{{{instance}}})"),
         None => format!("{aggregate}({counter})"),
     }
+}
+
+/// The instance of the series that has recorded a measure for a cluster, and from when on. The instance of an expression has only
+/// its title, so earlier values may be those of another expression.
+pub fn recorded_measure(
+    state: &State,
+    cluster: &Name,
+    measure: &ScalingMeasure,
+) -> Option<(String, Timestamp)> {
+    if !matches!(measure.source, MeasureSource::Expression(_)) {
+        return Some((measure_instance(measure), Timestamp(0)));
+    }
+    let (name, policy) = state.policy_of(cluster)?;
+    let position = policy.rules.iter().position(|rule| rule.measure() == Some(measure))?;
+    let edited = state.object(Kind::ScalingPolicy, name)?.meta.updated;
+    let since = state.scaling(cluster)?.measured_since.unwrap_or(edited);
+    Some((state.instance_of_rule(&policy.rules, position)?, since))
+}
+
+/// [`rscaler_model::Scaling::measured_since`] after an edit of a policy.
+pub(super) fn measured_since(state: &State, before: &Object, after: &ScalingPolicy) -> Option<Timestamp> {
+    let old = before.spec.get::<ScalingPolicy>()?;
+    let old_measures = old.rules.iter().filter_map(ScalingRule::measure);
+    if old.cluster != after.cluster || !old_measures.eq(after.rules.iter().filter_map(ScalingRule::measure)) {
+        return None;
+    }
+    state.scaling(&after.cluster)?.measured_since.or(Some(before.meta.updated))
 }
 
 impl State {
@@ -84,10 +113,30 @@ impl State {
 
 #[cfg(test)]
 mod tests {
-    use rscaler_model::{Aggregate, MeasureSource};
+    use rscaler_model::Aggregate;
 
     use super::*;
-    use crate::testing::Driver;
+    use crate::scaling::application_test::{cluster_of, put_policy};
+    use crate::testing::{Driver, name};
+
+    fn set_target(driver: &mut Driver, text: &str, value: f64) -> Option<(String, Timestamp)> {
+        driver.pass(1000);
+        let source = MeasureSource::Expression(text.to_string());
+        let measure = ScalingMeasure { source, aggregate: Aggregate::Avg };
+        put_policy(driver, |it| it.rules = vec![ScalingRule::Target { measure: measure.clone(), value }]);
+        recorded_measure(&driver.state, &name("web"), &measure)
+    }
+
+    #[test]
+    fn recorded_values_outlast_a_new_target_but_not_a_new_expression() {
+        let mut driver = cluster_of(0, |_| ());
+        for text in ["queue_length", "queue_length * 100"] {
+            let first = set_target(&mut driver, text, 1.0);
+            assert_eq!(first, Some(("avg(queue_length)".to_string(), driver.state.clock().wall)));
+            assert_eq!(set_target(&mut driver, text, 2.0), first);
+            assert_eq!(set_target(&mut driver, text, 3.0), first);
+        }
+    }
 
     #[test]
     fn expressions_with_one_title_have_a_series_each() {

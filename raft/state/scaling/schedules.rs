@@ -1,11 +1,12 @@
-//! The schedules of a policy set its bounds, and may set its size.
+//! The schedules of a policy set its bounds, and may set its size. A person may hold a size against them for a time.
 
 use std::sync::Arc;
 
+use crate::history::NewFact;
 use crate::{Notice, State};
 use rscaler_command::{Outcome, Rejection, Reply};
 use rscaler_decide::scale;
-use rscaler_model::{Kind, Name, ScalingPolicy, ScalingRule, Timestamp};
+use rscaler_model::{Actor, FactType, Kind, Name, Scaling, ScalingPolicy, ScalingRule, Timestamp};
 
 impl State {
     /// Applies a time of a schedule that has come. Refused if the policy has changed since the leader computed it.
@@ -67,6 +68,9 @@ impl State {
         }
         let bounds = scale::bounds(policy, &row);
         if let Some(desired) = desired {
+            if let Some(size) = &mut row.size_without_hold {
+                *size = desired;
+            }
             let reason = format!("the schedule `{cron}` wants {desired}");
             self.decide_without_rules(
                 cluster,
@@ -81,6 +85,32 @@ impl State {
         self.scale(cluster);
         self.dispatch();
         Ok(Reply::Done)
+    }
+}
+
+/// Called before a person's size replaces `row.desired`. A second hold keeps the size from before the first.
+pub(super) fn size_without_hold(_: &State, row: &Scaling) -> Option<u32> {
+    row.hold?;
+    row.size_without_hold.or(Some(row.desired))
+}
+
+/// Returns to the earlier size, unless a rule can find the right one. Rules without data let no cluster shrink.
+pub(super) fn end_hold(state: &mut State, cluster: &Name) {
+    let mut earlier = None;
+    state.change_scaling(cluster, |row| {
+        row.hold = None;
+        earlier = row.size_without_hold.take();
+    });
+    state.record(Actor::System, NewFact::new(FactType::ClusterSizeExpired).cluster(cluster));
+    let Some(earlier) = earlier else { return };
+    let Ok((_, policy)) = state.acting_policy(cluster) else { return };
+    let Some(mut row) = state.scaling(cluster).map(|row| Scaling::clone(row)) else { return };
+    let (min, max) = scale::bounds(policy, &row);
+    let size = earlier.clamp(min, max);
+    let has_data = state.situation(policy, &row).readings.iter().any(Option::is_some);
+    if policy.rules.iter().all(is_schedule) || !has_data && size > row.desired {
+        state.decide_without_rules(cluster, &mut row, size, "the held size has expired".to_string(), false);
+        state.scaling.clusters.insert(cluster.clone(), row);
     }
 }
 

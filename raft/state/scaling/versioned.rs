@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use super::readings::Values;
 use super::service::verdict;
-use super::shrinking;
+use super::{scaling_history, schedules, shrinking};
 use crate::{Absence, Notice, State};
 use rscaler_command::PolicyReadings;
-use rscaler_model::{Choose, Name, ScalingPolicy};
+use rscaler_model::{Choose, Name, Object, Scaling, ScalingPolicy, Timestamp};
 
 crate::versioned_rules! {
     fn is_planned(state: &State, cluster: &Name) -> bool = needs_planner;
@@ -25,6 +25,9 @@ crate::versioned_rules! {
     fn choose_leaving(state: &State, cluster: &Name, choose: Option<&Choose>, without: &[Name])
         -> Option<Name> = shrinking::choose;
     fn size_before_removal(state: &State, cluster: &Name, host: &Name) -> u32 = verdict::size_before_removal;
+    fn size_without_hold(state: &State, row: &Scaling) -> Option<u32> = schedules::size_without_hold;
+    fn measured_since(state: &State, before: &Object, after: &ScalingPolicy) -> Option<Timestamp>
+        = scaling_history::measured_since;
 }
 
 fn needs_planner(state: &State, cluster: &Name) -> bool {

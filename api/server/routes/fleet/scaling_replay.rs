@@ -12,7 +12,7 @@ use rscaler_model::{
 };
 use rscaler_promql::Value;
 use rscaler_series::{Agg, Limits, Query, Selector, VALUE_MAX};
-use rscaler_state::{ACTUAL, SCALING_COUNTER, State, measure_instance, scaling_place};
+use rscaler_state::{ACTUAL, SCALING_COUNTER, State, recorded_measure, scaling_place};
 
 use crate::blocking;
 use crate::limits::fair::FairPermit;
@@ -215,10 +215,7 @@ impl Reader<'_> {
         };
         let of_nodes = read(history.nodes.clone()).await?;
         let whole = read(vec![scaling_place(cluster)]).await?;
-        let mut values = history.join(rule, of_nodes, whole);
-        // Samples do not tell which nodes were in service. So what was recorded for the whole cluster is better.
-        values.extend(self.recorded(cluster, measure_instance(measure)).await?);
-        Ok(values)
+        Ok(history.join(rule, of_nodes, whole))
     }
 
     async fn expression(
@@ -299,10 +296,16 @@ pub(super) async fn replay(
         for (rule, measure) in
             policy.rules.iter().enumerate().filter_map(|(at, rule)| Some((at, rule.measure()?)))
         {
-            let values = match measure.source.expression() {
+            let mut values = match measure.source.expression() {
                 Some(text) => reader.expression(&history, rule, text, measure.aggregate).await?,
                 None => reader.counter(&history, rule, measure).await?,
             };
+            // Samples do not tell which nodes were in service. So what was recorded for the whole cluster is better.
+            let recorded =
+                request.ctx.handle().read(|state| recorded_measure(state, &policy.cluster, measure));
+            if let Some((instance, since)) = recorded {
+                values.extend(reader.recorded(&policy.cluster, instance).await?.split_off(&since.0));
+            }
             history.rules[rule].values.extend(values);
         }
         if history.rules.iter().map(|track| track.values.len()).sum::<usize>() > VALUES_MAX {

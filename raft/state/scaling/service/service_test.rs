@@ -346,7 +346,22 @@ fn a_held_size_outlasts_the_bounds_until_its_time_is_over() {
     work(&mut driver, "nothing");
     assert_eq!(nodes(&driver).len(), 4);
     driver.pass(60_000);
-    assert_eq!(desired(&driver), 2);
+    assert_eq!(desired(&driver), 1);
+}
+
+#[test]
+fn a_cluster_without_rules_returns_to_its_size_after_a_hold() {
+    for (holds, by_hand, expected) in [(&[4, 3][..], None, 2), (&[0], None, 2), (&[4], Some(3), 3)] {
+        let mut driver = cluster_of(2, |_| ());
+        for &nodes in holds {
+            driver.apply(Command::HoldDesired { cluster: name("web"), nodes, length: secs(60) }).unwrap();
+        }
+        if let Some(nodes) = by_hand {
+            set_desired(&mut driver, nodes);
+        }
+        driver.pass(61_000);
+        assert_eq!(desired(&driver), expected, "{holds:?}");
+    }
 }
 
 #[test]
