@@ -148,7 +148,8 @@ pub use scaling::service::{Absence, Cordon, HostRelease};
 pub use scaling::trials::{CheckMachines, ClusterRelease, PreviewRequest, ScalingPreview};
 pub use scaling::{
     ClusterScaling, Desired, Forecast, Machine, MachineStage, MachineWait, Renewal, RenewalRequest,
-    RenewalStep, ReplaceReason, RuleWant, ScalingDecision, ScalingTest, TestScaling, TestedSize,
+    RenewalStep, ReplaceReason, RuleWant, ScalingDecision, ScalingReason, ScalingTest, TestScaling,
+    TestedSize,
 };
 
 pub use rscaler_model::{Kind, Name};

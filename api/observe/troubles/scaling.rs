@@ -120,6 +120,7 @@ fn service(state: &State, cluster: &Name) -> Service {
             .collect(),
         attachment_failure: rscaler_state::target_groups::failure(state, cluster),
         is_all_unhealthy: state.is_all_unhealthy(cluster),
+        reasons: crate::clusters::plan_one(state, cluster).reasons,
         fallback: fallback(state, cluster),
         release_splits: release_splits(state, cluster),
         ..Service::default()

@@ -10,6 +10,9 @@ use super::census::{Census, has_fault_mark, is_replaceable, launch_order};
 use super::reasons::{Reason, ReasonKind};
 use super::{HOSTS_MAX, marks};
 
+/// `apply` counts the hosts of the cluster for each launch, so a large cluster gets fewer launches in one plan.
+const HOSTS_COUNTED_MAX: usize = 25_000;
+
 /// Takes back earlier decisions: keeps machines that were to leave, and withdraws orders that are not needed any more.
 pub(super) fn revise(census: &Census<'_>) -> Vec<ClusterChange> {
     let mut changes = Vec::new();
@@ -60,7 +63,9 @@ pub(super) fn plan(census: &Census<'_>, reasons: &mut Vec<Reason>) -> Vec<Cluste
         let why = "its pool has no other host, so it is set up again";
         return vec![ClusterChange::Remove(host.name.clone(), why.to_string())];
     }
-    let count = missing.min(room).min(ClusterChange::RUNS_MAX);
+    let affordable =
+        (HOSTS_COUNTED_MAX / census.cluster.hosts.len().max(1)).clamp(1, ClusterChange::RUNS_MAX);
+    let count = missing.min(room).min(affordable);
     if count == 0 {
         return Vec::new();
     }

@@ -28,6 +28,7 @@ pub use self::reasons::{Reason, ReasonKind};
 /// The most hosts that one stage changes in a round. A host takes up to four changes.
 const HOSTS_MAX: usize = ClusterChange::COUNT_MAX / 4;
 
+#[derive(Default)]
 pub struct ClusterPlan {
     pub changes: Vec<PlannedChange>,
     /// Why the cluster is not as it should be, or why the planner holds back.

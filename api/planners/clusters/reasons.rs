@@ -47,6 +47,17 @@ impl ReasonKind {
         }
     }
 
+    /// Whether the reason is a trouble, because it may last until a person acts.
+    pub fn needs_person(self) -> bool {
+        matches!(
+            self,
+            ReasonKind::AllUnhealthy
+                | ReasonKind::Overloaded
+                | ReasonKind::Relapsed
+                | ReasonKind::MachineLimit
+        )
+    }
+
     /// Whether hosts that count towards the cluster's size are not known to work.
     pub fn is_degraded(self) -> bool {
         matches!(

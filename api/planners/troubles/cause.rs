@@ -9,6 +9,7 @@ use rscaler_model::{FailureKind, MachineSource, Name, Purpose, RunId, ScalingFai
 use rscaler_types::{DiagnosisStatus, PackObject};
 
 use super::finders::scaling::ReleaseSplit;
+use crate::clusters::Reason;
 
 /// Declares [`Cause`]. Each row has a variant, its check, its status, its released code, and the trigger that reports it, if any.
 macro_rules! causes {
@@ -97,6 +98,8 @@ causes! {
     Unhealthy { hosts: Hosts, is_kept: bool } => Scaling, Warning, "unhealthy", OutOfService;
     HealthUnconfirmed { hosts: Hosts } => Scaling, Warning, "unhealthy", OutOfService;
     AllUnhealthy => Scaling, Warning, "unhealthy", OutOfService;
+    /// The cluster's planner can't end this by itself.
+    Unsettled { reason: Reason } => Scaling, Warning, "unhealthy", OutOfService;
     ServesAsFallback { host: Name } => Scaling, Warning, "unhealthy", OutOfService;
     Outdated { hosts: Hosts, why: Option<String> } => Scaling, Warning, "outdated", OutOfService;
     ReleasesDiffer { split: ReleaseSplit } => Scaling, Warning, "release", ReleasesDiffer;

@@ -10,6 +10,7 @@ use rscaler_types::{PackObject, PackStanding, Span};
 use super::finders::readings::DAYS_LEFT;
 use super::finders::scaling::ReleaseSplit;
 use super::{Cause, Check, Hosts, Trouble};
+use crate::clusters::ReasonKind;
 
 const NAMES_SHOWN_MAX: usize = 5;
 const RELEASES_SHOWN_MAX: usize = 4;
@@ -219,10 +220,11 @@ pub fn detail(trouble: &Trouble, audience: Audience) -> String {
             format!("Only a healthy reading brings host {hosts} back into service.")
         }
         Cause::AllUnhealthy => {
-            "All its hosts are unhealthy, so all stay in the balancers and none is replaced: \
+            "All its hosts are unhealthy, so they stay in the balancers, and at most one new machine is tried: \
              the cause is probably something that they share."
                 .into()
         }
+        Cause::Unsettled { reason } => reason.to_string(),
         Cause::ServesAsFallback { host } => {
             format!("No host is known to be healthy, so its balancers get host `{host}` all the same.")
         }
@@ -462,6 +464,24 @@ pub fn advice(trouble: &Trouble) -> String {
             let is_pinned = comparison.standing == PackStanding::Pinned;
             let target = if is_pinned { format!(" {kind}/{name}") } else { String::new() };
             format!("`rscaler packs update{target}` shows the difference, and asks")
+        }
+        Cause::AllUnhealthy => format!(
+            "check what the hosts share: their load, their last release, a database, or the expression `unhealthy`; \
+             see `rscaler scale explain {cluster}`"
+        ),
+        Cause::Unsettled { reason } => {
+            let host = &reason.hosts.first;
+            match reason.kind {
+                ReasonKind::Overloaded => {
+                    format!("add hosts to cluster {cluster} or raise its `max`, or lower its load")
+                }
+                ReasonKind::MachineLimit => {
+                    format!(
+                        "repair the failed hosts, or raise `max`; `rscaler describe host {host}` shows the fault"
+                    )
+                }
+                _ => format!("add hosts if it fails under load; to repair it, run `rscaler cordon {host}`"),
+            }
         }
         Cause::DefaultOverridden { advice, .. } | Cause::ResultMissing { advice, .. } => advice.clone(),
         other => match other.check() {

@@ -83,6 +83,26 @@ pub struct ClusterScaling {
     /// For each of the `decisions`, its `reason` as the page shows it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub readable_decisions: Vec<String>,
+    /// Why the cluster is not as it should be, or why rscaler holds back. `explanation` has the same in sentences.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub reasons: Vec<ScalingReason>,
+}
+
+/// A finding of the planner for clusters.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct ScalingReason {
+    /// `all-unhealthy`, `overloaded`, `failing`, `untried`, `relapsed`, `replacement-deferred`, `machine-limit`, `pool-full`,
+    /// `awaits-successor` or `kept-for-worse`. Later versions may add others.
+    pub reason: String,
+    /// The first host that it applies to.
+    #[schema(value_type = String)]
+    pub host: Name,
+    /// How many hosts it applies to.
+    pub count: u32,
+    /// Whether hosts that count towards the cluster's size are not known to work. `rscaler wait` goes on waiting then.
+    pub degraded: bool,
+    /// The reason as a sentence.
+    pub detail: String,
 }
 
 /// What a rule of a scaling policy wants.

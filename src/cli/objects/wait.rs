@@ -179,7 +179,9 @@ fn why_not_at_size(scaling: &ClusterScaling) -> Result<Option<String>, Failure> 
     }
     // A policy that was just saved has not applied its bounds yet.
     let desired = desired.max(scaling.min.unwrap_or(0)).min(scaling.max.unwrap_or(u32::MAX));
-    let is_settled = *actual == desired && scaling.in_flight == 0 && scaling.renewal.is_none();
+    let is_degraded = scaling.reasons.iter().any(|reason| reason.degraded);
+    let is_settled =
+        *actual == desired && !is_degraded && scaling.in_flight == 0 && scaling.renewal.is_none();
     let held =
         scaling.machines.iter().find_map(|it| Some(format!("{}: {}", it.node, it.waiting.as_ref()?.reason)));
     let why = held.as_ref().unwrap_or(explanation);

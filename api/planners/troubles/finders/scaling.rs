@@ -5,6 +5,7 @@ use std::time::Duration;
 use rscaler_command::built_in::BuiltIn;
 use rscaler_model::{MachineStage, Name, Purpose, RuleInput, RunId, ScalingFailure, Want};
 
+use crate::clusters::{Reason, ReasonKind};
 use crate::troubles::{Cause, Hosts, Trouble};
 
 /// How long a machine may wait for its provider to make it.
@@ -32,6 +33,8 @@ pub struct Service {
     /// A host whose load balancers at AWS are not as they should be, with the reason.
     pub attachment_failure: Option<(Name, String)>,
     pub is_all_unhealthy: bool,
+    /// The findings of the cluster's planner.
+    pub reasons: Vec<Reason>,
     /// A host that the balancers list although it is out of service.
     pub fallback: Option<Name>,
     pub release_splits: Vec<ReleaseSplit>,
@@ -180,6 +183,15 @@ fn trigger_of(cluster: &Cluster, cause: &Cause) -> Option<BuiltIn> {
 fn is_inhibited(cluster: &Cluster, cause: &Cause, all: &[Cause]) -> bool {
     match cause {
         Cause::RuleAwaitsData { .. } => true,
+        Cause::Unhealthy { .. } | Cause::HealthUnconfirmed { .. }
+            if all.iter().any(|it| matches!(it, Cause::AllUnhealthy | Cause::Unsettled { .. })) =>
+        {
+            true
+        }
+        // The machine that was tried has failed like all others.
+        Cause::LaunchFails { .. } => {
+            all.iter().any(|it| matches!(it, Cause::AllUnhealthy) && !is_inhibited(cluster, it, all))
+        }
         Cause::PolicyExpressionFails { .. } | Cause::PolicyExpressionUnmatched { .. } => all
             .iter()
             .any(|it| matches!(it, Cause::RuleWithoutData { .. }) && trigger_of(cluster, it).is_some()),
@@ -276,8 +288,11 @@ fn of_members(service: &Service) -> Vec<Cause> {
     causes.extend(
         service.late_hosts.iter().cloned().map(|(job, hosts)| Cause::JoinedAfterRelease { hosts, job }),
     );
-    if service.is_all_unhealthy {
+    let lasting = service.reasons.iter().filter(|it| it.kind.needs_person());
+    if service.is_all_unhealthy || lasting.clone().any(|it| it.kind == ReasonKind::AllUnhealthy) {
         causes.push(Cause::AllUnhealthy);
+    } else if lasting.clone().next().is_some() {
+        causes.extend(lasting.cloned().map(|reason| Cause::Unsettled { reason }));
     } else if let Some(host) = service.fallback.clone() {
         causes.push(Cause::ServesAsFallback { host });
     }

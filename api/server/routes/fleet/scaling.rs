@@ -1,16 +1,19 @@
 //! Scaling of clusters: their state, and changes by hand.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use rscaler_command::{Command, RenewalChange, StartRun, StartStep, What};
 use rscaler_decide::scale;
+use rscaler_handle::Handle;
 use rscaler_model::{Arguments, Cause, Kind, Name, OnFailure, Scope, Target};
+use rscaler_planners::clusters::ReasonKind;
 use rscaler_planners::troubles::finders::scaling::Cluster;
 use rscaler_state::{ClusterSize, Release, State};
 use utoipa::openapi::Required;
 use warp::http::StatusCode;
 
-use super::scaling_explanation::explain_scaling;
+use super::scaling_explanation::{explain_scaling, nodes, show_reason};
 use super::{scaling_notes, service};
 use crate::request::{Request, missing};
 use crate::routes::endpoint::{Answer, Endpoint};
@@ -24,6 +27,8 @@ use rscaler_types::{
     TestScaling, show_arguments,
 };
 
+/// How long the answer to a change waits for the planner.
+const PLANNING_WAIT: Duration = Duration::from_secs(1);
 const ABSENT_SHOWN_MAX: usize = 100;
 /// The most hosts of a pool that one check logs in to. Each takes two steps of its run.
 const CHECKED_MAX: usize = 32;
@@ -166,8 +171,20 @@ async fn changed(request: &Request, cluster: Name, command: Command) -> Answer {
     request.submit(0, command).await?;
     // This peer may not have applied the change yet. If it can't catch up, the change is made all the same.
     let _ = request.ctx.handle().linearize().await;
+    let _ = tokio::time::timeout(PLANNING_WAIT, planned(request.ctx.handle(), &cluster)).await;
     let found = request.ctx.handle().read(|state| report(state, &cluster));
     reply::json(StatusCode::ACCEPTED, &found.ok_or_else(|| missing(Kind::Cluster, &cluster))?)
+}
+
+/// Returns when the planner has begun the runs that a change needs. A client may poll until `in_flight` is zero.
+async fn planned(handle: &Handle, cluster: &Name) {
+    loop {
+        let applied = handle.applied();
+        let plan = handle.read(|state| rscaler_observe::clusters::plan_one(state, cluster));
+        if plan.changes.is_empty() || !handle.wait_applied(applied + 1, PLANNING_WAIT).await {
+            return;
+        }
+    }
 }
 
 /// What the task of a machine says that it waits for, or else the step of its run that is not finished.
@@ -200,6 +217,10 @@ fn report(state: &State, cluster: &Name) -> Option<ClusterScaling> {
     let observed = rscaler_observe::troubles::scaling::observe(state, cluster);
     let mut shown = size_and_rules(state, &observed)?;
     shown.warnings = scaling_notes::warnings(state, &observed);
+    // A reason that is a trouble is among the warnings.
+    for reason in observed.service.reasons.iter().filter(|it| !it.kind.needs_person()) {
+        shown.explanation += &format!(" {reason}");
+    }
     for sentence in shown.warnings.iter().chain(&scaling_notes::remarks(state, cluster)) {
         shown.explanation += &format!(" {sentence}");
     }
@@ -257,6 +278,7 @@ fn size_and_rules(state: &State, observed: &Cluster) -> Option<ClusterScaling> {
         decisions: Vec::new(),
         readable_explanation: None,
         readable_decisions: Vec::new(),
+        reasons: observed.service.reasons.iter().map(show_reason).collect(),
         machines,
         release: earlier_releases.pop(),
         earlier_releases,
@@ -292,11 +314,19 @@ fn size_and_rules(state: &State, observed: &Cluster) -> Option<ClusterScaling> {
         // The warning that follows gives the reason.
         shown.explanation = "It keeps its size.".to_string();
     }
-    let is_blind =
-        state.silent_node(cluster).is_some() || state.has_rotation() && state.is_all_unhealthy(cluster);
+    let is_blind = state.silent_node(cluster).is_some() || observed.service.is_all_unhealthy;
     if is_steady && is_blind && verdict.held == Some(scale::Held::Fixed) {
         // The warning that follows gives the reason.
         shown.explanation = "It keeps its size.".to_string();
+    }
+    let is_held_back = observed
+        .service
+        .reasons
+        .iter()
+        .any(|it| it.kind.is_degraded() || it.kind == ReasonKind::KeptForWorse);
+    if is_steady && is_held_back && verdict.held.is_none() {
+        // The planner's reasons follow.
+        shown.explanation = format!("It should have {} in good health.", nodes(row.desired));
     }
     shown.held_until = row.hold.map(|(_, until)| until.into());
     if is_steady && row.hold.is_some() && size.serving <= row.desired {

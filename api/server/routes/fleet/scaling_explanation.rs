@@ -2,8 +2,9 @@
 
 use rscaler_decide::scale::{Held, Verdict};
 use rscaler_model::Timestamp;
+use rscaler_planners::clusters::Reason;
 use rscaler_state::ClusterSize;
-use rscaler_types::Time;
+use rscaler_types::{ScalingReason, Time};
 
 /// Says what a cluster does now and why. `retry` is when it may add a host again after the last one failed.
 pub fn explain_scaling(
@@ -68,6 +69,16 @@ pub fn explain_scaling(
     }
 }
 
-fn nodes(count: u32) -> String {
+pub(super) fn show_reason(reason: &Reason) -> ScalingReason {
+    ScalingReason {
+        reason: reason.kind.name().to_string(),
+        host: reason.hosts.first.clone(),
+        count: u32::try_from(reason.hosts.more + 1).unwrap_or(u32::MAX),
+        degraded: reason.kind.is_degraded(),
+        detail: reason.to_string(),
+    }
+}
+
+pub(super) fn nodes(count: u32) -> String {
     if count == 1 { "1 host".to_string() } else { format!("{count} hosts") }
 }
