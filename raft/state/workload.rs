@@ -9,6 +9,7 @@ mod scaling;
 use std::sync::Arc;
 
 pub use self::bounds::rows_max;
+pub use self::scaling::shrinking_cluster;
 use super::testing::*;
 use crate::limits;
 use rscaler_command::*;

@@ -11,6 +11,7 @@ mod http;
 mod ingest;
 mod jvm;
 mod light_hosts;
+mod planning;
 mod process;
 mod promql;
 mod rivals;
@@ -26,7 +27,7 @@ use rscaler_test_support::plane::binary;
 use table::Table;
 
 /// All measurements, in the order of the table.
-const ROWS: [(&str, &str); 17] = [
+const ROWS: [(&str, &str); 18] = [
     ("A", "small replicated writes"),
     ("failover", "kill -9 of the leader to the next acknowledged write"),
     ("steady", "elections while every core is busy: 10 minutes"),
@@ -41,6 +42,7 @@ const ROWS: [(&str, &str); 17] = [
     ("promql", "a dashboard for one host, and a sum of rates over 1,000"),
     ("host", "what a reading of `linux` costs the host, beside a node exporter"),
     ("jvm", "the counter `jvm` on 100 JVMs"),
+    ("plan", "one round of the planner for a cluster of 5,000 machines"),
     ("J", "three idle peers"),
     ("K", "one command on one host, and with OpenSSH"),
     ("W", "the whole product: many hosts with ten counters over SSH, 10 minutes for each size"),
@@ -177,6 +179,9 @@ async fn main() {
     }
     if asked.wants("jvm") {
         jvm::measure(&asked, &mut table).await;
+    }
+    if asked.wants("plan") {
+        planning::measure(&asked, &mut table);
     }
     if asked.wants("J") {
         steady::idle(&asked, &mut table).await;

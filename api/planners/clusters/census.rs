@@ -13,7 +13,6 @@ pub(super) struct Census<'a> {
     pub(super) capacity: usize,
     /// The machines that are being set up, and are meant to stay.
     pub(super) coming: usize,
-    pub(super) do_all_fail: bool,
     /// Whether all hosts fail, or the cluster is overloaded. Replacing each unhealthy machine would not help then.
     pub(super) is_fault_shared: bool,
 }
@@ -21,15 +20,13 @@ pub(super) struct Census<'a> {
 impl<'a> Census<'a> {
     pub(super) fn new(cluster: &'a Cluster, policy: &'a Policy) -> Self {
         let hosts = &cluster.hosts;
-        let do_all_fail = do_all_fail(cluster);
         Census {
             cluster,
             policy,
             desired: policy.scaling.desired as usize,
             capacity: hosts.iter().filter(|host| host.is_capacity).count(),
             coming: hosts.iter().filter(|host| host.is_coming() && host.mark().is_none()).count(),
-            do_all_fail,
-            is_fault_shared: do_all_fail || hosts.iter().any(|host| host.health.notes.is_needed),
+            is_fault_shared: do_all_fail(cluster) || hosts.iter().any(|host| host.health.notes.is_needed),
         }
     }
 

@@ -30,7 +30,7 @@ pub(super) fn of_faults(census: &Census<'_>) -> Vec<ClusterChange> {
             changes.extend(reachability.investigate(host));
         }
         if host.mark().is_some() {
-            if host.orders.is_protected || has_recovered(census, host, machine) {
+            if host.orders.is_protected || has_recovered(host, machine) {
                 changes.push(ClusterChange::Mark(host.name.clone(), None));
             }
         } else if is_replaceable(host) {
@@ -66,7 +66,7 @@ fn is_reported_unhealthy(machine: &Machine) -> bool {
     machine.application.is_retiring || machine.facts.as_ref().is_some_and(|facts| facts.unhealthy)
 }
 
-fn has_recovered(census: &Census<'_>, host: &Host, machine: &Machine) -> bool {
+fn has_recovered(host: &Host, machine: &Machine) -> bool {
     match host.mark() {
         Some(ReplaceReason::Unreachable) => machine.unreached_by.is_empty(),
         Some(ReplaceReason::Impaired) => !machine.impaired,

@@ -291,8 +291,11 @@ fn a_machine_that_stays_unhealthy_is_replaced_unless_all_are() {
         policy.unhealthy = Some("up == 0".to_string());
         policy.unhealthy_for = Some(secs(3));
     });
-    (0..9).for_each(|_| read(&mut driver, Purpose::Unhealthy, &[("web-1", 0.0), ("web-2", 0.0)]));
     read(&mut driver, Purpose::Unhealthy, &[]);
+    (0..9).for_each(|_| read(&mut driver, Purpose::Unhealthy, &[("web-1", 0.0), ("web-2", 0.0)]));
+    assert_eq!(open(&driver).len(), 1, "one new machine is tried");
+    read(&mut driver, Purpose::Unhealthy, &[]);
+    work(&mut driver, "nothing");
     (0..3).for_each(|_| read(&mut driver, Purpose::Unhealthy, &[("web-2", 0.0)]));
     assert!(open(&driver).is_empty());
     read(&mut driver, Purpose::Unhealthy, &[("web-2", 0.0)]);

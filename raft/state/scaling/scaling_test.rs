@@ -171,7 +171,7 @@ fn it_grows_with_its_load_once_in_a_cooldown_and_shrinks_when_it_has_been_calm()
     // One node with three times the load that it should have.
     let at = driver.state.clock().wall.0 / 1000 - BEGIN;
     driver.push(&[("web-1", at, 6.0)]);
-    assert_eq!(open(&driver).len(), 2, "the same entry begins both runs");
+    assert_eq!(open(&driver).len(), 2, "one plan begins both runs");
     driver.push(&[("web-1", at + 1, 20.0)]);
     assert_eq!(desired(&driver), 3, "not again in the same cooldown");
     work(&mut driver);
@@ -407,9 +407,10 @@ fn a_renewal_that_is_undone_replaces_only_the_machines_that_it_has_made() {
     driver.apply(change(RenewalChange::Start { batch: 1 })).unwrap();
     while created(&driver).iter().filter(|at| before.contains(at)).count() == 3 {
         driver.pass(1_000);
-        work(&mut driver);
+        let next = open(&driver).remove(0);
+        do_task(&mut driver, &next);
     }
-    let renewed: Vec<Timestamp> = created(&driver).into_iter().filter(|at| !before.contains(at)).collect();
+    let renewed = [driver.state.machine(&name("web-4")).unwrap().created];
     driver.apply(change(RenewalChange::Undo)).unwrap();
     for _ in 0..20 {
         driver.pass(1_000);
@@ -639,7 +640,7 @@ fn marked(driver: &Driver) -> Vec<&str> {
 }
 
 /// Reports the result of a check on a node.
-fn check(driver: &mut Driver, node: &str, failure: Option<FailureKind>) {
+pub(crate) fn check(driver: &mut Driver, node: &str, failure: Option<FailureKind>) {
     let report = CheckReport {
         counter: name("load1"),
         at: driver.state.clock().wall,
@@ -651,7 +652,7 @@ fn check(driver: &mut Driver, node: &str, failure: Option<FailureKind>) {
     driver.apply(Command::Checks(CheckBatch { node: name(node), epoch, reports: vec![report] })).unwrap();
 }
 
-fn run_by_hand(driver: &mut Driver, action: &str) -> Result<RunId, rscaler_command::Rejection> {
+pub(crate) fn run_by_hand(driver: &mut Driver, action: &str) -> Result<RunId, rscaler_command::Rejection> {
     let scope = Scope { cluster: Some(name("web")), node: None };
     let what = rscaler_command::What::Named(name(action));
     let step = rscaler_command::StartStep {

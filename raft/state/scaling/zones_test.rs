@@ -424,7 +424,7 @@ fn unhealthy_machines_are_replaced_a_quarter_at_a_time_and_not_if_all_are() {
     assert_eq!(world.replaced(), ["web-3"]);
     world.work(10);
     let nodes: Vec<_> = world.driver.state.nodes_of(&name("web")).map(Name::as_str).collect();
-    assert_eq!(nodes, ["web-1", "web-2", "web-4", "web-6"], "the order of web-5 was withdrawn");
+    assert_eq!(nodes, ["web-1", "web-2", "web-4", "web-5"], "the machine that was tried replaces web-3");
 }
 
 #[test]

@@ -77,7 +77,7 @@ fn alarm(driver: &Driver) -> Alarm {
 fn a_run_without_room_begins_as_soon_as_there_is_some() {
     let mut driver = fired_without_room(|_| ());
     driver.pass(3_000);
-    assert_eq!(runs(&driver), []);
+    assert_eq!(runs(&driver), [0.0; 0]);
     assert!(alarm(&driver).refused.is_some());
     make_room(&mut driver);
     assert_eq!(runs(&driver), [5.0]);
@@ -114,7 +114,7 @@ fn a_run_that_is_due_goes_with_its_trigger_or_node() {
         let mut driver = fired_without_room(|_| ());
         driver.try_delete(gone.0, gone.1).unwrap();
         make_room(&mut driver);
-        assert_eq!(runs(&driver), [], "{gone:?}");
+        assert_eq!(runs(&driver), [0.0; 0], "{gone:?}");
         assert!(driver.state.triggers.due_runs.is_empty());
     }
 }
@@ -124,7 +124,7 @@ fn a_run_that_is_due_does_not_begin_in_a_maintenance_window() {
     let mut driver = fired_without_room(|t| t.cooldown = secs(3600));
     driver.put("upgrade", window(WindowScope::Node(name("web01")), 0, 60));
     make_room(&mut driver);
-    assert_eq!(runs(&driver), []);
+    assert_eq!(runs(&driver), [0.0; 0]);
     assert_eq!(alarm(&driver).held, Some(Held::Maintenance(name("upgrade"))));
     driver.restart();
     driver.until(61);

@@ -76,7 +76,8 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
             let rows: usize = evaluations.iter().map(|it| 1 + it.present.len() + it.absent.len()).sum();
             left_work + 100 * rows as u64
         }
-        Command::Plan(plan) => left_work + 100 * plan.changes.len() as u64,
+        // The premise of a cluster reads each of its hosts.
+        Command::Plan(plan) => left_work + 20 * nodes + 100 * plan.changes.len() as u64,
         Command::CancelTask(_) => left_work,
         Command::DeleteSamples { series, .. } => left_work + series.len() as u64 / 8,
         Command::Project(_) => 50 + 5 * rscaler_model::ProjectVersion::PIECES_MAX as u64,

@@ -1,6 +1,48 @@
 //! The commands that scale a cluster.
 
+use rscaler_command::cluster_changes::ClusterChange;
+use rscaler_command::plans::{Operation, Plan, PlannedChange, Premise};
+
 use super::*;
+use crate::State;
+use crate::scaling::places::Places;
+
+/// The planner's most expensive case: cluster `web` has a health check and this many machines in three zones, and wants half of them.
+pub fn shrinking_cluster(machines: usize) -> State {
+    let fleet = Fleet { nodes: machines, counters: 1 };
+    let mut work = Workload { driver: Driver::with_peers(3), fleet, measure: &mut |_, _, apply| apply() };
+    work.build();
+    work.put_policy();
+    let web = name("web");
+    let unhealthy = Some("up == 0".to_string());
+    work.configure(
+        "a health check",
+        vec![put("web", Spec::Cluster(Cluster { unhealthy, ..Cluster::default() }))],
+    );
+    work.apply("half the size", Command::SetDesired { cluster: web.clone(), nodes: machines as u32 / 2 })
+        .unwrap();
+    let mut state = std::mem::replace(&mut work.driver.state, State::new());
+    let hosts: Vec<Name> = state.nodes_of(&web).cloned().collect();
+    let new = hosts.iter().map(|host| (host.clone(), web.clone(), MachineSource::Demo)).collect();
+    state.take_places(RunId(0), &Cause::Person(Actor::System.into()), Places { new, leaving: Vec::new() });
+    for (number, host) in hosts.iter().enumerate() {
+        state.change_machine(host, |machine| {
+            machine.stage = MachineStage::InService;
+            machine.run = None;
+            machine.details = format!("small, zone-{}", number % 3);
+        });
+    }
+    let readings = PolicyReadings {
+        version: state.expressions_of(&web).unwrap().version,
+        cluster: web,
+        at: state.clock().wall,
+        results: [(Purpose::Unhealthy, Ok(Default::default()))].into(),
+        unmatched: Default::default(),
+        signs: Default::default(),
+    };
+    state.take_policy_readings(&readings).unwrap();
+    state
+}
 
 impl Workload<'_> {
     pub(super) fn put_policy(&mut self) {
@@ -96,6 +138,28 @@ impl Workload<'_> {
         self.configure("a scaling policy is deleted", vec![delete(Kind::ScalingPolicy, "web")]);
     }
 
+    /// The largest plan for a cluster: each host gets a new verdict, and an event.
+    fn plan_health(&mut self, is_unhealthy: bool) {
+        let mut parts = Vec::new();
+        for number in 0..self.fleet.nodes.min(ClusterChange::COUNT_MAX / 2) {
+            let host = name(&self.node(number));
+            parts.push(ClusterChange::SetHealth(
+                host.clone(),
+                health::Health { is_unhealthy, ..Default::default() },
+            ));
+            parts.push(ClusterChange::Record(Some(host), FactType::HostHealthy, None));
+        }
+        let state = &self.driver.state;
+        let premises = vec![Premise::Cluster(name("web"), crate::clusters::fingerprint(state, &name("web")))];
+        let changes =
+            vec![PlannedChange { premises, operation: Operation::ChangeCluster(name("web"), parts) }];
+        let planner = name("clusters");
+        let term = state.globals.tick_term;
+        let revision = crate::plans::next_revision(state, &planner, term).unwrap();
+        let plan = Command::Plan(Plan { planner, term, revision, changes });
+        assert_eq!(self.apply("a plan judges many hosts", plan), Ok(Reply::Reports(vec![true])));
+    }
+
     /// Commands about a large cluster with a scaling policy. Each reads all of its nodes. People have made them, so none is removed.
     pub(super) fn scale(&mut self) {
         self.put_policy();
@@ -118,6 +182,8 @@ impl Workload<'_> {
         };
         let seen = (0..MachineSeen::MACHINES_MAX.min(self.fleet.nodes)).map(seen).collect();
         self.apply("what a provider says", Command::SeeMachines(seen)).unwrap();
+        self.plan_health(true);
+        self.plan_health(false);
         for _ in 0..10 {
             self.tick("a tick with a scaling policy", 1000);
         }

@@ -1,6 +1,8 @@
 //! The state's side of the planner for clusters: it collects the planner's input, and stores its decisions.
 
 mod observe;
+#[cfg(test)]
+mod planning_test;
 mod premise;
 mod store;
 
