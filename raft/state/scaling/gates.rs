@@ -35,7 +35,11 @@ impl State {
     }
 
     pub(crate) fn gate(&mut self, run: &Run, index: u32) -> Gate {
-        let Some(node) = self.machine_of_step(run, index).filter(|_| self.scales_carefully()) else {
+        super::versioned::gate(self, run, index)
+    }
+
+    pub(super) fn gate_of_machine(&mut self, run: &Run, index: u32) -> Gate {
+        let Some(node) = self.machine_of_step(run, index) else {
             return Gate::Open;
         };
         let Some(machine) = self.machine(node).filter(|it| it.run == Some(run.id)).cloned() else {

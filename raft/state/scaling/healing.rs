@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::versioned;
 use crate::State;
 use crate::history::NewFact;
 use crate::tasks::shorten;
@@ -42,7 +43,7 @@ impl State {
     /// Whether the run that makes a needless machine was cancelled.
     pub(super) fn is_withdrawn(&self, machine: &Machine) -> bool {
         let is_cancelled = machine.run.and_then(|run| self.run(run)).is_some_and(|run| run.cancel_requested);
-        self.scales_carefully() && is_cancelled && machine.replace == Some(ReplaceReason::Surplus)
+        is_cancelled && machine.replace == Some(ReplaceReason::Surplus)
     }
 
     pub(crate) fn replace(&mut self, node: &Name, reason: ReplaceReason, fact: NewFact) {
@@ -152,14 +153,17 @@ impl State {
             return;
         }
         self.change_machine(node, |machine| machine.replace = Some(ReplaceReason::Interrupted));
-        if self.has_rotation() {
-            let now = self.globals.clock.wall;
-            self.scaling.change_host(node, |host| _ = host.notice.get_or_insert(now));
-        }
-        if !self.has_rotation() || self.policy_of(cluster).is_none() {
+        versioned::take_notice(self, node, cluster);
+        self.change_scaling(cluster, |row| row.not_before = Elapsed(0));
+    }
+
+    /// With a policy, the planner decides when an interrupted machine is drained.
+    pub(super) fn take_notice(&mut self, node: &Name, cluster: &Name) {
+        let now = self.globals.clock.wall;
+        self.scaling.change_host(node, |host| _ = host.notice.get_or_insert(now));
+        if self.policy_of(cluster).is_none() {
             self.begin_removal(node, RemovePart::LeaveService, TAKEN_BACK);
         }
-        self.change_scaling(cluster, |row| row.not_before = Elapsed(0));
     }
 
     fn tell_of_machine(&mut self, node: &Name, fact: NewFact) {

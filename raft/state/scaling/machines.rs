@@ -88,12 +88,7 @@ impl State {
 
     /// How many nodes of a cluster get requests.
     pub fn actual_size(&self, cluster: &Name) -> u32 {
-        if !self.has_rotation() {
-            let size = self.size_of(cluster);
-            return size.serving + size.replaced;
-        }
-        let members = self.members_of(cluster).into_iter().filter(|node| self.is_set_up(node));
-        u32::try_from(members.count()).unwrap_or(u32::MAX)
+        versioned::actual_size(self, cluster)
     }
 
     /// False only for a node whose machine is being made or removed.
@@ -349,7 +344,7 @@ impl State {
     /// Deletes a machine's row and its node, because the machine no longer exists.
     pub(crate) fn forget_machine(&mut self, node: &Name, fact: NewFact) {
         let mut fact = fact.host(node).cluster(self.machine(node).map(|machine| &machine.cluster));
-        self.remember_removal(node);
+        versioned::remember_removal(self, node);
         self.put_machine(node, None);
         if self.node(node).is_some() {
             // Its maintenance windows would keep the node from being deleted.
@@ -381,7 +376,7 @@ impl State {
         for node in nodes {
             let Some(machine) = self.machine(&node).map(Arc::clone) else { continue };
             self.set_waiting(&node, None);
-            let is_withdrawn = self.is_withdrawn(&machine);
+            let is_withdrawn = versioned::is_withdrawn(self, &machine);
             match machine.stage {
                 MachineStage::InService => self.change_machine(&node, |machine| machine.run = None),
                 MachineStage::Leaving if self.has_skipped(run, &node) => {
@@ -403,7 +398,7 @@ impl State {
                     if let Some((catch_up, _)) = self.scaling.application(&node).catch_up {
                         let _ = self.cancel_run(catch_up);
                     }
-                    self.owe_removal_steps(&node, &machine);
+                    versioned::owe_removal_steps(self, &node, &machine);
                     self.change_machine(&node, |machine| {
                         (machine.stage, machine.since, machine.run) = (MachineStage::Leaving, now.wall, None);
                         machine.not_before = now.elapsed;
@@ -464,6 +459,11 @@ impl State {
         };
         shorten(&format!("{what}: {why}"), Scaling::REASON_BYTES_MAX)
     }
+}
+
+pub(super) fn count_members(state: &State, cluster: &Name) -> u32 {
+    let members = state.members_of(cluster).into_iter().filter(|node| state.is_set_up(node));
+    u32::try_from(members.count()).unwrap_or(u32::MAX)
 }
 
 fn remove_from<K: Ord>(index: &mut BTreeMap<K, std::collections::BTreeSet<Name>>, key: &K, node: &Name) {

@@ -87,16 +87,14 @@ impl State {
     pub fn scaling_verdict(&self, cluster: &Name) -> Option<(Verdict, Vec<RuleInput>)> {
         let (_, policy) = self.policy_of(cluster)?;
         let situation = self.situation(policy, self.scaling.clusters.get(cluster)?);
-        let verdict = scale::decide_with(&situation, &self.loads_in(&situation), self.level_in_log());
+        let verdict =
+            scale::decide_with(&situation, &versioned::loads(self, &situation), self.level_in_log());
         let inputs = verdict.inputs(&situation);
         Some((verdict, inputs))
     }
 
     /// What the targets of a cluster know of their loads, with the readings of this situation.
     fn loads_in(&self, situation: &Situation<'_>) -> Vec<Option<Load>> {
-        if !self.scales_carefully() {
-            return Vec::new();
-        }
         scale::observe(
             situation,
             self.scaling.loads.get(&situation.policy.cluster).map_or(&[], |loads| loads),
@@ -169,7 +167,7 @@ impl State {
         let Some(policy) = object.spec.get::<ScalingPolicy>() else { return false };
         let Some(before) = self.scaling.clusters.get(cluster).map(Arc::clone) else { return false };
         let situation = self.situation(policy, &before);
-        let loads = self.loads_in(&situation);
+        let loads = versioned::loads(self, &situation);
         let verdict = scale::decide_with(&situation, &loads, self.level_in_log());
         if loads.iter().any(Option::is_some)
             && self.scaling.loads.get(cluster).is_none_or(|known| **known != loads)

@@ -32,8 +32,7 @@ impl State {
     }
 
     pub(super) fn remember_removal(&mut self, name: &Name) {
-        let Some(Node { cluster, hostname, .. }) = self.node(name).filter(|_| self.has_rotation()).cloned()
-        else {
+        let Some(Node { cluster, hostname, .. }) = self.node(name).cloned() else {
             return;
         };
         let entry = (name.clone(), hostname);
@@ -163,8 +162,7 @@ impl State {
     /// Lets a machine that has failed its deployment get the steps of its policy's removal. They undo what those of the deployment
     /// have done elsewhere, such as an entry in DNS.
     pub(super) fn owe_removal_steps(&mut self, node: &Name, machine: &Machine) {
-        let was_reached =
-            self.scales_carefully() && machine.stage >= MachineStage::Reachable && !self.is_protected(node);
+        let was_reached = machine.stage >= MachineStage::Reachable && !self.is_protected(node);
         let named = self.policy_of(&machine.cluster).and_then(|(_, policy)| policy.remove.clone());
         if let Some(name) = named.filter(|name| self.action(name).is_some_and(has_steps_to_come))
             && was_reached

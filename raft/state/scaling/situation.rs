@@ -54,7 +54,7 @@ impl State {
         let desired = stored.map_or_else(|| self.size_of(&policy.cluster).staying(), |row| row.desired);
         let mut row = Scaling { desired, ..Scaling::default() };
         scale::set_bounds(policy, &mut row, schedules);
-        let situation = self.situation_with(policy, &row, Some(readings));
+        let situation = versioned::situation(self, policy, &row, Some(readings));
         let verdict = scale::decide_with(
             &situation,
             &scale::observe(&situation, &[], level::FEATURE_LEVEL),
@@ -66,10 +66,10 @@ impl State {
     }
 
     pub(super) fn situation<'a>(&self, policy: &'a ScalingPolicy, row: &'a Scaling) -> Situation<'a> {
-        self.situation_with(policy, row, self.fresh_readings(&policy.cluster))
+        versioned::situation(self, policy, row, self.fresh_readings(&policy.cluster))
     }
 
-    fn situation_with<'a>(
+    pub(super) fn situation_with<'a>(
         &self,
         policy: &'a ScalingPolicy,
         row: &'a Scaling,
@@ -86,9 +86,9 @@ impl State {
         });
         // Such a node takes load from the others already, so their readings are too low for the whole cluster.
         let warming = self.machines_of(cluster).filter(|(node, machine)| {
-            let may_serve =
-                || self.absences(node).iter().all(|it| *it == Absence::Untried) || !self.has_rotation();
-            machine.stage == MachineStage::InService && !self.is_warm(node, policy) && may_serve()
+            machine.stage == MachineStage::InService
+                && !self.is_warm(node, policy)
+                && self.absences(node).iter().all(|it| *it == Absence::Untried)
         });
         let warming: Vec<_> = warming.collect();
         let is_warming = !warming.is_empty();
@@ -97,27 +97,25 @@ impl State {
                 && self.is_in_service(node)
                 && !self.is_unlisted(cluster, node)
         });
-        let is_blind = self.has_rotation()
-            && (self.is_all_unhealthy(cluster) || self.silent_among(policy, &warm, readings).is_some());
+        let is_blind = self.is_all_unhealthy(cluster) || self.silent_among(policy, &warm, readings).is_some();
         let sampled = |(at, rule): (usize, &ScalingRule)| {
             // Without nodes, the first sample is worth one.
-            let measure = rule.measure().filter(|_| self.has_rotation() && row.desired > 0)?;
+            if row.desired == 0 {
+                return None;
+            }
+            let measure = rule.measure()?;
             match measure.source.counter() {
                 Some(_) => self.sampled_at(measure, cluster, &warm),
                 None => readings?.sign(Purpose::of_rule(at), None)?.measured(),
             }
         };
         let count = |nodes: usize| u32::try_from(nodes).unwrap_or(u32::MAX);
-        let is_careful = self.scales_carefully();
-        let unfilled = if is_careful { row.desired.saturating_sub(size.serving) } else { 0 };
+        let unfilled = row.desired.saturating_sub(size.serving);
         let reading = |(at, rule): (usize, &ScalingRule)| {
             let measure = rule.measure()?;
             let source = Source::of(at, measure, readings);
             match self.read_whole(cluster, &warm, measure, source) {
-                Some(whole) if is_careful => {
-                    self.for_each_node(whole, rule, source, (warm.len(), is_warming))
-                }
-                Some(whole) => Some(whole),
+                Some(whole) => self.for_each_node(whole, rule, source, (warm.len(), is_warming)),
                 None => self.read_nodes(&warm, rule, source, row.desired),
             }
         };
@@ -126,7 +124,7 @@ impl State {
             row,
             now,
             serving: count(warm.len()),
-            is_changing: is_warming || !is_careful && size.coming + size.leaving > 0,
+            is_changing: is_warming,
             removable: if is_blind { 0 } else { count(removable.count()) + unfilled },
             sampled: policy.rules.iter().enumerate().map(sampled).collect(),
             sharing: count(sharing.count()),
@@ -136,13 +134,7 @@ impl State {
 
     /// The nodes whose samples count.
     fn warm_nodes<'a>(&'a self, policy: &'a ScalingPolicy) -> Vec<&'a Name> {
-        let mut nodes: Vec<&Name> = if self.has_rotation() {
-            self.members_of(&policy.cluster).into_iter().collect()
-        } else {
-            self.nodes_of(&policy.cluster).collect()
-        };
-        nodes.retain(|node| self.is_warm(node, policy));
-        nodes
+        self.members_of(&policy.cluster).into_iter().filter(|node| self.is_warm(node, policy)).collect()
     }
 
     /// A node in service that has had values for a rule, and has none now. It may be too busy to answer, so its cluster does not shrink.
@@ -201,7 +193,7 @@ impl State {
     }
 
     /// The value of the whole cluster, unless its nodes have values.
-    fn read_whole(
+    pub(super) fn read_whole(
         &self,
         cluster: &Name,
         nodes: &[&Name],
@@ -216,7 +208,7 @@ impl State {
     }
 
     /// A target multiplies an average by the number of nodes. If that were done to a total, each new node would ask for more.
-    fn for_each_node(
+    pub(super) fn for_each_node(
         &self,
         whole: f64,
         rule: &ScalingRule,
@@ -240,7 +232,7 @@ impl State {
 
     /// One value for these nodes. If fewer than half of them have fresh samples, there is one only if it asks for more nodes
     /// whatever the others would say: overload may be why they are silent.
-    fn read_nodes(
+    pub(super) fn read_nodes(
         &self,
         nodes: &[&Name],
         rule: &ScalingRule,

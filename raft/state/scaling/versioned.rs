@@ -2,12 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use super::gates::Gate;
 use super::readings::Values;
 use super::service::verdict;
-use super::{scaling_history, schedules, shrinking};
+use super::{machines, scaling_history, schedules, shrinking};
 use crate::{Absence, Notice, State};
 use rscaler_command::PolicyReadings;
-use rscaler_model::{Choose, Name, Object, Scaling, ScalingPolicy, Timestamp};
+use rscaler_decide::scale::Situation;
+use rscaler_model::{Choose, Load, Machine, Name, Object, Run, Scaling, ScalingPolicy, Timestamp};
 
 crate::versioned_rules! {
     fn is_planned(state: &State, cluster: &Name) -> bool = needs_planner;
@@ -25,6 +27,15 @@ crate::versioned_rules! {
     fn choose_leaving(state: &State, cluster: &Name, choose: Option<&Choose>, without: &[Name])
         -> Option<Name> = shrinking::choose;
     fn size_before_removal(state: &State, cluster: &Name, host: &Name) -> u32 = verdict::size_before_removal;
+    fn situation<'a>(state: &State, policy: &'a ScalingPolicy, row: &'a Scaling, readings: Option<&PolicyReadings>)
+        -> Situation<'a> = State::situation_with;
+    fn loads(state: &State, situation: &Situation<'_>) -> Vec<Option<Load>> = State::loads_in;
+    fn actual_size(state: &State, cluster: &Name) -> u32 = machines::count_members;
+    fn gate(state: &mut State, run: &Run, step: u32) -> Gate = State::gate_of_machine;
+    fn take_notice(state: &mut State, host: &Name, cluster: &Name) = State::take_notice;
+    fn is_withdrawn(state: &State, machine: &Machine) -> bool = State::is_withdrawn;
+    fn owe_removal_steps(state: &mut State, host: &Name, machine: &Machine) = State::owe_removal_steps;
+    fn remember_removal(state: &mut State, host: &Name) = State::remember_removal;
     fn size_without_hold(state: &State, row: &Scaling) -> Option<u32> = schedules::size_without_hold;
     fn measured_since(state: &State, before: &Object, after: &ScalingPolicy) -> Option<Timestamp>
         = scaling_history::measured_since;

@@ -130,7 +130,7 @@ impl State {
         let surplus = self.machines_of(cluster).filter(|(_, machine)| {
             machine.replace == Some(ReplaceReason::Surplus)
                 && machine.stage != MachineStage::Leaving
-                && !self.is_withdrawn(machine)
+                && !crate::scaling::versioned::is_withdrawn(self, machine)
         });
         for node in surplus.take(missing as usize).map(|(node, _)| node.clone()).collect::<Vec<_>>() {
             self.change_machine(&node, |machine| machine.replace = None);

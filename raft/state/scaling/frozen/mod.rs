@@ -1,5 +1,6 @@
 //! The rules for clusters at earlier feature levels. Old logs replay through them, so their results must never change.
 
+mod early;
 mod healing;
 mod health;
 
@@ -20,7 +21,15 @@ const RUNS_MAX: u32 = 50;
 const HOUR_MS: i64 = 3_600_000;
 
 pub(super) fn rules(level: u16) -> &'static Rules {
-    if level < level::PLANS { &BEFORE_PLANS } else { &TODAY }
+    if level < level::SCALING {
+        &early::BEFORE_SCALING
+    } else if level < level::ROTATION {
+        &early::BEFORE_ROTATION
+    } else if level < level::PLANS {
+        &BEFORE_PLANS
+    } else {
+        &TODAY
+    }
 }
 
 /// `apply` decides about health, launches and removals. Balancers, capacity, shrinking and renewal each judge a host in their own way.
@@ -40,6 +49,7 @@ const BEFORE_PLANS: Rules = Rules {
     size_before_removal: |state, cluster, _| state.size_of(cluster).serving,
     size_without_hold: |_, _| None,
     measured_since: |_, _, _| None,
+    ..TODAY
 };
 
 fn has_fault(state: &State, node: &Name) -> bool {
