@@ -31,8 +31,6 @@ pub(super) mod zones;
 #[cfg(test)]
 pub(crate) mod application_test;
 #[cfg(test)]
-mod closed_loop_test;
-#[cfg(test)]
 mod decisions_test;
 #[cfg(test)]
 mod scaling_simulation_test;

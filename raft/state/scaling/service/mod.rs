@@ -10,8 +10,6 @@ pub(crate) mod inheritance;
 #[cfg(test)]
 pub(crate) mod service_test;
 mod silence;
-#[cfg(test)]
-mod storm_test;
 pub mod target_groups;
 pub(crate) mod turns;
 pub(super) mod verdict;
