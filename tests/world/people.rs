@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use rscaler_command::{Command, RenewalChange, Reply};
 use rscaler_model::{Argument, Kind, RunId, RunState};
-use rscaler_state::testing::{secs, start_job};
+use rscaler_state::testing::{name, secs, start_job};
 
 use crate::Seconds;
 use crate::plane::{INTERVAL, wall, web};
@@ -151,6 +151,12 @@ impl World {
             self.tell(format!("* people repair {address} after {incident}"));
             self.site.machine_mut(address).unwrap().condition = Condition::Working;
         }
+        // rscaler does not follow a leaving machine to a new address, so it gets no sample for `busy`.
+        for machine in self.site.machines.iter().filter(|it| it.is_leaving && self.setup.has_jobs) {
+            if self.plane.host_at(&machine.address).is_none() {
+                let _ = self.plane.apply(Command::ReplaceNode(name(&machine.ordered_as)));
+            }
+        }
         if self.orders.release.has_failed && self.site.now % 60 < INTERVAL {
             self.tell(format!("* people repeat the failed release after {incident}"));
             self.release();
@@ -161,6 +167,10 @@ impl World {
         match self.setup.supply {
             _ if machine.works() => false,
             Supply::Static => true,
+            // Only a sample can show that a host is idle.
+            _ if machine.is_leaving && self.setup.has_jobs => {
+                matches!(machine.condition, Condition::NotStarted | Condition::Frozen)
+            }
             // On a host that has been healthy, a failing reading may be the fault of its counter, so the host stays.
             _ if machine.condition == Condition::NotStarted => self.oracle.was_ever_good(&machine.address),
             // rscaler keeps a host on which a release has failed, so that people can look at it.

@@ -47,7 +47,8 @@ pub(crate) enum Supply {
     Static,
 }
 
-pub(crate) const APP_IS_DOWN: &str = "app_up == 0";
+pub(crate) const UNHEALTHY_FOR: Seconds = 10;
+const APP_IS_DOWN: &str = "app_up == 0";
 /// A healthy host has no series for this check.
 const APP_HAS_ERRORS: &str = r#"responses{code="500"} > 0"#;
 
@@ -170,7 +171,11 @@ impl Scenario {
         }
         events.retain(|(_, event)| setup.allows(*event));
         events.sort_by_key(|(at, _)| *at);
-        let final_load = load_for(random.random_range(0..=setup.max));
+        // Two schedules of the same second would both hold.
+        events.dedup_by_key(|(at, _)| *at);
+        // Hosts that remain get some traffic, because only traffic reveals some faults.
+        let least = setup.bounds(Period::Normal).0.min(1);
+        let final_load = load_for(random.random_range(0..=setup.max).max(least));
         Scenario { seed, setup, events, calm_at, final_load }
     }
 

@@ -1,6 +1,7 @@
 //! Tells what has happened in a world, and reduces a failing scenario to the events that matter.
 
 use std::fmt::Write;
+use std::sync::LazyLock;
 
 use rscaler_model::EventId;
 
@@ -13,18 +14,10 @@ use crate::world::play;
 /// A longer story loses its middle.
 const LINES_MAX: usize = 70;
 
-#[derive(PartialEq, Debug)]
+#[derive(PartialEq, Debug, Default)]
 pub(crate) struct Story {
     lines: Vec<(Seconds, String)>,
-    /// Whether the story is told in full, and with rscaler's own events.
-    is_verbose: bool,
     last_event: Option<EventId>,
-}
-
-impl Default for Story {
-    fn default() -> Story {
-        Story { lines: Vec::new(), is_verbose: std::env::var_os("WORLD_VERBOSE").is_some(), last_event: None }
-    }
 }
 
 impl Story {
@@ -32,8 +25,22 @@ impl Story {
         self.lines.push((now, line));
     }
 
+    pub(crate) fn text(self) -> String {
+        let mut lines = self.lines;
+        if lines.len() > LINES_MAX && !is_verbose() {
+            let middle = LINES_MAX - 20..lines.len() - 20;
+            let gap = (lines[middle.start].0, format!("... {} more lines", middle.len()));
+            lines.splice(middle, [gap]);
+        }
+        let mut text = String::new();
+        for (at, line) in lines {
+            writeln!(text, "{at:5} s  {line}").unwrap();
+        }
+        text
+    }
+
     pub(crate) fn copy_events(&mut self, now: Seconds, plane: &Plane) {
-        if !self.is_verbose {
+        if !is_verbose() {
             return;
         }
         plane.read(|state| {
@@ -57,20 +64,14 @@ pub(crate) fn reduce(mut scenario: Scenario, level: u16, rule: Rule) -> Scenario
     scenario
 }
 
-/// Plays the scenario, and returns its story as text.
+/// Plays the scenario, and returns its story with the violation.
 pub(crate) fn tell(scenario: &Scenario, level: u16) -> String {
-    let (verdict, Story { mut lines, is_verbose, .. }) = play(scenario, level);
-    if lines.len() > LINES_MAX && !is_verbose {
-        let middle = LINES_MAX - 20..lines.len() - 20;
-        let gap = (lines[middle.start].0, format!("... {} more lines", middle.len()));
-        lines.splice(middle, [gap]);
-    }
-    let mut text = format!("seed {} at level {level}: {:?}\n", scenario.seed, scenario.setup);
-    for (at, line) in lines {
-        writeln!(text, "{at:5} s  {line}").unwrap();
-    }
-    if let Err(violation) = verdict {
-        writeln!(text, "{violation}").unwrap();
-    }
-    text
+    let (verdict, story) = play(scenario, level);
+    story.text() + &verdict.err().map(|it| it.to_string()).unwrap_or_default()
+}
+
+/// Whether each failing seed tells its whole story, with rscaler's own events.
+pub(crate) fn is_verbose() -> bool {
+    static IS_VERBOSE: LazyLock<bool> = LazyLock::new(|| std::env::var_os("WORLD_VERBOSE").is_some());
+    *IS_VERBOSE
 }

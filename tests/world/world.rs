@@ -40,6 +40,7 @@ pub(crate) fn play(scenario: &Scenario, level: u16) -> (Verdict, Story) {
         story: Story::default(),
         backup: None,
     };
+    world.tell(format!("seed {} at level {level}: {:?}", scenario.seed, scenario.setup));
     let verdict = world.run(scenario);
     (verdict, world.story)
 }

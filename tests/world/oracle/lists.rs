@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 
 use super::{Oracle, REACTION, Rule, Verdict, Violation};
 use crate::people::Orders;
+use crate::scenario::{Supply, UNHEALTHY_FOR};
 use crate::site::{Address, Balancer, Machine, Reading, Site};
 
 impl Oracle {
     pub(super) fn judge_list(
-        &self,
+        &mut self,
         site: &Site,
         orders: &Orders,
         balancer: &Balancer,
@@ -19,6 +20,9 @@ impl Oracle {
         }
         for dropped in balancer.list.difference(list).filter_map(|it| site.machine(it)) {
             self.judge_drop(site, list, dropped)?;
+            if is_recently_overloaded(site, dropped) {
+                self.overloaded_drops.push(site.now);
+            }
         }
         if self.setup.size_limit.is_some_and(|limit| list.len() > limit) {
             return Err(Violation::new(
@@ -40,6 +44,11 @@ impl Oracle {
         let cordon = site.machine(added).and_then(|it| orders.cordons.get(&it.instance));
         if cordon.is_some_and(|time| time.start + REACTION <= site.now) {
             return Err(Violation::new(Rule::ListsNoCordonedHost, format!("{added} is cordoned")));
+        }
+        // Without a health check, the end of a cordon orders the host back, whatever its condition is.
+        let excused_at = site.machine(added).and_then(|it| self.excused_at.get(&it.instance));
+        if self.setup.health_check.is_none() && excused_at.is_some_and(|at| site.now < at + REACTION) {
+            return Ok(());
         }
         // While working hosts are overloaded, they fail the health check just as a broken application does.
         let has_overload = site.machines.iter().any(|it| it.works() && is_recently_overloaded(site, it));
@@ -73,7 +82,11 @@ impl Oracle {
         // People's health check orders an overloaded host out, but only down to half of the hosts.
         let available = site.machines.iter().filter(|it| self.is_available(site, it));
         let working = available.filter(|it| self.was_ever_good(&it.address)).count();
-        if is_recently_overloaded(site, dropped) && 2 * list.len() < working {
+        // Without a policy, nothing measures the load. Then only the effect of taking hosts out shows an overload.
+        let follows_drop =
+            self.overloaded_drops.iter().any(|at| (UNHEALTHY_FOR..REACTION).contains(&(site.now - at)));
+        let is_evident = self.setup.supply != Supply::Static || follows_drop;
+        if is_evident && is_recently_overloaded(site, dropped) && 2 * list.len() < working {
             let detail = format!("{} of {working} working hosts get a load of {}", list.len(), site.load);
             return Err(Violation::new(Rule::KeepsHalfListed, detail));
         }

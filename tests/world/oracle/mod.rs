@@ -65,6 +65,8 @@ pub(crate) struct Oracle {
     excused_at: BTreeMap<String, Seconds>,
     /// When each address last had a machine that was set up and not being removed.
     present_at: BTreeMap<Address, Seconds>,
+    /// The times at which a balancer has lost an overloaded host.
+    overloaded_drops: Vec<Seconds>,
 }
 
 impl Oracle {
@@ -75,6 +77,7 @@ impl Oracle {
             needed: VecDeque::new(),
             excused_at: BTreeMap::new(),
             present_at: BTreeMap::new(),
+            overloaded_drops: Vec::new(),
         }
     }
 

@@ -8,7 +8,7 @@ use rscaler_model::*;
 use rscaler_state::testing::{cluster, command, counter, delete, job, name, node, profile, put, secs, step};
 
 use super::{INTERVAL, web};
-use crate::scenario::{Period, Setup, Supply};
+use crate::scenario::{Period, Setup, Supply, UNHEALTHY_FOR};
 use crate::site::{Balancer, TARGET};
 use crate::world::World;
 
@@ -92,7 +92,7 @@ fn web_cluster(setup: &Setup) -> Spec {
     Spec::Cluster(Cluster {
         balancers: targets.map(|target| step("balance", target, |_| ())).collect(),
         unhealthy: setup.health_check.map(str::to_string),
-        unhealthy_for: setup.health_check.and(Some(secs(10))),
+        unhealthy_for: setup.health_check.and(Some(secs(UNHEALTHY_FOR.into()))),
         ..Cluster::default()
     })
 }

@@ -9,6 +9,7 @@ use rscaler_handle::{Engine, Handle, Leadership, Member};
 use rscaler_model::secrets::{Keyring, SharedKeyring};
 use rscaler_model::{Actor, PeerId};
 use rscaler_series::{BlockId, BlockSource};
+use rscaler_state::testing::name;
 use rscaler_state::{State, limits};
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -31,7 +32,11 @@ impl Log {
 
     pub(super) fn apply(&self, command: Command) -> Outcome {
         limits::check(&command).unwrap();
-        let proposal = Proposal { request: None, origin: Actor::System.into(), command };
+        let actor = match command {
+            Command::Configure(_) => Actor::User(name("ada")),
+            _ => Actor::System,
+        };
+        let proposal = Proposal { request: None, origin: actor.into(), command };
         self.state.apply(&[(self.state.applied() + 1, proposal)]).remove(0)
     }
 }

@@ -10,6 +10,7 @@ mod log;
 mod planners;
 mod provider;
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -55,6 +56,8 @@ pub(crate) struct Plane {
     /// The state hands out only the rows that have changed since the last backup.
     last_backup: Backup,
     late_plans: Vec<LatePlan>,
+    /// Whether only time has passed since the planner of clusters last found nothing to do.
+    is_planner_idle: Cell<bool>,
     executors: Executors,
     sweep: Sweep,
 }
@@ -95,11 +98,15 @@ impl Plane {
             term: 1,
             last_backup: Backup::default(),
             late_plans: Vec::new(),
+            is_planner_idle: Cell::new(false),
             executors: Executors::default(),
         }
     }
 
     pub(crate) fn apply(&self, command: Command) -> Outcome {
+        if !matches!(command, Command::Tick { .. } | Command::RenewSession { .. }) {
+            self.is_planner_idle.set(false);
+        }
         self.log.apply(command)
     }
 

@@ -3,7 +3,7 @@
 use rand::Rng;
 use rscaler_command::Command;
 use rscaler_command::plans::{Plan, PlannedChange};
-use rscaler_observe::troubles::{baseline, frozen, observe};
+use rscaler_observe::troubles::{frozen, observe, with_baseline};
 use rscaler_planners::troubles;
 use rscaler_state::plans::next_revision;
 use rscaler_state::testing::name;
@@ -32,8 +32,13 @@ impl World {
         if now.is_multiple_of(TROUBLES_PAUSE) {
             self.plan_troubles();
         }
+        // The next readings wake it.
+        if self.plane.is_planner_idle.get() {
+            return;
+        }
         for _ in 0..ROUNDS_MAX {
             let changes = self.plane.read(rscaler_observe::clusters::plan);
+            self.plane.is_planner_idle.set(changes.is_empty());
             if !self.propose("clusters", changes) {
                 return;
             }
@@ -44,7 +49,8 @@ impl World {
     fn plan_troubles(&mut self) {
         let handle = &self.plane.handle;
         let round = u64::from(self.site.now / TROUBLES_PAUSE);
-        let changes = troubles::alerts::plan(&baseline(handle), &troubles::find(&observe(handle)), round);
+        let (baseline, found) = with_baseline(handle, || troubles::find(&observe(handle)));
+        let changes = troubles::alerts::plan(&baseline, &found, round);
         if handle.read(frozen::is_needed) {
             for command in handle.read(|state| frozen::plan_as_evaluations(state, changes)) {
                 self.plane.apply(command).unwrap();
