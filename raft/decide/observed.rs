@@ -51,6 +51,8 @@ pub struct Policy {
     pub renewal_waits_for: Option<Name>,
     /// Filled only if a machine is marked or broken.
     pub full_pool: Option<FullPool>,
+    /// The most hosts that a rule asks for, whatever the bounds are. It is observed only while a member fails the health check.
+    pub demand: Option<u32>,
     /// Filled only if the cluster has more capacity than it wants.
     pub removable: Candidates,
 }

@@ -2,11 +2,12 @@
 //!
 //! Hosts that fail at the same time all leave the balancers. But if a host begins to fail soon after it has taken over the load of
 //! others, the cause is probably that load. Then at least half of the answering hosts stay listed, healthy or not.
+//! The same holds for hosts that fail in a peak, while the rules of the scaling policy ask for more hosts than there are members.
 
 use std::cmp::Reverse;
 use std::time::Duration;
 
-use rscaler_decide::observed::{Cluster, Host};
+use rscaler_decide::observed::{Cluster, HealthCheck, Host};
 use rscaler_model::Timestamp;
 use rscaler_model::health::{CheckResult, Doubt, Health, Verdict};
 
@@ -19,7 +20,8 @@ const EPISODE_MIN: Duration = Duration::from_secs(60);
 pub(super) fn keep(cluster: &Cluster, judged: &mut [(&Host, Health)]) {
     let Some(check) = &cluster.check else { return };
     let now = cluster.now;
-    let episode = (check.unhealthy_for * 5).max(EPISODE_MIN);
+    let episode = episode(check);
+    note_peak(cluster, judged, episode);
     note_overload(judged, now, episode);
     let is_overloaded = judged.iter().any(|(_, health)| is_within(health.notes.overloaded_at, now, episode));
 
@@ -45,6 +47,10 @@ pub(super) fn keep(cluster: &Cluster, judged: &mut [(&Host, Health)]) {
     let mut count = 0;
     if steady < half && (is_overloaded || goes_on) {
         count = half.saturating_sub(serving.len()).max(needed);
+        // All of them are listed now. The first host that the policy adds must share their load, and not take it over.
+        if serving.is_empty() && cluster.policy.is_some() {
+            count = unhealthy.len();
+        }
     }
     // The host that has failed last has carried the most load.
     unhealthy.sort_by_key(|it| Reverse((it.notes.is_needed, it.notes.left_at)));
@@ -58,6 +64,31 @@ pub(super) fn is_short(cluster: &Cluster) -> bool {
     let answering = cluster.hosts.iter().filter(|host| can_take_requests(host, &host.health));
     let serving = answering.clone().filter(|host| host.verdict.may_serve()).count();
     answering.clone().any(|host| host.is_member && fails(&host.health)) || serving * 2 < answering.count()
+}
+
+/// Whether the load may explain a host's recent failure.
+pub(super) fn was_overloaded(cluster: &Cluster, host: &Host) -> bool {
+    cluster
+        .check
+        .as_ref()
+        .is_some_and(|check| is_within(host.health.notes.overloaded_at, cluster.now, episode(check)))
+}
+
+fn episode(check: &HealthCheck) -> Duration {
+    (check.unhealthy_for * 5).max(EPISODE_MIN)
+}
+
+fn note_peak(cluster: &Cluster, judged: &mut [(&Host, Health)], episode: Duration) {
+    let Some(demand) = cluster.policy.as_ref().and_then(|policy| policy.demand) else { return };
+    if demand as usize <= judged.iter().filter(|(host, _)| host.gets_requests).count() {
+        return;
+    }
+    for (_, health) in judged.iter_mut().filter(|(host, _)| host.gets_requests) {
+        // Each new time is an entry in the log, so it is renewed only now and then.
+        if fails(health) && !is_within(health.notes.overloaded_at, cluster.now, episode / 2) {
+            health.notes.overloaded_at = Some(cluster.now);
+        }
+    }
 }
 
 fn note_overload(judged: &mut [(&Host, Health)], now: Timestamp, episode: Duration) {

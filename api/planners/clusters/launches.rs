@@ -8,7 +8,7 @@ use rscaler_model::{FactType, MachineStage, ReplaceReason};
 
 use super::census::{Census, has_fault_mark, is_replaceable, launch_order};
 use super::reasons::{Reason, ReasonKind};
-use super::{HOSTS_MAX, marks};
+use super::{HOSTS_MAX, floor, marks};
 
 /// `apply` counts the hosts of the cluster for each launch, so a large cluster gets fewer launches in one plan.
 const HOSTS_COUNTED_MAX: usize = 25_000;
@@ -91,7 +91,10 @@ fn host_to_recycle<'a>(census: &Census<'a>, missing: usize) -> Option<&'a Host> 
     }
     let failed = census.select(|host| {
         let is_curable = match host.mark() {
-            Some(ReplaceReason::Unhealthy) => host.is_leaving() || host.verdict.is_broken(),
+            // An overloaded host is back sooner if it is left to recover.
+            Some(ReplaceReason::Unhealthy) => {
+                host.is_leaving() || host.verdict.is_broken() && !floor::was_overloaded(census.cluster, host)
+            }
             Some(ReplaceReason::Outdated) => true,
             Some(ReplaceReason::Unreachable) => pool.has_start_script,
             _ => false,

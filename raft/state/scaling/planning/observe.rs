@@ -162,8 +162,17 @@ fn policy(state: &State, cluster: &Name, hosts: &[Host]) -> Option<Policy> {
         max: max.max(policy.max),
         replace_unreachable: policy.replace_unreachable,
         renewal_waits_for: state.renewal_waits_for(cluster).cloned(),
+        demand: demand(state, cluster, hosts),
         full_pool: full_pool
             .map(|pool| FullPool { has_start_script: matches!(pool, Supply::Pool { start: Some(_), .. }) }),
         removable,
     })
+}
+
+fn demand(state: &State, cluster: &Name, hosts: &[Host]) -> Option<u32> {
+    if !hosts.iter().any(|host| host.is_member && host.readings.is_named) {
+        return None;
+    }
+    let (_, rules) = state.scaling_verdict(cluster)?;
+    rules.iter().filter_map(|rule| rule.want.nodes()).max()
 }
