@@ -306,7 +306,8 @@ fn overdue_wait(machine: &Machine) -> Option<Cause> {
         MachineStage::InService => None,
         MachineStage::Leaving if machine.failures > 0 => Some(Cause::DeletionFails { host, why }),
         MachineStage::Leaving => {
-            let is_stuck = waited >= WAIT_MAX && machine.is_load_unknown && !machine.is_cordoned;
+            // `waited` starts again with each new reason, such as one failed evaluation.
+            let is_stuck = machine.age >= WAIT_MAX && machine.is_load_unknown && !machine.is_cordoned;
             is_stuck.then_some(Cause::DeletionWaits { host, why })
         }
         _ => {
