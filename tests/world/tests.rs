@@ -131,6 +131,17 @@ fn an_overloaded_host_does_not_go_back_to_its_full_pool() {
 }
 
 #[test]
+fn a_restore_does_not_list_a_host_that_has_failed_since_the_backup() {
+    let events = [
+        (0, Event::Backup),
+        (1, Event::MachineBecomes(0, Condition::Failing)),
+        (60, Event::Restore { reclaim_after: 0 }),
+        (100, Event::MachineBecomes(0, Condition::Working)),
+    ];
+    assert_passes(&scripted(Setup { supply: Supply::Static, ..Setup::PLAIN }, &events), FEATURE_LEVEL);
+}
+
+#[test]
 fn an_upgrade_takes_over_launches_removals_and_a_release() {
     for upgrade_at in [20, 45, 63] {
         let events = [

@@ -67,6 +67,21 @@ pub(super) fn do_all_fail(cluster: &Cluster) -> bool {
     failing > 1
 }
 
+/// Whether the members' verdicts may still be those from before the control plane resumed its work.
+pub(super) fn awaits_verdicts(cluster: &Cluster) -> bool {
+    let Some(check) = cluster.check.as_ref().filter(|check| check.is_enforced) else { return false };
+    if cluster.now.since(check.resumed_at) >= check.unhealthy_for * 3 {
+        return false;
+    }
+    // The first evaluation may come before the first readings.
+    let is_evaluated = check.evaluated_at >= Some(check.resumed_at + check.unhealthy_for / 2);
+    let mut members = cluster.hosts.iter().filter(|host| host.is_member);
+    !is_evaluated
+        || members.any(|host| {
+            matches!(host.health.notes.last_check, Some(CheckResult::Failed | CheckResult::Unreadable))
+        })
+}
+
 /// Whether a machine has yet to pass its cluster's health check after its warm-up.
 pub(super) fn is_unproven(cluster: &Cluster, host: &Host) -> bool {
     cluster.check.is_some() && host.machine.is_some() && !host.health.is_proven
