@@ -55,6 +55,8 @@ pub struct Policy {
     pub full_pool: Option<FullPool>,
     /// The most hosts that a rule asks for, whatever the bounds are. It is observed only while a member fails the health check.
     pub demand: Option<u32>,
+    /// Whether a failing balancer still lists a host that is no member. The rules don't measure the load of that host.
+    pub has_stale_list: bool,
     /// Filled only if the cluster has more capacity than it wants.
     pub removable: Candidates,
 }

@@ -79,13 +79,15 @@ fn episode(check: &HealthCheck) -> Duration {
 }
 
 fn note_peak(cluster: &Cluster, judged: &mut [(&Host, Health)], episode: Duration) {
-    let Some(demand) = cluster.policy.as_ref().and_then(|policy| policy.demand) else { return };
-    if demand as usize <= judged.iter().filter(|(host, _)| host.gets_requests).count() {
-        return;
-    }
-    for (_, health) in judged.iter_mut().filter(|(host, _)| host.gets_requests) {
+    let Some(policy) = &cluster.policy else { return };
+    let listed = judged.iter().filter(|(host, _)| host.gets_requests).count();
+    let is_peak = policy.demand.is_some_and(|demand| demand as usize > listed);
+    for (host, health) in judged {
+        // A failing balancer goes on overloading a host that has left.
+        let is_loaded =
+            is_peak && host.gets_requests || policy.has_stale_list && was_overloaded(cluster, host);
         // Each new time is an entry in the log, so it is renewed only now and then.
-        if fails(health) && !is_within(health.notes.overloaded_at, cluster.now, episode / 2) {
+        if is_loaded && fails(health) && !is_within(health.notes.overloaded_at, cluster.now, episode / 2) {
             health.notes.overloaded_at = Some(cluster.now);
         }
     }

@@ -114,7 +114,7 @@ fn surplus<'a>(census: &Census<'a>, reasons: &mut Vec<Reason>) -> Vec<&'a Host> 
             serving.remove(host);
         }
         let others = if host.gets_requests { &serving } else { &capacity };
-        if others.as_good_as(host) < required {
+        if others.as_good_as(host) < required || host.is_member && census.policy.has_stale_list {
             reasons.extend(Reason::about(ReasonKind::KeptForWorse, [host]));
             break;
         }

@@ -164,6 +164,8 @@ fn policy(state: &State, cluster: &Name, hosts: &[Host]) -> Option<Policy> {
         replace_unreachable: policy.replace_unreachable,
         renewal_waits_for: state.renewal_waits_for(cluster).cloned(),
         demand: demand(state, cluster, hosts),
+        has_stale_list: state.balancing_failure(cluster).is_some()
+            && hosts.iter().any(|host| !host.is_member && state.is_listed(cluster, &host.name)),
         full_pool: full_pool
             .map(|pool| FullPool { has_start_script: matches!(pool, Supply::Pool { start: Some(_), .. }) }),
         removable,
