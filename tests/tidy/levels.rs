@@ -28,7 +28,7 @@ struct Topic {
 #[rustfmt::skip]
 const TOPICS: &[Topic] = &[
     Topic { name: "releases", branches: 10, entries: 1, versioned_calls: 2, paths: &["/releases/", "/rollouts/", "dead_hosts"] },
-    Topic { name: "scaling", branches: 63, entries: 2, versioned_calls: 0, paths: &["scaling", "/scale.rs", "/machines/", "/providers/", "querier/policy"] },
+    Topic { name: "scaling", branches: 37, entries: 3, versioned_calls: 30, paths: &["scaling", "/scale.rs", "/machines/", "/providers/", "querier/policy"] },
     Topic { name: "messages", branches: 32, entries: 0, versioned_calls: 0, paths: &["/messages/"] },
     Topic { name: "troubles", branches: 3, entries: 3, versioned_calls: 0, paths: &["troubles", "planning"] },
     Topic { name: "holds", branches: 0, entries: 0, versioned_calls: 1, paths: &["/holds/", "triggers/windows"] },

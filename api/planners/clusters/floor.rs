@@ -43,7 +43,10 @@ pub(super) fn keep(cluster: &Cluster, judged: &mut [(&Host, Health)]) {
     let steady =
         serving.iter().filter(|it| !fails(it) && !is_within(it.notes.joined_at, now, episode / 2)).count();
     let needed = unhealthy.iter().filter(|it| it.notes.is_needed).count();
-    let goes_on = needed > 0 && (serving.is_empty() || steady < serving.len());
+    // A host with a relapse has recovered while it was out, so it fails under load. Without a policy, no new host will relieve it.
+    let is_lasting =
+        cluster.policy.is_none() && unhealthy.iter().any(|it| it.notes.is_needed && it.notes.relapses > 0);
+    let goes_on = needed > 0 && (serving.is_empty() || steady < serving.len() || is_lasting);
     let mut count = 0;
     if steady < half && (is_overloaded || goes_on) {
         count = half.saturating_sub(serving.len()).max(needed);

@@ -246,7 +246,10 @@ fn changes(cluster: &Cluster, host: &Host, after: Health) -> Vec<ClusterChange> 
     if after.is_proven && !before.is_proven {
         changes.push(ClusterChange::NoteLaunch(None));
     }
-    if after.is_unhealthy && !before.is_unhealthy {
+    // The end of a shared fault restarts the time of a host that stays unhealthy.
+    let was_unhealthy =
+        before.is_unhealthy || host.verdict == Verdict::Unhealthy && before.failing_since.is_some();
+    if after.is_unhealthy && !was_unhealthy {
         let is_own = cluster.check.as_ref().is_some_and(|check| check.is_own);
         let cause = if is_own { FactCause::ClusterExpression } else { FactCause::PolicyExpression };
         changes.push(ClusterChange::Record(Some(name.clone()), FactType::HostUnhealthy, Some(cause)));
@@ -258,8 +261,6 @@ fn changes(cluster: &Cluster, host: &Host, after: Health) -> Vec<ClusterChange> 
                 .push(ClusterChange::NoteLaunch(Some(ScalingFailure { run: Some(machine.made_by), reason })));
         }
     }
-    let was_unhealthy =
-        before.is_unhealthy || host.verdict == Verdict::Unhealthy && before.failing_since.is_some();
     if was_unhealthy && after.failing_since.is_none() {
         changes.push(ClusterChange::Record(Some(name.clone()), FactType::HostHealthy, None));
     }

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use rscaler_command::cluster_changes::ClusterChange;
 use rscaler_decide::observed::Host;
 use rscaler_model::health::Verdict;
-use rscaler_model::{FactCause, FactType, Machine, ReplaceReason};
+use rscaler_model::{FactCause, FactType, Machine, ReplaceReason, Sign};
 
 use super::HOSTS_MAX;
 use super::census::{Census, has_fault_mark, is_replaceable, launch_order};
@@ -44,7 +44,24 @@ pub(super) fn of_faults(census: &Census<'_>) -> Vec<ClusterChange> {
             }
         }
     }
+    let stuck = census.select(|host| has_never_started(census, host));
     changes
+        .extend(stuck.into_iter().take(HOSTS_MAX).flat_map(|host| replace(host, ReplaceReason::Unhealthy)));
+    changes
+}
+
+/// Whether a leaving machine has never passed the health check, and its reading still fails after the time that a new machine gets. No
+/// sample will show it idle, and only the deletion of an unhealthy machine does not wait for one.
+fn has_never_started(census: &Census<'_>, host: &Host) -> bool {
+    let Some(check) = &census.cluster.check else { return false };
+    let Some(machine) = &host.machine else { return false };
+    host.is_leaving()
+        && matches!(host.verdict, Verdict::Untried | Verdict::Unhealthy)
+        && !host.health.is_proven
+        && host.health.notes.joined_at.is_none()
+        && matches!(machine.replace, None | Some(ReplaceReason::Surplus))
+        && matches!(host.readings.sign, Some(Sign::Stopped(_)))
+        && census.cluster.now.since(machine.since) >= check.warm_up + check.unhealthy_for
 }
 
 fn reported_fault(

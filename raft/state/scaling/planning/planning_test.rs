@@ -52,6 +52,23 @@ fn a_new_host_whose_reading_fails_never_serves() {
 }
 
 #[test]
+fn a_leaving_machine_that_never_started_needs_no_sample_that_shows_it_idle() {
+    let mut driver = cluster_of(1, |policy| {
+        balanced(policy);
+        policy.unhealthy = Some("up == 0".to_string());
+        policy.unhealthy_for = Some(secs(3));
+        policy.busy = Some("jobs > 0".to_string());
+    });
+    evaluate(&mut driver, &[]);
+    set_desired(&mut driver, 2);
+    work(&mut driver, "nothing");
+    run_by_hand(&mut driver, "drop").unwrap();
+    assert_eq!(work(&mut driver, "nothing"), ["web-2: take the node out of service"]);
+    read_with(&mut driver, Purpose::Unhealthy, &[], |_, now| Sign::Stopped(now));
+    assert_eq!(work(&mut driver, "nothing"), ["web-2: delete the node and its machine"]);
+}
+
+#[test]
 fn the_worst_host_leaves_first_whoever_shrinks_the_cluster() {
     for (is_by_hand, unhealthy_for) in [(false, 60), (true, 60), (false, 0), (true, 0)] {
         let mut driver = proven(2, unhealthy_for);
