@@ -142,6 +142,13 @@ fn a_restore_does_not_list_a_host_that_has_failed_since_the_backup() {
 }
 
 #[test]
+fn a_host_that_is_listed_under_its_old_name_is_not_drained_yet() {
+    let events = [(0, Event::BalancerRefuses(0, 30)), (1, Event::Rename(0)), (2, Event::Release)];
+    let setup = Setup { supply: Supply::Static, max: 2, drains_releases: true, ..Setup::PLAIN };
+    assert_passes(&scripted(setup, &events), FEATURE_LEVEL);
+}
+
+#[test]
 fn an_upgrade_takes_over_launches_removals_and_a_release() {
     for upgrade_at in [20, 45, 63] {
         let events = [

@@ -108,7 +108,10 @@ impl State {
     pub fn may_get_requests(&self, node: &Name) -> bool {
         let Some(cluster) = self.node(node).map(|it| &it.cluster) else { return false };
         let has_balancers = !self.service_of(cluster).balancers.is_empty();
-        has_balancers && (self.is_listed(cluster, node) || !self.is_unlisted(cluster, node))
+        // A listed name that no host has may be this host's name from before a rename.
+        let mut listed = super::balancers::records(self, cluster).flat_map(|record| &record.listed);
+        let has_old_name = self.machine(node).is_none() && listed.any(|name| self.node(name).is_none());
+        has_balancers && (has_old_name || self.is_listed(cluster, node) || !self.is_unlisted(cluster, node))
             || self.may_drain(node) && self.is_set_up(node) && *self.attachment(node) != Attachment::Detached
     }
 
