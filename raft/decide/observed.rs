@@ -100,6 +100,8 @@ pub struct Orders {
 pub struct Readings {
     /// Whether the host is among the results of `unhealthy`.
     pub is_named: bool,
+    /// Whether an unhealthy host would probably serve nothing, even under less load.
+    pub seems_down: bool,
     pub sign: Option<Sign>,
     /// For how long logins have had no answer.
     pub silence: Option<Duration>,

@@ -116,7 +116,7 @@ fn can_take_requests(host: &Host, health: &Health) -> bool {
     };
     let answers =
         host.readings.silence.is_none() && !matches!(host.verdict, Verdict::Dead | Verdict::Rejected);
-    has_served && answers && is_judged(host) && !host.orders.awaits_job
+    has_served && answers && !host.readings.seems_down && is_judged(host) && !host.orders.awaits_job
 }
 
 fn fails(health: &Health) -> bool {

@@ -99,6 +99,7 @@ fn readings_of(state: &State, cluster: &Name, host: &Host, all: Option<&PolicyRe
             state.assignment(name).is_some_and(|it| machine.unreached_by.contains(&it.peer));
         readings.has_other_collector = state.other_collector(name).is_some();
     }
+    readings.seems_down = host.verdict.is_broken() && verdict::seems_down(state, name);
     readings.is_busy = host.mark().is_some() && state.is_busy(cluster, name);
     readings
 }

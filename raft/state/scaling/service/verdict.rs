@@ -107,6 +107,17 @@ pub(crate) fn members<'a>(state: &'a State, cluster: &Name) -> BTreeSet<&'a Name
     tiers.into_iter().map(|(host, _)| host).collect()
 }
 
+/// Whether a host that is out of service would probably serve nothing. An overload can make readings fail, too, so for a host
+/// that has worked until it left, only silence counts.
+pub(crate) fn seems_down(state: &State, host: &Name) -> bool {
+    if !has_failing_reading(state, host) {
+        return false;
+    }
+    state.is_silent(host)
+        || matches!(state.scaling.host(host).doubt, Some((Doubt::Returning, _)))
+        || state.machine(host).is_some_and(|machine| !machine.application.is_proven)
+}
+
 fn is_needed(state: &State, host: &Name) -> bool {
     state.scaling.host(host).notes.is_needed && absences(state, host) == [Absence::Unhealthy]
 }
@@ -120,6 +131,9 @@ fn tier(state: &State, host: &Name) -> Option<Tier> {
         worst = worst.max(match absence {
             // A run may hold a host for a later step that removes it.
             Absence::Leaving if state.has_skipped(machine?.run?, host) => Tier::InService,
+            Absence::Unhealthy | Absence::Unproven | Absence::Stranded(..) if seems_down(state, host) => {
+                Tier::LastResort
+            }
             Absence::Unhealthy if has_served => Tier::Fallback,
             Absence::Unproven | Absence::Stranded(..) => Tier::Fallback,
             Absence::Unhealthy | Absence::Silent | Absence::Untried => Tier::LastResort,
