@@ -1,12 +1,16 @@
 //! Why a cluster is not as it should be. `scale explain` prints these reasons, and those that need a person become troubles.
 
 use std::fmt;
+use std::time::Duration;
 
 use rscaler_decide::observed::{Cluster, Host};
 use rscaler_model::health::{CheckResult, Verdict};
 
 use super::health::{do_all_fail, is_judged};
 use crate::troubles::Hosts;
+
+/// A host that has been back for this long needs no person, although its relapses are remembered for longer.
+const STEADY_AFTER: Duration = Duration::from_secs(120);
 
 #[derive(Clone, Debug)]
 pub struct Reason {
@@ -126,6 +130,13 @@ pub(super) fn of_health(cluster: &Cluster) -> Vec<Reason> {
     };
     let untried =
         Reason::about(ReasonKind::Untried, hosts.clone().filter(|host| host.verdict == Verdict::Untried));
-    let relapsed = Reason::about(ReasonKind::Relapsed, hosts.filter(|host| host.health.notes.relapses > 0));
+    let relapsed = Reason::about(ReasonKind::Relapsed, hosts.filter(|host| is_relapsing(cluster, host)));
     [of_members, untried, relapsed].into_iter().flatten().collect()
+}
+
+fn is_relapsing(cluster: &Cluster, host: &Host) -> bool {
+    let notes = host.health.notes;
+    let is_steady = host.verdict == Verdict::Healthy
+        && notes.joined_at.is_some_and(|at| cluster.now.since(at) >= STEADY_AFTER);
+    notes.relapses > 0 && !is_steady
 }
