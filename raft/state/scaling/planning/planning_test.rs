@@ -1,25 +1,22 @@
 //! The planner and the state together: who serves, and who leaves.
 #![allow(clippy::unwrap_used)]
 
-use rscaler_command::{Command, Proposal, Reply};
+use rscaler_command::{Change, Command, Proposal, Reply};
+use rscaler_model::testing::{ec2_profile_with_options, machines};
 use rscaler_model::*;
 use rscaler_planners::clusters::{ReasonKind, plan};
 use rscaler_util::work::count_rows;
 
 use super::observe;
-use crate::scaling::application_test::{balanced, cluster_of, only, read, read_with, work};
+use crate::scaling::application_test::{balanced, cluster_of, only, put_policy, read, read_with, work};
 use crate::scaling::scaling_test::{check, nodes, run_by_hand, set_desired};
-use crate::scaling::service::service_test::{hosts, listed};
+use crate::scaling::service::service_test::{cordon, hosts, listed};
 use crate::testing::*;
 use crate::workload::shrinking_cluster;
 
 /// Machines that have passed the health check, behind a balancer.
 fn proven(machines: u32, unhealthy_for: u64) -> Driver {
-    let mut driver = cluster_of(machines, |policy| {
-        balanced(policy);
-        policy.unhealthy = Some("up == 0".to_string());
-        policy.unhealthy_for = Some(secs(unhealthy_for));
-    });
+    let mut driver = cluster_of(machines, |policy| checked(policy, unhealthy_for));
     evaluate(&mut driver, &[]);
     work(&mut driver, "nothing");
     driver
@@ -27,6 +24,26 @@ fn proven(machines: u32, unhealthy_for: u64) -> Driver {
 
 fn evaluate(driver: &mut Driver, failing: &[&str]) {
     read(driver, Purpose::Unhealthy, &Vec::from_iter(failing.iter().map(|host| (*host, 0.0))));
+}
+
+fn checked(policy: &mut ScalingPolicy, unhealthy_for: u64) {
+    balanced(policy);
+    policy.unhealthy = Some("up == 0".to_string());
+    policy.unhealthy_for = Some(secs(unhealthy_for));
+}
+
+fn fail_reading(driver: &mut Driver, unreadable: &str) {
+    read_with(driver, Purpose::Unhealthy, &[], |host, now| {
+        if host == unreadable { Sign::Stopped(now) } else { Sign::Measured(now) }
+    });
+}
+
+fn launch_failures(driver: &Driver) -> u32 {
+    driver.state.scaling(&name("web")).unwrap().failures
+}
+
+fn with_check(cluster: Cluster, unhealthy: &str) -> Spec {
+    Spec::Cluster(Cluster { unhealthy: Some(unhealthy.to_string()), unhealthy_for: Some(secs(0)), ..cluster })
 }
 
 fn members(driver: &Driver) -> Vec<&str> {
@@ -110,6 +127,9 @@ fn if_all_are_unhealthy_one_machine_is_tried_and_the_others_follow_only_if_it_wo
     assert_eq!(nodes(&driver), old, "the failed trial is deleted, and the next one waits");
     driver.pass(30_000);
     work(&mut driver, "nothing");
+    evaluate(&mut driver, &old);
+    assert_eq!(listed(&mut driver).len(), 4, "the trial has passed only without requests");
+    driver.pass(30_000);
     for _ in 0..2 {
         evaluate(&mut driver, &old);
         work(&mut driver, "delete");
@@ -220,4 +240,155 @@ fn observing_reads_a_constant_number_of_rows_for_each_host() {
         rows
     });
     assert!(large <= small * 4, "{small} and {large} rows");
+}
+
+#[test]
+fn a_new_instance_in_a_target_group_shares_the_load_of_failing_hosts() {
+    fn add_instance(driver: &mut Driver, host: &str) {
+        let mut change = put(host, node("web"));
+        if let Change::Put { labels, .. } = &mut change {
+            labels.insert(FollowedTag::INSTANCE.to_string(), format!("i-{host}"));
+        }
+        driver.configure(vec![change]).unwrap();
+    }
+    let mut driver = hosts(&[]);
+    let profile = Ec2Profile {
+        launch_template: None,
+        launch_template_version: None,
+        user_data: None,
+        credentials: None,
+        target_groups: Vec::new(),
+        options: Default::default(),
+        ..ec2_profile_with_options()
+    };
+    driver.put("aws", Spec::Ec2Profile(Box::new(profile)));
+    driver.put("web", with_check(machines::cluster_with_target_group(), "up == 0"));
+    add_instance(&mut driver, "a");
+    add_instance(&mut driver, "b");
+    evaluate(&mut driver, &[]);
+    evaluate(&mut driver, &["a", "b"]);
+    add_instance(&mut driver, "c");
+    assert_eq!(members(&driver), ["a", "b"]);
+    evaluate(&mut driver, &["a", "b", "c"]);
+    assert_eq!(members(&driver), ["a", "b", "c"], "it has had requests, and fails like the others");
+    add_instance(&mut driver, "d");
+    evaluate(&mut driver, &["a", "b", "c"]);
+    assert_eq!(members(&driver), ["a", "b", "c", "d"]);
+}
+
+#[test]
+fn a_host_that_has_passed_without_requests_displaces_only_unreadable_hosts_at_once() {
+    for is_new in [true, false] {
+        let mut driver = hosts(&["a", "b", "c"]);
+        evaluate(&mut driver, &["a", "b", "c"]);
+        driver.put("d", node("web"));
+        if !is_new {
+            cordon(&mut driver, "d", None);
+            driver.apply(Command::Uncordon(name("d"))).unwrap();
+        }
+        read_with(&mut driver, Purpose::Unhealthy, &[("a", 0.0), ("b", 0.0)], |host, now| {
+            if host == "c" { Sign::Stopped(now) } else { Sign::Measured(now) }
+        });
+        assert_eq!(listed(&mut driver), ["a", "b", "d"]);
+        driver.pass(30_000);
+        assert_eq!(members(&driver), ["d"]);
+    }
+}
+
+#[test]
+fn a_shrink_during_a_shared_fault_deletes_only_idle_machines() {
+    let all = ["web-1", "web-2", "web-3", "web-4"];
+    let mut driver = cluster_of(4, |policy| {
+        checked(policy, 0);
+        policy.busy = Some("jobs > 0".to_string());
+    });
+    evaluate(&mut driver, &[]);
+    evaluate(&mut driver, &all);
+    read(&mut driver, Purpose::Busy, &[("web-2", 1.0), ("web-3", 1.0), ("web-4", 1.0)]);
+    set_desired(&mut driver, 0);
+    work(&mut driver, "start");
+    assert_eq!(members(&driver), all[1..]);
+    assert!(driver.state.node(&name("web-1")).is_some(), "it may have taken a job before it left");
+    read(&mut driver, Purpose::Busy, &[("web-2", 1.0), ("web-3", 1.0), ("web-4", 1.0)]);
+    work(&mut driver, "start");
+    assert_eq!(nodes(&driver), all[1..]);
+}
+
+#[test]
+fn half_of_the_hosts_stay_listed_through_an_upgrade_and_an_edit_of_the_check() {
+    for first_level in [level::PLANS, level::PLANS - 1] {
+        let mut driver = Driver::at_level(first_level, 1);
+        driver.fleet(&["a", "b", "c", "d"]);
+        driver.put("web", with_check(Cluster::default(), "load > 1"));
+        evaluate(&mut driver, &["a"]);
+        driver.use_level();
+        evaluate(&mut driver, &["a", "b", "c"]);
+        assert_eq!(members(&driver), ["b", "d"], "from level {first_level}");
+        driver.put("web", with_check(Cluster::default(), "load > 2"));
+        assert_eq!(members(&driver), ["b", "d"], "after the edit");
+    }
+}
+
+#[test]
+fn the_end_of_a_shared_fault_clears_the_failures_of_its_trials() {
+    let mut driver = proven(2, 0);
+    evaluate(&mut driver, &["web-1", "web-2"]);
+    work(&mut driver, "nothing");
+    evaluate(&mut driver, &["web-1", "web-2", "web-3"]);
+    work(&mut driver, "nothing");
+    assert_eq!(launch_failures(&driver), 1);
+    evaluate(&mut driver, &[]);
+    assert_eq!(launch_failures(&driver), 0);
+}
+
+#[test]
+fn a_new_machine_that_fails_in_an_overload_is_no_failed_launch() {
+    let mut driver = proven(2, 0);
+    put_policy(&mut driver, |policy| {
+        checked(policy, 0);
+        policy.warm_up = secs(20);
+    });
+    driver.pass(20_000);
+    set_desired(&mut driver, 3);
+    work(&mut driver, "nothing");
+    evaluate(&mut driver, &["web-1"]);
+    evaluate(&mut driver, &["web-1", "web-3"]);
+    driver.pass(20_000);
+    evaluate(&mut driver, &["web-1", "web-3"]);
+    assert!(!driver.state.is_in_service(&name("web-3")));
+    assert_eq!(launch_failures(&driver), 0);
+}
+
+#[test]
+fn an_unreadable_host_holds_up_a_replacement_only_if_it_is_the_successor() {
+    for (unreadable, remaining) in [("web-2", 2), ("web-3", 3)] {
+        let mut driver = proven(2, 60);
+        driver.apply(Command::ReplaceNode(name("web-1"))).unwrap();
+        work(&mut driver, "nothing");
+        evaluate(&mut driver, &[]);
+        fail_reading(&mut driver, unreadable);
+        work(&mut driver, "nothing");
+        assert_eq!(nodes(&driver).len(), remaining, "{unreadable}");
+    }
+}
+
+#[test]
+fn a_machine_whose_application_dies_after_a_shared_fault_is_replaced() {
+    let mut driver = proven(2, 2);
+    (0..3).for_each(|_| evaluate(&mut driver, &["web-1", "web-2"]));
+    evaluate(&mut driver, &["web-1"]);
+    (0..3).for_each(|_| fail_reading(&mut driver, "web-1"));
+    assert_eq!(driver.state.machine(&name("web-1")).unwrap().replace, Some(ReplaceReason::Unhealthy));
+}
+
+#[test]
+fn a_host_that_is_back_is_reported_only_after_several_relapses() {
+    let mut driver = hosts(&["a", "b", "c"]);
+    for relapses in 0..3 {
+        evaluate(&mut driver, &["a"]);
+        assert_eq!(reasons(&driver).contains(&ReasonKind::Relapsed), relapses > 0);
+        driver.pass(20_000);
+        evaluate(&mut driver, &[]);
+        assert_eq!(reasons(&driver).contains(&ReasonKind::Relapsed), relapses > 1);
+    }
 }
