@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 
 use aws_sdk_autoscaling::types::{AutoScalingGroup, LifecycleState};
 use rscaler_cloud::ProviderError;
-use rscaler_planners::target_groups::{Group, Lifecycle};
+use rscaler_model::Balancer;
+use rscaler_planners::target_groups::{Group, Instance, Lifecycle};
 use tracing::debug;
 
 use super::Ec2;
-use super::error::failure;
+use super::error::{failure, is_busy};
 
 /// The tag that Auto Scaling gives to its instances.
 pub const GROUP_TAG: &str = "aws:autoscaling:groupName";
@@ -17,17 +18,27 @@ const IDS_MAX: usize = 50;
 
 impl Ec2 {
     /// The groups of instances that may lack [`GROUP_TAG`] only because they are new. An account without groups needs no right to
-    /// ask this, so a failure is no error.
-    pub(super) async fn groups_of_untagged(&self, ids: &[String]) -> BTreeMap<String, String> {
+    /// ask this, and no route to Auto Scaling, so only throttling is an error.
+    pub(super) async fn groups_of_untagged(
+        &self,
+        ids: &[String],
+    ) -> Result<BTreeMap<String, String>, ProviderError> {
         let mut groups = BTreeMap::new();
         for ids in ids.chunks(IDS_MAX) {
             let request = self.clients.auto_scaling.describe_auto_scaling_instances();
-            match request.set_instance_ids(Some(ids.to_vec())).send().await {
-                Ok(answer) => {
-                    let found = answer.auto_scaling_instances.unwrap_or_default();
-                    groups.extend(
-                        found.into_iter().filter_map(|it| it.instance_id.zip(it.auto_scaling_group_name)),
-                    );
+            match request
+                .set_instance_ids(Some(ids.to_vec()))
+                .into_paginator()
+                .items()
+                .send()
+                .try_collect()
+                .await
+            {
+                Ok(found) => groups.extend(
+                    found.into_iter().filter_map(|it| it.instance_id.zip(it.auto_scaling_group_name)),
+                ),
+                Err(error) if is_busy(&error) => {
+                    return Err(failure("tell the Auto Scaling groups of instances", error));
                 }
                 Err(error) => {
                     debug!(%error, "only tags tell the Auto Scaling groups of instances");
@@ -35,7 +46,7 @@ impl Ec2 {
                 }
             }
         }
-        groups
+        Ok(groups)
     }
 
     /// `None` if the group does not exist.
@@ -44,15 +55,14 @@ impl Ec2 {
         name: &str,
     ) -> Result<Option<AutoScalingGroup>, ProviderError> {
         let request = self.clients.auto_scaling.describe_auto_scaling_groups().auto_scaling_group_names(name);
-        let answer = request
+        let groups = request
+            .into_paginator()
+            .items()
             .send()
+            .try_collect()
             .await
             .map_err(|error| failure(&format!("describe Auto Scaling group {name}"), error))?;
-        Ok(answer
-            .auto_scaling_groups
-            .unwrap_or_default()
-            .into_iter()
-            .find(|it| it.auto_scaling_group_name() == Some(name)))
+        Ok(groups.into_iter().find(|it| it.auto_scaling_group_name() == Some(name)))
     }
 
     pub(super) async fn enter_standby(
@@ -70,6 +80,12 @@ impl Ec2 {
         let request = self.clients.auto_scaling.exit_standby().auto_scaling_group_name(group);
         let sent = request.instance_ids(instance).send().await;
         sent.map(drop).map_err(|error| failure(&format!("end the standby of {instance}"), error))
+    }
+
+    pub(super) async fn set_desired(&self, group: &str, size: u32) -> Result<(), ProviderError> {
+        let request = self.clients.auto_scaling.update_auto_scaling_group().auto_scaling_group_name(group);
+        let sent = request.desired_capacity(size.cast_signed()).send().await;
+        sent.map(drop).map_err(|error| failure(&format!("resize Auto Scaling group {group}"), error))
     }
 
     pub(super) async fn set_limits(
@@ -95,6 +111,24 @@ pub(super) fn sizes(group: &AutoScalingGroup) -> Group {
         desired: group.desired_capacity().unwrap_or_default().unsigned_abs(),
         max: group.max_size().unwrap_or_default().unsigned_abs(),
     }
+}
+
+/// Adds what a group says about one of its instances, whose listings have been read.
+pub(super) fn describe_member(group: &AutoScalingGroup, id: &str, instance: &mut Instance) {
+    let member = group.instances().iter().find(|it| it.instance_id() == Some(id));
+    let is_attached = instance.listings.iter().any(|it| {
+        matches!(&it.registration.balancer, Balancer::TargetGroup(arn) if group.target_group_arns().contains(arn))
+    });
+    instance.lifecycle = lifecycle(group, id);
+    instance.weight = member.and_then(|it| it.weighted_capacity()?.parse().ok());
+    instance.is_launch_suspended = is_suspended(group, "Launch");
+    instance.is_healed_by_group = is_attached
+        && group.health_check_type().is_some_and(|types| types.contains("ELB"))
+        && !["HealthCheck", "ReplaceUnhealthy", "Terminate"].iter().any(|it| is_suspended(group, it));
+}
+
+fn is_suspended(group: &AutoScalingGroup, process: &str) -> bool {
+    group.suspended_processes().iter().any(|it| it.process_name() == Some(process))
 }
 
 /// A group does not list the instances of its warm pool, nor those that it has terminated.

@@ -235,6 +235,7 @@ impl Provider for Ec2 {
                 self.enter_standby(group, instance, *decrements).await
             }
             Call::ExitStandby { group, instance } => self.exit_standby(group, instance).await,
+            Call::SetDesired { group, size } => self.set_desired(group, *size).await,
             Call::SetMinimum { group, size } => self.set_limits(group, Some(*size), None).await,
             Call::SetMaximum { group, size } => self.set_limits(group, None, Some(*size)).await,
         }

@@ -8,10 +8,11 @@ use rscaler_cloud::ProviderError;
 use rscaler_model::target_groups::Withdrawals;
 use rscaler_model::{Balancer, Registration};
 use rscaler_planners::target_groups::{
-    Host, Instance, Lifecycle, Listing, Membership, Observed, ReadError, Source, TargetState,
+    Departed, Host, Instance, Lifecycle, Listing, Membership, Observed, ReadError, Source, TargetState,
 };
+use tracing::warn;
 
-use super::auto_scaling::{GROUP_TAG, lifecycle, sizes};
+use super::auto_scaling::{GROUP_TAG, describe_member, lifecycle, sizes};
 use super::balancers::TargetKind;
 use super::reads::IDS_MAX;
 use super::{Ec2, tag};
@@ -58,7 +59,51 @@ impl Ec2 {
         }
         // The groups come last. Otherwise an instance whose termination begins in between would seem deregistered by hand.
         self.read_groups(withdrawals, &described, &mut observed).await;
+        let remembered =
+            BTreeSet::from_iter(withdrawals.instances.keys().chain(withdrawals.addresses.keys()));
+        let departed =
+            Vec::from_iter(remembered.into_iter().filter(|id| !observed.instances.contains_key(*id)));
+        for id in departed {
+            match self.read_departed(id, withdrawals, &mut observed).await {
+                Ok(found) => _ = observed.departed.insert(id.clone(), found),
+                Err(error) => {
+                    warn!(instance = id, %error, "the instance of a deleted host could not be read")
+                }
+            }
+        }
         observed
+    }
+
+    async fn read_departed(
+        &self,
+        id: &str,
+        withdrawals: &Withdrawals,
+        observed: &mut Observed,
+    ) -> Result<Departed, ProviderError> {
+        let mut is_in_standby = false;
+        if let Some(name) = withdrawals.instances.get(id).and_then(|it| it.standby_in.as_ref())
+            && let Some(group) = self.auto_scaling_group(name).await?
+        {
+            is_in_standby = matches!(lifecycle(&group, id), Lifecycle::EnteringStandby | Lifecycle::Standby);
+            observed.groups.entry(name.clone()).or_insert(Some(sizes(&group)));
+        }
+        // A group does not notice the end of an instance in standby.
+        let is_alive = self.instance(id).await?.is_some_and(|it| {
+            !matches!(state_of(&it), Some(InstanceStateName::ShuttingDown | InstanceStateName::Terminated))
+        });
+        if is_alive {
+            return Ok(if is_in_standby { Departed::InStandby } else { Departed::Alive });
+        }
+        let mut registered = Vec::new();
+        for (registration, port) in withdrawals.addresses.get(id).into_iter().flatten() {
+            let Balancer::TargetGroup(arn) = &registration.balancer else { continue };
+            let listed = self.targets_by_port(arn).await?.unwrap_or_default();
+            let state = listed.get(&registration.target).and_then(|ports| ports.get(port));
+            if state.is_some_and(TargetState::is_registered) {
+                registered.push((registration.clone(), *port));
+            }
+        }
+        Ok(Departed::Terminated(registered))
     }
 
     /// Finds the Auto Scaling group of each instance. A machine is read only if its address may be needed.
@@ -80,8 +125,7 @@ impl Ec2 {
             let found = match answer {
                 Ok(found) => found,
                 Err(error) => {
-                    instance.lifecycle = Lifecycle::Unknown;
-                    instance.error = Some(read_error(&error));
+                    set_unknown(instance, &error);
                     continue;
                 }
             };
@@ -95,9 +139,12 @@ impl Ec2 {
             }
             described.insert(host.instance.clone(), found);
         }
-        for (id, group) in self.groups_of_untagged(&untagged).await {
-            if let Some(instance) = observed.instances.get_mut(&id) {
-                instance.group = Some(group);
+        let groups = self.groups_of_untagged(&untagged).await;
+        for id in untagged {
+            let instance = observed.instances.entry(id.clone()).or_default();
+            match &groups {
+                Ok(groups) => instance.group = groups.get(&id).cloned(),
+                Err(error) => set_unknown(instance, error),
             }
         }
         described
@@ -180,14 +227,11 @@ impl Ec2 {
             for (id, instance) in
                 observed.instances.iter_mut().filter(|(_, it)| it.group.as_ref() == Some(&name))
             {
-                instance.lifecycle = match &group {
-                    Ok(Some(group)) => lifecycle(group, id),
-                    Ok(None) => Lifecycle::Inactive,
-                    Err(error) => {
-                        instance.error = Some(read_error(error));
-                        Lifecycle::Unknown
-                    }
-                };
+                match &group {
+                    Ok(Some(group)) => describe_member(group, id, instance),
+                    Ok(None) => instance.lifecycle = Lifecycle::Inactive,
+                    Err(error) => set_unknown(instance, error),
+                }
                 instance.is_stopped =
                     described.get(id).and_then(state_of) != Some(&InstanceStateName::Running);
             }
@@ -204,6 +248,11 @@ fn state_of(instance: &aws_sdk_ec2::types::Instance) -> Option<&InstanceStateNam
 
 fn instance_of<'a>(observed: &'a mut Observed, host: &Host) -> &'a mut Instance {
     observed.instances.entry(host.instance.clone()).or_default()
+}
+
+fn set_unknown(instance: &mut Instance, error: &ProviderError) {
+    instance.lifecycle = Lifecycle::Unknown;
+    instance.error = Some(read_error(error));
 }
 
 fn fail_all(observed: &mut Observed, members: &[Member<'_>], error: &ProviderError) {

@@ -144,3 +144,35 @@ async fn a_missing_right_is_named_and_the_instance_is_not_deregistered_instead()
     );
     assert_eq!(site.group.state().targets["i-1"].0, "healthy");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_host_that_returns_broken_is_replaced_or_reported_and_the_group_keeps_its_size() {
+    for ignores_targets in [false, true] {
+        let site = Site::start().await;
+        site.group.state().ignores_targets = ignores_targets;
+        site.cordon().await;
+        site.round().await;
+        site.round_after(300).await;
+        site.group.state().broken.insert("i-1");
+        site.submit(Command::Uncordon(name("i-1"))).await;
+        site.round().await;
+        site.round_after(1).await;
+        let is_reported = matches!(site.round_after(30).await, Attachment::Changing(Some(_)));
+        assert_eq!(is_reported, ignores_targets);
+        assert_eq!(site.group.state().lifecycles.contains_key("i-4"), !ignores_targets);
+        assert_eq!(site.sizes(), [3, 3, 3]);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_deleted_host_that_is_added_again_leaves_its_standby() {
+    let site = Site::start().await;
+    site.cordon().await;
+    site.round().await;
+    let delete = Change::Delete { kind: rscaler_model::Kind::Node, name: name("i-1"), expect: Expect::Any };
+    site.submit(Command::Configure(vec![delete])).await;
+    site.round_after(300).await;
+    site.submit(Command::Configure(vec![host("i-1")])).await;
+    site.round().await;
+    assert_eq!(site.group.state().lifecycles["i-1"], "Pending");
+}

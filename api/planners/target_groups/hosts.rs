@@ -6,7 +6,7 @@ use rscaler_command::Attachment;
 use rscaler_model::Balancer;
 use rscaler_model::target_groups::Withdrawals;
 
-use super::limits::Sizes;
+use super::limits::{Sizes, note_owed_capacity};
 use super::{
     Call, Host, HostPlan, Instance, Lifecycle, Listing, Observed, Source, TargetState, Want, called,
 };
@@ -23,7 +23,7 @@ struct Remaining {
 
 pub(super) struct Planner<'a> {
     withdrawals: &'a mut Withdrawals,
-    sizes: Sizes,
+    sizes: &'a mut Sizes,
     remaining: BTreeMap<&'a Balancer, Remaining>,
     /// The instances that should be out. Two hosts may name the same instance.
     leaving: BTreeSet<&'a String>,
@@ -33,24 +33,32 @@ impl<'a> Planner<'a> {
     pub(super) fn new(
         hosts: &'a [Host],
         observed: &'a Observed,
+        sizes: &'a mut Sizes,
         withdrawals: &'a mut Withdrawals,
     ) -> Planner<'a> {
         let leaving: BTreeSet<&String> =
             hosts.iter().filter(|it| it.want.is_out()).map(|it| &it.instance).collect();
         let mut remaining = BTreeMap::<&Balancer, Remaining>::new();
+        // A host that could not be read has no listings, but should take over, too.
+        for host in hosts.iter().filter(|it| !leaving.contains(&it.instance)) {
+            for membership in &host.memberships {
+                remaining.entry(&membership.balancer).or_default();
+            }
+        }
         for (_, instance) in observed.instances.iter().filter(|(id, _)| !leaving.contains(id)) {
             for listing in &instance.listings {
                 let others = remaining.entry(&listing.registration.balancer).or_default();
                 if listing.serves() {
                     others.has_healthy_target = true;
-                    others.ports.insert(registered_ports(listing));
+                    others.ports.insert(listing.registered_ports());
                 }
             }
         }
-        Planner { withdrawals, sizes: Sizes::new(observed), remaining, leaving }
+        Planner { withdrawals, sizes, remaining, leaving }
     }
 
     pub(super) fn plan(&mut self, host: &Host, instance: &Instance) -> HostPlan {
+        note_owed_capacity(host, instance, self.withdrawals);
         let mut planned = if host.want.is_out() {
             self.leave(host, instance)
         } else if host.want == Want::Serving && !self.leaving.contains(&host.instance) {
@@ -58,6 +66,9 @@ impl<'a> Planner<'a> {
         } else {
             return without_calls(host.attachment.clone());
         };
+        if instance.lifecycle == Lifecycle::Inactive {
+            planned.calls.extend(self.sizes.abandon_standby(&host.instance, self.withdrawals));
+        }
         if let Some(error) = &instance.error {
             let is_settled = host.is_settled() && planned.calls.is_empty();
             planned.attachment = if is_settled && error.is_transient {
@@ -86,20 +97,20 @@ impl<'a> Planner<'a> {
             }
             (Lifecycle::InService, _) => self.register(host, instance),
             (Lifecycle::Standby, Some(group)) => HostPlan {
-                calls: self.sizes.exit_standby(&group, host, self.withdrawals),
+                calls: self.sizes.exit_standby(&group, host, instance.capacity(), self.withdrawals),
                 attachment: Attachment::Changing(None),
             },
             (Lifecycle::Standby | Lifecycle::EnteringStandby, None) => {
                 let why = format!(
-                    "somebody else has put {} in standby: end that with `aws autoscaling exit-standby`, or cordon the host",
+                    "somebody else has put {} in standby: end that with `aws autoscaling exit-standby` and check the group's minimum size, or cordon the host",
                     host.instance
                 );
                 without_calls(Attachment::Withheld(Some(why)))
             }
-            (Lifecycle::Inactive, _) => {
-                self.forget_standby(host);
-                without_calls(Attachment::Withheld(None))
-            }
+            (Lifecycle::Inactive, _) => HostPlan {
+                calls: deregister_addresses(host, instance),
+                attachment: Attachment::Withheld(None),
+            },
             (Lifecycle::Pending | Lifecycle::EnteringStandby | Lifecycle::Unknown, _) => {
                 without_calls(Attachment::Changing(None))
             }
@@ -118,7 +129,12 @@ impl<'a> Planner<'a> {
                     calls.push(Call::Register(listing.registration.clone(), port));
                 }
                 match state.why_not_joined(&listing.registration.balancer) {
-                    // A target that fails after it has joined is the load balancer's business.
+                    Ok(why)
+                        if matches!(state, TargetState::Failing { .. })
+                            && (is_returning || self.is_passed_over(instance, listing)) =>
+                    {
+                        failure = why
+                    }
                     Ok(why) => is_waiting |= is_returning && why.is_some(),
                     Err(_) if listing.source == Source::Former => {}
                     Err(why) => failure = Some(why),
@@ -132,12 +148,19 @@ impl<'a> Planner<'a> {
         }
     }
 
+    /// Whether a target that fails after it has joined has to join again. It still gets requests if all targets fail. And joining
+    /// again would put it back into a former load balancer that people have emptied.
+    fn is_passed_over(&self, instance: &Instance, listing: &Listing) -> bool {
+        self.remaining.get(&listing.registration.balancer).is_some_and(|it| it.has_healthy_target)
+            && instance.listings.iter().all(|it| it.source != Source::Former)
+    }
+
     /// The ports that a host has or had. Otherwise those that all serving hosts agree on, or the target group's own.
     fn wanted_ports(&self, host: &Host, listing: &Listing) -> Ports {
         if listing.ports.contains_key(&None) {
             return Ports::from([None]);
         }
-        let mut ports = registered_ports(listing);
+        let mut ports = listing.registered_ports();
         if let Some(withdrawal) = self.withdrawals.instances.get(&host.instance) {
             let here = withdrawal.targets.iter().filter(|(at, _)| *at == listing.registration);
             ports.extend(here.map(|(_, port)| *port));
@@ -161,10 +184,8 @@ impl<'a> Planner<'a> {
         match instance.lifecycle {
             // Only an instance in service can enter standby.
             Lifecycle::Pending | Lifecycle::Unknown => return without_calls(Attachment::Changing(None)),
-            Lifecycle::Inactive => self.forget_standby(host),
             Lifecycle::InService if host.want != Want::Cordoned => {
-                if let Some(balancer) = self.balancer_that_needs(instance) {
-                    let why = format!("it stays in {} until another host is healthy there", called(balancer));
+                if let Some(why) = self.why_it_stays(instance) {
                     return without_calls(Attachment::Changing(Some(why)));
                 }
             }
@@ -175,19 +196,34 @@ impl<'a> Planner<'a> {
             return deregister(host, instance);
         };
         // Standby would keep the group from replacing an instance that AWS has found broken itself.
-        if host.want == Want::Unhealthy && fails_everywhere(instance) {
+        if host.want == Want::Unhealthy && instance.is_healed_by_group && fails_everywhere(instance) {
             return without_calls(Attachment::Withheld(None));
         }
         self.remember_targets(host, instance);
         HostPlan {
-            calls: self.sizes.enter_standby(group, host, self.withdrawals),
+            calls: self.sizes.enter_standby(group, host, instance.capacity(), self.withdrawals),
             attachment: Attachment::Changing(None),
         }
     }
 
-    /// A target group in which the instance serves, while none of the hosts that should take over does.
+    /// Why only a cordon may take an instance out now.
+    fn why_it_stays(&self, instance: &Instance) -> Option<String> {
+        if let Some(error) = &instance.error {
+            return Some(error.why.clone());
+        }
+        if instance.is_launch_suspended {
+            return Some(
+                "it could not return from standby: resume the `Launch` process of its Auto Scaling group"
+                    .to_string(),
+            );
+        }
+        let balancer = self.balancer_that_needs(instance)?;
+        Some(format!("it stays in {} until another host is healthy there", called(balancer)))
+    }
+
+    /// A load balancer in which the instance serves, while none of the hosts that should take over does.
     fn balancer_that_needs<'b>(&self, instance: &'b Instance) -> Option<&'b Balancer> {
-        let serving = instance.listings.iter().filter(|it| it.source == Source::Cluster && it.serves());
+        let serving = instance.listings.iter().filter(|it| it.source != Source::Former && it.serves());
         serving
             .map(|listing| &listing.registration.balancer)
             .find(|balancer| self.remaining.get(*balancer).is_some_and(|it| !it.has_healthy_target))
@@ -196,18 +232,22 @@ impl<'a> Planner<'a> {
     /// A machine's own row has the load balancers of its profile.
     fn remember_targets(&mut self, host: &Host, instance: &Instance) {
         for listing in instance.listings.iter().filter(|it| it.source == Source::Cluster) {
-            for port in registered_ports(listing) {
+            for port in listing.registered_ports() {
                 let withdrawal = self.withdrawals.instances.entry(host.instance.clone()).or_default();
                 withdrawal.targets.insert((listing.registration.clone(), port));
             }
         }
     }
+}
 
-    fn forget_standby(&mut self, host: &Host) {
-        if let Some(withdrawal) = self.withdrawals.instances.get_mut(&host.instance) {
-            withdrawal.standby_in = None;
-        }
+/// A group drains only the targets that are instances. A machine's removal does this itself.
+fn deregister_addresses(host: &Host, instance: &Instance) -> Vec<Call> {
+    let mut calls = Vec::new();
+    for listing in instance.listings.iter().filter(|it| !host.is_machine && it.is_address_of(host)) {
+        let ports = listing.registered_ports().into_iter();
+        calls.extend(ports.map(|port| Call::Deregister(listing.registration.clone(), port)));
     }
+    calls
 }
 
 fn deregister(host: &Host, instance: &Instance) -> HostPlan {
@@ -230,10 +270,6 @@ fn deregister(host: &Host, instance: &Instance) -> HostPlan {
 fn fails_everywhere(instance: &Instance) -> bool {
     let mut states = instance.listings.iter().flat_map(|listing| listing.ports.values()).peekable();
     states.peek().is_some() && states.all(|state| matches!(state, TargetState::Failing { .. }))
-}
-
-fn registered_ports(listing: &Listing) -> Ports {
-    listing.ports.iter().filter(|(_, state)| state.is_registered()).map(|(port, _)| *port).collect()
 }
 
 fn without_calls(attachment: Attachment) -> HostPlan {

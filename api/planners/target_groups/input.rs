@@ -1,10 +1,10 @@
 //! What AWS reports.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rscaler_model::Registration;
 
-use super::{Source, TargetState};
+use super::{Host, Source, TargetState};
 
 #[derive(Clone, Debug, Default)]
 pub struct Observed {
@@ -12,6 +12,17 @@ pub struct Observed {
     pub instances: BTreeMap<String, Instance>,
     /// The Auto Scaling groups that could be read, by name. `None` if the group does not exist.
     pub groups: BTreeMap<String, Option<Group>>,
+    /// The remembered instances that have no host any more, as far as they could be read.
+    pub departed: BTreeMap<String, Departed>,
+}
+
+/// What has become of the instance of a deleted host.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Departed {
+    InStandby,
+    Alive,
+    /// With those of its addresses that are still registered.
+    Terminated(Vec<(Registration, Option<u16>)>),
 }
 
 #[derive(Clone, Debug, Default)]
@@ -21,9 +32,21 @@ pub struct Instance {
     pub lifecycle: Lifecycle,
     /// Whether it does not run, whatever its group says.
     pub is_stopped: bool,
+    /// How many units of its group's capacity it counts for, if the group has weights.
+    pub weight: Option<u32>,
+    /// Whether its group replaces it when it fails the checks of its target groups.
+    pub is_healed_by_group: bool,
+    /// Whether its group's `Launch` process is suspended. Standby can then begin, but not end.
+    pub is_launch_suspended: bool,
     /// One for each membership that could be read.
     pub listings: Vec<Listing>,
     pub error: Option<ReadError>,
+}
+
+impl Instance {
+    pub(super) fn capacity(&self) -> u32 {
+        self.weight.unwrap_or(1)
+    }
 }
 
 /// The state of an instance in its Auto Scaling group. A running instance without a group is `InService`.
@@ -51,6 +74,14 @@ pub struct Listing {
 }
 
 impl Listing {
+    pub(super) fn is_address_of(&self, host: &Host) -> bool {
+        self.registration.target != host.instance
+    }
+
+    pub(super) fn registered_ports(&self) -> BTreeSet<Option<u16>> {
+        self.ports.iter().filter(|(_, state)| state.is_registered()).map(|(port, _)| *port).collect()
+    }
+
     pub(super) fn serves(&self) -> bool {
         self.ports.values().any(|state| *state == TargetState::Healthy)
     }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rscaler_model::target_groups::{MovedLimit, Withdrawals};
 
-use super::{Call, Group, Host, Lifecycle, Observed, Want};
+use super::{Call, Group, Host, Instance, Lifecycle, Listing, Observed, Want};
 
 /// The sizes that the groups have after the calls that are planned so far.
 pub(super) struct Sizes(BTreeMap<String, Option<Group>>);
@@ -19,17 +19,20 @@ impl Sizes {
         &mut self,
         name: &str,
         host: &Host,
+        capacity: u32,
         withdrawals: &mut Withdrawals,
     ) -> Vec<Call> {
         let Some(Some(group)) = self.0.get_mut(name) else { return Vec::new() };
         withdrawals.instances.entry(host.instance.clone()).or_default().standby_in = Some(name.to_string());
         let in_standby =
             withdrawals.instances.values().filter(|it| it.standby_in.as_deref() == Some(name)).count();
-        // An unhealthy host may never return, so a group at its minimum replaces it. The count ends that if replacements fail, too.
+        // An unhealthy host may never return, so the group replaces it. The count ends that if replacements fail, too.
         let is_replaced =
-            host.want == Want::Unhealthy && group.desired <= group.min && in_standby <= group.min as usize;
+            host.want == Want::Unhealthy && in_standby * capacity as usize <= group.desired as usize;
         let decrements = !is_replaced && group.desired > 0;
-        group.desired -= u32::from(decrements);
+        if decrements {
+            group.desired = group.desired.saturating_sub(capacity);
+        }
         let mut calls = Vec::new();
         if group.desired < group.min {
             let moved = withdrawals.minimums.entry(name.to_string()).or_insert(unmoved(group.min));
@@ -49,10 +52,11 @@ impl Sizes {
         &mut self,
         name: &str,
         host: &Host,
+        capacity: u32,
         withdrawals: &mut Withdrawals,
     ) -> Vec<Call> {
         let Some(Some(group)) = self.0.get_mut(name) else { return Vec::new() };
-        group.desired += 1;
+        group.desired += capacity;
         let mut calls = Vec::new();
         if group.desired > group.max {
             let moved = withdrawals.maximums.entry(name.to_string()).or_insert(unmoved(group.max));
@@ -62,6 +66,32 @@ impl Sizes {
         }
         calls.push(Call::ExitStandby { group: name.to_string(), instance: host.instance.clone() });
         calls
+    }
+
+    /// Forgets the standby of an instance that will not return. The call is made only once, because no read can confirm it.
+    pub(super) fn abandon_standby(&mut self, instance: &str, withdrawals: &mut Withdrawals) -> Option<Call> {
+        let withdrawal = withdrawals.instances.get_mut(instance)?;
+        let name = withdrawal.standby_in.take()?;
+        let owed = std::mem::take(&mut withdrawal.owed_capacity);
+        let group = self.0.get_mut(&name)?.as_mut()?;
+        let size = group.max.min(group.desired + owed);
+        if size <= group.desired {
+            return None;
+        }
+        group.desired = size;
+        Some(Call::SetDesired { group: name, size })
+    }
+}
+
+/// Only a drain borrows capacity. An unhealthy host has a replacement, and a cordon may be meant to shrink the group.
+pub(super) fn note_owed_capacity(host: &Host, instance: &Instance, withdrawals: &mut Withdrawals) {
+    let Some(withdrawal) = withdrawals.instances.get_mut(&host.instance) else { return };
+    match (instance.lifecycle, host.want) {
+        (Lifecycle::InService | Lifecycle::Pending, _) | (_, Want::Cordoned) => withdrawal.owed_capacity = 0,
+        (Lifecycle::EnteringStandby | Lifecycle::Standby, Want::Drained) => {
+            withdrawal.owed_capacity = instance.capacity()
+        }
+        _ => {}
     }
 }
 
@@ -91,9 +121,9 @@ pub(super) fn restore(hosts: &[Host], observed: &Observed, withdrawals: &mut Wit
             continue;
         };
         with_standby.insert(group);
-        let is_in_standby =
-            observed.instances.get(&host.instance).is_some_and(|it| it.lifecycle == Lifecycle::Standby);
-        if host.want == Want::Serving || !is_in_standby {
+        let lifecycle = observed.instances.get(&host.instance).map(|it| it.lifecycle);
+        let expected = if host.want == Want::Serving { Lifecycle::InService } else { Lifecycle::Standby };
+        if lifecycle != Some(expected) {
             changing.insert(group);
         }
     }
@@ -112,12 +142,20 @@ pub(super) fn restore(hosts: &[Host], observed: &Observed, withdrawals: &mut Wit
         }
         if let Some(moved) = withdrawals.maximums.get(name).copied() {
             let size = moved.original.max(group.min);
-            if size < group.max {
-                calls.push(Call::SetMaximum { group: name.clone(), size });
-            } else {
+            if size >= group.max {
                 withdrawals.maximums.remove(name);
+            } else if size >= group.desired || has_only_healthy_targets(name, observed) {
+                calls.push(Call::SetMaximum { group: name.clone(), size });
             }
         }
     }
     calls
+}
+
+/// A group that has to shrink chooses an instance without regard to its target's health.
+fn has_only_healthy_targets(group: &String, observed: &Observed) -> bool {
+    let members = observed.instances.values().filter(|it| it.group.as_ref() == Some(group));
+    members
+        .filter(|it| matches!(it.lifecycle, Lifecycle::InService | Lifecycle::Pending))
+        .all(|it| it.error.is_none() && it.listings.iter().all(Listing::serves))
 }

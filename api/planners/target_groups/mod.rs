@@ -5,7 +5,9 @@
 //!
 //! - `input`: what AWS reports. `target_state`: when a target has joined or left.
 //! - `hosts`: the calls for one host. `limits`: the size limits that a group needs for these calls.
+//! - `departures`: instances whose hosts are deleted.
 
+mod departures;
 mod hosts;
 mod input;
 mod limits;
@@ -19,7 +21,7 @@ use rscaler_command::Attachment;
 use rscaler_model::target_groups::Withdrawals;
 use rscaler_model::{Name, Registration};
 
-pub use self::input::{Group, Instance, Lifecycle, Listing, Observed, ReadError};
+pub use self::input::{Departed, Group, Instance, Lifecycle, Listing, Observed, ReadError};
 pub use self::target_state::{TargetState, called};
 pub use rscaler_decide::observed_targets::{Host, Membership, Source, Want};
 
@@ -37,6 +39,10 @@ pub enum Call {
     ExitStandby {
         group: String,
         instance: String,
+    },
+    SetDesired {
+        group: String,
+        size: u32,
     },
     SetMinimum {
         group: String,
@@ -64,19 +70,18 @@ pub struct Plan {
     pub registrations: BTreeMap<Name, Vec<Registration>>,
     /// Only the hosts that need a call or have another attachment.
     pub hosts: BTreeMap<Name, HostPlan>,
-    /// The calls that restore the size limits of groups.
+    /// The calls that restore the sizes of groups, and deregister the addresses of terminated instances.
     pub restorations: Vec<Call>,
 }
 
 /// Plans one round for all hosts of an EC2 profile.
 pub fn plan(hosts: &[Host], withdrawals: &Withdrawals, observed: &Observed) -> Plan {
     let mut plan = Plan { withdrawals: withdrawals.clone(), ..Plan::default() };
-    // The instance of a deleted host stays out: a person may have cordoned the host in order to retire it.
-    let known: BTreeSet<&String> = hosts.iter().map(|host| &host.instance).collect();
-    plan.withdrawals.instances.retain(|instance, _| known.contains(instance));
+    departures::remember_addresses(hosts, observed, &mut plan.withdrawals);
     limits::forget_overridden(&mut plan.withdrawals, observed);
 
-    let mut planner = hosts::Planner::new(hosts, observed, &mut plan.withdrawals);
+    let mut sizes = limits::Sizes::new(observed);
+    let mut planner = hosts::Planner::new(hosts, observed, &mut sizes, &mut plan.withdrawals);
     for host in hosts {
         let Some(instance) = observed.instances.get(&host.instance) else { continue };
         if let Some(registrations) = registrations_to_store(host, instance) {
@@ -90,7 +95,8 @@ pub fn plan(hosts: &[Host], withdrawals: &Withdrawals, observed: &Observed) -> P
             plan.hosts.insert(host.name.clone(), planned);
         }
     }
-    plan.restorations = limits::restore(hosts, observed, &mut plan.withdrawals);
+    plan.restorations = departures::clean_up(observed, &mut sizes, &mut plan.withdrawals);
+    plan.restorations.extend(limits::restore(hosts, observed, &mut plan.withdrawals));
     plan
 }
 

@@ -74,6 +74,7 @@ fn in_words(call: &Call) -> String {
         Call::EnterStandby { decrements: true, .. } => "standby".to_string(),
         Call::EnterStandby { .. } => "replace".to_string(),
         Call::ExitStandby { .. } => "exit".to_string(),
+        Call::SetDesired { size, .. } => format!("desired {size}"),
         Call::SetMinimum { size, .. } => format!("min {size}"),
         Call::SetMaximum { size, .. } => format!("max {size}"),
     }
@@ -90,13 +91,14 @@ fn failing() -> TargetState {
 #[test]
 fn a_target_has_joined_or_left_when_aws_says_so() {
     let stopped = TargetState::Out("stopped".to_string());
+    let rejected = Changing(Some("target group web: timeout".to_string()));
     let missing = Changing(Some("target group web does not exist".to_string()));
     for (name, want, before, state, calls, after) in [
         ("idle", Serving, Attached, Healthy, "", Attached),
         ("deregistered by hand", Serving, Attached, Absent, "register", Changing(None)),
         ("still draining", Serving, Attached, Draining, "register 81", Changing(None)),
         ("first checks", Serving, Changing(None), undecided(), "", Changing(None)),
-        ("returns broken", Serving, Changing(None), failing(), "", Changing(None)),
+        ("returns broken", Serving, Changing(None), failing(), "", rejected),
         ("joined", Serving, Changing(None), Healthy, "", Attached),
         ("fails later", Serving, Attached, failing(), "", Attached),
         ("no such group", Serving, Attached, Deleted, "", missing),
@@ -125,7 +127,6 @@ fn an_instance_of_a_group_leaves_and_returns_through_standby() {
         ("left", Drained, Standby, Absent, "", Detached),
         ("too early to leave", Drained, Pending, Absent, "", Changing(None)),
         ("group not read", Cordoned, Unknown, Healthy, "", Changing(None)),
-        ("AWS finds it broken", Unhealthy, InService, failing(), "", Withheld(None)),
         ("too early to return", Serving, EnteringStandby, Draining, "", Changing(None)),
         ("returns", Serving, Standby, Absent, "exit", Changing(None)),
         ("launching", Serving, Pending, Absent, "", Changing(None)),
@@ -251,4 +252,111 @@ fn a_machine_stores_a_new_target_group_once() {
     assert_eq!(case.plan().registrations.len(), 1);
     case.hosts[0].memberships[0].target = Some("a".to_string());
     assert_eq!(case.plan(), Plan::default());
+}
+
+#[test]
+fn only_a_cordon_takes_a_host_out_after_a_failed_read_or_with_no_way_back() {
+    for (want, calls) in [(Drained, ""), (Unhealthy, ""), (Cordoned, "standby")] {
+        for is_read in [false, true] {
+            let mut case = Case::with_group(1, 2, 3);
+            let instance = case.add("a", want, Attached, Healthy);
+            if is_read {
+                instance.is_launch_suspended = true;
+            } else {
+                instance.listings.clear();
+                instance.error = Some(ReadError { why: "throttled".to_string(), is_transient: true });
+            }
+            assert_eq!(case.calls(), calls, "{want:?}, {is_read}");
+        }
+    }
+}
+
+#[test]
+fn the_last_healthy_target_of_a_profile_stays() {
+    let mut case = Case::default();
+    case.add("a", Drained, Attached, Healthy).listings[0].source = Source::Profile;
+    case.add("b", Serving, Attached, failing()).listings[0].source = Source::Profile;
+    assert_eq!(case.calls(), "");
+}
+
+#[test]
+fn an_unhealthy_instance_is_replaced_unless_its_group_does_that() {
+    for (is_healed, state, calls) in
+        [(true, failing(), ""), (false, failing(), "replace"), (true, Healthy, "replace")]
+    {
+        let mut case = Case::with_group(2, 6, 9);
+        case.add("a", Unhealthy, Attached, state).is_healed_by_group = is_healed;
+        assert_eq!(case.calls(), calls);
+    }
+}
+
+#[test]
+fn a_group_gets_back_the_capacity_of_an_instance_that_ends_during_a_drain() {
+    for (want, calls) in [(Drained, "desired 6"), (Cordoned, ""), (Unhealthy, "")] {
+        let mut case = Case::with_group(2, 5, 9);
+        case.add("a", want, Detached, Absent).lifecycle = Standby;
+        case.own_standby("a");
+        case.withdrawals = case.plan().withdrawals;
+        case.observed.instances.get_mut("a").unwrap().lifecycle = Inactive;
+        assert_eq!(case.calls(), calls, "{want:?}");
+        case.hosts.clear();
+        case.observed.departed.insert("a".to_string(), Departed::Terminated(Vec::new()));
+        assert_eq!(case.calls(), calls, "{want:?}, without its host");
+        assert_eq!(case.plan().withdrawals, Withdrawals::default());
+    }
+}
+
+#[test]
+fn a_standby_is_remembered_for_as_long_as_it_lasts() {
+    for (departed, count) in [(Departed::InStandby, 1), (Departed::Alive, 0)] {
+        let mut case = Case::with_group(1, 2, 3);
+        case.own_standby("a");
+        case.observed.departed.insert("a".to_string(), departed);
+        assert_eq!(case.plan().withdrawals.instances.len(), count);
+    }
+}
+
+#[test]
+fn a_minimum_is_restored_although_the_host_returns_broken() {
+    let mut case = Case::with_group(1, 2, 4);
+    case.withdrawals.minimums.insert("asg".to_string(), MovedLimit { original: 2, furthest: 1 });
+    case.own_standby("a");
+    case.add("a", Serving, Changing(None), failing());
+    assert_eq!(case.calls(), "min 2");
+}
+
+#[test]
+fn a_group_does_not_choose_between_working_and_broken_instances() {
+    let mut case = Case::with_group(1, 2, 2);
+    case.withdrawals.maximums.insert("asg".to_string(), MovedLimit { original: 1, furthest: 2 });
+    case.add("a", Serving, Attached, failing());
+    case.add("b", Serving, Attached, Healthy);
+    assert!(matches!(case.attachment(), Changing(Some(_))));
+    assert_eq!(case.calls(), "");
+    assert_eq!(case.plan().withdrawals, case.withdrawals);
+}
+
+#[test]
+fn limits_move_by_the_weight_of_the_instance() {
+    let mut case = Case::with_group(8, 8, 8);
+    case.add("a", Cordoned, Attached, Healthy).weight = Some(4);
+    assert_eq!(case.calls(), "min 4, standby");
+}
+
+#[test]
+fn the_address_of_a_terminated_instance_is_deregistered_unless_another_host_has_it() {
+    let mut ending = Case::with_group(1, 2, 3);
+    let instance = ending.add("a", Serving, Attached, Healthy);
+    instance.listings[0].registration.target = "10.0.0.1".to_string();
+    instance.lifecycle = Inactive;
+    assert_eq!(ending.calls(), "deregister");
+
+    let mut gone = Case { withdrawals: ending.plan().withdrawals, ..Case::default() };
+    let left = Vec::from_iter(gone.withdrawals.addresses["a"].clone());
+    gone.observed.departed.insert("a".to_string(), Departed::Terminated(left));
+    assert_eq!(gone.calls(), "deregister");
+    assert_eq!(gone.plan().withdrawals, gone.withdrawals, "the call may fail");
+    gone.add("b", Serving, Attached, Healthy).listings[0].registration.target = "10.0.0.1".to_string();
+    assert_eq!(gone.calls(), "");
+    assert!(!gone.plan().withdrawals.addresses.contains_key("a"));
 }

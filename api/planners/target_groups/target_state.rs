@@ -64,7 +64,8 @@ impl TargetState {
         }
     }
 
-    pub(super) fn is_registered(&self) -> bool {
+    /// Whether it is in its load balancer, and is not leaving.
+    pub fn is_registered(&self) -> bool {
         !matches!(self, TargetState::Absent | TargetState::Deleted | TargetState::Draining)
     }
 }

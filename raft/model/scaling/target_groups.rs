@@ -58,7 +58,7 @@ fn is_target_group_arn(text: &str) -> bool {
 
 /// What rscaler has changed through one EC2 profile to take hosts out of service. Each change is stored before AWS is called, so
 /// that any later leader can undo it.
-#[stored(fields = 4)]
+#[stored(fields = 5)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Withdrawals {
     /// How often this row has changed. A write that is based on an earlier revision is refused.
@@ -69,6 +69,8 @@ pub struct Withdrawals {
     pub minimums: BTreeMap<String, MovedLimit>,
     /// The raised maximum sizes, by the name of the Auto Scaling group.
     pub maximums: BTreeMap<String, MovedLimit>,
+    /// The targets that are addresses, by the id of the instance. AWS keeps such a target when its instance ends.
+    pub addresses: BTreeMap<String, BTreeSet<(Registration, Option<u16>)>>,
 }
 
 impl Withdrawals {
@@ -79,13 +81,15 @@ impl Withdrawals {
 }
 
 /// How one instance was taken out of service.
-#[stored(fields = 2)]
+#[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Withdrawal {
     /// The Auto Scaling group in which rscaler has put it in standby.
     pub standby_in: Option<String>,
     /// Where it was registered, with the ports. `None` is the target group's own port.
     pub targets: BTreeSet<(Registration, Option<u16>)>,
+    /// The desired capacity that the group gets back if the instance ends in standby.
+    pub owed_capacity: u32,
 }
 
 /// A size limit of an Auto Scaling group. If the limit is not between these values, somebody else has changed it since.

@@ -84,9 +84,11 @@ pub fn cluster_with_target_group() -> Cluster {
 pub fn withdrawals() -> crate::target_groups::Withdrawals {
     use crate::target_groups::{MovedLimit, Withdrawal, Withdrawals};
     let targets = super::registrations().into_iter().map(|it| (it, Some(8080))).collect();
+    let withdrawal = Withdrawal { standby_in: Some("web".to_string()), targets, owed_capacity: 1 };
     Withdrawals {
         revision: 300,
-        instances: [("i-1".to_string(), Withdrawal { standby_in: Some("web".to_string()), targets })].into(),
+        addresses: [("i-2".to_string(), withdrawal.targets.clone())].into(),
+        instances: [("i-1".to_string(), withdrawal)].into(),
         minimums: [("web".to_string(), MovedLimit { original: 3, furthest: 2 })].into(),
         maximums: [("web".to_string(), MovedLimit { original: 4, furthest: 5 })].into(),
     }

@@ -94,7 +94,8 @@ impl State {
         if crate::target_groups::has_target_groups(self, node) {
             return true;
         }
-        match self.machine_facts(node).and_then(|facts| facts.registered.as_ref()) {
+        let registered = self.machine_facts(node).and_then(|facts| facts.registered.as_ref());
+        match registered.or(crate::target_groups::disowned_registrations(self, node)) {
             Some(registered) => !registered.is_empty(),
             None => {
                 let profile = self.machine(node).and_then(|machine| self.profile_of(machine));

@@ -13,6 +13,8 @@ use rscaler_model::{Choose, Load, Machine, Name, Object, Run, Scaling, ScalingPo
 
 crate::versioned_rules! {
     fn is_planned(state: &State, cluster: &Name) -> bool = needs_planner;
+    // Whether a host's attachment is what AWS reports, and not only the result of a call.
+    fn reads_targets(state: &State) -> bool = |_| true;
     fn scale(state: &mut State, cluster: &Name) -> bool = State::follow_policy;
     // The planner begins the runs.
     fn meet(state: &mut State, cluster: &Name, policy: &ScalingPolicy) -> bool = |_, _, _| false;

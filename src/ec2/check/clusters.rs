@@ -9,7 +9,6 @@ use super::network::LaunchSite;
 use super::permissions::{NO_INSTANCE, permission};
 use super::{Finding, finding};
 use crate::Ec2;
-use crate::error::is_forbidden;
 use crate::policy::{ClusterUse, NO_GROUP};
 
 /// Checks what clusters need of a profile for their `balancers`.
@@ -53,7 +52,7 @@ fn probed<T, E>(action: &str, answer: Result<T, SdkError<E>>) -> Finding
 where
     E: ProvideErrorMetadata + Error + 'static,
 {
-    if answer.as_ref().is_err_and(|error| !is_forbidden(error)) {
+    if answer.as_ref().is_err_and(|error| error.code() == Some("ValidationError")) {
         return finding(
             action,
             Ok(format!("not denied for the group name `{NO_GROUP}`; AWS has no dry run for real groups")),

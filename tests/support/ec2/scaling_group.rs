@@ -1,4 +1,4 @@
-//! An Auto Scaling group with ELB health checks and one target group. moto has no delays, so this follows the states, limits and
+//! An Auto Scaling group with one target group. moto has no delays, so this follows the states, limits and
 //! default delays in AWS's documents. It was never compared with AWS itself. Its time passes only when a test says so.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -37,6 +37,10 @@ pub struct GroupState {
     pub lifecycles: BTreeMap<String, &'static str>,
     /// The state of each target, and the seconds until the next one.
     pub targets: BTreeMap<String, (&'static str, u32)>,
+    /// Instances that fail the target group's check.
+    pub broken: BTreeSet<&'static str>,
+    /// Whether the group ignores that check, as with the `HealthCheckType` `EC2`.
+    pub ignores_targets: bool,
     /// Actions without permission.
     pub forbidden: BTreeSet<&'static str>,
 }
@@ -74,20 +78,20 @@ impl ScalingGroup {
         self.state.lock().unwrap()
     }
 
-    /// Lets time pass. The group terminates each instance in service that is not registered.
+    /// Lets time pass. With ELB checks, the group terminates each instance in service that is unhealthy or not registered.
     pub fn pass(&self, seconds: u32) {
         let state = &mut *self.state();
-        for target in state.targets.values_mut() {
+        for (id, target) in &mut state.targets {
             target.1 = target.1.saturating_sub(seconds);
-            if *target == ("initial", 0) {
-                target.0 = "healthy";
+            if *target == ("initial", 0) || matches!(target.0, "healthy" | "unhealthy") {
+                target.0 = if state.broken.contains(id.as_str()) { "unhealthy" } else { "healthy" };
             }
         }
         state.targets.retain(|_, target| *target != ("draining", 0));
         for (id, lifecycle) in &mut state.lifecycles {
-            *lifecycle = match (*lifecycle, state.targets.contains_key(id)) {
-                ("EnteringStandby", false) => "Standby",
-                ("InService", false) => "Terminating",
+            *lifecycle = match (*lifecycle, state.targets.get(id).map(|target| target.0)) {
+                ("EnteringStandby", None) => "Standby",
+                ("InService", None | Some("unhealthy")) if !state.ignores_targets => "Terminating",
                 ("Pending", _) => {
                     state.targets.insert(id.clone(), ("initial", HEALTH_CHECK_INTERVAL_SECS));
                     "InService"
@@ -95,6 +99,7 @@ impl ScalingGroup {
                 (same, _) => same,
             };
         }
+        state.meet_desired_capacity();
     }
 }
 
@@ -108,6 +113,19 @@ async fn serve(
 }
 
 impl GroupState {
+    /// Launches instances, or terminates the first ones whatever their health.
+    fn meet_desired_capacity(&mut self) {
+        let active = self.lifecycles.iter().filter(|(_, it)| matches!(**it, "InService" | "Pending"));
+        let active = Vec::from_iter(active.map(|(id, _)| id.clone()));
+        for _ in active.len()..self.desired {
+            self.lifecycles.insert(format!("i-{}", self.lifecycles.len() + 1), "Pending");
+        }
+        for id in active.into_iter().rev().skip(self.desired) {
+            self.drain(&id);
+            self.lifecycles.insert(id, "Terminating");
+        }
+    }
+
     fn answer(&mut self, asked: &Parameters) -> Answer {
         let action = asked["Action"].as_str();
         if self.forbidden.contains(action) {
@@ -157,6 +175,7 @@ impl GroupState {
                 self.min = asked.get("MinSize").map_or(self.min, |size| size.parse().unwrap());
                 self.max = asked.get("MaxSize").map_or(self.max, |size| size.parse().unwrap());
                 self.desired = self.desired.clamp(self.min, self.max);
+                self.resize(asked.get("DesiredCapacity").map_or(self.desired, |size| size.parse().unwrap()))?;
             }
             _ => return Err("the action is unknown, or the instance is in the wrong state"),
         }
@@ -193,6 +212,8 @@ impl GroupState {
 
     fn group(&self) -> String {
         let GroupState { min, desired, max, .. } = self;
+        let checks = if self.ignores_targets { "EC2" } else { "ELB" };
+        let arn = ScalingGroup::TARGET_GROUP;
         let mut members = String::new();
         for (id, state) in &self.lifecycles {
             members += &format!(
@@ -202,6 +223,7 @@ impl GroupState {
         format!(
             "<AutoScalingGroups><member><AutoScalingGroupName>web</AutoScalingGroupName><MinSize>{min}</MinSize>\
              <MaxSize>{max}</MaxSize><DesiredCapacity>{desired}</DesiredCapacity><Instances>{members}</Instances>\
+             <HealthCheckType>{checks}</HealthCheckType><TargetGroupARNs><member>{arn}</member></TargetGroupARNs>\
              </member></AutoScalingGroups>"
         )
     }

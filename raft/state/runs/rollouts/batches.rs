@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use super::super::TASKS_MADE_MAX;
 use crate::runs::versioned;
+use crate::target_groups::is_rejected;
 use crate::{Notice, State};
 use rscaler_model::holds::StepWait;
 use rscaler_model::{HostState, Name, Pace, Rollout, RolloutHost, Run, RunId, StepPart, StepState, Stop};
@@ -119,7 +120,9 @@ impl State {
     ) -> Vec<Name> {
         // Those that don't serve cost no capacity, and may serve again afterwards. But they would prove nothing as canaries.
         if pace.drains {
-            waiting.sort_by_cached_key(|node| self.is_in_service(node) != is_canary);
+            waiting.sort_by_cached_key(|node| {
+                (self.is_in_service(node) && !is_rejected(self, node)) != is_canary
+            });
         }
         waiting.truncate(if is_canary { pace.canary as usize } else { pace.batch_size(total) });
         if pace.drains && waiting.len() > 1 && self.would_all_leave(&waiting) {

@@ -5,11 +5,14 @@ use std::time::Duration;
 
 use crate::State;
 use crate::clock::in_words;
+use crate::target_groups::is_joining;
 use rscaler_model::holds::{StepWait, words};
 use rscaler_model::{HostState, MachineFacts, Name, RolloutHost, Run, RunId, StepPart, Stop};
 
 /// How long a batch waits for its balancers, and for healthy readings.
 const WAIT_MAX: Duration = Duration::from_secs(300);
+/// The same while AWS has no verdict on a returning host. A network load balancer alone can take five minutes.
+const JOINING_MAX: Duration = Duration::from_secs(900);
 
 impl State {
     /// A check changes nothing, so its hosts keep serving.
@@ -118,12 +121,14 @@ impl State {
         let absent: Vec<_> =
             returning.into_iter().filter_map(|node| Some((self.not_back(&node)?, node))).collect();
         let Some((why, first)) = absent.first() else { return false };
-        if self.waited(id) < WAIT_MAX {
+        let limit =
+            if absent.iter().all(|(_, node)| is_joining(self, node)) { JOINING_MAX } else { WAIT_MAX };
+        if self.waited(id) < limit {
             self.hold_run(id, current, StepWait::HostNotBack(first.clone(), *why));
             return true;
         }
         let why = words::not_back(*why);
-        let reason = format!("`{first}` has not returned to service within {}: {why}", in_words(WAIT_MAX));
+        let reason = format!("`{first}` has not returned to service within {}: {why}", in_words(limit));
         if let Some(run) = self.runs.by_id.get_mut(&id) {
             run.reason.get_or_insert(reason);
         }
@@ -137,6 +142,16 @@ impl State {
         }
         self.settle_batch(id);
         false
+    }
+
+    /// An Auto Scaling group terminates an instance that a job has broken, and `follow` then deletes its host.
+    pub(crate) fn fail_lost_host(&mut self, id: RunId, node: &Name) {
+        if let Some(run) = self.runs.by_id.get_mut(&id) {
+            run.reason.get_or_insert(format!(
+                "`{node}` was deleted before its target group found it healthy again"
+            ));
+        }
+        self.fail_host(id, node);
     }
 
     /// Leaves the hosts of the batch out of service that can't be trusted, and lets the others return. Returns those.

@@ -35,6 +35,7 @@ pub(super) fn rules(level: u16) -> &'static Rules {
 /// `apply` decides about health, launches and removals. Balancers, capacity, shrinking and renewal each judge a host in their own way.
 const BEFORE_PLANS: Rules = Rules {
     is_planned: |_, _| false,
+    reads_targets: |_| false,
     scale: |state, cluster| state.follow_policy(cluster) | state.tell_balancers(cluster),
     meet: State::meet,
     judge_health: State::judge_health,

@@ -10,7 +10,7 @@ use crate::State;
 use crate::history::NewFact;
 use crate::runs::plans::Planned;
 use crate::scaling::service::Doubt;
-use crate::target_groups::{has_target_groups, must_leave_first};
+use crate::target_groups::{has_target_groups, must_leave_first, serves_between_tries};
 use crate::task_facts::has_failed_to_connect;
 use crate::tasks::shorten;
 use rscaler_command::Rejection;
@@ -129,6 +129,12 @@ impl State {
                         );
                 });
             });
+            // Each further try costs a drain.
+            if serves_between_tries(self, node) {
+                self.scaling.change_host(node, |host| {
+                    host.backlog.get_or_insert_default().not_before = now + PAUSE_MAX
+                });
+            }
         } else {
             // Another try would probably fail again, and keep the others waiting.
             let count = self.scaling.releases.get(cluster).map_or(0, |row| row.count);

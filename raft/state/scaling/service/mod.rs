@@ -171,7 +171,13 @@ impl State {
             return;
         }
         if let Some(left) = &left {
+            let awaiting = self.run_awaiting_target(name);
             self.scaling.hosts.remove(name);
+            if let Some(run) = awaiting
+                && !self.own_service_of(left).target_groups.is_empty()
+            {
+                self.fail_lost_host(run, name);
+            }
             self.scaling.quiet.remove(name);
             self.forget_missed(left, name);
             self.forget_in_rollouts(name);

@@ -1,22 +1,28 @@
 //! Which hosts belong to which load balancers of AWS: the input of `rscaler_planners::target_groups`.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use rscaler_command::Attachment;
 use rscaler_decide::observed_targets::{Host, Membership, Source, Want};
 use rscaler_model::target_groups::{Withdrawal, Withdrawals};
-use rscaler_model::{Balancer, Cluster, FollowedTag, Kind, MachineSource, Name, Registration};
+use rscaler_model::{Balancer, Cluster, FollowedTag, Kind, Machine, MachineSource, Name, Registration};
 
 use super::Absence;
 use crate::State;
 use crate::scaling::machine_facts::balancers;
 use crate::scaling::ownership::awaits_provider;
+use crate::scaling::versioned;
+
+/// How often a new instance tries to catch up in vain before it serves again without the release.
+const TRIES_MAX: u32 = 5;
 
 /// The hosts that have load balancers at AWS, by EC2 profile. A profile without hosts is listed while it has a change to undo.
 pub fn hosts_by_profile(state: &State) -> BTreeMap<Name, Vec<Host>> {
     let mut all = BTreeMap::<Name, Vec<Host>>::new();
     for (profile, _) in state.objects_of(Kind::Ec2Profile) {
-        if has_changes_to_undo(state, profile) {
+        let has_addresses = state.scaling.withdrawals.get(profile).is_some_and(|it| !it.addresses.is_empty());
+        if has_addresses || has_changes_to_undo(state, profile) {
             all.insert(profile.clone(), Vec::new());
         }
     }
@@ -84,7 +90,7 @@ pub fn named_profile(cluster: &Cluster) -> Option<&Name> {
 
 /// The id of a host's EC2 instance.
 pub fn instance_of<'a>(state: &'a State, node: &Name) -> Option<&'a str> {
-    match state.machine(node) {
+    match machine_of(state, node) {
         Some(machine) if matches!(machine.source, MachineSource::Ec2(_)) => machine.instance.as_deref(),
         Some(_) => None,
         None => state.object(Kind::Node, node)?.meta.labels.get(FollowedTag::INSTANCE).map(String::as_str),
@@ -93,7 +99,14 @@ pub fn instance_of<'a>(state: &'a State, node: &Name) -> Option<&'a str> {
 
 /// The first host of a cluster whose load balancers are not as they should be, with the reason.
 pub fn failure(state: &State, cluster: &Name) -> Option<(Name, String)> {
+    let has_only_target_groups = !state.own_service_of(cluster).target_groups.is_empty()
+        && state.service_of(cluster).balancers.is_empty();
     for node in state.nodes_of(cluster) {
+        if has_only_target_groups && state.is_set_up(node) && instance_of(state, node).is_none() {
+            let why =
+                "it needs the label `ec2-instance`, or a cordon or a drain leaves it in its target group";
+            return Some((node.clone(), why.to_string()));
+        }
         if has_target_groups(state, node) && profile_of_host(state, node).is_none() {
             return Some((
                 node.clone(),
@@ -120,7 +133,61 @@ pub(crate) fn has_target_groups(state: &State, node: &Name) -> bool {
 pub(crate) fn must_leave_first(state: &State, cluster: &Name, node: &Name) -> bool {
     has_target_groups(state, node)
         && *state.attachment(node) != Attachment::Detached
-        && state.nodes_of(cluster).any(|other| serves(state, other))
+        && has_substitute(state, cluster, node)
+}
+
+/// Whether a new instance has failed to catch up so often, without being changed, that it serves until the next try.
+pub(crate) fn serves_between_tries(state: &State, node: &Name) -> bool {
+    has_target_groups(state, node)
+        && state.machine(node).is_none()
+        && state.releases_on(node).is_empty()
+        && state.scaling.host(node).backlog.as_ref().is_some_and(|it| it.failures >= TRIES_MAX)
+}
+
+/// Whether AWS is still bringing a host back, and has found no fault so far.
+pub(crate) fn is_joining(state: &State, node: &Name) -> bool {
+    versioned::reads_targets(state) && *state.attachment(node) == Attachment::Changing(None)
+}
+
+/// Whether a host fails the checks of AWS, or can't be registered.
+pub(crate) fn is_rejected(state: &State, node: &Name) -> bool {
+    versioned::reads_targets(state) && matches!(state.attachment(node), Attachment::Changing(Some(_)))
+}
+
+/// Where a machine of a restored backup is registered, until it is reclaimed.
+pub(crate) fn disowned_registrations<'a>(state: &'a State, node: &Name) -> Option<&'a Vec<Registration>> {
+    if !versioned::reads_targets(state) || state.disowned_machine(node).is_none() {
+        return None;
+    }
+    state.scaling.disowned.get(node)?.row.facts.as_ref()?.registered.as_ref()
+}
+
+fn machine_of<'a>(state: &'a State, node: &Name) -> Option<&'a Arc<Machine>> {
+    state.machine(node).or_else(|| state.disowned_machine(node))
+}
+
+/// A new instance counts although it lacks the release: its group has registered it.
+fn has_substitute(state: &State, cluster: &Name, node: &Name) -> bool {
+    state
+        .nodes_of(cluster)
+        .any(|other| serves(state, other) || other != node && awaits_first_try(state, other))
+}
+
+fn lacks_only_release(state: &State, node: &Name) -> bool {
+    state.scaling.host(node).backlog.is_some()
+        && state.machine(node).is_none()
+        && has_target_groups(state, node)
+        && state.absences(node).iter().all(|it| matches!(it, Absence::Outdated(_) | Absence::Untried))
+}
+
+fn awaits_first_try(state: &State, node: &Name) -> bool {
+    lacks_only_release(state, node)
+        && !state.is_silent(node)
+        && state.scaling.host(node).backlog.as_ref().is_some_and(|it| it.failures == 0)
+}
+
+fn is_pausing(state: &State, node: &Name) -> bool {
+    state.scaling.host(node).backlog.as_ref().is_some_and(|it| it.not_before > state.globals.clock.elapsed)
 }
 
 /// The runs that launch and remove a machine change its load balancers themselves.
@@ -139,7 +206,7 @@ fn deploy_profile(state: &State, cluster: &Name) -> Option<Name> {
 }
 
 fn profile_of_host(state: &State, node: &Name) -> Option<Name> {
-    if let Some(MachineSource::Ec2(profile)) = state.machine(node).map(|machine| &machine.source) {
+    if let Some(MachineSource::Ec2(profile)) = machine_of(state, node).map(|machine| &machine.source) {
         return Some(profile.clone());
     }
     if let Some((profile, _)) = withdrawal_of(state, node) {
@@ -157,28 +224,60 @@ pub(super) fn wants<'a>(state: &State, cluster: &Name, nodes: Vec<&'a Name>) -> 
     }
     let members = state.members_of(cluster);
     let mut wants = BTreeMap::new();
-    let mut outdated = Vec::new();
     for node in nodes {
-        if members.contains(node) {
-            wants.insert(node, Want::Serving);
-            continue;
-        }
-        let absences = state.absences(node);
-        let want = want_of_absent(state, node, &absences);
-        let lacks_only_release =
-            absences.iter().all(|it| matches!(it, Absence::Outdated(_) | Absence::Untried));
-        if want == Want::Drained && lacks_only_release && state.machine(node).is_none() {
-            outdated.push(node);
-        }
-        wants.insert(node, want);
+        let want = if members.contains(node) {
+            Want::Serving
+        } else if lacks_only_release(state, node) {
+            want_of_outdated(state, node)
+        } else {
+            want_of_absent(state, node, &state.absences(node))
+        };
+        wants.insert(node, if is_left_to_original(state, node, want) { Want::Unchanged } else { want });
     }
-    // A group's new instances serve already, so no more of them leave for their release than there are hosts to take over.
-    outdated.sort_by_key(|node| *state.attachment(node) == Attachment::Attached);
-    let serving = members.iter().filter(|node| serves(state, node)).count();
-    for node in outdated.into_iter().skip(serving) {
-        wants.insert(node, Want::Unchanged);
+    if let Some(next) = next_to_catch_up(state, &wants).filter(|node| has_substitute(state, cluster, node)) {
+        wants.insert(next, Want::Drained);
     }
     wants
+}
+
+/// The original control plane may still manage a disowned machine, so this one acts only for its own cordons and drains.
+fn is_left_to_original(state: &State, node: &Name, want: Want) -> bool {
+    matches!(want, Want::Serving | Want::Unhealthy)
+        && state.disowned_machine(node).is_some()
+        && *state.attachment(node) == Attachment::Attached
+        && withdrawal_of(state, node).is_none()
+}
+
+/// A group's new instances serve already, so they stay until [`next_to_catch_up`] chooses them.
+fn want_of_outdated(state: &State, node: &Name) -> Want {
+    if serves_between_tries(state, node) && is_pausing(state, node) && withdrawal_of(state, node).is_some() {
+        Want::Serving
+    } else if *state.attachment(node) == Attachment::Attached {
+        Want::Unchanged
+    } else {
+        Want::Drained
+    }
+}
+
+/// Hosts catch up one at a time, so the next leaves only when the last is back. One that does not answer holds up nobody, but one
+/// on which the release has failed does: the release may break the others, too.
+fn next_to_catch_up<'a>(state: &State, wants: &BTreeMap<&'a Name, Want>) -> Option<&'a Name> {
+    let is_busy = wants.iter().any(|(node, want)| match want {
+        Want::Serving => matches!(state.attachment(node), Attachment::Detached | Attachment::Changing(None)),
+        Want::Drained if lacks_only_release(state, node) => {
+            *state.attachment(node) != Attachment::Detached
+                || awaits_first_try(state, node)
+                || state.releases_on(node).values().any(|it| !it.is_whole)
+        }
+        _ => false,
+    });
+    if is_busy {
+        return None;
+    }
+    let waiting = wants.iter().filter(|(_, want)| **want == Want::Unchanged).map(|(node, _)| *node);
+    waiting
+        .filter(|node| lacks_only_release(state, node) && !state.is_silent(node) && !is_pausing(state, node))
+        .min_by_key(|node| !awaits_first_try(state, node))
 }
 
 fn want_of_absent(state: &State, node: &Name, absences: &[Absence<'_>]) -> Want {
@@ -200,10 +299,14 @@ fn want_of_absent(state: &State, node: &Name, absences: &[Absence<'_>]) -> Want 
 }
 
 fn memberships(state: &State, cluster: &Name, node: &Name, instance: &str) -> Vec<Membership> {
-    let profile = state.machine(node).and_then(|machine| state.profile_of(machine));
+    let profile = machine_of(state, node).and_then(|machine| state.profile_of(machine));
     let of_profile: Vec<Balancer> = profile.into_iter().flat_map(balancers).collect();
-    let mut stored = match state.machine_facts(node).and_then(|facts| facts.registered.clone()) {
-        Some(registered) => registered,
+    let mut stored = match state
+        .machine_facts(node)
+        .and_then(|facts| facts.registered.as_ref())
+        .or(disowned_registrations(state, node))
+    {
+        Some(registered) => registered.clone(),
         // Releases that stored no registrations knew only targets that are instances.
         None => of_profile
             .iter()

@@ -60,10 +60,11 @@ impl State {
     }
 
     pub(crate) fn begin_turn(&mut self, node: &Name, run: RunId) {
-        let must_return = self
-            .absences(node)
-            .iter()
-            .all(|it| matches!(it, Absence::Stranded(..) | Absence::Unproven | Absence::Untried));
+        let must_return = !matches!(self.attachment(node), Attachment::Withheld(_))
+            && self
+                .absences(node)
+                .iter()
+                .all(|it| matches!(it, Absence::Stranded(..) | Absence::Unproven | Absence::Untried));
         self.scaling.change_host(node, |host| host.turn = Some(Turn { run, is_drained: false, must_return }));
     }
 
@@ -130,11 +131,20 @@ impl State {
         if !absences.is_empty() {
             return absences.iter().all(is_for_health).then_some(NotBack::NoHealthyReading);
         }
-        // Waiting does not bring back an instance that its group terminates, or that a person keeps in standby.
-        if matches!(self.attachment(node), Attachment::Withheld(_)) {
+        // A group may terminate an instance at any time. But once the job has changed the host, the job may be the cause.
+        if matches!(self.attachment(node), Attachment::Withheld(_))
+            && self.run_awaiting_target(node).is_none()
+        {
             return None;
         }
         self.awaits_balancers(cluster, node).then_some(NotBack::Unlisted)
+    }
+
+    /// The run that has changed a host, and now waits until AWS finds it healthy.
+    pub(super) fn run_awaiting_target(&self, node: &Name) -> Option<RunId> {
+        let turn = self.scaling.host(node).turn.filter(|turn| turn.must_return && !turn.is_drained)?;
+        let is_changed = self.run(turn.run)?.rollout.as_ref()?.hosts.get(node)?.changed.is_some();
+        (is_changed && *self.attachment(node) != Attachment::Attached).then_some(turn.run)
     }
 
     /// Whether a balancer has yet to confirm that it sends requests to a node.
