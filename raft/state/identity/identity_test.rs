@@ -5,7 +5,7 @@ use rscaler_command::{Change, Command, Expect, Proposal};
 use rscaler_model::*;
 
 use crate::objects::belongings::KEPT_FOR;
-use crate::scaling::application_test::{cluster_of, only, start_release, work};
+use crate::scaling::application_test::{cluster_of, fail, only, start_release, work};
 use crate::scaling::service::service_test::cordon;
 use crate::testing::*;
 
@@ -258,4 +258,44 @@ fn a_person_can_close_the_incident_of_a_dropped_host() {
     driver.apply(Command::CloseIncident { id: 1, note: String::new() }).unwrap();
     assert_eq!(messages(&mut driver, 10).len(), 1);
     assert!(driver.state.incident(1).unwrap().is_final);
+}
+
+#[test]
+fn a_host_that_a_job_has_not_finished_stays_out_under_its_new_name() {
+    for has_failed in [true, false] {
+        let mut driver = site();
+        driver.apply(Command::Uncordon(name("a"))).unwrap();
+        let pace = Pace {
+            batch: Some(HostCount::Hosts(1)),
+            canary: 0,
+            max_failures: HostCount::Hosts(0),
+            drains: true,
+            stops_on_alert: false,
+        };
+        driver.put(
+            "patch",
+            job(|it| {
+                it.steps = vec![step("migrate", Target::Cluster, |_| ())];
+                it.pace = Some(pace);
+            }),
+        );
+        driver.apply(start_job("patch", |_| ())).unwrap();
+        work(&mut driver, "migrate");
+        if has_failed {
+            fail(&mut driver, "a: migrate");
+            work(&mut driver, "nothing");
+        }
+        by_person(&mut driver, &[dropped("a"), listed("c", 1)]);
+        let absences = driver.state.absences(&name("c"));
+        assert!(matches!(absences[..], [crate::Absence::Stranded(..), ..]), "{has_failed}: {absences:?}");
+    }
+}
+
+#[test]
+fn a_balancer_that_has_not_dropped_a_host_lists_it_under_its_new_name_too() {
+    let mut driver = site();
+    by_inventory(&mut driver, &[dropped("a"), listed("c", 1)]);
+    assert!(driver.state.is_listed(&name("web"), &name("c")));
+    work(&mut driver, "nothing");
+    assert!(!driver.state.is_listed(&name("web"), &name("c")));
 }

@@ -2,6 +2,7 @@
 
 use rscaler_command::cluster_changes::ClusterChange;
 use rscaler_command::plans::{Operation, Plan, PlannedChange, Premise};
+use rscaler_model::balancers::{BalancerChange, BalancerChanges, BalancerId, Baseline, TellReason};
 
 use super::*;
 use crate::State;
@@ -151,13 +152,56 @@ impl Workload<'_> {
         }
         let state = &self.driver.state;
         let premises = vec![Premise::Cluster(name("web"), crate::clusters::fingerprint(state, &name("web")))];
-        let changes =
-            vec![PlannedChange { premises, operation: Operation::ChangeCluster(name("web"), parts) }];
+        let operation = Operation::ChangeCluster(name("web"), parts);
+        self.plan_cluster("a plan judges many hosts", PlannedChange { premises, operation });
+    }
+
+    /// Each balancer stores the whole list of members.
+    fn plan_balancers(&mut self) {
+        let cluster = name("web");
+        let before = self.driver.state.spec(Kind::Cluster, &cluster).unwrap().clone();
+        let hosts = [name(&self.node(0)), name(&self.node(1))];
+        let balancers = hosts
+            .iter()
+            .map(|host| crate::testing::step("balance", Target::Named(host.clone()), |_| ()))
+            .collect();
+        let balanced = Spec::Cluster(Cluster { balancers, ..Cluster::default() });
+        self.configure(
+            "a cluster gets balancers",
+            vec![put("balance", crate::testing::action()), put("web", balanced)],
+        );
+        let mut changes = Vec::new();
+        for (entry, host) in (0..).zip(hosts) {
+            let tell = BalancerChange::Tell {
+                entries: vec![entry],
+                phased: Vec::new(),
+                baseline: Baseline::default(),
+                reason: TellReason::New,
+            };
+            changes.push((BalancerId::Host(host), tell));
+        }
+        let version = crate::scaling::service::balancers::observe(&self.driver.state, &cluster).version;
+        let operation = Operation::Balancers(BalancerChanges { cluster: cluster.clone(), version, changes });
+        self.plan_cluster("a plan tells the balancers", PlannedChange { premises: Vec::new(), operation });
+        let records = crate::scaling::service::balancers::records(&self.driver.state, &cluster);
+        let runs: Vec<RunId> = records.filter_map(|record| record.run).collect();
+        assert_eq!(runs.len(), 2);
+        self.configure(
+            "a cluster loses its balancers",
+            vec![put("web", before), delete(Kind::Action, "balance")],
+        );
+        for run in runs {
+            self.apply("the run of a balancer is cancelled", Command::CancelRun(run)).unwrap();
+        }
+    }
+
+    fn plan_cluster(&mut self, what: &str, change: PlannedChange) {
+        let state = &self.driver.state;
         let planner = name("clusters");
         let term = state.globals.tick_term;
         let revision = crate::plans::next_revision(state, &planner, term).unwrap();
-        let plan = Command::Plan(Plan { planner, term, revision, changes });
-        assert_eq!(self.apply("a plan judges many hosts", plan), Ok(Reply::Reports(vec![true])));
+        let plan = Command::Plan(Plan { planner, term, revision, changes: vec![change] });
+        assert_eq!(self.apply(what, plan), Ok(Reply::Reports(vec![true])));
     }
 
     /// Commands about a large cluster with a scaling policy. Each reads all of its nodes. People have made them, so none is removed.
@@ -184,6 +228,7 @@ impl Workload<'_> {
         self.apply("what a provider says", Command::SeeMachines(seen)).unwrap();
         self.plan_health(true);
         self.plan_health(false);
+        self.plan_balancers();
         for _ in 0..10 {
             self.tick("a tick with a scaling policy", 1000);
         }

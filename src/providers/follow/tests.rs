@@ -400,3 +400,47 @@ async fn a_mute_goes_and_returns_with_its_host() {
     site.follow("web[1:9]").await;
     assert_eq!(mutes(), ["mute-web8", "mute-web9"]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_rename_waits_until_the_batch_of_its_host_has_ended() {
+    use rscaler_model::{HostCount, Pace, Target};
+    use rscaler_state::testing::{Driver, job, start_job, step};
+
+    let mut inventory = Site::start().await.inventory;
+    inventory.ssh_profile = Some(name("ops"));
+    let follow = |driver: &mut Driver, first: &str, second: &str| {
+        let text = format!("[all]\n{first} ansible_host=127.0.0.1\n{second} ansible_host=127.0.0.2");
+        let choice = Choice { group: None, labels: Vec::new(), has_jump_host: false };
+        let answer = followed::read(text.as_bytes(), &choice).unwrap();
+        let fleet = Fleet::of(&driver.state, &name("web"));
+        driver
+            .configure(compare(&fleet, &inventory, &answer, &FollowReport::default()).others.concat())
+            .unwrap();
+        Vec::from_iter(driver.state.nodes_of(&name("web")).map(Name::to_string))
+    };
+    let mut driver = Driver::with_peers(1);
+    driver.fleet(&[]);
+    follow(&mut driver, "a", "b");
+    let balancers = vec![step("tidy", Target::Cluster, |_| ())];
+    driver.put("web", Spec::Cluster(Cluster { balancers, ..Cluster::default() }));
+    let pace = Pace {
+        batch: Some(HostCount::Hosts(1)),
+        canary: 0,
+        max_failures: HostCount::Hosts(0),
+        drains: true,
+        stops_on_alert: false,
+    };
+    driver.put(
+        "patch",
+        job(|it| {
+            it.steps = vec![step("tidy", Target::Cluster, |_| ())];
+            it.pace = Some(pace);
+        }),
+    );
+    driver.apply(start_job("patch", |_| ())).unwrap();
+    let run = driver.state.turn_of(&name("a")).unwrap();
+    assert_eq!(follow(&mut driver, "c", "d"), ["a", "d"]);
+    driver.apply(Command::CancelRun(run)).unwrap();
+    driver.pass(1000);
+    assert_eq!(follow(&mut driver, "c", "d"), ["c", "d"]);
+}

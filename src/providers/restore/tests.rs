@@ -275,7 +275,7 @@ fn a_following_cluster_waits_for_a_reading_without_failure_or_doubt() {
         missing: [name("old")].into(),
         ..FollowReport::default()
     };
-    for report in [failed, doubted, FollowReport::default()] {
+    for report in [failed.clone(), doubted, FollowReport::default()] {
         assert_eq!(site.wait(), Some(Wait::Inventory));
         let note = Command::NoteFollow {
             cluster: name("web"),
@@ -285,4 +285,33 @@ fn a_following_cluster_waits_for_a_reading_without_failure_or_doubt() {
         site.driver.apply(note).unwrap();
     }
     assert_eq!(site.wait(), None);
+
+    site.restore();
+    site.reclaim();
+    site.answer(Ok(vec![vm(1, "web-1")]));
+    let version = (meta.uid, meta.version);
+    site.driver
+        .apply(Command::NoteFollow { cluster: name("web"), version, report: Box::new(failed) })
+        .unwrap();
+    site.forget();
+    assert_eq!((site.wait(), site.owned()), (None, 1), "a person has given up only the inventory");
+}
+
+#[test]
+fn a_machine_follows_each_listed_address_until_a_person_gives_it_one() {
+    let mut site = Site::new(scripts());
+    for (given, listed, expected) in [
+        ("10.0.0.1", "a.example", "a.example"),
+        ("a.example", "b.example", "b.example"),
+        ("own.example", "c.example", "own.example"),
+    ] {
+        let present = site.driver.state.node(&name("web-1")).unwrap().clone();
+        site.driver
+            .put("web-1", Spec::Node(Node { hostname: given.to_string(), port: Some(2222), ..present }));
+        site.restore();
+        site.reclaim();
+        let state = InstanceState::Running { hostname: listed.to_string(), port: None, impaired: None };
+        site.answer(Ok(vec![Existing { state, ..vm(1, "web-1") }]));
+        assert_eq!(site.hosts("web"), [format!("web-1 {expected}")]);
+    }
 }

@@ -6,6 +6,8 @@
 
 mod differences;
 pub(crate) mod inquiries;
+#[cfg(test)]
+mod waits_test;
 
 use std::sync::Arc;
 

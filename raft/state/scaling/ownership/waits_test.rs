@@ -1,0 +1,109 @@
+//! What a restored cluster does before and after its first list.
+#![allow(clippy::unwrap_used)]
+
+use rscaler_command::restore::{Comparison, Difference, LaunchedMachine, ProviderAnswer};
+use rscaler_command::{Command, StartStep, What};
+use rscaler_model::*;
+
+use super::{Wait, await_providers, wait_of};
+use crate::scaling::application_test::{balanced, cluster_of, only, read, read_with, work};
+use crate::scaling::scaling_test::set_desired;
+use crate::testing::*;
+
+fn answer(driver: &mut Driver, comparison: Comparison) {
+    let source = driver.state.machines().next().unwrap().1.source.clone();
+    driver.apply(Command::NoteProvider(ProviderAnswer { source, comparison })).unwrap();
+}
+
+/// The backup has `web-1`, and `web-2` was launched since. Both are reclaimed, and the control plane is still paused.
+fn reclaimed() -> Driver {
+    let mut driver = cluster_of(1, |policy| {
+        balanced(policy);
+        policy.unhealthy = Some("up == 0".to_string());
+        policy.unhealthy_for = Some(secs(10));
+        policy.warm_up = secs(0);
+    });
+    read(&mut driver, Purpose::Unhealthy, &[]);
+    driver.change_outside_log(|state| {
+        state.remember_original("old");
+        await_providers(state);
+        state.disown_machines();
+        state.pause_plane();
+    });
+    driver.apply(Command::ReclaimMachines { forget: false }).unwrap();
+    let found = LaunchedMachine {
+        node: name("web-2"),
+        deploy: name("add"),
+        cluster: name("web"),
+        hostname: "10.0.0.99".to_string(),
+        port: None,
+        instance: "i-found".to_string(),
+        token: "found".to_string(),
+        details: String::new(),
+        started: None,
+        registered: Vec::new(),
+        host_keys: Vec::new(),
+    };
+    answer(&mut driver, Comparison::Differs(vec![Difference::Launched(Box::new(found))]));
+    answer(&mut driver, Comparison::Equal);
+    driver
+}
+
+#[test]
+fn a_pause_does_not_use_up_the_wait_for_verdicts() {
+    let mut driver = reclaimed();
+    driver.pass(130_000);
+    driver.apply(Command::Resume).unwrap();
+    for _ in 0..3 {
+        assert_eq!(wait_of(&driver.state, &name("web")), Some(Wait::FirstReadings));
+        read(&mut driver, Purpose::Unhealthy, &[]);
+    }
+    driver.pass(2000);
+    read(&mut driver, Purpose::Unhealthy, &[]);
+    assert!(only(&work(&mut driver, "nothing"), "balance")[0].contains("web-2"));
+    read(&mut driver, Purpose::Unhealthy, &[("web-1", 0.0)]);
+    assert_eq!(wait_of(&driver.state, &name("web")), None, "a later fault does not begin it again");
+}
+
+#[test]
+fn a_found_machine_serves_if_only_the_login_fails_but_not_if_its_application_does() {
+    for is_login in [true, false] {
+        let mut driver = reclaimed();
+        driver.apply(Command::Resume).unwrap();
+        for _ in 0..35 {
+            read_with(&mut driver, Purpose::Unhealthy, &[], |host, now| match host {
+                "web-2" if is_login => Sign::Silent,
+                "web-2" => Sign::Stopped(now),
+                _ => Sign::Measured(now),
+            });
+        }
+        assert_eq!(driver.state.is_in_service(&name("web-2")), is_login);
+        assert_eq!(driver.state.machine(&name("web-2")).unwrap().replace.is_none(), is_login);
+    }
+}
+
+#[test]
+fn no_removal_chooses_or_deletes_a_machine_before_the_provider_has_answered() {
+    let mut driver = cluster_of(3, |_| ());
+    let remove = RemoveNodeAction {
+        choose: Choose::Newest,
+        steps: Vec::new(),
+        part: RemovePart::LeaveService,
+        source: None,
+    };
+    driver.put("shrink", Spec::Action(command(|it| it.kind = ActionKind::RemoveNode(remove)).into()));
+    set_desired(&mut driver, 2);
+    driver.change_outside_log(await_providers);
+    assert_eq!(only(&work(&mut driver, "nothing"), "delete"), [""; 0]);
+    let shrink = StartStep {
+        what: What::Named(name("shrink")),
+        target: Target::Cluster,
+        on_failure: OnFailure::Continue,
+        with: Arguments::new(),
+    };
+    let scope = Scope { cluster: Some(name("web")), ..Scope::default() };
+    driver.start_as(&Actor::System, scope.clone(), vec![shrink.clone()]).unwrap_err();
+    answer(&mut driver, Comparison::Equal);
+    driver.start(scope, vec![shrink]);
+    assert_eq!(only(&work(&mut driver, "nothing"), "delete").len(), 2);
+}
