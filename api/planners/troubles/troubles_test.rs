@@ -154,6 +154,38 @@ fn after_failed_launches(launch_failures_in_row: u32, want: Want) -> Policy {
 }
 
 #[test]
+fn old_launch_failures_and_a_relapse_affect_only_what_they_are_about() {
+    use crate::clusters::{Reason, ReasonKind};
+    let mut cluster = Cluster {
+        name: name("web"),
+        hosts: Vec::new(),
+        machines: Vec::new(),
+        service: Service { serving: 2, ..Service::default() },
+        policy: Some(after_failed_launches(2, Want::Nothing)),
+    };
+    assert_eq!(outline(&scaling::find(&cluster)), "");
+    cluster.policy = None;
+    cluster.hosts.push(scaling::Host {
+        name: name("a"),
+        should_serve: true,
+        is_cordoned: false,
+        is_in_service: false,
+        has_machine: false,
+        has_failing_reading: false,
+        is_named_unhealthy: true,
+        awaits_healthy_reading: true,
+        stranded_by: None,
+        is_outdated: false,
+        release_failure: None,
+    });
+    for (relapsed, is_inhibited) in [("a", true), ("b", false)] {
+        let hosts = Hosts { first: name(relapsed), more: 0 };
+        cluster.service.reasons = vec![Reason { kind: ReasonKind::Relapsed, hosts }];
+        assert_eq!(scaling::find(&cluster)[0].is_inhibited, is_inhibited, "{relapsed}");
+    }
+}
+
+#[test]
 fn a_policy_alerts_once_for_what_blocks_it() {
     for (what, policy, expected) in [
         ("at its maximum", policy(Want::Nodes(4)), ""),

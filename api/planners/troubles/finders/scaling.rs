@@ -183,8 +183,8 @@ fn trigger_of(cluster: &Cluster, cause: &Cause) -> Option<BuiltIn> {
 fn is_inhibited(cluster: &Cluster, cause: &Cause, all: &[Cause]) -> bool {
     match cause {
         Cause::RuleAwaitsData { .. } => true,
-        Cause::Unhealthy { .. } | Cause::HealthUnconfirmed { .. }
-            if all.iter().any(|it| matches!(it, Cause::AllUnhealthy | Cause::Unsettled { .. })) =>
+        Cause::Unhealthy { hosts, .. } | Cause::HealthUnconfirmed { hosts }
+            if all.iter().any(|it| explains_absence(it, hosts)) =>
         {
             true
         }
@@ -213,6 +213,16 @@ fn is_inhibited(cluster: &Cluster, cause: &Cause, all: &[Cause]) -> bool {
             absent.peek().is_some() && absent.all(|it| it.has_failing_reading)
         }
         Cause::MachinesFail { .. } => cluster.machines.iter().any(|it| it.is_unreachable),
+        _ => false,
+    }
+}
+
+fn explains_absence(cause: &Cause, absent: &Hosts) -> bool {
+    match cause {
+        Cause::Unsettled { reason: Reason { kind: ReasonKind::Relapsed, hosts } } => {
+            hosts.first == absent.first && hosts.more >= absent.more
+        }
+        Cause::AllUnhealthy | Cause::Unsettled { .. } => true,
         _ => false,
     }
 }
@@ -317,6 +327,13 @@ fn overdue_wait(machine: &Machine) -> Option<Cause> {
     }
 }
 
+/// Whether the cluster has the hosts that it wants, and all of them have warmed up and work.
+fn is_complete(cluster: &Cluster, policy: &Policy) -> bool {
+    cluster.service.serving >= policy.desired
+        && cluster.is_warm()
+        && !cluster.hosts.iter().any(|host| host.should_serve)
+}
+
 fn of_policy(cluster: &Cluster, policy: &Policy) -> Vec<Cause> {
     let mut causes = Vec::new();
     let wanted = policy.rules.iter().filter_map(|rule| rule.want.nodes()).max();
@@ -337,7 +354,8 @@ fn of_policy(cluster: &Cluster, policy: &Policy) -> Vec<Cause> {
         causes.push(Cause::CannotGrowFromZero);
     }
     // After repeated launch failures, a machine that is still starting does not show that launches work again.
-    let is_short = policy.staying < policy.desired || policy.launch_failures_in_row > 1;
+    let is_short =
+        policy.staying < policy.desired || policy.launch_failures_in_row > 1 && !is_complete(cluster, policy);
     if is_short && let Some(failure) = policy.launch_failure.clone() {
         causes.push(Cause::LaunchFails { failure });
     }
