@@ -79,6 +79,8 @@ pub struct Host {
     pub is_member: bool,
     /// Whether the host is a member, and the balancers have confirmed it.
     pub gets_requests: bool,
+    /// Whether a load balancer at AWS may send requests to the host. Filled only for an untried host.
+    pub is_attached: bool,
     pub orders: Orders,
     pub readings: Readings,
     pub progress: Progress,
@@ -113,7 +115,7 @@ pub struct Readings {
     pub has_collector_tried: bool,
     /// Whether another peer could read the unreachable machine.
     pub has_other_collector: bool,
-    /// Filled only for a marked machine.
+    /// Filled only for a marked or broken host.
     pub is_busy: bool,
 }
 

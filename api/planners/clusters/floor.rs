@@ -3,13 +3,14 @@
 //! Hosts that fail at the same time all leave the balancers. But if a host begins to fail soon after it has taken over the load of
 //! others, the cause is probably that load. Then at least half of the answering hosts stay listed, healthy or not.
 //! The same holds for hosts that fail in a peak, while the rules of the scaling policy ask for more hosts than there are members.
+//! And if all hosts fail, one that has passed the check without requests shares their load before it takes it over.
 
 use std::cmp::Reverse;
 use std::time::Duration;
 
 use rscaler_decide::observed::{Cluster, HealthCheck, Host};
-use rscaler_model::Timestamp;
 use rscaler_model::health::{CheckResult, Doubt, Health, Verdict};
+use rscaler_model::{Sign, Timestamp};
 
 use super::health::is_judged;
 
@@ -23,6 +24,7 @@ pub(super) fn keep(cluster: &Cluster, judged: &mut [(&Host, Health)]) {
     let episode = episode(check);
     note_peak(cluster, judged, episode);
     note_overload(judged, now, episode);
+    keep_beside_newcomers(judged);
     let is_overloaded = judged.iter().any(|(_, health)| is_within(health.notes.overloaded_at, now, episode));
 
     let mut serving = Vec::new();
@@ -79,6 +81,29 @@ pub(super) fn was_overloaded(cluster: &Cluster, host: &Host) -> bool {
 
 fn episode(check: &HealthCheck) -> Duration {
     (check.unhealthy_for * 5).max(EPISODE_MIN)
+}
+
+/// Keeps the unhealthy members if fewer hosts are about to take their place, and none of those has passed under load.
+fn keep_beside_newcomers(judged: &mut [(&Host, Health)]) {
+    let mut newcomers = 0;
+    let mut members = Vec::new();
+    for (host, health) in judged.iter_mut().filter(|(host, health)| can_take_requests(host, health)) {
+        if health.doubt.is_none() {
+            let has_had_requests = host.is_member && host.verdict != Verdict::Returning;
+            // The job of a batch has probably repaired its host.
+            if has_had_requests || host.orders.is_in_batch {
+                return;
+            }
+            newcomers += 1;
+        } else if host.is_member && matches!(host.readings.sign, Some(Sign::Measured(_))) {
+            members.push(health);
+        }
+    }
+    if newcomers > 0 && members.len() > newcomers {
+        for health in members {
+            health.notes.is_needed = true;
+        }
+    }
 }
 
 fn note_peak(cluster: &Cluster, judged: &mut [(&Host, Health)], episode: Duration) {

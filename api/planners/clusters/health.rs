@@ -37,7 +37,7 @@ pub(super) fn plan(cluster: &Cluster) -> Vec<ClusterChange> {
             if let Some(evaluation) = &evaluation {
                 evaluation.judge(host, &mut health);
             }
-            note_transition(&host.health, &mut health, cluster.now);
+            note_transition(host, &mut health, cluster.now);
         }
         judged.push((host, health));
     }
@@ -45,7 +45,21 @@ pub(super) fn plan(cluster: &Cluster) -> Vec<ClusterChange> {
     judged.retain(|(host, health)| host.health != *health);
     // If the changes take several rounds, a recovery must not end a shared fault before the other hosts have got their new time.
     judged.sort_by_key(|(_, health)| health.failing_since.is_none());
-    judged.into_iter().take(HOSTS_MAX).flat_map(|(host, health)| changes(cluster, host, health)).collect()
+    judged.truncate(HOSTS_MAX);
+    let mut all = Vec::from_iter(judged.iter().flat_map(|(host, health)| changes(cluster, host, *health)));
+    // The trial machines have failed like all others, which says nothing about the next launch.
+    let has_failed_launches = cluster.policy.as_ref().is_some_and(|policy| policy.scaling.failures > 0);
+    if has_failed_launches
+        && do_all_fail(cluster)
+        && judged.iter().any(|(host, health)| recovers(host, health))
+    {
+        all.push(ClusterChange::NoteLaunch(None));
+    }
+    all
+}
+
+fn recovers(host: &Host, after: &Health) -> bool {
+    host.health.failing_since.is_some() && after.failing_since.is_none()
 }
 
 /// What is found while a person or a job works on a host says nothing about its health.
@@ -136,10 +150,11 @@ impl<'a> Evaluation<'a> {
         if host.readings.is_named {
             return Some(CheckResult::Failed);
         }
-        let is_new = is_unproven(self.cluster, host) || matches!(host.health.doubt, Some((Doubt::New, _)));
+        let must_pass = is_unproven(self.cluster, host)
+            || matches!(host.health.doubt, Some((Doubt::New | Doubt::Unhealthy, _)));
         Some(match host.readings.sign? {
             Sign::Measured(_) => CheckResult::Passed,
-            _ if is_new && host.readings.silence.is_none() => CheckResult::Failed,
+            _ if must_pass && host.readings.silence.is_none() => CheckResult::Failed,
             _ => CheckResult::Unreadable,
         })
     }
@@ -186,7 +201,7 @@ impl<'a> Evaluation<'a> {
             _ if health.is_unhealthy => Some((Doubt::Unhealthy, now)),
             (Some((Doubt::Returning, since)), _) if read_at <= Some(since) => health.doubt,
             (_, Some(CheckResult::Passed)) => None,
-            (None | Some((Doubt::New, _)), Some(CheckResult::Unreadable)) if is_lost => {
+            (None | Some((Doubt::New | Doubt::Unhealthy, _)), Some(CheckResult::Unreadable)) if is_lost => {
                 Some((Doubt::Silent, now))
             }
             // The series of a new host may only begin with its first requests.
@@ -213,7 +228,8 @@ fn is_out(health: &Health) -> bool {
 }
 
 /// Remembers when a host leaves or joins, and counts its relapses.
-fn note_transition(before: &Health, after: &mut Health, now: Timestamp) {
+fn note_transition(host: &Host, after: &mut Health, now: Timestamp) {
+    let before = &host.health;
     let is_out_now = is_out(after);
     let notes = &mut after.notes;
     match (is_out(before), is_out_now) {
@@ -235,8 +251,23 @@ fn note_transition(before: &Health, after: &mut Health, now: Timestamp) {
                 };
             }
         }
+        (true, true) if notes.left_at.is_none() => {
+            if let Some((Doubt::Unhealthy, since)) = after.doubt
+                && has_served_unnoted(host)
+            {
+                notes.left_at = Some(since);
+            }
+        }
         _ => {}
     }
+}
+
+/// Whether an unhealthy host has had requests, although the planner has never seen it in service: it has left before the
+/// upgrade that brought the planner, or AWS has not waited for its first healthy reading.
+fn has_served_unnoted(host: &Host) -> bool {
+    let has_left_earlier = host.verdict == Verdict::Unhealthy && host.health.notes.last_check.is_none();
+    has_left_earlier && (host.machine.is_none() || host.health.is_proven)
+        || host.is_attached && matches!(host.readings.sign, Some(Sign::Measured(_)))
 }
 
 fn changes(cluster: &Cluster, host: &Host, after: Health) -> Vec<ClusterChange> {
@@ -253,7 +284,10 @@ fn changes(cluster: &Cluster, host: &Host, after: Health) -> Vec<ClusterChange> 
         let is_own = cluster.check.as_ref().is_some_and(|check| check.is_own);
         let cause = if is_own { FactCause::ClusterExpression } else { FactCause::PolicyExpression };
         changes.push(ClusterChange::Record(Some(name.clone()), FactType::HostUnhealthy, Some(cause)));
+        // A back-off would keep an overloaded cluster from growing.
+        let fails_under_load = after.notes.joined_at.is_some() && after.notes.overloaded_at.is_some();
         if !after.is_proven
+            && !fails_under_load
             && let Some(machine) = &host.machine
         {
             let reason = format!("`{name}` was never healthy");

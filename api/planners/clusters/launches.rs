@@ -27,7 +27,12 @@ pub(super) fn revise(census: &Census<'_>) -> Vec<ClusterChange> {
             changes.push(ClusterChange::Mark(host.name.clone(), None));
         }
     }
-    let leaving = census.select(|host| host.progress.is_reversible);
+    let leaving = census.select(|host| {
+        // A broken machine would add no capacity, and be removed again.
+        let is_broken =
+            host.verdict.is_broken() || host.machine.as_deref().is_some_and(marks::is_reported_unhealthy);
+        host.progress.is_reversible && !is_broken
+    });
     changes.extend(leaving.iter().take(missing).map(|host| ClusterChange::CancelRemoval(host.name.clone())));
     changes.truncate(HOSTS_MAX);
 

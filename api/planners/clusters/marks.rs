@@ -79,7 +79,7 @@ fn reported_fault(
     reachability.is_lost(host).then_some(ReplaceReason::Unreachable)
 }
 
-fn is_reported_unhealthy(machine: &Machine) -> bool {
+pub(super) fn is_reported_unhealthy(machine: &Machine) -> bool {
     machine.application.is_retiring || machine.facts.as_ref().is_some_and(|facts| facts.unhealthy)
 }
 

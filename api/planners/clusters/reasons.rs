@@ -85,7 +85,7 @@ impl fmt::Display for Reason {
             ReasonKind::AllUnhealthy => f.write_str("No host passes the health check."),
             ReasonKind::Overloaded => write!(
                 f,
-                "The balancers keep unhealthy host {hosts}, because taking hosts out made others fail."
+                "The balancers keep unhealthy host {hosts}, because the other hosts may not carry the load alone."
             ),
             ReasonKind::Failing => write!(f, "The health check fails on host {hosts}, still in use."),
             ReasonKind::Untried => write!(f, "It waits for the first healthy reading of host {hosts}."),
@@ -136,7 +136,7 @@ pub(super) fn of_health(cluster: &Cluster) -> Vec<Reason> {
 
 fn is_relapsing(cluster: &Cluster, host: &Host) -> bool {
     let notes = host.health.notes;
-    let is_steady = host.verdict == Verdict::Healthy
-        && notes.joined_at.is_some_and(|at| cluster.now.since(at) >= STEADY_AFTER);
-    notes.relapses > 0 && !is_steady
+    let is_flapping =
+        notes.relapses > 1 && notes.joined_at.is_none_or(|at| cluster.now.since(at) < STEADY_AFTER);
+    is_flapping || notes.relapses > 0 && host.verdict != Verdict::Healthy
 }

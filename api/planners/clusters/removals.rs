@@ -7,7 +7,7 @@ use std::time::Duration;
 use rscaler_command::cluster_changes::ClusterChange;
 use rscaler_decide::observed::Host;
 use rscaler_model::ReplaceReason;
-use rscaler_model::health::Verdict;
+use rscaler_model::health::{CheckResult, Verdict};
 
 use super::census::{Census, has_fault_mark, launch_order};
 use super::health::is_unproven;
@@ -27,7 +27,7 @@ pub(super) fn plan(census: &Census<'_>, reasons: &mut Vec<Reason>) -> Vec<Cluste
     let mut changes = Vec::new();
     for (hosts, why) in groups {
         for host in hosts.into_iter().filter(|host| census.may_remove(host)).take(ClusterChange::RUNS_MAX) {
-            if host.mark().is_none() && host.verdict.is_broken() {
+            if host.mark().is_none() && census.has_never_worked(host) {
                 // With this mark, the deletion does not wait for a sample that shows the host idle.
                 changes.extend(marks::replace(host, ReplaceReason::Unhealthy));
             }
@@ -61,7 +61,7 @@ fn interrupted<'a>(census: &Census<'a>) -> Vec<&'a Host> {
 }
 
 /// During a shared fault, a trial machine that never worked makes room for the next trial. Machines that have worked may still
-/// answer requests, so they go only if the cluster has more than its trial explains.
+/// answer requests, so they go only if the cluster has more than its trial explains, and only when they are idle.
 fn excess_of_shared_fault<'a>(census: &Census<'a>) -> Vec<&'a Host> {
     let mut failed = census.select(|host| census.has_shared_fault(host));
     failed.sort_by_key(|host| (!census.has_never_worked(host), host.is_member, Reverse(launch_order(host))));
@@ -69,8 +69,11 @@ fn excess_of_shared_fault<'a>(census: &Census<'a>) -> Vec<&'a Host> {
     let mut present =
         failed.len() + census.count(|host| host.is_capacity && !is_unproven(census.cluster, host));
     failed.retain(|host| {
-        let allowed = if census.has_never_worked(host) { required } else { required + required.div_ceil(2) };
-        let goes = present > allowed;
+        let goes = if census.has_never_worked(host) {
+            present > required
+        } else {
+            present > required + required.div_ceil(2) && !host.readings.is_busy
+        };
         present -= usize::from(goes);
         goes
     });
@@ -135,7 +138,7 @@ fn replaced<'a>(census: &Census<'a>, reasons: &mut Vec<Reason>) -> Vec<&'a Host>
     let is_renewal_held = census.policy.renewal_waits_for.is_some()
         || census.policy.scaling.renewal.is_some_and(|it| it.paused);
     let is_at_limit = census.missing() > 0 && census.room() == 0;
-    let mut successors = Successors::new(census);
+    let mut successors = Successors::new(census, marked.len());
     let mut deletions_left = census.deletions_left();
     let mut chosen = Vec::new();
     let mut waiting = Vec::new();
@@ -167,11 +170,16 @@ struct Successors {
     proven: Tally,
     /// Each failed machine waits for one successor, and not for those of all the others.
     failed: Tally,
+    /// The serving hosts whose reading fails, except for the successors. Nothing replaces them, so a wait for them may never end.
+    unreadable: usize,
 }
 
 impl Successors {
-    fn new(census: &Census<'_>) -> Successors {
+    fn new(census: &Census<'_>, marked: usize) -> Successors {
+        let mut capacity = census.select(|host| host.is_capacity);
+        capacity.sort_by_key(|host| Reverse(launch_order(host)));
         Successors {
+            unreadable: capacity.into_iter().skip(marked).filter(|host| is_only_unreadable(host)).count(),
             serving: Tally::of(census, |host| host.is_capacity && host.gets_requests),
             proven: Tally::of(census, |host| {
                 let passes = !is_unproven(census.cluster, host) && host.health.failing_since.is_none();
@@ -184,20 +192,30 @@ impl Successors {
     }
 
     fn count_for(&self, census: &Census<'_>, host: &Host) -> usize {
+        // The tallies include them for a host that is no better. A surplus machine has no successor.
+        let is_better = host.verdict > Verdict::Suspect && host.mark() != Some(ReplaceReason::Surplus);
+        let unreadable = if is_better { self.unreadable } else { 0 };
         let ready = match host.mark() {
             _ if host.verdict == Verdict::Dead || census.has_never_worked(host) && !host.is_member => {
                 census.capacity
             }
             // The successor may share the fault.
             Some(ReplaceReason::Unhealthy | ReplaceReason::Requested) if !is_retiring(host) => {
-                self.proven.as_good_as(host)
+                self.proven.as_good_as(host) + unreadable
             }
-            _ if host.is_member => self.serving.as_good_as(host),
+            _ if host.is_member => self.serving.as_good_as(host) + unreadable,
             _ => census.capacity,
         };
         let others = if has_fault_mark(host) { self.failed.as_good_as(host).saturating_sub(1) } else { 0 };
         ready + others
     }
+}
+
+fn is_only_unreadable(host: &Host) -> bool {
+    host.gets_requests
+        && host.verdict == Verdict::Suspect
+        && host.health.notes.last_check == Some(CheckResult::Unreadable)
+        && host.readings.silence.is_none()
 }
 
 fn is_retiring(host: &Host) -> bool {

@@ -105,7 +105,7 @@ impl HealthNotes {
 pub enum CheckResult {
     /// The host was read, and `unhealthy` does not name it.
     Passed,
-    /// `unhealthy` names the host, or the host is new and its reading fails.
+    /// `unhealthy` names the host, or the reading fails on a new or unhealthy host.
     Failed,
     /// The reading fails on a host that has worked before.
     Unreadable,

@@ -22,6 +22,7 @@ crate::versioned_rules! {
     fn keep_machines(state: &mut State, cluster: &Name, hosts: &[Name]) = unmark;
     fn absences<'a>(state: &'a State, host: &Name) -> Vec<Absence<'a>> = verdict::absences;
     fn members<'a>(state: &'a State, cluster: &Name) -> BTreeSet<&'a Name> = verdict::members;
+    fn has_other_members(state: &State, cluster: &Name, host: &Name) -> bool = verdict::has_other_members;
     fn needs_sign(state: &State, host: &Name) -> bool = verdict::needs_sign;
     fn is_capacity(state: &State, host: &Name) -> bool = verdict::is_capacity;
     fn has_fault(state: &State, host: &Name) -> bool = verdict::has_fault;

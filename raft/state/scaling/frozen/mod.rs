@@ -42,6 +42,7 @@ const BEFORE_PLANS: Rules = Rules {
     keep_machines: State::keep_machines,
     absences: State::old_absences,
     members: State::old_members,
+    has_other_members: |state, cluster, _| super::service::balancers::has_members(state, cluster),
     needs_sign: State::old_awaits_health,
     is_capacity: |state, node| !state.is_set_aside(node),
     has_fault,

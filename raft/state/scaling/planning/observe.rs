@@ -4,10 +4,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rscaler_command::PolicyReadings;
+use rscaler_command::{Attachment, PolicyReadings};
 use rscaler_decide::observed::{Cluster, FullPool, HealthCheck, Host, Orders, Policy, Progress, Readings};
 use rscaler_decide::scale;
 use rscaler_decide::shrinking::Candidates;
+use rscaler_model::health::Verdict;
 use rscaler_model::{Cause, Kind, Name, Purpose, Supply};
 
 use super::premise::fingerprint;
@@ -67,6 +68,7 @@ fn host(state: &State, cluster: &Name, name: &Name, is_member: bool) -> Host {
         is_capacity: false,
         is_member,
         gets_requests: is_member && !state.awaits_balancers(cluster, name),
+        is_attached: false,
         orders: Orders {
             is_protected: machine.is_some() && state.is_protected(name),
             is_cordoned: state.cordon(name).is_some(),
@@ -79,6 +81,8 @@ fn host(state: &State, cluster: &Name, name: &Name, is_member: bool) -> Host {
         progress: Progress::default(),
     };
     host.is_capacity = host.is_set_up() && host.mark().is_none() && verdict::is_capacity(state, name);
+    host.is_attached =
+        host.verdict == Verdict::Untried && row.attachment == Attachment::Attached && state.may_drain(name);
     host
 }
 
@@ -100,7 +104,7 @@ fn readings_of(state: &State, cluster: &Name, host: &Host, all: Option<&PolicyRe
         readings.has_other_collector = state.other_collector(name).is_some();
     }
     readings.seems_down = host.verdict.is_broken() && verdict::seems_down(state, name);
-    readings.is_busy = host.mark().is_some() && state.is_busy(cluster, name);
+    readings.is_busy = (host.mark().is_some() || host.verdict.is_broken()) && state.is_busy(cluster, name);
     readings
 }
 

@@ -24,7 +24,7 @@ impl State {
 
     /// Keeps a new node out of the balancers until it is healthy, if they have others.
     pub(crate) fn await_first_reading(&mut self, cluster: &Name, node: &Name) {
-        if self.acts_on_health(cluster) && super::balancers::has_members(self, cluster) {
+        if self.acts_on_health(cluster) && versioned::has_other_members(self, cluster, node) {
             let now = self.globals.clock.wall;
             self.scaling.change_host(node, |host| host.doubt = Some((Doubt::New, now)));
         }

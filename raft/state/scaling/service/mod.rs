@@ -203,7 +203,14 @@ impl State {
             for node in self.nodes_of(cluster).cloned().collect::<Vec<_>>() {
                 if before.unhealthy != after.unhealthy {
                     self.scaling.change_application(&node, |it| (it.ailing, it.is_unhealthy) = (None, false));
-                    self.scaling.change_host(&node, |host| host.notes = host.notes.without_check());
+                    self.scaling.change_host(&node, |host| {
+                        // An overload outlasts the edit, but a back-off may be due to the old expression.
+                        if !is_tested {
+                            host.notes = host.notes.without_check();
+                        } else if !host.notes.is_needed {
+                            host.notes.relapses = 0;
+                        }
+                    });
                 }
                 if !is_tested && self.scaling.host(&node).doubt.is_some() {
                     self.change_service(&node, |tables| tables.change_host(&node, |host| host.doubt = None));

@@ -118,6 +118,13 @@ pub(crate) fn seems_down(state: &State, host: &Name) -> bool {
         || state.machine(host).is_some_and(|machine| !machine.application.is_proven)
 }
 
+/// Whether the balancers of a new host, those at AWS included, have other hosts to send requests to.
+pub(crate) fn has_other_members(state: &State, cluster: &Name, host: &Name) -> bool {
+    let mut others = state.nodes_of(cluster).filter(|other| *other != host);
+    super::balancers::has_members(state, cluster)
+        || state.may_drain(host) && others.any(|other| tier(state, other).is_some())
+}
+
 fn is_needed(state: &State, host: &Name) -> bool {
     state.scaling.host(host).notes.is_needed && absences(state, host) == [Absence::Unhealthy]
 }
