@@ -24,6 +24,7 @@ script: |
       master=$(cat "$pid_file")
       end=$(($(date +%s) + drain))
       while pgrep -P "$master" | grep -qxF "$1"; do
+          pgrep -P "$master" | grep -qvxF "$1" || { echo "HAProxy has only old workers: see its log" >&2; exit 1; }
           [ "$(date +%s)" -lt "$end" ] || { echo "Old connections are still open after $drain s."; break; }
           sleep 0.2
       done
@@ -54,12 +55,22 @@ script: |
   haproxy -c "$@"
   mv "$file.new" "$file"
 
+  # Prints the workers that poll for events. From HAProxy 3.1 on, a worker exists before it has read the configuration, and may still fail.
+  polling_workers() {
+      for pid in $(all_workers); do
+          if grep -qs '^tfd:' "/proc/$pid/fdinfo/"*; then echo "$pid"; fi
+      done
+  }
+  all_workers() { pgrep -P "$master"; }
+
   # It reloads even if the file is unchanged, because the last attempt may have ended before its reload.
   master=$(cat "$pid_file")
-  old=$(pgrep -P "$master")
+  old=$(all_workers)
+  # Without epoll, or without the right to inspect a worker, only its existence can be seen.
+  if [ -n "$(polling_workers)" ]; then workers=polling_workers; else workers=all_workers; fi
   kill -s USR2 "$master"
   end=$(($(date +%s) + 30))
-  until pgrep -P "$master" | grep -qvxF "$old"; do
+  until "$workers" | grep -qvxF "$old"; do
       [ "$(date +%s)" -lt "$end" ] || { echo "HAProxy has started no new worker: see its log" >&2; exit 1; }
       sleep 0.2
   done
