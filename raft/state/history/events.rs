@@ -36,6 +36,9 @@ impl State {
             if event.revision.is_none() {
                 fact.details.push(FactDetail::ChangesOmitted);
             }
+        } else if matches!(event.kind, rscaler_model::EventKind::Updated(rscaler_model::Kind::Node, _)) {
+            // An inventory or a tag has changed the host.
+            event.revision = revision();
         }
         self.add_event(event, fact);
     }
@@ -85,6 +88,8 @@ impl State {
             subjects::complete(self, &event.kind, &mut fact);
             facts::truncate(&mut fact);
             event.fact = Some(Box::new(fact));
+        } else if !event.is_audited() {
+            event.revision = None;
         }
         if event.is_audited() {
             self.globals.last_link = self.globals.last_link.next(&event);
