@@ -6,7 +6,7 @@ use std::net::IpAddr;
 
 use rscaler_command::{Change, Expect};
 use rscaler_model::{FollowReport, FollowedTag, Kind, Name, Node, Object, Spec};
-use rscaler_state::State;
+use rscaler_state::{State, ownership};
 use rscaler_types::Ec2Instance;
 
 use super::{Round, jvms_of, singly};
@@ -27,7 +27,13 @@ pub(super) async fn follow(round: &Round<'_>, tag: &FollowedTag) -> Result<Follo
     let Compared { mut changes, unseen } =
         round.handle.read(|state| compare(state, round.name, tag, &running));
     let ids: Vec<String> = unseen.iter().map(|unseen| unseen.instance.clone()).collect();
-    match round.providers.states(&tag.ec2_profile, ids).await {
+    let states = round.providers.states(&tag.ec2_profile, ids).await;
+    report.missing =
+        unseen.iter().filter(|it| it.is_in_doubt(states.as_ref().ok())).map(|it| it.node.clone()).collect();
+    if !report.missing.is_empty() {
+        report.doubt = Some("EC2 has not shown what has become of them since the backup".to_string());
+    }
+    match states {
         Ok(states) => changes.extend(unseen.into_iter().filter_map(|it| it.deletion(&states))),
         Err(why) => report.refused.push(format!("its instances that do not run can't be looked at: {why}")),
     }
@@ -49,15 +55,27 @@ struct Unseen {
     instance: String,
     /// Whether something else suggests that its instance has ended: another one has its address, or it does not answer.
     seems_gone: bool,
+    /// Whether only a backup says that it serves. Its instance is not new then, so EC2 would know it.
+    is_from_backup: bool,
 }
 
 impl Unseen {
+    /// EC2 forgets an instance an hour after its end. But it does not know those of other regions and accounts either.
+    fn is_forgotten(&self, state: &InstanceState) -> bool {
+        *state == InstanceState::Missing || *state == InstanceState::Starting && self.is_from_backup
+    }
+
+    /// Whether a restored cluster must go on waiting because of it. `states` is `None` if they could not be read.
+    fn is_in_doubt(&self, states: Option<&BTreeMap<String, InstanceState>>) -> bool {
+        let Some(states) = states else { return self.is_from_backup };
+        let is_forgotten = states.get(&self.instance).is_some_and(|it| self.is_forgotten(it));
+        self.is_from_backup && is_forgotten && !self.seems_gone
+    }
+
     fn deletion(self, states: &BTreeMap<String, InstanceState>) -> Option<Change> {
         let is_gone = match states.get(&self.instance)? {
             InstanceState::Gone(_) | InstanceState::NoCapacity(_) => true,
-            // EC2 forgets an instance an hour after its end. But it does not know those of other regions and accounts either.
-            InstanceState::Missing => self.seems_gone,
-            _ => false,
+            other => self.is_forgotten(other) && self.seems_gone,
         };
         is_gone.then_some(Change::Delete {
             kind: Kind::Node,
@@ -125,15 +143,18 @@ fn compare(state: &State, cluster: &Name, tag: &FollowedTag, running: &[Ec2Insta
     }
     let own = known.into_iter().filter(|(_, (_, _, node))| node.cluster == *cluster);
     let in_use: BTreeSet<&str> = running.iter().map(|instance| instance.hostname.as_str()).collect();
+    let is_restored = ownership::ends_wait(state, cluster, &FollowReport::default());
     for (id, (name, object, node)) in own {
+        let is_from_backup = is_restored && state.cordon(name).is_none();
+        let should_answer = is_from_backup || state.checks_of(name).next().is_some();
         // If no instance has the tag, the profile may have the wrong region or credentials.
-        let is_silent =
-            !running.is_empty() && state.checks_of(name).next().is_some() && !state.is_reached(name);
+        let is_silent = !running.is_empty() && should_answer && !state.is_reached(name);
         compared.unseen.push(Unseen {
             node: name.clone(),
             version: object.meta.version,
             instance: id.to_string(),
             seems_gone: is_silent || in_use.contains(node.hostname.as_str()),
+            is_from_backup,
         });
     }
     compared
@@ -150,6 +171,47 @@ mod tests {
     use rscaler_ec2::testing::profile;
     use rscaler_inventory::testing::{World, name};
     use rscaler_test_support::ec2::{Cloud, values};
+
+    #[test]
+    fn a_restored_cluster_deletes_or_doubts_the_hosts_that_ec2_has_forgotten() {
+        use rscaler_state::testing::{Driver, step};
+
+        let mut driver = Driver::with_peers(1);
+        driver.fleet(&[]);
+        driver.put("aws", Spec::Ec2Profile(Box::new(profile("http://127.0.0.1:1"))));
+        let tag = FollowedTag {
+            ec2_profile: name("aws"),
+            key: "role".to_string(),
+            value: "web".to_string(),
+            ssh_profile: Some(name("ops")),
+        };
+        let balancers = vec![step("tidy", rscaler_model::Target::Cluster, |_| ())];
+        driver.put(
+            "web",
+            Spec::Cluster(Cluster { follow: Some(tag.clone()), balancers, ..Cluster::default() }),
+        );
+        let instance = |number: u8| Ec2Instance {
+            instance: format!("i-{number}"),
+            hostname: format!("10.0.0.{number}"),
+            details: String::new(),
+            tags: BTreeMap::new(),
+        };
+        driver.configure(compare(&driver.state, &name("web"), &tag, &[instance(1)]).changes).unwrap();
+        let states = [("i-1".to_string(), InstanceState::Starting)].into();
+        for (is_restored, running, is_doubted, is_deleted) in [
+            (false, vec![instance(2)], false, false),
+            (true, vec![instance(2)], false, true),
+            (true, Vec::new(), true, false),
+        ] {
+            if is_restored {
+                driver.change_outside_log(ownership::await_providers);
+            }
+            let old = compare(&driver.state, &name("web"), &tag, &running).unseen.remove(0);
+            assert_eq!(old.is_in_doubt(None), is_restored);
+            assert_eq!(old.is_in_doubt(Some(&states)), is_doubted);
+            assert_eq!(old.deletion(&states).is_some(), is_deleted);
+        }
+    }
 
     #[tokio::test(flavor = "multi_thread")]
     #[ignore = "needs moto"]

@@ -5,16 +5,16 @@ mod compare;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::{BoxFuture, join_all, try_join_all};
-use rscaler_cloud::{Provider, ProviderError};
+use rscaler_cloud::{InstanceState, OwnInstance, Provider, ProviderError};
 use rscaler_command::Command;
 use rscaler_command::restore::{Comparison, Difference, LaunchedMachine, ProviderAnswer};
 use rscaler_handle::Handle;
-use rscaler_model::{ActionKind, Actor, MachineSource};
+use rscaler_model::{ActionKind, Actor, MachineSource, MachineStage};
 use rscaler_state::State;
 use rscaler_state::ownership::{self, Inquiry};
 use tokio::time::{Instant, timeout};
@@ -72,7 +72,7 @@ async fn ask_all(handle: &Handle, providers: &Providers, sources: Vec<MachineSou
     let providers = providers.of_original();
     let mut questions = Vec::new();
     for source in &sources {
-        questions.push(existing(&providers, source));
+        questions.push(existing(handle, &providers, source));
     }
     let lists = join_all(questions).await;
     let listings = Listings { asked, lists: sources.iter().cloned().zip(lists).collect() };
@@ -104,16 +104,64 @@ async fn in_time<T>(question: impl Future<Output = Result<T, ProviderError>>) ->
     }
 }
 
-async fn existing(providers: &Providers, source: &MachineSource) -> Result<Vec<Existing>, String> {
+async fn existing(
+    handle: &Handle,
+    providers: &Providers,
+    source: &MachineSource,
+) -> Result<Vec<Existing>, String> {
     let provider = providers.of(source).await?;
-    let own = in_time(provider.own_instances()).await?;
+    let known = handle.read(|state| known_instances(state, source));
+    in_time(describe_all(&*provider, source, known)).await
+}
+
+/// The machines of the state, as their provider should list them.
+fn known_instances(state: &State, source: &MachineSource) -> Vec<OwnInstance> {
+    let machines = ownership::known_machines(state).filter(|(_, it)| it.source == *source);
+    let instances = machines.filter_map(|(node, machine)| {
+        Some(OwnInstance {
+            instance: machine.instance.clone()?,
+            token: machine.token.clone()?,
+            node: node.to_string(),
+            cluster: machine.cluster.to_string(),
+            served: machine.stage == MachineStage::InService,
+            started: machine.created.0,
+            tags: BTreeMap::new(),
+        })
+    });
+    instances.collect()
+}
+
+async fn describe_all(
+    provider: &dyn Provider,
+    source: &MachineSource,
+    known: Vec<OwnInstance>,
+) -> Result<Vec<Existing>, ProviderError> {
+    let is_ec2 = matches!(source, MachineSource::Ec2(_));
+    let mut machines = provider.own_instances().await?;
+    let listed: BTreeSet<String> = machines.iter().map(|it| it.instance.clone()).collect();
+    if is_ec2 {
+        // EC2 lists by tags, which may lag or have been edited.
+        machines.extend(known.into_iter().filter(|it| !listed.contains(&it.instance)));
+    }
     let mut questions = Vec::new();
-    for machine in &own {
+    for machine in &machines {
         questions.push(provider.describe(&machine.instance));
     }
     // Providers merge the questions that are asked at the same time.
-    let states = in_time(try_join_all(questions)).await?;
-    Ok(own.into_iter().zip(states).map(|(own, state)| Existing { own, state }).collect())
+    let states = join_all(questions).await;
+    let mut existing = Vec::new();
+    for (own, state) in machines.into_iter().zip(states) {
+        let state = match state {
+            // It has no address of the profile's kind. Asking again would not change that.
+            Err(ProviderError::Refused(why)) if is_ec2 => InstanceState::Stopped(why),
+            other => other?,
+        };
+        let is_alive = matches!(state, InstanceState::Running { .. } | InstanceState::Stopped(_));
+        if is_alive || listed.contains(&own.instance) {
+            existing.push(Existing { own, state });
+        }
+    }
+    Ok(existing)
 }
 
 /// Adds what costs further requests, and is needed only for new machines.
@@ -148,7 +196,11 @@ async fn add_details(
         matches!(kind, Some(ActionKind::DeployNode(it)) if state.needs_recorded_keys(&it.ssh_profile))
     });
     if needs_keys {
-        let console = provider.console(&machine.instance).await?;
+        let console = match provider.console(&machine.instance).await {
+            // A person can record the key.
+            Err(ProviderError::Refused(_)) => None,
+            other => other?,
+        };
         machine.host_keys = console.as_deref().and_then(rscaler_ssh::keys_on_console).unwrap_or_default();
     }
     Ok(())

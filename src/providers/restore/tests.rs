@@ -315,3 +315,42 @@ fn a_machine_follows_each_listed_address_until_a_person_gives_it_one() {
         assert_eq!(site.hosts("web"), [format!("web-1 {expected}")]);
     }
 }
+
+#[cfg(all(feature = "aws", feature = "testing"))]
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs moto"]
+async fn an_instance_exists_without_its_tag_or_its_address() {
+    use rscaler_cloud::Provider;
+    use rscaler_ec2::testing::{connect, launch, profile};
+
+    let cloud = rscaler_test_support::ec2::Cloud::start().await;
+    let ec2 = connect(&profile(&cloud.url)).await;
+    let untagged = launch(&ec2, "untagged").await.instance;
+    let deleted = launch(&ec2, "deleted").await.instance;
+    let mut known = ec2.own_instances().await.unwrap();
+    ec2.terminate(&deleted).await.unwrap();
+    cloud
+        .call(
+            "ec2",
+            &[("Action", "DeleteTags"), ("ResourceId.1", &untagged), ("Tag.1.Key", "rscaler:profile")],
+        )
+        .await;
+    assert_eq!(ec2.own_instances().await.unwrap(), []);
+    let subnet = cloud.loopback_subnet().await;
+    let private = [
+        ("Action", "RunInstances"),
+        ("ImageId", "ami-12c6146b"),
+        ("MinCount", "1"),
+        ("MaxCount", "1"),
+        ("SubnetId", &subnet),
+    ];
+    let private =
+        rscaler_test_support::ec2::values(&cloud.call("ec2", &private).await, "instanceId").remove(0);
+    known.push(OwnInstance { instance: private.clone(), ..vm(1, "").own });
+
+    let address = rscaler_model::Ec2Address::PublicDns;
+    let ec2 = connect(&rscaler_model::Ec2Profile { address, ..profile(&cloud.url) }).await;
+    assert!(ec2.describe(&private).await.is_err());
+    let existing = super::describe_all(&ec2, &MachineSource::Ec2(name("aws")), known).await.unwrap();
+    assert_eq!(Vec::from_iter(existing.into_iter().map(|it| it.own.instance)), [untagged, private]);
+}
