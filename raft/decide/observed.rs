@@ -37,8 +37,6 @@ pub struct HealthCheck {
     pub warm_up: Duration,
     /// `None` if the last evaluation has failed or is too old.
     pub evaluated_at: Option<Timestamp>,
-    /// When the control plane last began to read hosts again, such as after a restore.
-    pub resumed_at: Timestamp,
 }
 
 #[derive(Clone, Debug)]

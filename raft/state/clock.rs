@@ -54,6 +54,7 @@ impl State {
         self.expire_join_tokens();
         self.expire_audit();
         crate::identity::expire(self);
+        crate::ownership::note_judged(self);
         self.set_future_samples_aside(index);
         self.tend_former_nodes();
         self.expire_samples(index);

@@ -4,8 +4,8 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use rscaler_command::MachineState;
-use rscaler_model::{Kind, MachineSource, Name, Timestamp};
-use rscaler_state::State;
+use rscaler_model::{MachineSource, Name, Timestamp};
+use rscaler_state::{State, ownership};
 
 use rscaler_cloud::InstanceState;
 use rscaler_cloud::survey::{Health, Sight};
@@ -79,13 +79,12 @@ impl Doubts {
     }
 }
 
-/// Whether a host takes any address that the script `list` prints. A person may have given an edited host its address, so that
-/// host keeps a DNS name for good, and an IP address for as long as it is reachable.
+/// Whether a host takes any address that the script `list` prints. If a person has given the host its address, it keeps a DNS name
+/// for good, and an IP address for as long as it is reachable.
 pub(super) fn follows_list(state: &State, node: &Name, source: &MachineSource) -> bool {
-    let is_unedited = state.object(Kind::Node, node).is_some_and(|it| it.meta.version == 1);
     let has_ip = state.node(node).is_some_and(|it| it.hostname.parse::<IpAddr>().is_ok());
     matches!(source, MachineSource::Profile(_))
-        && (is_unedited || has_ip && state.has_unreachable_check(node))
+        && (ownership::has_listed_address(state, node) || has_ip && state.has_unreachable_check(node))
 }
 
 /// Whether an instance loses this address when it is stopped: a public IPv4 address, or the name that EC2 makes of it. A node that

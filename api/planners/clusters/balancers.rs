@@ -16,8 +16,6 @@ use rscaler_model::balancers::{
 use rscaler_model::{ActionKind, Name, Target};
 use rscaler_util::backoff;
 
-use super::health::awaits_verdicts;
-
 /// The pause before a run is repeated with the same list. It doubles each time.
 const PAUSE: Duration = Duration::from_secs(5);
 const RETRY_PAUSE_MAX: Duration = Duration::from_secs(120);
@@ -181,10 +179,6 @@ fn introduce(observed: &Balancers, balancer: &Balancer<'_>) -> BalancerChange {
 
 fn update(cluster: &Cluster, balancer: &Balancer<'_>, record: &BalancerRecord) -> Option<BalancerChange> {
     if record.run.is_some() {
-        return None;
-    }
-    // A restored list would bring back the hosts that have failed since the backup.
-    if record.baseline.configuration.is_none() && awaits_verdicts(cluster) {
         return None;
     }
     let mut baseline = present_baseline(&cluster.balancers, balancer, &record.baseline);

@@ -81,19 +81,11 @@ pub(super) fn do_all_fail(cluster: &Cluster) -> bool {
     failing > 1
 }
 
-/// Whether the members' verdicts may still be those from before the control plane resumed its work.
-pub(super) fn awaits_verdicts(cluster: &Cluster) -> bool {
-    let Some(check) = cluster.check.as_ref().filter(|check| check.is_enforced) else { return false };
-    if cluster.now.since(check.resumed_at) >= check.unhealthy_for * 3 {
-        return false;
-    }
-    // The first evaluation may come before the first readings.
-    let is_evaluated = check.evaluated_at >= Some(check.resumed_at + check.unhealthy_for / 2);
-    let mut members = cluster.hosts.iter().filter(|host| host.is_member);
-    !is_evaluated
-        || members.any(|host| {
-            matches!(host.health.notes.last_check, Some(CheckResult::Failed | CheckResult::Unreadable))
-        })
+/// Whether a machine has served the control plane of a backup, and this one can't log in to it. That says nothing about its
+/// application: its host key, or the key for the login, may be newer than the backup.
+fn is_found_but_locked(host: &Host) -> bool {
+    let is_found = host.health.is_proven && matches!(host.health.doubt, Some((Doubt::New, _)));
+    is_found && matches!(host.readings.sign, Some(Sign::Silent)) && host.readings.silence.is_none()
 }
 
 /// Whether a machine has yet to pass its cluster's health check after its warm-up.
@@ -154,6 +146,7 @@ impl<'a> Evaluation<'a> {
             || matches!(host.health.doubt, Some((Doubt::New | Doubt::Unhealthy, _)));
         Some(match host.readings.sign? {
             Sign::Measured(_) => CheckResult::Passed,
+            _ if is_found_but_locked(host) => CheckResult::Unreadable,
             _ if must_pass && host.readings.silence.is_none() => CheckResult::Failed,
             _ => CheckResult::Unreadable,
         })
@@ -201,6 +194,7 @@ impl<'a> Evaluation<'a> {
             _ if health.is_unhealthy => Some((Doubt::Unhealthy, now)),
             (Some((Doubt::Returning, since)), _) if read_at <= Some(since) => health.doubt,
             (_, Some(CheckResult::Passed)) => None,
+            (_, Some(CheckResult::Unreadable)) if is_found_but_locked(host) => None,
             (None | Some((Doubt::New | Doubt::Unhealthy, _)), Some(CheckResult::Unreadable)) if is_lost => {
                 Some((Doubt::Silent, now))
             }

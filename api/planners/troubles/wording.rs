@@ -252,7 +252,7 @@ pub fn detail(trouble: &Trouble, audience: Audience) -> String {
         Cause::PoolUnconfirmed { pool } => format!(
             "{RESTORED} `rscaler machines reclaim`: the pool `{pool}` can't tell which of its hosts serve now."
         ),
-        Cause::AwaitsFirstReadings => format!("{RESTORED} its new hosts have had a health check."),
+        Cause::AwaitsFirstReadings => format!("{RESTORED} its hosts have had a new health check."),
         Cause::ReachabilityUnmeasured => {
             "`replace_unreachable` has no effect until the cluster has a counter of type ssh.".into()
         }
@@ -403,12 +403,15 @@ pub fn advice(trouble: &Trouble) -> String {
         Cause::ClusterUnwatched => "`rscaler hosts add HOST --cluster NAME --triggers` \
              adds the usual triggers, even for a known host"
             .into(),
+        Cause::AwaitsProvider { provider: None } => "this ends with a good reading. To go on without one, \
+             reclaim any machines, and then run `rscaler machines reclaim --forget`"
+            .into(),
         Cause::AwaitsProvider { .. } | Cause::AwaitsFirstReadings => {
-            "this ends by itself, unless the control plane is paused or the inventory has a problem".into()
+            "this ends by itself, unless the control plane is paused".into()
         }
-        Cause::ProviderUnanswered { .. } => {
-            "fix that, or go on with the hosts of the backup: `rscaler machines reclaim --forget`".into()
-        }
+        Cause::ProviderUnanswered { .. } => "fix that, or go on with the hosts of the backup: \
+             reclaim any machines, and then run `rscaler machines reclaim --forget`"
+            .into(),
         Cause::PoolUnconfirmed { .. } => {
             "first look at the balancer: add the hosts that only it has, and delete those that it lacks"
                 .into()

@@ -8,7 +8,7 @@ use rscaler_model::{FollowedInventory, FollowedTag, HostPath, Kind, Name, Node, 
 use super::{Arrival, CANDIDATES_MAX, Departure, DepartureCause, KEY_WAIT, Lookup, mutes};
 use crate::messages::detached;
 use crate::objects::belongings::KEPT_FOR;
-use crate::scaling::service::{Host, inheritance};
+use crate::scaling::service::{Host, balancers, inheritance};
 use crate::{Preview, State};
 
 /// The hosts that one request deletes, creates, or gives another address.
@@ -46,6 +46,9 @@ pub(crate) fn note_departures(state: &mut State, origin: &Origin, preview: &Prev
     let mut leaving = Vec::new();
     for (changed, (before, after)) in preview.changed.iter().zip(&preview.objects) {
         let name = &changed.name;
+        if changed.kind == Kind::Node {
+            crate::ownership::addresses::note_edit(state, name, None);
+        }
         if address_of(before.as_deref()) == address_of(after.as_deref()) || state.machine(name).is_some() {
             continue;
         }
@@ -108,6 +111,7 @@ fn departure_of(
         // Nobody knows how far the job has come.
         stay.releases.clear();
         stay.released = 0;
+        stay.stranding = stay.stranding.or_else(|| inheritance::unfinished_job(state, name));
     }
     Some(Departure {
         name: name.clone(),
@@ -170,6 +174,7 @@ impl HostChanges {
         self.await_keys_of_others(state, &heirs);
         detached::detach(state, &unwatched);
         detached::rename(state, &renamed);
+        balancers::add_new_names(state, &renamed);
         super::expire(state);
     }
 

@@ -299,3 +299,15 @@ fn a_balancer_that_has_not_dropped_a_host_lists_it_under_its_new_name_too() {
     work(&mut driver, "nothing");
     assert!(!driver.state.is_listed(&name("web"), &name("c")));
 }
+
+#[test]
+fn the_history_has_the_fields_that_an_inventory_has_changed() {
+    for (level, is_kept) in [(level::FACTS - 1, false), (level::FACTS, true)] {
+        let mut driver = Driver::at_level(level, 1);
+        driver.fleet(&["a"]);
+        let id = EventId(driver.state.globals.next_event + 1);
+        by_inventory(&mut driver, &[listed("a", 7)]);
+        let revision = &driver.state.event(id).unwrap().revision;
+        assert_eq!(matches!(revision, Some(Revision::Object(Some(_), Some(_)))), is_kept);
+    }
+}

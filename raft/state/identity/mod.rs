@@ -36,6 +36,7 @@ use crate::State;
 use crate::limits::DEPARTURES_BYTES;
 use crate::objects::belongings::KEPT_FOR;
 use crate::scaling::belongings::Stay;
+pub use crate::scaling::service::inheritance::is_worked_on;
 
 /// How long the installation of a release waits for the key of a host that may have the release already.
 const KEY_WAIT: Duration = Duration::from_secs(60);

@@ -114,6 +114,10 @@ impl State {
     /// With `idle`, the machine must also have been found idle after that time; see [`State::why_busy`].
     fn gate_to_deletion(&self, node: &Name, machine: &Machine, idle: Option<(Timestamp, bool)>) -> Gate {
         use ReplaceReason::{Interrupted, Unhealthy};
+        // The lost entries may have put the machine back into service.
+        if super::ownership::awaits_provider(self, &machine.cluster) {
+            return Gate::Closed(StepWait::MachineListed);
+        }
         let host = self.scaling.host(node);
         let grace = if idle.is_some() { NOTICE } else { NOTICE_FOR_STEPS };
         let is_taken_back = machine.replace == Some(Interrupted)

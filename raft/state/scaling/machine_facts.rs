@@ -163,6 +163,7 @@ impl State {
         hostname: Option<&str>,
         label: Option<(String, String)>,
     ) -> bool {
+        super::versioned::note_edit(self, name, hostname);
         let (Some(object), Some(node)) = (self.object(Kind::Node, name), self.node(name)) else {
             return false;
         };

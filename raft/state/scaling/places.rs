@@ -204,6 +204,11 @@ impl State {
                     "name the node to remove, or its cluster",
                 ));
             };
+            if super::ownership::awaits_provider(self, cluster) {
+                return Err(Rejection::conflict(format!(
+                    "cluster `{cluster}` was restored, and removes no host yet: `rscaler scale explain {cluster}` says why"
+                )));
+            }
             let choose = (*target != Target::LastNode).then_some(&remove.choose);
             let chosen = self.choose_leaving(cluster, choose, &places.leaving);
             vec![chosen.ok_or_else(|| {

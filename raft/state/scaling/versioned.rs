@@ -33,6 +33,7 @@ crate::versioned_rules! {
     fn situation<'a>(state: &State, policy: &'a ScalingPolicy, row: &'a Scaling, readings: Option<&PolicyReadings>)
         -> Situation<'a> = State::situation_with;
     fn loads(state: &State, situation: &Situation<'_>) -> Vec<Option<Load>> = State::loads_in;
+    fn note_edit(state: &mut State, host: &Name, listed: Option<&str>) = super::ownership::addresses::note_edit;
     fn actual_size(state: &State, cluster: &Name) -> u32 = machines::count_members;
     fn gate(state: &mut State, run: &Run, step: u32) -> Gate = State::gate_of_machine;
     fn take_notice(state: &mut State, host: &Name, cluster: &Name) = State::take_notice;

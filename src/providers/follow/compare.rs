@@ -11,7 +11,7 @@ use rscaler_host_lists::{GROUP_LABEL, LABELS_MAX, Notes};
 use rscaler_model::{
     Elapsed, FollowReport, FollowedInventory, Kind, Meta, Name, Node, Object, Spec, SshProfile, Timestamp,
 };
-use rscaler_state::State;
+use rscaler_state::{State, identity};
 use rscaler_types::lowercase_without_accents;
 
 use super::renames::{self, Step};
@@ -37,6 +37,8 @@ pub(super) struct Fleet {
     ssh_profiles: BTreeMap<Name, Arc<Object>>,
     jvm_profiles: BTreeMap<Name, Arc<Object>>,
     jvms: BTreeSet<Name>,
+    /// The nodes of the cluster that are in a batch, or catch up with a release.
+    worked_on: BTreeSet<Name>,
     now: Elapsed,
     /// False while older peers would give a new machine the keys of the one that had its address.
     knows_renames: bool,
@@ -94,6 +96,11 @@ impl Fleet {
             ssh_profiles: all(Kind::SshProfile),
             jvm_profiles: all(Kind::JvmProfile),
             jvms: jvms_of(state, cluster),
+            worked_on: state
+                .nodes_of(cluster)
+                .filter(|it| identity::is_worked_on(state, it))
+                .cloned()
+                .collect(),
             now: state.clock().elapsed,
             knows_renames: frozen::knows_identity(state),
         }
@@ -101,6 +108,12 @@ impl Fleet {
 
     pub(super) fn jump_of(&self, profile: Option<&Name>) -> Option<&Name> {
         self.ssh_profile(profile)?.jump.as_ref()
+    }
+
+    /// Whether these changes are a rename that would take a host from a job. A later reading makes it.
+    fn postpones(&self, group: &[Change]) -> bool {
+        let mut names = group.iter().map(|(Change::Put { name, .. } | Change::Delete { name, .. })| name);
+        group.len() > 1 && names.any(|name| self.worked_on.contains(name))
     }
 
     fn is_taken(&self, name: &Name) -> bool {
@@ -189,12 +202,10 @@ pub(super) fn compare(
             expect: Expect::Version(member.object.meta.version),
         };
         let changes = renamed.values().map(deletion).chain(created).chain(updated);
+        let mut others = renames::groups(changes.map(|change| comparison.step(change)).collect());
+        others.retain(|group| !fleet.postpones(group));
         report.earlier_sizes = sizes.after_answer(left);
-        return Plan {
-            deletions: missing.iter().chain(&twins).map(deletion).collect(),
-            others: renames::groups(changes.map(|change| comparison.step(change)).collect()),
-            report,
-        };
+        return Plan { deletions: missing.iter().chain(&twins).map(deletion).collect(), others, report };
     }
     // An answer that was cut may lack the addresses of the hosts that it still lists. One with only new hosts may be another fleet's.
     if missing.len() == had {

@@ -91,6 +91,11 @@ fn describe<'a>(
             "{provider} has not told yet which machines were launched or deleted since the backup: {why}"
         ));
     }
+    for cluster in ownership::failing_inventories(state) {
+        answer.warnings.push(format!(
+            "cluster `{cluster}` has had no good reading of its inventory or tag since the backup"
+        ));
+    }
     answer
 }
 

@@ -120,7 +120,10 @@ fn put_node(state: &mut State, index: u64, found: &LaunchedMachine) -> Result<u6
             expect: Expect::Any,
         };
         state.configure_untold(index, &[change])?;
-        state.scaling.change_host(name, |host| host.backlog = None);
+        state.scaling.change_host(name, |host| {
+            host.backlog = None;
+            host.application.is_proven = true;
+        });
         if !found.host_keys.is_empty() {
             state.set_host_keys(&Actor::System.into(), name, &found.host_keys)?;
         }
@@ -152,7 +155,8 @@ fn row_of(state: &State, source: &MachineSource, found: &LaunchedMachine) -> Mac
         impaired: false,
         replace: None,
         facts: None,
-        application: Application { release, ..Application::default() },
+        // It has served, so it may have work, and is not deleted as one that never worked.
+        application: Application { release, is_proven: true, ..Application::default() },
     };
     let facts = MachineFacts { registered: Some(found.registered.clone()), ..MachineFacts::default() };
     MachineRow { facts: Some(Arc::new(facts)), ..machine.into() }

@@ -6,12 +6,10 @@
 //! ```
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Owners, differences};
-use crate::scaling::service::Absence;
+use super::{Owners, differences, first_verdicts};
 use crate::tasks::shorten;
 use crate::{Notice, State};
 use rscaler_command::restore::{Comparison, ProviderAnswer};
@@ -21,18 +19,17 @@ use rscaler_model::{
     level, stored,
 };
 
-/// The longest wait for the first health readings of the hosts that a provider has added.
-const FIRST_READINGS_MAX: Duration = Duration::from_secs(120);
-
 /// What a restored control plane has to ask, and what was answered.
-#[stored(fields = 4)]
+#[stored(fields = 5)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Inquiries {
     pub(crate) providers: BTreeMap<MachineSource, Inquiry>,
     /// The clusters whose inventory or tag has not been read yet.
     pub(crate) inventories: BTreeSet<Name>,
-    /// When each cluster got its last answer.
-    pub(crate) answered: BTreeMap<Name, Timestamp>,
+    /// The clusters that have got an answer since their last difference.
+    pub(crate) answered: BTreeSet<Name>,
+    /// The clusters whose hosts have yet to be judged again, each with the time since which it has these hosts.
+    pub(crate) unjudged: BTreeMap<Name, Timestamp>,
     /// The owners whose machines a person gave up before the providers were asked about them.
     pub(crate) abandoned: Vec<String>,
 }
@@ -60,7 +57,7 @@ pub enum Wait<'a> {
     Pool(&'a Name),
     /// A reading of its inventory or its tag.
     Inventory,
-    /// The first health readings of the hosts that were found. A list that is sent earlier would drop these hosts.
+    /// New health readings. An earlier list would lack the hosts that were found, and have those that have failed since the backup.
     FirstReadings,
 }
 
@@ -85,15 +82,29 @@ pub fn wait_of<'a>(state: &'a State, cluster: &Name) -> Option<Wait<'a>> {
     if all.inventories.contains(cluster) && follows(state, cluster) {
         return Some(Wait::Inventory);
     }
-    let answered = *all.answered.get(cluster)?;
-    if state.globals.clock.wall.since(answered) >= FIRST_READINGS_MAX {
-        return None;
+    first_verdicts::are_pending(state, cluster, *all.unjudged.get(cluster)?).then_some(Wait::FirstReadings)
+}
+
+/// Whether a restored cluster does not know its present hosts yet.
+pub(crate) fn awaits_hosts(state: &State, cluster: &Name) -> bool {
+    wait_of(state, cluster).is_some_and(|wait| wait != Wait::FirstReadings)
+}
+
+/// Called at each tick, so that a later fault does not begin a wait again that has ended.
+pub(crate) fn note_judged(state: &mut State) {
+    let Some(owners) = state.scaling.owners.get(&()) else { return };
+    let judged = owners.inquiries.unjudged.keys().filter(|cluster| !awaits_provider(state, cluster));
+    for cluster in Vec::from_iter(judged.cloned()) {
+        change(state, |all| _ = all.unjudged.remove(&cluster));
+        state.notify(Notice::Scaling(cluster));
     }
-    let is_untried = |node: &Name| {
-        state.object(Kind::Node, node).is_some_and(|it| it.meta.created <= answered)
-            && state.absences(node) == [Absence::Untried]
-    };
-    state.nodes_of(cluster).any(is_untried).then_some(Wait::FirstReadings)
+}
+
+/// The clusters that wait for an inventory or a tag whose last reading has failed, or has left hosts in doubt.
+pub fn failing_inventories(state: &State) -> BTreeSet<Name> {
+    let mut clusters = state.owners().inquiries.inventories;
+    clusters.retain(|it| state.follow_report(it).is_some_and(|report| !ends_wait(state, it, report)));
+    clusters
 }
 
 /// The providers to ask. One that has answered is asked again until a person decides, because the original may still be at work.
@@ -145,6 +156,9 @@ pub fn await_providers(state: &mut State) {
         if follows(state, cluster) && state.is_managed(cluster) {
             all.inventories.insert(cluster.clone());
         }
+        if first_verdicts::are_needed(state, cluster) {
+            all.unjudged.insert(cluster.clone(), state.globals.clock.wall);
+        }
     }
     if state.disowned_owners().is_empty() {
         // There is nothing to reclaim, so no person could end the wait.
@@ -185,7 +199,7 @@ pub(crate) fn note_provider(state: &mut State, index: u64, answer: &ProviderAnsw
         Comparison::Differs(found) => {
             // No list may go out between two parts of an answer.
             inquiry.is_answered = false;
-            change(state, |all| all.answered.retain(|cluster, _| !inquiry.clusters.contains(cluster)));
+            change(state, |all| all.answered.retain(|cluster| !inquiry.clusters.contains(cluster)));
             differences::apply(state, index, source, &mut inquiry, found).err().map(|it| it.message)
         }
         Comparison::Failed(why) => Some(why.clone()),
@@ -211,9 +225,13 @@ pub(super) fn ask_again(state: &mut State) {
     }
 }
 
-/// Called before the disowned machines are given up. This ends the wait for a provider that fails. One that was not asked yet is
-/// still asked once.
+/// Called before the disowned machines are given up. This ends the wait for a provider or an inventory that fails. One that was
+/// not asked yet is still asked once.
 pub(super) fn give_up(state: &mut State) {
+    for cluster in failing_inventories(state) {
+        change(state, |all| _ = all.inventories.remove(&cluster));
+        state.notify(Notice::Scaling(cluster));
+    }
     let Owners { disowned, inquiries: before, .. } = state.owners();
     for (source, inquiry) in before.providers {
         if !inquiry.is_answered && (inquiry.failure.is_some() || pool_of(state, &source).is_some()) {
@@ -256,7 +274,12 @@ fn close(state: &mut State, source: &MachineSource) {
 fn end_wait(state: &mut State, cluster: &Name) {
     let now = state.globals.clock.wall;
     let mut is_first = false;
-    change(state, |all| is_first = all.answered.insert(cluster.clone(), now).is_none());
+    change(state, |all| is_first = all.answered.insert(cluster.clone()));
+    // A cluster with two sources may get new hosts from the second, too.
+    let is_unjudged = is_first || state.owners().inquiries.unjudged.contains_key(cluster);
+    if is_unjudged && first_verdicts::are_needed(state, cluster) {
+        change(state, |all| _ = all.unjudged.insert(cluster.clone(), now));
+    }
     // The backup's size is outdated, too. If the cluster has grown for a peak, only its rules may shrink it again.
     let present = state.size_of(cluster).staying();
     state.change_scaling(cluster, |row| {

@@ -4,7 +4,9 @@
 //! nodes stay as if people had added them. Only a person can tell that the original is gone, and let this one *reclaim* them. From
 //! then on it also goes by the original's id, so no machine has to be marked anew, and the rights at the provider still fit.
 
+pub(crate) mod addresses;
 mod differences;
+mod first_verdicts;
 pub(crate) mod inquiries;
 #[cfg(test)]
 mod waits_test;
@@ -13,12 +15,14 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+pub use self::addresses::has_listed_address;
 pub use self::differences::{UNKNOWN_RUN, dismissed_instances, is_name_used, known_machines};
 use self::inquiries::Inquiries;
 pub use self::inquiries::{
     Inquiry, Wait, asks_about_others, await_providers, awaits_provider, doubtful_pools, ends_wait,
-    inquired_owners, inquiries, wait_of,
+    failing_inventories, inquired_owners, inquiries, wait_of,
 };
+pub(crate) use self::inquiries::{awaits_hosts, note_judged};
 use super::tables::MachineRow;
 use crate::history::NewFact;
 use crate::{Notice, State};

@@ -143,7 +143,6 @@ fn health_check(state: &State, cluster: &Name, readings: Option<&PolicyReadings>
         unhealthy_for: service.patience(),
         warm_up: state.policy_of(cluster).map_or(Duration::ZERO, |(_, policy)| policy.warm_up),
         evaluated_at: evaluated.map(|it| it.at),
-        resumed_at: state.resumed_at(),
     })
 }
 

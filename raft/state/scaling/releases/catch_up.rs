@@ -52,7 +52,7 @@ impl State {
         if self.has_rotation()
             && !self.releases_of(cluster).is_empty()
             // A host that has joined since the backup may have a later release.
-            && !crate::ownership::awaits_provider(self, cluster)
+            && !crate::ownership::awaits_hosts(self, cluster)
             && (!self.service_of(cluster).balancers.is_empty() || has_target_groups(self, node))
         {
             self.scaling.change_host(node, |host| host.backlog = Some(Backlog::default()));

@@ -31,6 +31,7 @@ pub(crate) fn rows() -> Vec<Entry> {
         turn: None,
         stranding: None,
         notes: Default::default(),
+        listed_address: None,
     };
     let kinds = [
         (Doubt::New, Attachment::Attached),
@@ -79,7 +80,12 @@ pub(crate) fn rows() -> Vec<Entry> {
         relapses: 3,
     };
     let others = [
-        row("host-with-notes", prefix::HOSTS, name("web01"), Host { notes, ..Host::default() }),
+        row(
+            "host-with-notes",
+            prefix::HOSTS,
+            name("web01"),
+            Host { notes, listed_address: Some("10.0.0.7".to_string()), ..Host::default() },
+        ),
         row("balancer", prefix::BALANCERS, (name("web"), 7u64), balancer()),
         row("host-in-a-batch", prefix::HOSTS, name("web01"), Host { turn, stranding, ..Host::default() }),
         row(

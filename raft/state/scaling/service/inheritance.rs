@@ -3,6 +3,7 @@
 use rscaler_model::{Elapsed, Kind, Name};
 
 use super::Host;
+use super::turns::Stranding;
 use crate::State;
 use crate::scaling::belongings::Stay;
 
@@ -13,6 +14,18 @@ pub(crate) fn has_orders(state: &State, node: &Name) -> bool {
 /// Whether a job has the host in its batch, or installs a missed release on it.
 pub(crate) fn is_busy(state: &State, node: &Name) -> bool {
     state.turn_of(node).is_some() || state.scaling.application(node).catch_up.is_some()
+}
+
+/// Whether an open run would lose the host if it were renamed now.
+pub fn is_worked_on(state: &State, node: &Name) -> bool {
+    state.turn_of(node).is_some() || state.is_catching_up(node)
+}
+
+/// The job that has drained a host, and goes on without it if it departs. A release needs no stranding, because the host catches up.
+pub(crate) fn unfinished_job(state: &State, node: &Name) -> Option<Stranding> {
+    let turn = state.scaling.host(node).turn.filter(|turn| turn.is_drained)?;
+    let run = state.run(turn.run).filter(|run| state.cluster_released_by(run).is_none())?;
+    Some(Stranding { run: run.id, job: run.job.as_ref()?.name.clone() })
 }
 
 /// The health and the releases of a host, unless a job is changing them.

@@ -52,6 +52,9 @@ pub(crate) struct Host {
     pub(crate) stranding: Option<Stranding>,
     #[since(level::PLANS)]
     pub(crate) notes: HealthNotes,
+    /// The address that the provider of its machine listed last. It is stored once the host is edited.
+    #[since(level::PLANS)]
+    pub(crate) listed_address: Option<String>,
 }
 
 /// What is known about the work of a node that is being removed.

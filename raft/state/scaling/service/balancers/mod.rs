@@ -13,7 +13,7 @@ pub(crate) mod frozen;
 mod observe;
 mod runs;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rscaler_model::balancers::{BalancerId, BalancerRecord, Members};
@@ -136,6 +136,24 @@ fn record_replaced(state: &mut State, cluster: &Name, before: Option<Arc<Balance
         }
     }
     state.notify(Notice::Scaling(cluster.clone()));
+}
+
+/// A balancer that has a host's old name sends requests to the same machine. `renamed` has the new names by the old ones.
+pub(crate) fn add_new_names(state: &mut State, renamed: &BTreeMap<Name, Name>) {
+    let clusters = renamed.values().filter_map(|new| Some(state.node(new)?.cluster.clone()));
+    for cluster in BTreeSet::from_iter(clusters) {
+        for before in Vec::from_iter(records(state, &cluster).cloned()) {
+            let mut record = BalancerRecord::clone(&before);
+            for (old, new) in renamed {
+                if before.listed.contains(old) {
+                    record.listed.insert(new.clone());
+                } else if let Some(run) = before.draining.get(old) {
+                    record.draining.insert(new.clone(), *run);
+                }
+            }
+            store(state, &cluster, record);
+        }
+    }
 }
 
 /// Called when a cluster has no balancers.
