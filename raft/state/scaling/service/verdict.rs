@@ -121,8 +121,10 @@ pub(crate) fn seems_down(state: &State, host: &Name) -> bool {
 /// Whether the balancers of a new host, those at AWS included, have other hosts to send requests to.
 pub(crate) fn has_other_members(state: &State, cluster: &Name, host: &Name) -> bool {
     let mut others = state.nodes_of(cluster).filter(|other| *other != host);
+    // After a restore, the balancers may have members although the backup knows none.
+    let is_restored = super::balancers::records(state, cluster).any(|it| it.baseline.configuration.is_none());
     super::balancers::has_members(state, cluster)
-        || state.may_drain(host) && others.any(|other| tier(state, other).is_some())
+        || (is_restored || state.may_drain(host)) && others.any(|other| tier(state, other).is_some())
 }
 
 fn is_needed(state: &State, host: &Name) -> bool {
