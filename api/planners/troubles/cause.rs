@@ -108,7 +108,7 @@ causes! {
     /// `provider` is `None` for an inventory or a tag, whose failures are troubles of their own.
     AwaitsProvider { provider: Option<MachineSource> } => Scaling, Warning, "restored";
     ProviderUnanswered { provider: MachineSource, why: String } => Scaling, Warning, "restored", NeedsCare;
-    PoolUnconfirmed { pool: Name } => Scaling, Warning, "disowned", NeedsCare;
+    PoolUnconfirmed { pool: Name } => Scaling, Warning, "restored", NeedsCare;
     AwaitsFirstReadings => Scaling, Warning, "restored";
     ReachabilityUnmeasured => Scaling, Warning, "";
     CannotGrowFromZero => Scaling, Warning, "";

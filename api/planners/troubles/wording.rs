@@ -250,7 +250,7 @@ pub fn detail(trouble: &Trouble, audience: Audience) -> String {
             format!("{RESTORED} {} has listed its machines. That fails: {why}", provider(source))
         }
         Cause::PoolUnconfirmed { pool } => format!(
-            "{RESTORED} `rscaler machines reclaim`: the pool `{pool}` can't tell which of its hosts serve now."
+            "{RESTORED} you confirm its hosts: the pool `{pool}` can't tell which of its hosts serve now."
         ),
         Cause::AwaitsFirstReadings => format!("{RESTORED} its hosts have had a new health check."),
         Cause::ReachabilityUnmeasured => {
@@ -413,7 +413,8 @@ pub fn advice(trouble: &Trouble) -> String {
              reclaim any machines, and then run `rscaler machines reclaim --forget`"
             .into(),
         Cause::PoolUnconfirmed { .. } => {
-            "first look at the balancer: add the hosts that only it has, and delete those that it lacks"
+            "look at the balancer: add the hosts that only it has, and cordon those that it lacks. \
+             Run `rscaler machines reclaim` if you have not yet, and then `rscaler machines reclaim --forget`"
                 .into()
         }
         Cause::Disowned { .. } => {

@@ -231,8 +231,25 @@ fn only_a_person_ends_the_wait_for_a_failing_provider_or_a_pool() {
     site.restore();
     assert_eq!(site.wait(), Some(Wait::Pool(&name("vm"))));
     assert_eq!(ownership::doubtful_pools(&site.driver.state)[&name("vm")], ["10.0.0.7"]);
-    site.reclaim();
+    site.forget();
+    assert_eq!(site.wait(), Some(Wait::Pool(&name("vm"))), "giving up the machines confirms no host");
+    site.forget();
     assert_eq!(site.wait(), None);
+}
+
+#[test]
+fn the_wait_for_a_pool_outlasts_a_reclaim_and_a_recovery() {
+    let mut site = Site::new(scripts());
+    site.restore();
+    site.put_profile(Supply::Pool { hosts: vec!["10.0.0.7".to_string()], start: None, stop: None });
+    site.reclaim();
+    site.reclaim();
+    assert_eq!(site.wait(), Some(Wait::Pool(&name("vm"))));
+    site.driver.change_outside_log(ownership::await_providers);
+    assert_eq!(site.wait(), Some(Wait::Pool(&name("vm"))));
+    site.forget();
+    assert_eq!(site.wait(), None);
+    assert_eq!(site.driver.state.machines().count(), 2, "reclaimed machines stay its own");
 }
 
 #[test]

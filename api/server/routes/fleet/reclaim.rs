@@ -37,8 +37,9 @@ async fn reclaim(mut request: Request) -> Answer {
     let mut answer = handle.read(|state| describe(state, state.disowned_machines()));
     let owners = handle.read(State::disowned_owners);
     let pool_warnings = handle.read(pool_warnings);
-    // `forget` also ends the wait for a provider that fails.
-    let has_effect = !owners.is_empty() || forget && !answer.warnings.is_empty();
+    // `forget` also ends the wait for a provider that fails, and that for a pool.
+    let is_waiting = !answer.warnings.is_empty() || !pool_warnings.is_empty();
+    let has_effect = !owners.is_empty() || forget && is_waiting;
     if !dry_run && has_effect {
         let own: BTreeSet<RunId> = handle.read(|state| state.machines().map(|(_, it)| it.made_by).collect());
         let decided = handle.read(|state| state.clock().wall);
@@ -105,6 +106,7 @@ fn pool_warnings(state: &State) -> Vec<String> {
         let free = if free.is_empty() { "none".to_string() } else { free.join(", ") };
         warnings.push(format!(
             "the pool `{pool}` can't tell which hosts were taken or returned since the backup: compare them with the balancer. \
+             After the reclaim, a cluster with balancers waits until `rscaler machines reclaim --forget` confirms its hosts. \
              Hosts that count as free: {free}"
         ));
     }

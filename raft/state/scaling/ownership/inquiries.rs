@@ -161,8 +161,9 @@ pub fn await_providers(state: &mut State) {
         }
     }
     if state.disowned_owners().is_empty() {
-        // There is nothing to reclaim, so no person could end the wait.
-        all.providers.retain(|source, _| pool_of(state, source).is_none());
+        // A recovery begins no wait for a pool, but keeps that of an earlier restore.
+        let earlier = state.owners().inquiries.providers;
+        all.providers.retain(|source, _| pool_of(state, source).is_none() || earlier.contains_key(source));
     }
     if all != Inquiries::default() {
         // An older peer would not wait, so it must not join.
@@ -217,7 +218,7 @@ pub(crate) fn note_provider(state: &mut State, index: u64, answer: &ProviderAnsw
 pub(super) fn ask_again(state: &mut State) {
     for (source, inquiry) in state.owners().inquiries.providers {
         if pool_of(state, &source).is_some() {
-            close(state, &source);
+            keep_pool_in_doubt(state, source, inquiry);
         } else {
             let again = Inquiry { clusters: inquiry.clusters, is_reclaimed: true, ..Inquiry::default() };
             change(state, |all| _ = all.providers.insert(source, again));
@@ -225,8 +226,17 @@ pub(super) fn ask_again(state: &mut State) {
     }
 }
 
+/// A decision about the machines does not tell which hosts of a pool serve. So its clusters with balancers go on waiting.
+fn keep_pool_in_doubt(state: &mut State, source: MachineSource, mut inquiry: Inquiry) {
+    close(state, &source);
+    inquiry.clusters.retain(|cluster| !state.service_of(cluster).balancers.is_empty());
+    if !inquiry.clusters.is_empty() {
+        change(state, |all| _ = all.providers.insert(source, inquiry));
+    }
+}
+
 /// Called before the disowned machines are given up. This ends the wait for a provider or an inventory that fails. One that was
-/// not asked yet is still asked once.
+/// not asked yet is still asked once. If no machines are left to decide on, it also confirms the hosts of the pools.
 pub(super) fn give_up(state: &mut State) {
     for cluster in failing_inventories(state) {
         change(state, |all| _ = all.inventories.remove(&cluster));
@@ -234,7 +244,13 @@ pub(super) fn give_up(state: &mut State) {
     }
     let Owners { disowned, inquiries: before, .. } = state.owners();
     for (source, inquiry) in before.providers {
-        if !inquiry.is_answered && (inquiry.failure.is_some() || pool_of(state, &source).is_some()) {
+        let is_pool = pool_of(state, &source).is_some();
+        if is_pool && disowned.is_empty() {
+            close(state, &source);
+            inquiry.clusters.iter().for_each(|cluster| end_wait(state, cluster));
+        } else if is_pool {
+            keep_pool_in_doubt(state, source, inquiry);
+        } else if !inquiry.is_answered && inquiry.failure.is_some() {
             close(state, &source);
         }
     }
