@@ -49,6 +49,7 @@ pub struct Wait {
 /// - `release`: a release of the host's cluster has not ended.
 /// - `cordoned`: the host is to be removed, but is cordoned.
 /// - `busy`, `maybe-busy`: the host is to be removed, but is busy, or no sample shows it idle.
+/// - `restored`: the host is to be removed, but its restored cluster does not know yet which hosts serve.
 /// - `shared-script`: another task runs the script for all hosts.
 /// - `batch-pause`, `retry-pause`: the pause before the task's batch or next attempt has not passed.
 /// - `host-full`, `peers-full`: the host, or each suitable peer, has reached its limit of tasks.
@@ -75,6 +76,7 @@ pub enum WaitType {
     Cordoned,
     Busy,
     MaybeBusy,
+    Restored,
     SharedScript,
     BatchPause,
     RetryPause,
@@ -130,6 +132,7 @@ impl From<StepWaitReport> for Wait {
             StepWait::MachineInBatch(run) => Wait::of(WaitType::OtherBatch).behind(run),
             StepWait::MachineBusy(Busy::Confirmed) => Wait::of(WaitType::Busy),
             StepWait::MachineBusy(_) => Wait::of(WaitType::MaybeBusy),
+            StepWait::ClusterRestored => Wait::of(WaitType::Restored),
             StepWait::Untyped(_) => Wait::of(WaitType::Other),
         };
         Wait { text, node: shown.node.or(machine), ..shown }

@@ -36,7 +36,7 @@ pub struct HoldReport {
 }
 
 /// Why the next step or batch of a run has not begun. "The machine" is the one that the step deploys or removes.
-#[stored(variants = 18)]
+#[stored(variants = 19)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum StepWait {
     /// The repairs of the run's trigger are held back.
@@ -75,6 +75,8 @@ pub enum StepWait {
     MachineBusy(Busy),
     /// Only this sentence was stored, because a peer did not know [`crate::level::FACTS`] yet.
     Untyped(String),
+    /// The machine's cluster was restored, and does not know yet which hosts serve.
+    ClusterRestored,
 }
 
 /// Why a host does not serve again after a job has drained it.

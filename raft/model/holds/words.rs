@@ -56,6 +56,9 @@ impl fmt::Display for StepWait {
                 write!(f, "the release in run {run} has not finished its step there")
             }
             StepWait::MachineBusy(why) => f.write_str(busy(*why)),
+            StepWait::ClusterRestored => {
+                f.write_str("its cluster was restored, and does not know yet which hosts serve")
+            }
             StepWait::Untyped(sentence) => f.write_str(sentence),
         }
     }

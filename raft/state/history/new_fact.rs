@@ -44,6 +44,7 @@ impl NewFact {
             StepWait::EarlierRun(job) => return self.cause(FactCause::EarlierRun).job(job),
             StepWait::Parallelism => return self.cause(FactCause::Parallelism),
             StepWait::Untyped(sentence) => return self.reason(sentence),
+            StepWait::ClusterRestored => return self.reason(&wait.to_string()),
             StepWait::Paused => (FactCause::Paused, None),
             StepWait::Throttled => (FactCause::Throttled, None),
             StepWait::OtherDrain(_, host) => (FactCause::OtherBatch, Some(host)),

@@ -30,6 +30,7 @@ variants!(step_waits: StepWait {
     StepWait::MachineInRelease(..) => StepWait::MachineInRelease(RunId(7)),
     StepWait::MachineBusy(..) => StepWait::MachineBusy(Busy::NoSample),
     StepWait::Untyped(..) => StepWait::Untyped("it is busy".to_string()),
+    StepWait::ClusterRestored => StepWait::ClusterRestored,
 });
 
 variants!(not_back: NotBack {

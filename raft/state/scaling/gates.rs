@@ -116,7 +116,7 @@ impl State {
         use ReplaceReason::{Interrupted, Unhealthy};
         // The lost entries may have put the machine back into service.
         if super::ownership::awaits_provider(self, &machine.cluster) {
-            return Gate::Closed(StepWait::MachineListed);
+            return Gate::Closed(StepWait::ClusterRestored);
         }
         let host = self.scaling.host(node);
         let grace = if idle.is_some() { NOTICE } else { NOTICE_FOR_STEPS };

@@ -95,6 +95,9 @@ fn no_removal_chooses_or_deletes_a_machine_before_the_provider_has_answered() {
     set_desired(&mut driver, 2);
     driver.change_outside_log(await_providers);
     assert_eq!(only(&work(&mut driver, "nothing"), "delete"), [""; 0]);
+    let waits =
+        Vec::from_iter(driver.state.runs.open().iter().filter_map(|run| driver.state.step_wait(*run)));
+    assert_eq!(waits, [rscaler_model::holds::StepWait::ClusterRestored]);
     let shrink = StartStep {
         what: What::Named(name("shrink")),
         target: Target::Cluster,
