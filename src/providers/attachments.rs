@@ -81,12 +81,30 @@ struct Round<'a> {
 impl Round<'_> {
     /// Returns the name of the profile. The next round finds whatever this one has left undone.
     async fn run(self, providers: &Providers) -> Name {
-        match timeout(ROUND_TIMEOUT, self.compare(providers)).await {
-            Ok(Ok(())) => {}
-            Ok(Err(error)) => warn!(profile = %self.profile, error, "load balancers could not be updated"),
-            Err(_) => warn!(profile = %self.profile, "load balancers were not updated in time"),
+        let failure = match timeout(ROUND_TIMEOUT, self.compare(providers)).await {
+            Ok(result) => result.err(),
+            Err(_) => Some("AWS has not answered in time".to_string()),
+        };
+        if let Some(error) = &failure {
+            warn!(profile = %self.profile, %error, "load balancers could not be updated");
+        }
+        if let Err(error) = self.note_limit_failure(failure).await {
+            warn!(profile = %self.profile, %error, "the state of the size limits could not be stored");
         }
         self.profile
+    }
+
+    /// A size limit belongs to no host, so the profile's row has its failure.
+    async fn note_limit_failure(&self, mut failure: Option<String>) -> Result<(), String> {
+        let before = self.handle.read(|state| target_groups::withdrawals(state, &self.profile));
+        if before.minimums.is_empty() && before.maximums.is_empty() {
+            failure = None;
+        }
+        if let Some(why) = &mut failure {
+            why.truncate(why.floor_char_boundary(Scaling::REASON_BYTES_MAX));
+        }
+        let withdrawals = Withdrawals { limit_failure: failure, ..before.clone() };
+        self.store(&Plan { withdrawals, ..Plan::default() }, &before).await
     }
 
     async fn compare(&self, providers: &Providers) -> Result<(), String> {
@@ -108,7 +126,12 @@ impl Round<'_> {
                 self.change(&*provider, host, planned).await?;
             }
         }
-        self.call(&*provider, &plan.restorations).await
+        self.call(&*provider, &plan.restorations).await?;
+        let mut moved = withdrawals.minimums.keys().chain(withdrawals.maximums.keys());
+        match moved.find(|group| !observed.groups.contains_key(*group)) {
+            Some(group) => Err(format!("Auto Scaling group {group} could not be read")),
+            None => Ok(()),
+        }
     }
 
     async fn store(&self, plan: &Plan, before: &Withdrawals) -> Result<(), String> {

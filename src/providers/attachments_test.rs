@@ -112,6 +112,31 @@ async fn a_cordon_leaves_a_group_of_fixed_size_as_it_was_even_if_the_entry_is_re
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_failure_to_restore_a_limit_is_stored_until_the_limit_is_back() {
+    let site = Site::start().await;
+    site.cordon().await;
+    site.round().await;
+    site.round_after(300).await;
+    site.submit(Command::Uncordon(name("i-1"))).await;
+    site.round().await;
+
+    site.group.state().forbidden.insert("UpdateAutoScalingGroup");
+    let handle = &site.world.handle;
+    for (minimum, has_failed) in [(2, true), (3, false)] {
+        for _ in 0..3 {
+            site.group.pass(30);
+            for (profile, hosts) in hosts_by_profile(handle) {
+                Round { handle, profile, hosts }.run(&site.providers()).await;
+            }
+        }
+        let row = handle.read(|state| target_groups::withdrawals(state, &name("aws")));
+        assert_eq!(row.limit_failure.is_some(), has_failed, "{row:?}");
+        assert_eq!(site.sizes(), [minimum, 3, 3]);
+        site.group.state().forbidden.clear();
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn only_own_hosts_that_the_group_keeps_are_registered_again() {
     let site = Site::start().await;
     site.group.state().targets.clear();

@@ -15,6 +15,13 @@ pub fn observe(state: &State) -> Objects {
     for (node, machine) in state.disowned_machines() {
         objects.disowned.entry(machine.cluster.clone()).or_default().push(node.clone());
     }
+    for (profile, _) in state.objects_of(Kind::Ec2Profile) {
+        if rscaler_state::target_groups::has_changes_to_undo(state, profile) {
+            objects
+                .withdrawals
+                .insert(profile.clone(), rscaler_state::target_groups::withdrawals(state, profile));
+        }
+    }
     for (name, object) in state.objects_of(Kind::Schedule) {
         let schedule = object.spec.get::<Schedule>().filter(|it| it.enabled);
         objects.schedules.extend(schedule.and_then(|it| busy_schedule(state, name, it)));

@@ -109,6 +109,8 @@ causes! {
     AwaitsProvider { provider: Option<MachineSource> } => Scaling, Warning, "restored";
     ProviderUnanswered { provider: MachineSource, why: String } => Scaling, Warning, "restored", NeedsCare;
     PoolUnconfirmed { pool: Name } => Scaling, Warning, "restored", NeedsCare;
+    /// `limit` is "minimum" or "maximum", and `size` is its original value.
+    LimitNotRestored { group: String, limit: &'static str, size: u32, why: String } => Scaling, Warning, "size-limit", NeedsCare;
     AwaitsFirstReadings => Scaling, Warning, "restored";
     ReachabilityUnmeasured => Scaling, Warning, "";
     CannotGrowFromZero => Scaling, Warning, "";

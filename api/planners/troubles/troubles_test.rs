@@ -186,6 +186,20 @@ fn old_launch_failures_and_a_relapse_affect_only_what_they_are_about() {
 }
 
 #[test]
+fn a_moved_size_limit_alerts_only_after_a_failure() {
+    use super::finders::objects::{Objects, find};
+    use rscaler_model::target_groups::{MovedLimit, Withdrawals};
+    for (limit_failure, expected) in
+        [(None, ""), (Some("denied".to_string()), "LimitNotRestored fires NeedsCare")]
+    {
+        let minimums = [("web".to_string(), MovedLimit { original: 3, furthest: 2 })].into();
+        let row = Withdrawals { minimums, limit_failure, ..Withdrawals::default() };
+        let observed = Objects { withdrawals: [(name("aws"), row)].into(), ..Objects::default() };
+        assert_eq!(outline(&find(&observed)), expected);
+    }
+}
+
+#[test]
 fn a_policy_alerts_once_for_what_blocks_it() {
     for (what, policy, expected) in [
         ("at its maximum", policy(Want::Nodes(4)), ""),

@@ -62,7 +62,7 @@ pub fn message(trouble: &Trouble, audience: Audience) -> String {
             | Cause::NoRecentMessage,
             _,
         ) => format!("{name} {detail}"),
-        (Cause::Disowned { .. }, _) => detail,
+        (Cause::Disowned { .. } | Cause::LimitNotRestored { .. }, _) => detail,
         (_, Check::Scaling | Check::Inventories) => format!("cluster {cluster}: {detail}"),
         (_, Check::Scripts) => format!("{kind} `{name}`: {detail}"),
         _ => detail,
@@ -252,6 +252,9 @@ pub fn detail(trouble: &Trouble, audience: Audience) -> String {
         Cause::PoolUnconfirmed { pool } => format!(
             "{RESTORED} you confirm its hosts: the pool `{pool}` can't tell which of its hosts serve now."
         ),
+        Cause::LimitNotRestored { group, limit, size, why } => format!(
+            "The {limit} size of Auto Scaling group `{group}` can't be set back to {size} ({why}); rscaler keeps trying."
+        ),
         Cause::AwaitsFirstReadings => format!("{RESTORED} its hosts have had a new health check."),
         Cause::ReachabilityUnmeasured => {
             "`replace_unreachable` has no effect until the cluster has a counter of type ssh.".into()
@@ -412,6 +415,9 @@ pub fn advice(trouble: &Trouble) -> String {
         Cause::ProviderUnanswered { .. } => "fix that, or go on with the hosts of the backup: \
              reclaim any machines, and then run `rscaler machines reclaim --forget`"
             .into(),
+        Cause::LimitNotRestored { .. } => {
+            format!("`rscaler ec2 check {name}` names missing rights; or set the size at AWS yourself")
+        }
         Cause::PoolUnconfirmed { .. } => {
             "look at the balancer: add the hosts that only it has, and cordon those that it lacks. \
              Run `rscaler machines reclaim` if you have not yet, and then `rscaler machines reclaim --forget`"

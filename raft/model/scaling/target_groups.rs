@@ -58,7 +58,7 @@ fn is_target_group_arn(text: &str) -> bool {
 
 /// What rscaler has changed through one EC2 profile to take hosts out of service. Each change is stored before AWS is called, so
 /// that any later leader can undo it.
-#[stored(fields = 5)]
+#[stored(fields = 6)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Withdrawals {
     /// How often this row has changed. A write that is based on an earlier revision is refused.
@@ -71,6 +71,8 @@ pub struct Withdrawals {
     pub maximums: BTreeMap<String, MovedLimit>,
     /// The targets that are addresses, by the id of the instance. AWS keeps such a target when its instance ends.
     pub addresses: BTreeMap<String, BTreeSet<(Registration, Option<u16>)>>,
+    /// Why the last round has failed, if it has left a size limit moved.
+    pub limit_failure: Option<String>,
 }
 
 impl Withdrawals {

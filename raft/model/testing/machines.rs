@@ -91,6 +91,7 @@ pub fn withdrawals() -> crate::target_groups::Withdrawals {
         instances: [("i-1".to_string(), withdrawal)].into(),
         minimums: [("web".to_string(), MovedLimit { original: 3, furthest: 2 })].into(),
         maximums: [("web".to_string(), MovedLimit { original: 4, furthest: 5 })].into(),
+        limit_failure: Some("access denied".to_string()),
     }
 }
 

@@ -1,7 +1,9 @@
-//! Objects that need a person: disowned machines, a full configuration, blocked schedules, and inventories that can't be followed.
+//! Objects that need a person: disowned machines, moved size limits, a full configuration, blocked schedules, and
+//! inventories that can't be followed.
 
 use std::collections::BTreeMap;
 
+use rscaler_model::target_groups::Withdrawals;
 use rscaler_model::{Kind, Name, RunId, Times, Timestamp};
 use rscaler_types::FollowState;
 use rscaler_types::cron::Calendar;
@@ -17,6 +19,8 @@ pub struct Objects {
     pub disowned: BTreeMap<Name, Vec<Name>>,
     /// Why each restored cluster still waits.
     pub waits: BTreeMap<Name, Cause>,
+    /// What rscaler has yet to undo at AWS, by EC2 profile.
+    pub withdrawals: BTreeMap<Name, Withdrawals>,
     pub bytes: u64,
     pub bytes_max: u64,
     pub schedules: Vec<BusySchedule>,
@@ -49,6 +53,11 @@ pub fn find(objects: &Objects) -> Vec<Trouble> {
     for (cluster, cause) in &objects.waits {
         troubles.push(Trouble::new(cause.clone()).in_cluster(cluster));
     }
+    for (profile, withdrawals) in &objects.withdrawals {
+        troubles.extend(
+            of_limits(withdrawals).into_iter().map(|it| Trouble::new(it).about(Kind::Ec2Profile, profile)),
+        );
+    }
     if objects.bytes * 100 > objects.bytes_max * BUDGET_PERCENT_MAX {
         troubles.push(Trouble::new(Cause::ConfigurationFull {
             bytes: objects.bytes,
@@ -66,6 +75,22 @@ pub fn find(objects: &Objects) -> Vec<Trouble> {
         );
     }
     troubles
+}
+
+fn of_limits(withdrawals: &Withdrawals) -> Vec<Cause> {
+    let Some(why) = &withdrawals.limit_failure else { return Vec::new() };
+    let mut causes = Vec::new();
+    for (limit, groups) in [("minimum", &withdrawals.minimums), ("maximum", &withdrawals.maximums)] {
+        for (group, moved) in groups {
+            causes.push(Cause::LimitNotRestored {
+                group: group.clone(),
+                limit,
+                size: moved.original,
+                why: why.clone(),
+            });
+        }
+    }
+    causes
 }
 
 /// Whether the schedule became due during the open run. This checks the calendar, because an edit also advances `applied`.
