@@ -84,6 +84,7 @@ causes! {
     AdditionWaits { host: Name, why: String } => Scaling, Warning, "waiting", ScalingBlocked;
     DeletionWaits { host: Name, why: String } => Scaling, Warning, "waiting", ScalingBlocked;
     DeletionFails { host: Name, why: String } => Scaling, Warning, "waiting", ScalingBlocked;
+    RemovalStalls { hosts: Hosts } => Scaling, Warning, "waiting", ScalingBlocked;
     HostWithoutValues { host: Name } => Scaling, Warning, "silent", ScalingBlocked;
     IdlenessUnknown { host: Name } => Scaling, Warning, "silent", ScalingBlocked;
     AtMaximum { wanted: u32, max: u32 } => Scaling, Warning, "at-maximum", ScalingBlocked;

@@ -200,6 +200,44 @@ fn a_moved_size_limit_alerts_only_after_a_failure() {
 }
 
 #[test]
+fn a_removal_that_waits_alerts_unless_a_successor_is_coming_or_another_alert_fires() {
+    use crate::clusters::{Reason, ReasonKind};
+    use rscaler_model::MachineStage::{InService, Started};
+    for (kind, stage, seconds, want, expected) in [
+        (ReasonKind::AwaitsSuccessor, InService, 600, Want::Nothing, "RemovalStalls fires ScalingBlocked"),
+        (ReasonKind::KeptForWorse, InService, 600, Want::Nothing, "RemovalStalls fires ScalingBlocked"),
+        (ReasonKind::AwaitsSuccessor, InService, 10, Want::Nothing, ""),
+        (ReasonKind::AwaitsSuccessor, Started, 600, Want::Nothing, ""),
+        (ReasonKind::KeptForWorse, InService, 600, Want::NoData, "RuleWithoutData fires ScalingFails"),
+    ] {
+        let successor = scaling::Machine {
+            host: name("b"),
+            stage,
+            age: Duration::from_secs(seconds),
+            has_instance: true,
+            failures: 0,
+            is_failing: false,
+            is_unreachable: false,
+            is_set_up: true,
+            should_serve: true,
+            is_cordoned: false,
+            is_in_service: true,
+            is_load_unknown: false,
+            wait: None,
+        };
+        let reasons = vec![Reason { kind, hosts: Hosts { first: name("a"), more: 0 } }];
+        let cluster = Cluster {
+            name: name("web"),
+            hosts: Vec::new(),
+            machines: vec![successor],
+            service: Service { reasons, ..Service::default() },
+            policy: Some(policy(want)),
+        };
+        assert_eq!(outline(&scaling::find(&cluster)), expected, "{kind:?}, {stage:?} for {seconds} s");
+    }
+}
+
+#[test]
 fn a_policy_alerts_once_for_what_blocks_it() {
     for (what, policy, expected) in [
         ("at its maximum", policy(Want::Nodes(4)), ""),

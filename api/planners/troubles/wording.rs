@@ -224,6 +224,9 @@ pub fn detail(trouble: &Trouble, audience: Audience) -> String {
              the cause is probably something that they share."
                 .into()
         }
+        Cause::RemovalStalls { hosts } => {
+            format!("The removal of host {hosts} waits for other hosts to work, and no new host is coming.")
+        }
         Cause::Unsettled { reason } => reason.to_string(),
         Cause::ServesAsFallback { host } => {
             format!("No host is known to be healthy, so its balancers get host `{host}` all the same.")
@@ -479,6 +482,11 @@ pub fn advice(trouble: &Trouble) -> String {
             "check what the hosts share: their load, their last release, a database, or the expression `unhealthy`; \
              see `rscaler scale explain {cluster}`"
         ),
+        Cause::RemovalStalls { .. } => {
+            format!(
+                "repair or remove the hosts that fail or get no requests; see `rscaler scale explain {cluster}`"
+            )
+        }
         Cause::Unsettled { reason } => {
             let host = &reason.hosts.first;
             match reason.kind {

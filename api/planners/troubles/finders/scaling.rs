@@ -155,6 +155,10 @@ pub fn find(cluster: &Cluster) -> Vec<Trouble> {
     if let Some(policy) = &cluster.policy {
         causes.extend(cluster.machines.iter().find_map(overdue_wait));
         causes.extend(of_policy(cluster, policy));
+        // Another fault is the likely cause, and has its own alert.
+        if causes.iter().all(|it| it.trigger().is_none()) {
+            causes.extend(stalled_removal(cluster, policy));
+        }
     }
     let troubles = causes.iter().map(|cause| Trouble {
         trigger: trigger_of(cluster, cause),
@@ -307,6 +311,18 @@ fn of_members(service: &Service) -> Vec<Cause> {
         causes.push(Cause::ServesAsFallback { host });
     }
     causes
+}
+
+/// A removal that waits for better hosts, although no machine is on its way or warming up.
+fn stalled_removal(cluster: &Cluster, policy: &Policy) -> Option<Cause> {
+    let patience = policy.warm_up.saturating_add(WAIT_MAX);
+    if cluster.machines.iter().any(|it| it.stage < MachineStage::InService || it.age < patience) {
+        return None;
+    }
+    let mut reasons = cluster.service.reasons.iter();
+    let reason =
+        reasons.find(|it| matches!(it.kind, ReasonKind::AwaitsSuccessor | ReasonKind::KeptForWorse))?;
+    Some(Cause::RemovalStalls { hosts: reason.hosts.clone() })
 }
 
 fn overdue_wait(machine: &Machine) -> Option<Cause> {
