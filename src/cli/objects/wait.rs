@@ -217,3 +217,30 @@ async fn check(client: &Client, kind: Kind, condition: &Condition) -> Done {
     }
     Ok(())
 }
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_cluster_has_its_size_only_without_a_degraded_host_or_a_change() {
+        for (actual, in_flight, degraded, expected) in [
+            (2, 0, false, None),
+            (2, 0, true, Some("waiting: cluster/web has 2 of 2 hosts in service. Why.")),
+            (2, 1, false, Some("waiting: cluster/web has 2 of 2 hosts in service. Why.")),
+            (1, 0, false, Some("waiting: cluster/web has 1 of 2 hosts in service. Why.")),
+        ] {
+            let reason = json!({"reason": "of-a-later-release", "host": "a", "count": 1, "degraded": degraded, "detail": ""});
+            let scaling: ClusterScaling = serde_json::from_value(json!({
+                "cluster": "web", "desired": 2, "actual": actual, "coming": 0, "leaving": in_flight, "in_flight": in_flight,
+                "explanation": "Why.", "dry_run": false, "reasons": [reason],
+                "rules": [], "forecast": [], "decisions": [], "machines": [],
+            }))
+            .unwrap();
+            assert_eq!(why_not_at_size(&scaling).unwrap().as_deref(), expected);
+        }
+    }
+}

@@ -343,3 +343,54 @@ fn size_and_rules(state: &State, observed: &Cluster) -> Option<ClusterScaling> {
     shown.decisions = row.decisions.iter().rev().map(Into::into).collect();
     Some(shown)
 }
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use std::collections::BTreeMap;
+
+    use rscaler_command::plans::Plan;
+    use rscaler_command::{Command, PolicyReadings};
+    use rscaler_model::{Cluster, Purpose, Sign, Spec};
+    use rscaler_state::testing::{Driver, name};
+    use serde_json::json;
+
+    use super::report;
+
+    #[test]
+    fn the_report_has_the_reasons_of_the_planner() {
+        let web = name("web");
+        let mut driver = Driver::with_peers(1);
+        driver.fleet(&["a", "b"]);
+        driver.put(
+            "web",
+            Spec::Cluster(Cluster { unhealthy: Some("up == 0".to_string()), ..Cluster::default() }),
+        );
+        assert!(report(&driver.state, &web).unwrap().reasons.is_empty());
+
+        driver.pass(1000);
+        let at = driver.state.clock().wall;
+        let hosts = [Some(name("a")), Some(name("b"))];
+        let values = hosts.iter().map(|host| (host.clone(), vec![0.0])).collect();
+        let signs = hosts.iter().map(|host| (host.clone(), Sign::Measured(at))).collect();
+        let readings = PolicyReadings {
+            cluster: web.clone(),
+            version: driver.state.expressions_of(&web).unwrap().version,
+            at,
+            results: [(Purpose::Unhealthy, Ok(values))].into(),
+            unmatched: BTreeMap::new(),
+            signs: [(Purpose::Unhealthy, signs)].into(),
+        };
+        driver.apply(Command::ReadPolicy(Box::new(readings))).unwrap();
+        let changes = rscaler_observe::clusters::plan(&driver.state);
+        let plan = Plan { planner: name("clusters"), term: 1, revision: 0, changes };
+        driver.apply(Command::Plan(plan)).unwrap();
+
+        let shown = serde_json::to_value(report(&driver.state, &web).unwrap()).unwrap();
+        let detail = "No host passes the health check.";
+        assert_eq!(
+            shown["reasons"],
+            json!([{"reason": "all-unhealthy", "host": "a", "count": 2, "degraded": true, "detail": detail}])
+        );
+    }
+}
