@@ -179,6 +179,21 @@ impl Scenario {
         Scenario { seed, setup, events, calm_at, final_load }
     }
 
+    /// For half an hour, the load is too high for some or all of the hosts that the cluster may have.
+    pub(crate) fn overload(seed: u64) -> Scenario {
+        let mut random = StdRng::seed_from_u64(seed);
+        let setup = Setup {
+            supply: *[Supply::Static, Supply::Static, Supply::Cloud, Supply::Pool]
+                .choose(&mut random)
+                .unwrap(),
+            max: random.random_range(3..=6),
+            balancers: random.random_range(1..=2),
+            ..Setup::PLAIN
+        };
+        let events = vec![(0, Event::Load(setup.max * random.random_range(101..150)))];
+        Scenario { seed, setup, events, calm_at: 1800, final_load: load_for(2) }
+    }
+
     /// The load jumps between 0 and 25 hosts. Machines work, but they boot slowly, the quota is low, and most readings may be lost.
     pub(crate) fn jumps(seed: u64) -> Scenario {
         let mut random = StdRng::seed_from_u64(seed);

@@ -70,7 +70,7 @@ pub(crate) fn tell(scenario: &Scenario, level: u16) -> String {
     story.text() + &verdict.err().map(|it| it.to_string()).unwrap_or_default()
 }
 
-/// Whether each failing seed tells its whole story, with rscaler's own events.
+/// Whether each seed or scenario tells its whole story, with rscaler's own events.
 pub(crate) fn is_verbose() -> bool {
     static IS_VERBOSE: LazyLock<bool> = LazyLock::new(|| std::env::var_os("WORLD_VERBOSE").is_some());
     *IS_VERBOSE

@@ -31,10 +31,10 @@ fn play_seeds(generate: fn(u64) -> Scenario, usual: Range<u64>) {
             panicked.push(seed);
             continue;
         };
+        if is_verbose() {
+            print!("{}", story.text());
+        }
         if let Err(violation) = verdict {
-            if is_verbose() {
-                print!("{}", story.text());
-            }
             println!("seed {seed}: {violation}");
             failures.push((seed, violation.rule));
         }
@@ -60,6 +60,12 @@ fn after_jumps_a_steady_load_gets_the_right_size_and_keeps_it() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn in_lasting_overloads_the_list_comes_to_rest() {
+    play_seeds(Scenario::overload, 0..1);
+}
+
+#[test]
 fn a_seed_always_has_the_same_story() {
     let scenario = Scenario::storm(1);
     assert_eq!(play(&scenario, FEATURE_LEVEL), play(&scenario, FEATURE_LEVEL));
@@ -71,7 +77,11 @@ fn scripted(setup: Setup, events: &[(Seconds, Event)]) -> Scenario {
 }
 
 fn assert_passes(scenario: &Scenario, level: u16) {
-    assert!(play(scenario, level).0.is_ok(), "{}", tell(scenario, level));
+    let (verdict, story) = play(scenario, level);
+    if is_verbose() {
+        print!("{}", story.text());
+    }
+    assert!(verdict.is_ok(), "{}", tell(scenario, level));
 }
 
 fn assert_only_level_11_breaks(rule: Rule, scenario: &Scenario) {
@@ -116,6 +126,24 @@ fn level_11_drops_the_living_machines_after_a_restore() {
 fn level_11_amplifies_an_overload() {
     let setup = Setup { supply: Supply::Static, ..Setup::PLAIN };
     assert_only_level_11_breaks(Rule::KeepsHalfListed, &scripted(setup, &[(0, Event::Load(520))]));
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_weakest_host_stays_listed_if_the_others_fail_without_it() {
+    let scenario = scripted(Setup { supply: Supply::Static, ..Setup::PLAIN }, &[(0, Event::Load(520))]);
+    assert_passes(&Scenario { calm_at: 1800, ..scenario }, FEATURE_LEVEL);
+}
+
+#[test]
+fn half_of_the_hosts_stay_listed_if_most_are_overloaded_at_once() {
+    let setup = Setup { supply: Supply::Static, ..Setup::PLAIN };
+    for first_load in [700, 900] {
+        assert_passes(
+            &scripted(setup, &[(0, Event::Load(first_load)), (60, Event::Load(700))]),
+            FEATURE_LEVEL,
+        );
+    }
 }
 
 #[test]

@@ -1,9 +1,11 @@
 //! Keeps the health check from amplifying an overload.
 //!
-//! Hosts that fail at the same time all leave the balancers. But if a host begins to fail soon after it has taken over the load of
-//! others, the cause is probably that load. Then at least half of the answering hosts stay listed, healthy or not.
+//! If most hosts fail at the same time, the list first shrinks to half. If a host begins to fail soon after it has taken over the load
+//! of others, the cause is probably that load. Then at least half of the answering hosts stay listed, healthy or not.
 //! The same holds for hosts that fail in a peak, while the rules of the scaling policy ask for more hosts than there are members.
 //! And if all hosts fail, one that has passed the check without requests shares their load before it takes it over.
+//!
+//! A host that relapses either stays out for longer each time or, if the others fail without it, stays listed for longer each time.
 
 use std::cmp::Reverse;
 use std::time::Duration;
@@ -12,10 +14,12 @@ use rscaler_decide::observed::{Cluster, HealthCheck, Host};
 use rscaler_model::health::{CheckResult, Doubt, Health, Verdict};
 use rscaler_model::{Sign, Timestamp};
 
-use super::health::is_judged;
+use super::health::{BACK_OFF_MAX, is_judged};
 
 /// Failures belong together if they are at most five times `unhealthy_for` apart, or this long.
 const EPISODE_MIN: Duration = Duration::from_secs(60);
+/// The most time that the balancers get to pass the load on, before `unhealthy_for` begins for a halved list.
+const LIST_DELAY_MAX: Duration = Duration::from_secs(30);
 
 /// Decides which unhealthy hosts are needed. `judged` has the health that this round is about to store.
 pub(super) fn keep(cluster: &Cluster, judged: &mut [(&Host, Health)]) {
@@ -27,48 +31,120 @@ pub(super) fn keep(cluster: &Cluster, judged: &mut [(&Host, Health)]) {
     keep_beside_newcomers(judged);
     let is_overloaded = judged.iter().any(|(_, health)| is_within(health.notes.overloaded_at, now, episode));
 
-    let mut serving = Vec::new();
-    let mut unhealthy = Vec::new();
+    let mut answering = Answering::default();
     for (host, health) in judged {
         let can_help = can_take_requests(host, health);
         if can_help && health.doubt.is_some() {
-            unhealthy.push(health);
+            answering.unhealthy.push((*host, health));
             continue;
         }
         health.notes.is_needed = false;
+        health.notes.is_recalled &=
+            can_help && (fails(health) || is_within(health.notes.joined_at, now, episode));
         if can_help {
-            serving.push(*health);
+            answering.serving += 1;
+            // A host that has just returned has not shown yet that it can carry its share.
+            answering.steady +=
+                usize::from(!fails(health) && !is_within(health.notes.joined_at, now, episode / 2));
         }
     }
-    let half = (serving.len() + unhealthy.len()).div_ceil(2);
-    // A host that has just returned has not shown yet that it can carry its share.
-    let steady =
-        serving.iter().filter(|it| !fails(it) && !is_within(it.notes.joined_at, now, episode / 2)).count();
-    let needed = unhealthy.iter().filter(|it| it.notes.is_needed).count();
-    // A host with a relapse has recovered while it was out, so it fails under load. Without a policy, no new host will relieve it.
-    let is_lasting =
-        cluster.policy.is_none() && unhealthy.iter().any(|it| it.notes.is_needed && it.notes.relapses > 0);
-    let goes_on = needed > 0 && (serving.is_empty() || steady < serving.len() || is_lasting);
-    let mut count = 0;
-    if steady < half && (is_overloaded || goes_on) {
-        count = half.saturating_sub(serving.len()).max(needed);
-        // All of them are listed now. The first host that the policy adds must share their load, and not take it over.
-        if serving.is_empty() && cluster.policy.is_some() {
-            count = unhealthy.len();
-        }
-    }
+    let count = answering
+        .needed_in_overload(cluster, episode, is_overloaded)
+        .max(answering.needed_at_first(check, now));
+    let has_successors =
+        cluster.policy.as_ref().is_some_and(|it| answering.steady >= it.scaling.desired as usize);
     // The host that has failed last has carried the most load.
-    unhealthy.sort_by_key(|it| Reverse((it.notes.is_needed, it.notes.left_at)));
-    for (position, health) in unhealthy.into_iter().enumerate() {
-        health.notes.is_needed = position < count;
+    answering.unhealthy.sort_by_key(|(host, it)| {
+        let is_of_floor = it.notes.is_needed && !it.notes.is_recalled;
+        Reverse((is_of_floor, host.is_member, it.notes.is_recalled, !fails(it), it.notes.left_at))
+    });
+    for (position, (host, health)) in answering.unhealthy.into_iter().enumerate() {
+        health.notes.is_needed = position < count || !has_successors && is_held(health, now, episode);
+        if host.is_member && !health.notes.is_needed && answering.serving > 0 {
+            health.notes.left_at = Some(now);
+            health.notes.is_recalled = false;
+        }
     }
 }
 
-/// Whether a member fails, or fewer than half of the answering hosts are in service.
+/// The hosts that can take requests.
+#[derive(Default)]
+struct Answering<'a> {
+    serving: usize,
+    /// Those of `serving` that have passed the check under load.
+    steady: usize,
+    unhealthy: Vec<(&'a Host, &'a mut Health)>,
+}
+
+impl Answering<'_> {
+    fn half(&self) -> usize {
+        (self.serving + self.unhealthy.len()).div_ceil(2)
+    }
+
+    /// How many unhealthy hosts stay until a halved list has shown whether the others fail.
+    fn needed_at_first(&self, check: &HealthCheck, now: Timestamp) -> usize {
+        let trial = check.unhealthy_for + check.unhealthy_for.min(LIST_DELAY_MAX);
+        if self.serving == 0 || trial.is_zero() {
+            return 0;
+        }
+        let lacking = self.half().saturating_sub(self.serving);
+        let members = self.unhealthy.iter().filter(|(host, _)| host.is_member).count();
+        let is_on_trial = self
+            .unhealthy
+            .iter()
+            .any(|(host, it)| !host.is_member && is_within(it.notes.left_at, now, trial));
+        if members > lacking || is_on_trial { lacking.min(members) } else { 0 }
+    }
+
+    fn needed_in_overload(&self, cluster: &Cluster, episode: Duration, is_overloaded: bool) -> usize {
+        let needed = self.unhealthy.iter().map(|(_, it)| &**it).filter(|it| it.notes.is_needed);
+        let is_unsteady = self.serving == 0 || self.steady < self.serving;
+        let goes_on = needed.clone().any(|it| is_unsteady || is_lasting(cluster, it, episode));
+        if self.steady >= self.half() || !(is_overloaded || goes_on) {
+            return 0;
+        }
+        // All of them are listed now. The first host that the policy adds must share their load, and not take it over.
+        if self.serving == 0 && cluster.policy.is_some() {
+            return self.unhealthy.len();
+        }
+        let staying = needed.filter(|it| is_unsteady || !it.notes.is_recalled).count();
+        self.half().saturating_sub(self.serving).max(staying)
+    }
+}
+
+/// Whether a needed host stays although the hosts in service pass.
+fn is_lasting(cluster: &Cluster, health: &Health, episode: Duration) -> bool {
+    // A host with a relapse has recovered while it was out, so it fails under load. Without a policy, no new host will relieve it.
+    if cluster.policy.is_none() && health.notes.relapses > 0 {
+        return true;
+    }
+    // If the host had to come back, the next attempt waits as long as all earlier ones together.
+    let Some(((_, since), left_at)) = health.doubt.zip(health.notes.left_at) else { return false };
+    left_at > since && cluster.now.since(left_at) < (left_at.since(since) + episode).min(BACK_OFF_MAX)
+}
+
+/// Whether a recalled host stays listed after its relapse. The time is limited, because the host may be broken after all.
+fn is_held(health: &Health, now: Timestamp, episode: Duration) -> bool {
+    let notes = health.notes;
+    let length = episode.saturating_mul(2_u32.saturating_pow(notes.relapses)).min(BACK_OFF_MAX);
+    notes.is_recalled && is_within(notes.left_at, now, length)
+}
+
+/// Whether most members fail, or a reliable one begins to. Hosts that fail under any load must not keep recalling each other.
 pub(super) fn is_short(cluster: &Cluster) -> bool {
-    let answering = cluster.hosts.iter().filter(|host| can_take_requests(host, &host.health));
-    let serving = answering.clone().filter(|host| host.verdict.may_serve()).count();
-    answering.clone().any(|host| host.is_member && fails(&host.health)) || serving * 2 < answering.count()
+    let members = cluster.hosts.iter().filter(|host| host.is_member && can_take_requests(host, &host.health));
+    let mut failing = members.clone().filter(|host| fails(&host.health) || !host.verdict.may_serve());
+    let count = members.count();
+    count == 0
+        || failing.clone().count() * 2 > count
+        || failing.any(|host| host.verdict.may_serve() && !is_on_probation(cluster, host))
+}
+
+fn is_on_probation(cluster: &Cluster, host: &Host) -> bool {
+    let notes = host.health.notes;
+    let has_just_joined =
+        cluster.check.as_ref().is_some_and(|check| is_within(notes.joined_at, cluster.now, episode(check)));
+    has_just_joined && notes.left_at.is_some()
 }
 
 /// Whether the load may explain a host's recent failure.

@@ -22,7 +22,7 @@ use super::{HOSTS_MAX, floor};
 const FORGIVEN_AFTER: Duration = Duration::from_secs(600);
 /// A host stays out for twice `unhealthy_for` after its first relapse, within these bounds. Each further relapse doubles the time.
 const BACK_OFF_MIN: Duration = Duration::from_secs(10);
-const BACK_OFF_MAX: Duration = Duration::from_secs(1800);
+pub(super) const BACK_OFF_MAX: Duration = Duration::from_secs(1800);
 
 pub(super) fn plan(cluster: &Cluster) -> Vec<ClusterChange> {
     let reachability = Reachability::new(cluster);
@@ -179,6 +179,9 @@ impl<'a> Evaluation<'a> {
         }
         if self.check.is_enforced {
             health.doubt = self.doubt(host, health, result);
+        }
+        if host.verdict == Verdict::Unhealthy && health.doubt.is_none() && !host.is_member {
+            health.notes.is_recalled = self.is_short;
         }
     }
 

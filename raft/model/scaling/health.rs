@@ -70,7 +70,7 @@ pub struct Health {
 }
 
 /// The planner's memory of a host. All fields return to their defaults once the host has worked for a while.
-#[stored(fields = 8)]
+#[stored(fields = 9)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct HealthNotes {
     /// The last result of the health check. A pass is kept only until the machine is proven.
@@ -81,7 +81,7 @@ pub struct HealthNotes {
     pub is_needed: bool,
     /// Whether the host has stopped counting as capacity, so that another machine may have been launched for it.
     pub has_stand_in: bool,
-    /// When a fault last took the host out of service.
+    /// When a fault last took the host out of service, or out of the balancers.
     pub left_at: Option<Timestamp>,
     /// When a healthy reading last brought the host into service.
     pub joined_at: Option<Timestamp>,
@@ -89,6 +89,8 @@ pub struct HealthNotes {
     pub overloaded_at: Option<Timestamp>,
     /// How often in a row the host has become unhealthy again soon after its return.
     pub relapses: u32,
+    /// Whether the host has returned to the balancers while their members were failing without it.
+    pub is_recalled: bool,
 }
 
 impl HealthNotes {

@@ -3,9 +3,14 @@
 use std::collections::BTreeSet;
 
 use super::{Oracle, REACTION, Rule, Verdict, Violation};
+use crate::Seconds;
 use crate::people::Orders;
 use crate::scenario::{Supply, UNHEALTHY_FOR};
 use crate::site::{Address, Balancer, Machine, Reading, Site};
+
+/// By this time, the load of every scenario has long been steady.
+const BACKED_OFF_AT: Seconds = 1500;
+const BACK_OFF_WINDOW: Seconds = 600;
 
 impl Oracle {
     pub(super) fn judge_list(
@@ -19,9 +24,10 @@ impl Oracle {
             self.judge_addition(site, orders, &balancer.list, list, added)?;
         }
         for dropped in balancer.list.difference(list).filter_map(|it| site.machine(it)) {
-            self.judge_drop(site, list, dropped)?;
+            self.judge_drop(site, balancer, list, dropped)?;
             if is_recently_overloaded(site, dropped) {
                 self.overloaded_drops.push(site.now);
+                self.judge_back_off(site)?;
             }
         }
         if self.setup.size_limit.is_some_and(|limit| list.len() > limit) {
@@ -46,8 +52,8 @@ impl Oracle {
             return Err(Violation::new(Rule::ListsNoCordonedHost, format!("{added} is cordoned")));
         }
         // Without a health check, the end of a cordon orders the host back, whatever its condition is.
-        let excused_at = site.machine(added).and_then(|it| self.excused_at.get(&it.instance));
-        if self.setup.health_check.is_none() && excused_at.is_some_and(|at| site.now < at + REACTION) {
+        let cordoned_at = site.machine(added).and_then(|it| self.cordoned_at.get(&it.instance));
+        if self.setup.health_check.is_none() && cordoned_at.is_some_and(|at| site.now < at + REACTION) {
             return Ok(());
         }
         // While working hosts are overloaded, they fail the health check just as a broken application does.
@@ -66,7 +72,13 @@ impl Oracle {
         Ok(())
     }
 
-    fn judge_drop(&self, site: &Site, list: &BTreeSet<Address>, dropped: &Machine) -> Verdict {
+    fn judge_drop(
+        &self,
+        site: &Site,
+        balancer: &Balancer,
+        list: &BTreeSet<Address>,
+        dropped: &Machine,
+    ) -> Verdict {
         let address = &dropped.address;
         let mut better = list.clone();
         better.insert(address.clone());
@@ -85,10 +97,23 @@ impl Oracle {
         // Without a policy, nothing measures the load. Then only the effect of taking hosts out shows an overload.
         let follows_drop =
             self.overloaded_drops.iter().any(|at| (UNHEALTHY_FOR..REACTION).contains(&(site.now - at)));
-        let is_evident = self.setup.supply != Supply::Static || follows_drop;
+        // So the list must stop at half first. A balancer that has refused lists may have missed that one.
+        let has_refused = balancer.refuses_until > 0 && site.now < balancer.refuses_until + REACTION;
+        let skips_half = balancer.list.len() > working.div_ceil(2) && !has_refused;
+        let is_evident = self.setup.supply != Supply::Static || follows_drop || skips_half;
         if is_evident && is_recently_overloaded(site, dropped) && 2 * list.len() < working {
             let detail = format!("{} of {working} working hosts get a load of {}", list.len(), site.load);
             return Err(Violation::new(Rule::KeepsHalfListed, detail));
+        }
+        Ok(())
+    }
+
+    fn judge_back_off(&self, site: &Site) -> Verdict {
+        let recent = self.overloaded_drops.iter().filter(|at| site.now < *at + BACK_OFF_WINDOW).count();
+        let drops = recent / site.balancers.len();
+        if site.now >= BACKED_OFF_AT && drops > 2 * self.setup.max as usize {
+            let detail = format!("overloaded hosts have left {drops} times in {BACK_OFF_WINDOW} s");
+            return Err(Violation::new(Rule::BacksOff, detail));
         }
         Ok(())
     }

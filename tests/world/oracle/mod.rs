@@ -34,6 +34,7 @@ pub(crate) enum Rule {
     ListsNoCordonedHost,
     KeepsNeededHostsListed,
     KeepsHalfListed,
+    BacksOff,
     KeepsNeededMachines,
     DrainsFirst,
     DoesNotOvershoot,
@@ -63,6 +64,8 @@ pub(crate) struct Oracle {
     needed: VecDeque<usize>,
     /// When an order or a removal last kept each machine out of service, by its instance id.
     excused_at: BTreeMap<String, Seconds>,
+    /// When each machine was last cordoned, by its instance id.
+    cordoned_at: BTreeMap<String, Seconds>,
     /// When each address last had a machine that was set up and not being removed.
     present_at: BTreeMap<Address, Seconds>,
     /// The times at which a balancer has lost an overloaded host.
@@ -76,6 +79,7 @@ impl Oracle {
             evidence: BTreeMap::new(),
             needed: VecDeque::new(),
             excused_at: BTreeMap::new(),
+            cordoned_at: BTreeMap::new(),
             present_at: BTreeMap::new(),
             overloaded_drops: Vec::new(),
         }
@@ -105,6 +109,7 @@ impl Oracle {
     pub(crate) fn watch(&mut self, site: &Site, orders: &Orders) {
         self.needed.push_front(orders.size_for(site.load.div_ceil(CAPACITY_MIN)));
         self.needed.truncate((REACTION * self.setup.slowness) as usize);
+        self.cordoned_at.extend(orders.cordons.keys().map(|instance| (instance.clone(), site.now)));
         let release = orders.release;
         for machine in &site.machines {
             let is_present = machine.is_set_up && !machine.is_leaving;

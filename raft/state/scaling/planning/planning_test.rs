@@ -46,6 +46,14 @@ fn with_check(cluster: Cluster, unhealthy: &str) -> Spec {
     Spec::Cluster(Cluster { unhealthy: Some(unhealthy.to_string()), unhealthy_for: Some(secs(0)), ..cluster })
 }
 
+/// Sets `unhealthy_for` to that time, so the hosts have just become unhealthy.
+fn fail_for_two_seconds(driver: &mut Driver, failing: &[&str]) {
+    let unhealthy = Some("up == 0".to_string());
+    driver
+        .put("web", Spec::Cluster(Cluster { unhealthy, unhealthy_for: Some(secs(2)), ..Cluster::default() }));
+    (0..3).for_each(|_| evaluate(driver, failing));
+}
+
 fn members(driver: &Driver) -> Vec<&str> {
     driver.state.members_of(&name("web")).into_iter().map(Name::as_str).collect()
 }
@@ -165,6 +173,34 @@ fn each_relapse_doubles_the_time_out_of_service() {
     evaluate(&mut driver, &["a"]);
     evaluate(&mut driver, &["b"]);
     assert!(members(&driver).contains(&"a"), "the others need it");
+}
+
+#[test]
+fn a_host_without_which_another_fails_stays_listed_for_twice_as_long_each_time() {
+    let mut driver = hosts(&["a", "b", "c"]);
+    fail_for_two_seconds(&mut driver, &["a"]);
+    for seconds in [120, 240] {
+        assert_eq!(members(&driver), ["b", "c"]);
+        evaluate(&mut driver, &["a", "b"]);
+        evaluate(&mut driver, &["b"]);
+        (0..seconds).for_each(|_| evaluate(&mut driver, &["a"]));
+        assert_eq!(members(&driver), ["a", "b", "c"]);
+        assert!(reasons(&driver).contains(&ReasonKind::Overloaded));
+        (0..3).for_each(|_| evaluate(&mut driver, &["a"]));
+    }
+    assert_eq!(members(&driver), ["b", "c"]);
+}
+
+#[test]
+fn hosts_that_fail_together_all_leave_once_the_others_have_passed_in_a_halved_list() {
+    let broken = ["a", "b", "c", "d"];
+    let mut driver = hosts(&["a", "b", "c", "d", "e"]);
+    fail_for_two_seconds(&mut driver, &broken);
+    for _ in 0..4 {
+        assert_eq!(members(&driver), ["a", "b", "e"]);
+        evaluate(&mut driver, &broken);
+    }
+    assert_eq!(members(&driver), ["e"]);
 }
 
 #[test]

@@ -72,6 +72,7 @@ pub(crate) fn rows() -> Vec<Entry> {
     let notes = health::HealthNotes {
         last_check: Some(health::CheckResult::Unreadable),
         is_dead: true,
+        is_recalled: true,
         is_needed: false,
         has_stand_in: true,
         left_at: Some(at),
