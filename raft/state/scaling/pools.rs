@@ -19,10 +19,12 @@ impl State {
     /// Those of a pool's hosts that no machine but that of `node` has got, from any pool, and that are no nodes already.
     pub(super) fn free_hosts<'a>(&self, hosts: &'a [String], node: Option<&Name>) -> Vec<&'a String> {
         let others = self.machines().filter(|(other, _)| Some(*other) != node);
-        let held: Vec<_> = others
-            .filter_map(|(other, _)| self.standby_host(other))
-            .map(|it| MachineProfile::address(it))
-            .collect();
+        let key = |hostname: &str| hostname.trim_end_matches('.').to_ascii_lowercase();
+        let mut held = BTreeMap::<String, Vec<_>>::new();
+        for host in others.filter_map(|(other, _)| self.standby_host(other)) {
+            let address = MachineProfile::address(host);
+            held.entry(key(address.0)).or_default().push(address);
+        }
         let address_of = |other: &Name| {
             let other = self.node(other)?;
             let usual = other.ssh_profile.as_ref().and_then(|profile| Some(self.ssh_profile(profile)?.port));
@@ -33,7 +35,8 @@ impl State {
             let lower = address.0.to_lowercase();
             let nodes =
                 self.nodes_at_host(address.0).chain(self.nodes_at_host(&lower)).filter_map(address_of);
-            !nodes.chain(held.iter().copied()).any(|other| MachineProfile::may_be_same(address, other))
+            let holders = held.get(&key(address.0)).into_iter().flatten().copied();
+            !nodes.chain(holders).any(|other| MachineProfile::may_be_same(address, other))
         };
         hosts.iter().filter(is_free).collect()
     }

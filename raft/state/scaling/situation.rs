@@ -79,10 +79,12 @@ impl State {
         let now = self.globals.clock.wall;
         let size = self.size_of(cluster);
         let warm = self.warm_nodes(policy);
+        let has_batch = self.has_turn_in(cluster);
         let removable = self.machines_of(cluster).filter(|(node, machine)| {
             machine.stage == MachineStage::InService
                 && machine.replace.is_none()
-                && self.may_go(cluster, node)
+                && !has_batch
+                && self.may_go_between_batches(cluster, node)
         });
         // Such a node takes load from the others already, so their readings are too low for the whole cluster.
         let warming = self.machines_of(cluster).filter(|(node, machine)| {
@@ -186,10 +188,12 @@ impl State {
 
     /// Whether a node may be chosen when its cluster shrinks. While a job drains some nodes, the others carry their load.
     pub(super) fn may_go(&self, cluster: &Name, node: &Name) -> bool {
-        !self.is_protected(node)
-            && versioned::is_capacity(self, node)
-            && !self.has_turn_in(cluster)
-            && !self.is_busy(cluster, node)
+        self.may_go_between_batches(cluster, node) && !self.has_turn_in(cluster)
+    }
+
+    /// For loops over a cluster: finding out whether it has a batch reads the batches of all clusters.
+    pub(super) fn may_go_between_batches(&self, cluster: &Name, node: &Name) -> bool {
+        !self.is_protected(node) && versioned::is_capacity(self, node) && !self.is_busy(cluster, node)
     }
 
     /// The value of the whole cluster, unless its nodes have values.

@@ -8,7 +8,8 @@ use super::*;
 use crate::State;
 use crate::scaling::places::Places;
 
-/// The planner's most expensive case: cluster `web` has a health check and this many machines in three zones, and wants half of them.
+/// The planner's most expensive case: cluster `web` has a health check, two balancers and this many machines in three zones,
+/// and wants half of them.
 pub fn shrinking_cluster(machines: usize) -> State {
     let fleet = Fleet { nodes: machines, counters: 1 };
     let mut work = Workload { driver: Driver::with_peers(3), fleet, measure: &mut |_, _, apply| apply() };
@@ -16,9 +17,12 @@ pub fn shrinking_cluster(machines: usize) -> State {
     work.put_policy();
     let web = name("web");
     let unhealthy = Some("up == 0".to_string());
+    let targets = (0..2).map(|number| Target::Named(name(&work.node(number))));
+    let balancers = targets.map(|target| crate::testing::step("balance", target, |_| ())).collect();
+    let cluster = Spec::Cluster(Cluster { unhealthy, balancers, ..Cluster::default() });
     work.configure(
-        "a health check",
-        vec![put("web", Spec::Cluster(Cluster { unhealthy, ..Cluster::default() }))],
+        "a health check and balancers",
+        vec![put("balance", crate::testing::action()), put("web", cluster)],
     );
     work.apply("half the size", Command::SetDesired { cluster: web.clone(), nodes: machines as u32 / 2 })
         .unwrap();

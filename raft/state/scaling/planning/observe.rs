@@ -157,8 +157,8 @@ fn policy(state: &State, cluster: &Name, hosts: &[Host]) -> Option<Policy> {
     let full_pool = if needs_room { state.full_pool_of(policy) } else { None };
     let mut removable = Candidates::default();
     let capacity: Vec<&Name> = hosts.iter().filter(|host| host.is_capacity).map(|host| &host.name).collect();
-    if capacity.len() > scaling.desired as usize {
-        let free = capacity.into_iter().filter(|name| state.may_go(cluster, name)).collect();
+    if capacity.len() > scaling.desired as usize && !state.has_turn_in(cluster) {
+        let free = capacity.into_iter().filter(|name| state.may_go_between_batches(cluster, name)).collect();
         removable = shrinking::candidates(state, cluster, free, Some(&state.choose_of(policy)), &[]);
     }
     Some(Policy {
