@@ -5,7 +5,7 @@ use rscaler_model::{FactCause, FactType, Name, ReplaceReason, ScalingFailure, st
 use serde::{Deserialize, Serialize};
 
 /// One part of [`crate::plans::Operation::ChangeCluster`]. Each name is that of a host of the cluster.
-#[stored(variants = 11)]
+#[stored(variants = 12)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub enum ClusterChange {
     /// Stores the planner's conclusion about a host.
@@ -30,6 +30,8 @@ pub enum ClusterChange {
     RestartUnreachable(Name),
     /// Ends the cluster's renewal.
     EndRenewal,
+    /// Lets a restored cluster go on without an answer of its provider.
+    ConfirmHosts,
 }
 
 impl ClusterChange {

@@ -385,6 +385,7 @@ variants!(cluster_changes: ClusterChange {
     ClusterChange::Reassign(_) => ClusterChange::Reassign(name("web-1")),
     ClusterChange::RestartUnreachable(_) => ClusterChange::RestartUnreachable(name("web-1")),
     ClusterChange::EndRenewal => ClusterChange::EndRenewal,
+    ClusterChange::ConfirmHosts => ClusterChange::ConfirmHosts,
 });
 
 fn balancer_changes() -> rscaler_model::balancers::BalancerChanges {

@@ -25,6 +25,8 @@ pub struct Cluster {
     pub balancers: Balancers,
     /// Whether the hosts are still those of a restored backup.
     pub awaits_provider: bool,
+    /// Whether that provider gives no answer, but new readings confirm the hosts.
+    pub are_hosts_confirmed: bool,
 }
 
 #[derive(Clone, Debug)]

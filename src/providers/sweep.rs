@@ -105,11 +105,13 @@ impl Sweeper {
         });
         self.doubts.retain(|source, _| sources.contains(source));
         for source in sources {
-            // After a restore, the machines that were launched since the backup would look like orphans.
-            if self
-                .handle
-                .read(|state| ownership::inquiries(state).get(&source).is_some_and(|it| !it.is_answered))
-            {
+            // After a restore, the machines that were launched since the backup would look like orphans. But a cluster that goes on
+            // without an answer must learn of its dead machines.
+            if self.handle.read(|state| {
+                ownership::inquiries(state)
+                    .get(&source)
+                    .is_some_and(|it| !it.is_answered && it.going_on.is_empty())
+            }) {
                 continue;
             }
             match self.providers.of(&source).await {

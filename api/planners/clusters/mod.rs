@@ -40,6 +40,9 @@ pub fn plan(cluster: &Cluster) -> ClusterPlan {
     let mut reasons = reasons::of_health(cluster);
     let mut next = health::plan(cluster);
     if cluster.awaits_provider {
+        if next.is_empty() && cluster.are_hosts_confirmed {
+            next.push(ClusterChange::ConfirmHosts);
+        }
         return ClusterPlan { changes: Vec::from_iter(guarded(cluster, next)), reasons: Vec::new() };
     }
     if next.is_empty() {

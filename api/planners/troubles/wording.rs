@@ -250,15 +250,15 @@ pub fn detail(trouble: &Trouble, audience: Audience) -> String {
             format!("{RESTORED} its hosts match the inventory or the tag that it follows.")
         }
         Cause::ProviderUnanswered { provider: source, why } => {
-            format!("{RESTORED} {} has listed its machines. That fails: {why}", provider(source))
+            format!("{RESTORED} {} has listed its machines, or you confirm its hosts with `rscaler resume`. The listing fails: {why}", provider(source))
         }
         Cause::PoolUnconfirmed { pool } => format!(
-            "{RESTORED} you confirm its hosts: the pool `{pool}` can't tell which of its hosts serve now."
+            "{RESTORED} you confirm its hosts with `rscaler resume`: the pool `{pool}` can't tell which of its hosts serve now, and the readings don't show it."
         ),
         Cause::LimitNotRestored { group, limit, size, why } => format!(
             "The {limit} size of Auto Scaling group `{group}` can't be set back to {size} ({why}); rscaler keeps trying."
         ),
-        Cause::AwaitsFirstReadings => format!("{RESTORED} its hosts have had a new health check."),
+        Cause::AwaitsFirstReadings => format!("{RESTORED} its hosts have been checked again."),
         Cause::ReachabilityUnmeasured => {
             "`replace_unreachable` has no effect until the cluster has a counter of type ssh.".into()
         }
@@ -409,21 +409,21 @@ pub fn advice(trouble: &Trouble) -> String {
         Cause::ClusterUnwatched => "`rscaler hosts add HOST --cluster NAME --triggers` \
              adds the usual triggers, even for a known host"
             .into(),
-        Cause::AwaitsProvider { provider: None } => "this ends with a good reading. To go on without one, \
-             reclaim any machines, and then run `rscaler machines reclaim --forget`"
-            .into(),
+        Cause::AwaitsProvider { provider: None } => {
+            "this ends with a good reading. If the readings fail, `rscaler resume` goes on with the present hosts".into()
+        }
         Cause::AwaitsProvider { .. } | Cause::AwaitsFirstReadings => {
             "this ends by itself, unless the control plane is paused".into()
         }
-        Cause::ProviderUnanswered { .. } => "fix that, or go on with the hosts of the backup: \
-             reclaim any machines, and then run `rscaler machines reclaim --forget`"
-            .into(),
+        Cause::ProviderUnanswered { .. } => {
+            "fix that, or compare the hosts with the balancer and run `rscaler resume`".into()
+        }
         Cause::LimitNotRestored { .. } => {
             format!("`rscaler ec2 check {name}` names missing rights; or set the size at AWS yourself")
         }
         Cause::PoolUnconfirmed { .. } => {
             "look at the balancer: add the hosts that only it has, and cordon those that it lacks. \
-             Run `rscaler machines reclaim` if you have not yet, and then `rscaler machines reclaim --forget`"
+             Then run `rscaler resume`"
                 .into()
         }
         Cause::Disowned { .. } => {

@@ -33,4 +33,8 @@ pub struct Reclaimed {
     /// Why `machines` may be outdated: a provider has not answered yet, or can't be asked.
     #[serde(default)]
     pub warnings: Vec<String>,
+    /// The clusters whose hosts neither a provider nor readings confirm. `POST /api/v1/resume` lets them go on.
+    #[serde(default)]
+    #[schema(value_type = Vec<String>)]
+    pub unconfirmed_clusters: Vec<Name>,
 }

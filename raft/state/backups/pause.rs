@@ -34,6 +34,7 @@ impl State {
 
     pub(crate) fn resume_plane(&mut self, origin: &Origin) -> Outcome {
         if !std::mem::take(&mut self.globals.is_paused) {
+            crate::ownership::confirm_hosts(self);
             return Ok(Reply::Done);
         }
         // The samples that are missing because of the pause must not fire triggers.

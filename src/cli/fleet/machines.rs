@@ -71,14 +71,7 @@ async fn reclaim(client: &Client, format: Format, request: &Reclaim, is_confirme
     let plan = client.reclaim_machines(&trial).await?;
     output::items(format, &plan.machines, RECLAIMED)?;
     tell_news(&Reclaimed::default(), &plan);
-    if plan.owners.is_empty() && request.forget && !request.dry_run && !plan.warnings.is_empty() {
-        confirm(
-            is_confirmed,
-            "stop waiting for pools and failing providers, and send the present hosts to the balancers",
-        )?;
-        client.reclaim_machines(request).await?;
-        eprintln!("the clusters of pools and of providers that fail go on with the hosts that they have");
-    } else if plan.owners.is_empty() {
+    if plan.owners.is_empty() {
         eprintln!(
             "there is nothing to take back: this control plane knows no machines of one that was backed up"
         );

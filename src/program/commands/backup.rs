@@ -346,13 +346,33 @@ fn start_command(args: &RestoreArgs) -> String {
 pub(crate) async fn resume(at: &Where) -> Done {
     let client = connection::open(at)?;
     if !client.backup_status().await?.paused {
-        eprintln!("this control plane is not paused. For a drained peer, use `rscaler peers resume NAME`");
-        return Ok(());
+        return resume_clusters(&client).await;
     }
     client.resume_plane().await?;
     eprintln!(
         "resumed: this control plane now reads hosts, runs commands, scales clusters and sends messages"
     );
     rscaler_cli::warn_of_disowned_machines(&client).await;
+    Ok(())
+}
+
+async fn resume_clusters(client: &rscaler_client::Client) -> Done {
+    let mut trial = rscaler_types::Reclaim::default();
+    trial.dry_run = true;
+    let waiting = match client.reclaim_machines(&trial).await {
+        Ok(answer) => answer.unconfirmed_clusters,
+        Err(error) => {
+            eprintln!("warning: it is not known whether a restored cluster waits: {error}");
+            Vec::new()
+        }
+    };
+    if waiting.is_empty() {
+        eprintln!("this control plane is not paused. For a drained peer, use `rscaler peers resume NAME`");
+        return Ok(());
+    }
+    client.resume_plane().await?;
+    for cluster in waiting {
+        eprintln!("resumed: cluster `{cluster}` goes on with the hosts that it has");
+    }
     Ok(())
 }

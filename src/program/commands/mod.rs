@@ -79,6 +79,8 @@ enum Command {
     /// Start a new control plane from a backup
     Restore(backup::RestoreArgs),
     /// Start the work of a control plane restored with --paused
+    ///
+    /// If it is not paused, this lets the restored clusters go on that wait for you to confirm their hosts.
     Resume,
     /// Continue after losing most peers, or with a damaged log
     Recover(recover::RecoverArgs),

@@ -10,11 +10,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::{BoxFuture, join_all, try_join_all};
+use futures::stream::{FuturesUnordered, StreamExt};
 use rscaler_cloud::{InstanceState, OwnInstance, Provider, ProviderError};
 use rscaler_command::Command;
 use rscaler_command::restore::{Comparison, Difference, LaunchedMachine, ProviderAnswer};
 use rscaler_handle::Handle;
-use rscaler_model::{ActionKind, Actor, MachineSource, MachineStage};
+use rscaler_model::{ActionKind, Actor, MachineSource, MachineStage, Name};
 use rscaler_state::State;
 use rscaler_state::ownership::{self, Inquiry};
 use tokio::time::{Instant, timeout};
@@ -40,29 +41,67 @@ pub fn run(handle: Handle, providers: Arc<Providers>, stop: CancellationToken) -
     })
 }
 
+/// The providers that are asked together: an EC2 profile alone, or with `None` all others.
+type Group = Option<Name>;
+
+fn group_of(source: &MachineSource) -> Group {
+    let MachineSource::Ec2(profile) = source else { return None };
+    Some(profile.clone())
+}
+
+/// Each group has its own pace, so that a region that does not answer delays no other provider.
 async fn ask_regularly(handle: &Handle, providers: &Providers) {
     let mut ticks = every(TICK);
-    let mut due = Instant::now();
-    let mut was_reclaimed = false;
+    let mut groups = BTreeSet::new();
+    let mut asking = FuturesUnordered::new();
     loop {
-        ticks.tick().await;
-        let open = handle.read(open_inquiries);
-        let is_leader = handle.leadership().borrow().is_local();
-        let is_reclaimed = open.values().any(|it| it.is_reclaimed);
-        if !is_leader || open.is_empty() || (Instant::now() < due && is_reclaimed == was_reclaimed) {
-            continue;
+        tokio::select! {
+            Some(group) = asking.next() => {
+                groups.remove(&group);
+            }
+            _ = ticks.tick() => {
+                for group in open_inquiries(handle).keys().map(group_of) {
+                    if groups.insert(group.clone()) {
+                        asking.push(ask_group(handle, providers, group));
+                    }
+                }
+            }
         }
-        was_reclaimed = is_reclaimed;
-        ask_all(handle, providers, open.into_keys().collect()).await;
-        let is_answered = handle.read(open_inquiries).values().all(|it| it.is_answered);
-        due = Instant::now() + if is_answered { PERIOD } else { RETRY };
     }
 }
 
-fn open_inquiries(state: &State) -> BTreeMap<MachineSource, Inquiry> {
-    let open =
-        ownership::inquiries(state).into_iter().filter(|(_, it)| it.is_reclaimed || !state.is_plane_paused());
-    open.map(|(source, inquiry)| (source.clone(), inquiry.clone())).collect()
+/// Returns the group when nothing is left to ask it.
+async fn ask_group(handle: &Handle, providers: &Providers, group: Group) -> Group {
+    let mut ticks = every(TICK);
+    let mut last: Option<Instant> = None;
+    let mut was_reclaimed = false;
+    loop {
+        ticks.tick().await;
+        let mut open = open_inquiries(handle);
+        open.retain(|source, _| group_of(source) == group);
+        if open.is_empty() {
+            return group;
+        }
+        let is_reclaimed = open.values().any(|it| it.is_reclaimed);
+        let pause = if open.values().all(|it| it.is_answered) { PERIOD } else { RETRY };
+        if is_reclaimed != was_reclaimed || last.is_none_or(|at| at.elapsed() >= pause) {
+            was_reclaimed = is_reclaimed;
+            ask_all(handle, providers, open.into_keys().collect()).await;
+            last = Some(Instant::now());
+        }
+    }
+}
+
+fn open_inquiries(handle: &Handle) -> BTreeMap<MachineSource, Inquiry> {
+    if !handle.leadership().borrow().is_local() {
+        return BTreeMap::new();
+    }
+    handle.read(|state| {
+        let open = ownership::inquiries(state)
+            .into_iter()
+            .filter(|(_, it)| it.is_reclaimed || !state.is_plane_paused());
+        open.map(|(source, inquiry)| (source.clone(), inquiry.clone())).collect()
+    })
 }
 
 /// All lists are read before any is compared, because the scripts of two profiles may print the same machines.

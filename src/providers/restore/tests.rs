@@ -219,37 +219,19 @@ fn a_machine_of_a_shared_profile_needs_a_name_or_a_host() {
 }
 
 #[test]
-fn only_a_person_ends_the_wait_for_a_failing_provider_or_a_pool() {
+fn a_failing_provider_is_still_asked_after_a_person_has_ended_the_wait() {
     let mut site = Site::new(scripts());
     site.restore();
+    site.driver.apply(Command::Resume).unwrap();
     site.answer(Err("exit code 1".to_string()));
     assert_eq!(site.wait(), Some(Wait::Provider(&scripts(), Some("exit code 1"))));
-    site.forget();
+    site.driver.apply(Command::Resume).unwrap();
     assert_eq!((site.wait(), site.hosts("web").len()), (None, 2));
-
-    site.put_profile(Supply::Pool { hosts: vec!["10.0.0.7".to_string()], start: None, stop: None });
-    site.restore();
-    assert_eq!(site.wait(), Some(Wait::Pool(&name("vm"))));
-    assert_eq!(ownership::doubtful_pools(&site.driver.state)[&name("vm")], ["10.0.0.7"]);
-    site.forget();
-    assert_eq!(site.wait(), Some(Wait::Pool(&name("vm"))), "giving up the machines confirms no host");
-    site.forget();
-    assert_eq!(site.wait(), None);
-}
-
-#[test]
-fn the_wait_for_a_pool_outlasts_a_reclaim_and_a_recovery() {
-    let mut site = Site::new(scripts());
-    site.restore();
-    site.put_profile(Supply::Pool { hosts: vec!["10.0.0.7".to_string()], start: None, stop: None });
     site.reclaim();
-    site.reclaim();
-    assert_eq!(site.wait(), Some(Wait::Pool(&name("vm"))));
-    site.driver.change_outside_log(ownership::await_providers);
-    assert_eq!(site.wait(), Some(Wait::Pool(&name("vm"))));
-    site.forget();
-    assert_eq!(site.wait(), None);
-    assert_eq!(site.driver.state.machines().count(), 2, "reclaimed machines stay its own");
+    site.answer(Err("exit code 1".to_string()));
+    assert_eq!((site.wait(), site.owned()), (None, 2));
+    site.answer(Ok(vec![vm(1, "web-1"), vm(2, "web-2"), vm(3, "web-3")]));
+    assert_eq!((site.wait(), site.owned()), (None, 3));
 }
 
 #[test]
@@ -310,8 +292,9 @@ fn a_following_cluster_waits_for_a_reading_without_failure_or_doubt() {
     site.driver
         .apply(Command::NoteFollow { cluster: name("web"), version, report: Box::new(failed) })
         .unwrap();
-    site.forget();
-    assert_eq!((site.wait(), site.owned()), (None, 1), "a person has given up only the inventory");
+    assert_eq!(ownership::unconfirmed_clusters(&site.driver.state), [name("web")]);
+    site.driver.apply(Command::Resume).unwrap();
+    assert_eq!((site.wait(), site.owned()), (None, 1));
 }
 
 #[test]

@@ -36,11 +36,7 @@ async fn reclaim(mut request: Request) -> Answer {
     let handle = request.ctx.handle();
     let mut answer = handle.read(|state| describe(state, state.disowned_machines()));
     let owners = handle.read(State::disowned_owners);
-    let pool_warnings = handle.read(pool_warnings);
-    // `forget` also ends the wait for a provider that fails, and that for a pool.
-    let is_waiting = !answer.warnings.is_empty() || !pool_warnings.is_empty();
-    let has_effect = !owners.is_empty() || forget && is_waiting;
-    if !dry_run && has_effect {
+    if !dry_run && !owners.is_empty() {
         let own: BTreeSet<RunId> = handle.read(|state| state.machines().map(|(_, it)| it.made_by).collect());
         let decided = handle.read(|state| state.clock().wall);
         request.submit(0, Command::ReclaimMachines { forget }).await?;
@@ -55,8 +51,10 @@ async fn reclaim(mut request: Request) -> Answer {
             });
         }
     }
+    if !owners.is_empty() {
+        answer.warnings.extend(handle.read(pool_warnings));
+    }
     answer.owners = owners;
-    answer.warnings.extend(pool_warnings);
     reply::ok(&answer)
 }
 
@@ -92,11 +90,7 @@ fn describe<'a>(
             "{provider} has not told yet which machines were launched or deleted since the backup: {why}"
         ));
     }
-    for cluster in ownership::failing_inventories(state) {
-        answer.warnings.push(format!(
-            "cluster `{cluster}` has had no good reading of its inventory or tag since the backup"
-        ));
-    }
+    answer.unconfirmed_clusters = ownership::unconfirmed_clusters(state);
     answer
 }
 
@@ -106,7 +100,6 @@ fn pool_warnings(state: &State) -> Vec<String> {
         let free = if free.is_empty() { "none".to_string() } else { free.join(", ") };
         warnings.push(format!(
             "the pool `{pool}` can't tell which hosts were taken or returned since the backup: compare them with the balancer. \
-             After the reclaim, a cluster with balancers waits until `rscaler machines reclaim --forget` confirms its hosts. \
              Hosts that count as free: {free}"
         ));
     }

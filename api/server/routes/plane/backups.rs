@@ -53,6 +53,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .body::<SavedRecoveryKey>()
             .answers_nothing(204, "Backups are made for this key."),
         Endpoint::post("/api/v1/resume", Access::ADMIN, "Resumes a control plane that was restored as paused", resume)
+            .describe("If it is not paused, this lets the restored clusters go on that wait for a person to confirm their hosts.")
             .answers_nothing(204, "It is not paused."),
     ]
 }

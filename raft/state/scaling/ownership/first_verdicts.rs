@@ -33,9 +33,7 @@ pub(super) fn are_pending(state: &State, cluster: &Name, known_at: Timestamp) ->
     if waited < FIRST_READINGS_MAX && state.nodes_of(cluster).any(|host| is_untried(state, host, since)) {
         return true;
     }
-    let unhealthy_for = state.service_of(cluster).patience();
-    // The first evaluation may come before the first readings.
-    waited < unhealthy_for * 3 && !do_members_pass(state, cluster, since + unhealthy_for / 2)
+    waited < state.service_of(cluster).patience() * 3 && !do_members_pass(state, cluster, known_at)
 }
 
 fn is_untried(state: &State, host: &Name, created_by: Timestamp) -> bool {
@@ -43,7 +41,9 @@ fn is_untried(state: &State, host: &Name, created_by: Timestamp) -> bool {
         && state.absences(host) == [Absence::Untried]
 }
 
-fn do_members_pass(state: &State, cluster: &Name, not_before: Timestamp) -> bool {
+pub(super) fn do_members_pass(state: &State, cluster: &Name, known_at: Timestamp) -> bool {
+    // The first evaluation may come before the first readings.
+    let not_before = known_at.max(state.resumed_at()) + state.service_of(cluster).patience() / 2;
     let readings = state.fresh_readings(cluster).filter(|it| it.at >= not_before);
     let Some(Ok(named)) = readings.and_then(|it| it.results.get(&Purpose::Unhealthy)) else { return false };
     state.members_of(cluster).into_iter().all(|host| {

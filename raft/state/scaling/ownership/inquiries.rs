@@ -4,12 +4,17 @@
 //! restore or recover --> unanswered --(the machines are equal)--> answered
 //!                            ^----------------(reclaim)--------------'
 //! ```
+//!
+//! If no answer comes, [`super::evidence`] or a person lets a cluster go on without it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use super::{Owners, differences, first_verdicts};
+use crate::scaling::planning;
+use crate::scaling::service::balancers;
 use crate::tasks::shorten;
 use crate::{Notice, State};
 use rscaler_command::restore::{Comparison, ProviderAnswer};
@@ -19,8 +24,11 @@ use rscaler_model::{
     level, stored,
 };
 
+/// How long the hosts of a pool are read before a person is asked about them.
+const POOL_READING_TIME: Duration = Duration::from_secs(60);
+
 /// What a restored control plane has to ask, and what was answered.
-#[stored(fields = 5)]
+#[stored(fields = 6)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Inquiries {
     pub(crate) providers: BTreeMap<MachineSource, Inquiry>,
@@ -32,10 +40,12 @@ pub(crate) struct Inquiries {
     pub(crate) unjudged: BTreeMap<Name, Timestamp>,
     /// The owners whose machines a person gave up before the providers were asked about them.
     pub(crate) abandoned: Vec<String>,
+    /// Readings up to this time are from before the restore or the recovery.
+    pub(crate) lost_at: Timestamp,
 }
 
 /// The question to one provider.
-#[stored(fields = 4)]
+#[stored(fields = 5)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Inquiry {
     /// The clusters that get machines from it.
@@ -46,6 +56,8 @@ pub struct Inquiry {
     pub is_reclaimed: bool,
     /// Why the last comparison failed.
     pub failure: Option<String>,
+    /// The clusters that don't wait while it fails, or although it is a pool.
+    pub going_on: BTreeSet<Name>,
 }
 
 /// What a restored cluster waits for.
@@ -53,7 +65,7 @@ pub struct Inquiry {
 pub enum Wait<'a> {
     /// The list of this provider's machines. With the reason, if asking has failed.
     Provider(&'a MachineSource, Option<&'a str>),
-    /// A person: only the original control plane knew which hosts of this pool were in use.
+    /// Evidence or a person: only the original control plane knew which hosts of this pool were in use.
     Pool(&'a Name),
     /// A reading of its inventory or its tag.
     Inventory,
@@ -69,25 +81,88 @@ pub fn awaits_provider(state: &State, cluster: &Name) -> bool {
 /// The reason for [`awaits_provider`].
 pub fn wait_of<'a>(state: &'a State, cluster: &Name) -> Option<Wait<'a>> {
     let all = &state.scaling.owners.get(&())?.inquiries;
+    let read_for = state.clock().wall.since(all.lost_at.max(state.resumed_at()));
+    match wait_for_hosts(state, cluster) {
+        Some(Wait::Pool(_)) if state.is_plane_paused() || read_for < POOL_READING_TIME => {
+            Some(Wait::FirstReadings)
+        }
+        Some(wait) => Some(wait),
+        None => first_verdicts::are_pending(state, cluster, *all.unjudged.get(cluster)?)
+            .then_some(Wait::FirstReadings),
+    }
+}
+
+fn wait_for_hosts<'a>(state: &'a State, cluster: &Name) -> Option<Wait<'a>> {
+    let all = &state.scaling.owners.get(&())?.inquiries;
     for (source, inquiry) in &all.providers {
         if inquiry.is_answered || !inquiry.clusters.contains(cluster) || !exists(state, source) {
             continue;
         }
+        let goes_on = inquiry.going_on.contains(cluster);
         match pool_of(state, source) {
-            Some(_) if state.service_of(cluster).balancers.is_empty() => {}
+            Some(_) if goes_on || state.service_of(cluster).balancers.is_empty() => {}
             Some(pool) => return Some(Wait::Pool(pool)),
+            None if goes_on && inquiry.failure.is_some() => {}
             None => return Some(Wait::Provider(source, inquiry.failure.as_deref())),
         }
     }
-    if all.inventories.contains(cluster) && follows(state, cluster) {
-        return Some(Wait::Inventory);
+    if !all.inventories.contains(cluster) || !follows(state, cluster) {
+        return None;
     }
-    first_verdicts::are_pending(state, cluster, *all.unjudged.get(cluster)?).then_some(Wait::FirstReadings)
+    // A cluster without a planner has no list to send, and no machine to delete.
+    (planning::is_planned(state, cluster) || !does_inventory_fail(state, cluster)).then_some(Wait::Inventory)
+}
+
+/// The wait of a cluster, if its provider was asked and has failed, or can't be asked.
+pub(super) fn unanswerable_wait<'a>(state: &'a State, cluster: &Name) -> Option<Wait<'a>> {
+    let wait = wait_for_hosts(state, cluster)?;
+    let has_failed = match wait {
+        Wait::Provider(_, failure) => failure.is_some(),
+        Wait::Inventory => does_inventory_fail(state, cluster),
+        Wait::Pool(_) | Wait::FirstReadings => true,
+    };
+    (has_failed && !state.is_plane_paused()).then_some(wait)
 }
 
 /// Whether a restored cluster does not know its present hosts yet.
 pub(crate) fn awaits_hosts(state: &State, cluster: &Name) -> bool {
-    wait_of(state, cluster).is_some_and(|wait| wait != Wait::FirstReadings)
+    wait_for_hosts(state, cluster).is_some()
+}
+
+/// Whether a removal must not choose a host yet. A pool will never tell more, and the deletion itself still waits.
+pub(crate) fn defers_choice(state: &State, cluster: &Name) -> bool {
+    awaits_provider(state, cluster) && !matches!(wait_for_hosts(state, cluster), Some(Wait::Pool(_)))
+}
+
+/// The clusters that only a person can let go on, as long as their providers and readings stay as they are.
+pub fn unconfirmed_clusters(state: &State) -> Vec<Name> {
+    let clusters = state.objects_of(Kind::Cluster).map(|(name, _)| name);
+    let stuck = clusters.filter(|it| unanswerable_wait(state, it).is_some());
+    stuck.filter(|it| wait_of(state, it) != Some(Wait::FirstReadings)).cloned().collect()
+}
+
+/// Called when a person resumes a control plane that is not paused.
+pub(crate) fn confirm_hosts(state: &mut State) {
+    for cluster in unconfirmed_clusters(state) {
+        while go_on(state, &cluster) {}
+    }
+}
+
+/// Ends a cluster's [`unanswerable_wait`], and returns whether it had one. A failing provider is still asked.
+pub(crate) fn go_on(state: &mut State, cluster: &Name) -> bool {
+    let source = match unanswerable_wait(state, cluster) {
+        Some(Wait::Provider(source, _)) => Some(source.clone()),
+        Some(Wait::Pool(pool)) => Some(MachineSource::Profile(pool.clone())),
+        Some(Wait::Inventory) => None,
+        Some(Wait::FirstReadings) | None => return false,
+    };
+    change(state, |all| match source {
+        Some(source) => _ = all.providers.entry(source).or_default().going_on.insert(cluster.clone()),
+        None => _ = all.inventories.remove(cluster),
+    });
+    balancers::forget_lists(state, cluster);
+    state.notify(Notice::Scaling(cluster.clone()));
+    true
 }
 
 /// Called at each tick, so that a later fault does not begin a wait again that has ended.
@@ -100,11 +175,9 @@ pub(crate) fn note_judged(state: &mut State) {
     }
 }
 
-/// The clusters that wait for an inventory or a tag whose last reading has failed, or has left hosts in doubt.
-pub fn failing_inventories(state: &State) -> BTreeSet<Name> {
-    let mut clusters = state.owners().inquiries.inventories;
-    clusters.retain(|it| state.follow_report(it).is_some_and(|report| !ends_wait(state, it, report)));
-    clusters
+/// Whether the last reading of an awaited inventory or tag has failed, or has left hosts in doubt.
+fn does_inventory_fail(state: &State, cluster: &Name) -> bool {
+    state.follow_report(cluster).is_some_and(|report| !ends_wait(state, cluster, report))
 }
 
 /// The providers to ask. One that has answered is asked again until a person decides, because the original may still be at work.
@@ -127,7 +200,7 @@ pub fn asks_about_others(state: &State) -> bool {
     has_abandoned(state) || !state.disowned_owners().is_empty()
 }
 
-/// For each pool that waits for a person, the hosts that count as free. The original may have taken them since the backup.
+/// For each pool of the backup, the hosts that count as free. The original may have taken them since the backup.
 pub fn doubtful_pools(state: &State) -> BTreeMap<Name, Vec<String>> {
     let mut pools = BTreeMap::new();
     for (source, inquiry) in &state.owners().inquiries.providers {
@@ -161,11 +234,17 @@ pub fn await_providers(state: &mut State) {
         }
     }
     if state.disowned_owners().is_empty() {
-        // A recovery begins no wait for a pool, but keeps that of an earlier restore.
-        let earlier = state.owners().inquiries.providers;
-        all.providers.retain(|source, _| pool_of(state, source).is_none() || earlier.contains_key(source));
+        // A recovery begins no wait for a pool.
+        all.providers.retain(|source, _| pool_of(state, source).is_none());
     }
+    for (_, inquiry) in all.providers.iter_mut().filter(|(source, _)| pool_of(state, source).is_some()) {
+        inquiry.clusters.retain(|cluster| !state.service_of(cluster).balancers.is_empty());
+    }
+    // Nor does a recovery change the wait of an earlier restore.
+    let earlier = state.owners().inquiries.providers.into_iter();
+    all.providers.extend(earlier.filter(|(source, _)| pool_of(state, source).is_some()));
     if all != Inquiries::default() {
+        all.lost_at = state.globals.clock.wall;
         // An older peer would not wait, so it must not join.
         state.remember_level(level::PLANS);
         change(state, |inquiries| *inquiries = all);
@@ -217,43 +296,14 @@ pub(crate) fn note_provider(state: &mut State, index: u64, answer: &ProviderAnsw
 /// Called before the disowned machines are reclaimed. The original may have worked until now, so each provider is asked again.
 pub(super) fn ask_again(state: &mut State) {
     for (source, inquiry) in state.owners().inquiries.providers {
-        if pool_of(state, &source).is_some() {
-            keep_pool_in_doubt(state, source, inquiry);
-        } else {
-            let again = Inquiry { clusters: inquiry.clusters, is_reclaimed: true, ..Inquiry::default() };
-            change(state, |all| _ = all.providers.insert(source, again));
-        }
+        let again = Inquiry { is_answered: false, is_reclaimed: true, failure: None, ..inquiry };
+        change(state, |all| _ = all.providers.insert(source, again));
     }
 }
 
-/// A decision about the machines does not tell which hosts of a pool serve. So its clusters with balancers go on waiting.
-fn keep_pool_in_doubt(state: &mut State, source: MachineSource, mut inquiry: Inquiry) {
-    close(state, &source);
-    inquiry.clusters.retain(|cluster| !state.service_of(cluster).balancers.is_empty());
-    if !inquiry.clusters.is_empty() {
-        change(state, |all| _ = all.providers.insert(source, inquiry));
-    }
-}
-
-/// Called before the disowned machines are given up. This ends the wait for a provider or an inventory that fails. One that was
-/// not asked yet is still asked once. If no machines are left to decide on, it also confirms the hosts of the pools.
+/// Called before the disowned machines are given up. A provider that has not answered yet is asked until it has.
 pub(super) fn give_up(state: &mut State) {
-    for cluster in failing_inventories(state) {
-        change(state, |all| _ = all.inventories.remove(&cluster));
-        state.notify(Notice::Scaling(cluster));
-    }
-    let Owners { disowned, inquiries: before, .. } = state.owners();
-    for (source, inquiry) in before.providers {
-        let is_pool = pool_of(state, &source).is_some();
-        if is_pool && disowned.is_empty() {
-            close(state, &source);
-            inquiry.clusters.iter().for_each(|cluster| end_wait(state, cluster));
-        } else if is_pool {
-            keep_pool_in_doubt(state, source, inquiry);
-        } else if !inquiry.is_answered && inquiry.failure.is_some() {
-            close(state, &source);
-        }
-    }
+    let disowned = state.disowned_owners();
     if inquiries(state).values().all(|it| it.is_answered) {
         drop_abandoned(state);
     } else {
@@ -278,15 +328,6 @@ pub(super) fn drop_abandoned(state: &mut State) {
     }
 }
 
-/// Stops waiting for a provider without an answer.
-fn close(state: &mut State, source: &MachineSource) {
-    let mut closed = None;
-    change(state, |all| closed = all.providers.remove(source));
-    for cluster in closed.unwrap_or_default().clusters {
-        state.notify(Notice::Scaling(cluster));
-    }
-}
-
 fn end_wait(state: &mut State, cluster: &Name) {
     let now = state.globals.clock.wall;
     let mut is_first = false;
@@ -306,7 +347,7 @@ fn end_wait(state: &mut State, cluster: &Name) {
             row.low = None;
         }
     });
-    crate::scaling::service::balancers::forget_lists(state, cluster);
+    balancers::forget_lists(state, cluster);
     state.notify(Notice::Scaling(cluster.clone()));
 }
 

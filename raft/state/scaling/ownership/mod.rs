@@ -6,6 +6,7 @@
 
 pub(crate) mod addresses;
 mod differences;
+mod evidence;
 mod first_verdicts;
 pub(crate) mod inquiries;
 #[cfg(test)]
@@ -17,12 +18,13 @@ use serde::{Deserialize, Serialize};
 
 pub use self::addresses::has_listed_address;
 pub use self::differences::{UNKNOWN_RUN, dismissed_instances, is_name_used, known_machines};
+pub(crate) use self::evidence::can_go_on;
 use self::inquiries::Inquiries;
 pub use self::inquiries::{
     Inquiry, Wait, asks_about_others, await_providers, awaits_provider, doubtful_pools, ends_wait,
-    failing_inventories, inquired_owners, inquiries, wait_of,
+    inquired_owners, inquiries, unconfirmed_clusters, wait_of,
 };
-pub(crate) use self::inquiries::{awaits_hosts, note_judged};
+pub(crate) use self::inquiries::{awaits_hosts, confirm_hosts, defers_choice, go_on, note_judged};
 use super::tables::MachineRow;
 use crate::history::NewFact;
 use crate::{Notice, State};
@@ -147,13 +149,12 @@ impl State {
     /// Takes the disowned machines back or, with `forget`, leaves them to others for good.
     pub(crate) fn reclaim_machines(&mut self, origin: &Origin, forget: bool) -> Outcome {
         let Owners { disowned, .. } = self.owners();
-        if forget {
-            inquiries::give_up(self);
-        }
         if disowned.is_empty() {
             return Ok(Reply::Done);
         }
-        if !forget {
+        if forget {
+            inquiries::give_up(self);
+        } else {
             inquiries::ask_again(self);
         }
         let mut owners = Owners { inquiries: self.owners().inquiries, ..Owners::default() };

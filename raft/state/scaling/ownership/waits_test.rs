@@ -6,8 +6,12 @@ use rscaler_command::{Command, StartStep, What};
 use rscaler_model::*;
 
 use super::{Wait, await_providers, wait_of};
-use crate::scaling::application_test::{balanced, cluster_of, only, read, read_with, work};
+use crate::scaling::application_test::{
+    balanced, cluster_of, only, put_command, put_policy, read, read_with, use_pool, work,
+};
 use crate::scaling::scaling_test::set_desired;
+use crate::scaling::service::balancers::balancers_test::sample;
+use crate::scaling::service::service_test::log_in;
 use crate::testing::*;
 
 fn answer(driver: &mut Driver, comparison: Comparison) {
@@ -109,4 +113,115 @@ fn no_removal_chooses_or_deletes_a_machine_before_the_provider_has_answered() {
     answer(&mut driver, Comparison::Equal);
     driver.start(scope, vec![shrink]);
     assert_eq!(only(&work(&mut driver, "nothing"), "delete").len(), 2);
+}
+
+/// Restores and reclaims `web-1` to `web-3`, whose balancer is on `lb1`. They are from a pool, or else their provider fails.
+fn unanswered(is_pool: bool, change: impl FnOnce(&mut ScalingPolicy)) -> Driver {
+    let mut driver = cluster_of(0, |_| ());
+    if is_pool {
+        use_pool(&mut driver, (1..=5).map(|number| format!("10.1.0.{number}")).collect());
+    }
+    driver.put("lb1", node("edge"));
+    put_command(&mut driver, "balance", Some("backend"));
+    let mut entry = step("balance", Target::Named(name("lb1")), |_| ());
+    entry.options.with.insert("backend".to_string(), Argument::Text("shop".to_string()));
+    set_desired(&mut driver, 3);
+    work(&mut driver, "nothing");
+    put_policy(&mut driver, |policy| {
+        policy.balancers = vec![entry];
+        policy.warm_up = secs(0);
+        change(policy);
+    });
+    log_in_to(&mut driver, 3);
+    work(&mut driver, "nothing");
+    driver.change_outside_log(|state| {
+        state.remember_original("old");
+        await_providers(state);
+        state.disown_machines();
+    });
+    driver.apply(Command::ReclaimMachines { forget: false }).unwrap();
+    if !is_pool {
+        answer(&mut driver, Comparison::Failed("a zone fails".to_string()));
+    }
+    assert!(waits(&mut driver), "the readings are those of the backup");
+    driver
+}
+
+fn log_in_to(driver: &mut Driver, answering: u32) {
+    for number in 1..=3 {
+        log_in(driver, &format!("web-{number}"), "cores", number <= answering);
+    }
+}
+
+fn waits(driver: &mut Driver) -> bool {
+    let done = work(driver, "nothing");
+    let waits = wait_of(&driver.state, &name("web")).is_some();
+    assert!(!waits || done.is_empty(), "{done:?}");
+    waits
+}
+
+#[test]
+fn a_pool_goes_on_by_itself_if_half_of_its_hosts_are_healthy() {
+    let all = [("web-1", 0.0), ("web-2", 0.0), ("web-3", 0.0)];
+    for unhealthy in 0..=3 {
+        let mut driver = unanswered(true, |policy| {
+            policy.unhealthy = Some("up == 0".to_string());
+            policy.unhealthy_for = Some(secs(2));
+        });
+        log_in_to(&mut driver, 3);
+        for _ in 0..5 {
+            read(&mut driver, Purpose::Unhealthy, &all[..unhealthy]);
+        }
+        assert_eq!(waits(&mut driver), unhealthy > 1, "{unhealthy}");
+    }
+}
+
+#[test]
+fn a_pool_without_a_health_check_sends_its_list_only_for_a_change() {
+    let mut driver = unanswered(true, |_| ());
+    log_in_to(&mut driver, 3);
+    assert!(waits(&mut driver));
+    set_desired(&mut driver, 2);
+    assert!(!waits(&mut driver));
+    assert_eq!(driver.state.machines().count(), 2);
+}
+
+#[test]
+fn one_command_ends_the_wait_for_a_pool_whose_hosts_fail() {
+    let mut driver = unanswered(true, |_| ());
+    log_in_to(&mut driver, 1);
+    set_desired(&mut driver, 2);
+    driver.apply(Command::Resume).unwrap();
+    assert!(waits(&mut driver), "a script that resumes at once has not looked at the balancer");
+    driver.change_outside_log(await_providers);
+    driver.pass(60_000);
+    assert_eq!(wait_of(&driver.state, &name("web")), Some(Wait::Pool(&name("spare"))));
+    driver.apply(Command::Resume).unwrap();
+    assert!(!waits(&mut driver));
+}
+
+#[test]
+fn a_reading_of_the_balancer_shows_whether_a_list_would_harm() {
+    for is_pool in [true, false] {
+        let mut driver = unanswered(is_pool, |_| ());
+        log_in_to(&mut driver, 3);
+        assert!(waits(&mut driver));
+        for servers in [4, 2, 3] {
+            for number in 1..=servers {
+                let server = format!("web-{number}");
+                sample(&mut driver, "haproxy_server_status", &[("proxy", "shop"), ("server", &server)], 0.0);
+            }
+            sample(&mut driver, "haproxy_backend_status", &[("proxy", "shop")], 0.0);
+            assert_eq!(waits(&mut driver), servers != 3, "{is_pool} {servers}");
+        }
+    }
+}
+
+#[test]
+fn a_cluster_that_sends_no_list_goes_on_while_a_zone_fails() {
+    let mut driver = unanswered(false, |policy| policy.balancers.clear());
+    log_in_to(&mut driver, 1);
+    assert!(waits(&mut driver));
+    log_in_to(&mut driver, 2);
+    assert!(!waits(&mut driver));
 }

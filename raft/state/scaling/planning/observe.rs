@@ -48,6 +48,7 @@ pub fn observe(state: &State, cluster: &Name) -> Cluster {
         policy: policy(state, cluster, &hosts),
         balancers: balancers::observe(state, cluster),
         awaits_provider: ownership::awaits_provider(state, cluster),
+        are_hosts_confirmed: ownership::can_go_on(state, cluster),
         hosts,
     }
 }

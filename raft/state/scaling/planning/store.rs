@@ -39,6 +39,7 @@ pub(crate) fn store(state: &mut State, cluster: &Name, changes: &[ClusterChange]
                 state
                     .change_machine(host, |machine| machine.unreachable = machine.unreachable.and(Some(now)));
             }
+            ClusterChange::ConfirmHosts => _ = crate::ownership::go_on(state, cluster),
             ClusterChange::EndRenewal => state.change_scaling(cluster, |row| row.renewal = None),
         }
     }

@@ -76,7 +76,7 @@ fn has_requests(driver: &Driver, host: &str) -> bool {
     driver.state.may_get_requests(&name(host))
 }
 
-fn sample(driver: &mut Driver, metric: &str, labels: &[(&str, &str)], value: f64) {
+pub(crate) fn sample(driver: &mut Driver, metric: &str, labels: &[(&str, &str)], value: f64) {
     let mut target = String::new();
     write_target(&mut [("job", "load1")], &mut target);
     let mut set = String::new();

@@ -8,7 +8,7 @@
 //! If an action waits for old requests itself, its success ends both states.
 
 #[cfg(test)]
-mod balancers_test;
+pub(crate) mod balancers_test;
 pub(crate) mod frozen;
 mod observe;
 mod runs;
@@ -56,6 +56,13 @@ fn listings<'a>(state: &'a State, cluster: &Name) -> impl Iterator<Item = Listin
 /// Whether any balancer has accepted a list that is not empty.
 pub(crate) fn has_members(state: &State, cluster: &Name) -> bool {
     listings(state, cluster).filter_map(|it| it.confirmed).any(|members| !members.is_empty())
+}
+
+/// Whether the members differ from the last list that a balancer has accepted.
+pub(crate) fn have_members_changed(state: &State, cluster: &Name) -> bool {
+    let members = state.members_of(cluster);
+    listings(state, cluster)
+        .any(|it| it.confirmed.is_none_or(|list| !list.iter().eq(members.iter().copied())))
 }
 
 impl State {
