@@ -43,7 +43,7 @@ pub fn restore_wait(state: &State, cluster: &Name) -> Option<Cause> {
         Wait::Provider(source, Some(why)) => {
             Cause::ProviderUnanswered { provider: source.clone(), why: why.to_string() }
         }
-        Wait::Pool(pool) => Cause::PoolUnconfirmed { pool: pool.clone() },
+        Wait::Confirmation => Cause::HostsUnconfirmed,
         Wait::Inventory => Cause::AwaitsProvider { provider: None },
         Wait::FirstReadings => Cause::AwaitsFirstReadings,
     })

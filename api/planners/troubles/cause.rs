@@ -109,7 +109,7 @@ causes! {
     /// `provider` is `None` for an inventory or a tag, whose failures are troubles of their own.
     AwaitsProvider { provider: Option<MachineSource> } => Scaling, Warning, "restored";
     ProviderUnanswered { provider: MachineSource, why: String } => Scaling, Warning, "restored", NeedsCare;
-    PoolUnconfirmed { pool: Name } => Scaling, Warning, "restored", NeedsCare;
+    HostsUnconfirmed => Scaling, Warning, "restored", NeedsCare;
     /// `limit` is "minimum" or "maximum", and `size` is its original value.
     LimitNotRestored { group: String, limit: &'static str, size: u32, why: String } => Scaling, Warning, "size-limit", NeedsCare;
     AwaitsFirstReadings => Scaling, Warning, "restored";

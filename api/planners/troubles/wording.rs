@@ -252,8 +252,8 @@ pub fn detail(trouble: &Trouble, audience: Audience) -> String {
         Cause::ProviderUnanswered { provider: source, why } => {
             format!("{RESTORED} {} has listed its machines, or you confirm its hosts with `rscaler resume`. The listing fails: {why}", provider(source))
         }
-        Cause::PoolUnconfirmed { pool } => format!(
-            "{RESTORED} you confirm its hosts with `rscaler resume`: the pool `{pool}` can't tell which of its hosts serve now, and the readings don't show it."
+        Cause::HostsUnconfirmed => format!(
+            "{RESTORED} you confirm its hosts with `rscaler resume`: new readings don't show that these are still the ones that serve."
         ),
         Cause::LimitNotRestored { group, limit, size, why } => format!(
             "The {limit} size of Auto Scaling group `{group}` can't be set back to {size} ({why}); rscaler keeps trying."
@@ -421,7 +421,7 @@ pub fn advice(trouble: &Trouble) -> String {
         Cause::LimitNotRestored { .. } => {
             format!("`rscaler ec2 check {name}` names missing rights; or set the size at AWS yourself")
         }
-        Cause::PoolUnconfirmed { .. } => {
+        Cause::HostsUnconfirmed => {
             "look at the balancer: add the hosts that only it has, and cordon those that it lacks. \
              Then run `rscaler resume`"
                 .into()

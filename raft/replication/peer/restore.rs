@@ -95,9 +95,7 @@ async fn restore_into(
         if setup.config.feature_level >= level::BELONGINGS {
             state.remember_original(&original.to_string());
         }
-        if setup.config.feature_level >= level::PLANS {
-            rscaler_state::ownership::await_providers(&mut state);
-        }
+        rscaler_state::ownership::await_providers_at(&mut state, setup.config.feature_level);
         state
     };
     let key = certificate::generate_key()?;

@@ -330,7 +330,6 @@ impl State {
             self.forget_due_runs(&trigger, usize::MAX);
         }
         self.disown_machines();
-        crate::scaling::service::balancers::forget_all_lists(self);
         self.forget_backups();
         self.globals.is_paused = false;
         // Runs that were not finished when the backup was made may have ended since. They must not be carried out again.
@@ -363,10 +362,7 @@ impl State {
         self.set_wall(wall.max(self.globals.clock.wall));
         self.want_key_above(newest_key);
         self.record_change_of_keys(origin);
-        // The entries that the survivor lacks may have launched and deleted machines.
-        if self.level_in_log() >= rscaler_model::level::PLANS {
-            crate::ownership::await_providers(self);
-        }
+        versioned::doubt_machines(self);
         Ok(Reply::Done)
     }
 

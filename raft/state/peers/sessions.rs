@@ -127,7 +127,7 @@ impl State {
         }
         for peer in over {
             if !self.peers.by_id.contains(&peer) {
-                versioned::end_session(self, peer, "it was removed");
+                self.end_session_of_removed(peer);
                 continue;
             }
             versioned::stall_session(self, peer);
@@ -165,6 +165,10 @@ impl State {
         self.lose_tasks(session.epoch, &format!("{} was lost: {why}", self.peer_called(peer)), loss);
     }
 
+    fn end_session_of_removed(&mut self, peer: PeerId) {
+        versioned::end_session(self, peer, "it was removed");
+    }
+
     /// Ends a session that was in a backup. What its tasks did is long past, so they are not resumed.
     pub(crate) fn drop_peer_session(&mut self, peer: PeerId) {
         self.remove_session(peer, "it was removed", Loss::Final);
@@ -176,7 +180,7 @@ impl State {
     /// expired, because it may not know yet that it was removed.
     pub(crate) fn retire_session(&mut self, peer: PeerId) {
         if self.peers.stalled.contains(&peer) {
-            versioned::end_session(self, peer, "it was removed");
+            self.end_session_of_removed(peer);
         }
         if let Some(session) = self.peers.sessions.get_mut(&peer) {
             session.draining = true;

@@ -1,4 +1,4 @@
-//! The rules for sessions that depend on the feature level. [`super::frozen`] has their earlier versions.
+//! The rules for peers that depend on the feature level. [`super::frozen`] has their earlier versions.
 
 use super::{sessions, stalls};
 use crate::State;
@@ -12,4 +12,5 @@ crate::versioned_rules! {
     fn lose_session(state: &mut State, peer: PeerId, why: &str) = stalls::lose_session;
     fn close_dead_session(state: &mut State, peer: PeerId) -> Result<(), Rejection>
         = stalls::close_dead_session;
+    fn doubt_machines(state: &mut State) = crate::ownership::ask_after_recovery;
 }

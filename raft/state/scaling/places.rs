@@ -204,7 +204,7 @@ impl State {
                     "name the node to remove, or its cluster",
                 ));
             };
-            if super::ownership::defers_choice(self, cluster) {
+            if super::ownership::awaits_provider(self, cluster) {
                 return Err(Rejection::conflict(format!(
                     "cluster `{cluster}` was restored, and removes no host yet: `rscaler scale explain {cluster}` says why"
                 )));

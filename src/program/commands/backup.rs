@@ -318,6 +318,7 @@ pub(crate) async fn restore(args: RestoreArgs) -> Done {
         "a cluster with a provider sends no list and deletes nothing until that provider has been asked"
     );
     eprintln!("cordons that were set after the backup are lost: set them again, or those hosts get requests");
+    eprintln!("hosts that you added after the backup are lost: add them again, or the balancers drop them");
     eprintln!("it writes a new admin token to {} when you start it with", token.display());
     println!("{}", start_command(&args));
     eprintln!(
@@ -356,7 +357,7 @@ pub(crate) async fn resume(at: &Where) -> Done {
     Ok(())
 }
 
-async fn resume_clusters(client: &rscaler_client::Client) -> Done {
+async fn resume_clusters(client: &Client) -> Done {
     let mut trial = rscaler_types::Reclaim::default();
     trial.dry_run = true;
     let waiting = match client.reclaim_machines(&trial).await {

@@ -1,4 +1,4 @@
-//! The rules for sessions at earlier feature levels. Old logs replay through them, so their results must never change.
+//! The rules for peers at earlier feature levels. Old logs replay through them, so their results must never change.
 
 use super::versioned::{Rules, TODAY};
 use crate::State;
@@ -7,8 +7,15 @@ use crate::tasks::Loss;
 use rscaler_model::{Actor, FactType, PeerId, level};
 
 pub(super) fn rules(level: u16) -> &'static Rules {
-    if level < level::STALLS { &BEFORE_STALLS } else { &TODAY }
+    match level {
+        ..level::STALLS => &BEFORE_STALLS,
+        level::STALLS..level::PLANS => &BEFORE_PLANS,
+        _ => &TODAY,
+    }
 }
+
+/// A surviving peer trusts its list of machines.
+const BEFORE_PLANS: Rules = Rules { doubt_machines: |_| {}, ..TODAY };
 
 /// A session ends when its lease runs out, and no other peer resumes its commands.
 const BEFORE_STALLS: Rules = Rules {
@@ -21,6 +28,7 @@ const BEFORE_STALLS: Rules = Rules {
         state.use_wanted_key();
         Ok(())
     },
+    ..BEFORE_PLANS
 };
 
 fn end_session(state: &mut State, peer: PeerId, why: &str) {

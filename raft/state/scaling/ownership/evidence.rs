@@ -1,5 +1,5 @@
-//! A pool has no list of the hosts in use, and a provider or an inventory may fail. New readings can then show that a restored
-//! cluster may go on with the hosts of the backup.
+//! No provider lists the hosts of a pool or those that people add, and a provider or an inventory may fail. New readings can
+//! then show that a restored cluster may go on with the hosts of the backup.
 
 use rscaler_decide::observed_balancers::Balancers;
 use rscaler_model::{Name, Timestamp};
@@ -12,7 +12,7 @@ use crate::scaling::service::{balancers, verdict};
 /// Whether a cluster waits in vain for its provider, and can do without the answer.
 pub(crate) fn can_go_on(state: &State, cluster: &Name) -> bool {
     let Some(wait) = unanswerable_wait(state, cluster) else { return false };
-    let is_pool = matches!(wait, Wait::Pool(_));
+    let has_provider = wait != Wait::Confirmation;
     let lost_at = state.owners().inquiries.lost_at;
     let has_check = state.acts_on_health(cluster);
     if has_check && !first_verdicts::do_members_pass(state, cluster, lost_at) {
@@ -20,7 +20,7 @@ pub(crate) fn can_go_on(state: &State, cluster: &Name) -> bool {
     }
     let members = state.members_of(cluster);
     let is_read = has_check || members.iter().all(|host| state.checks_of(host).next().is_some());
-    let working = members.iter().filter(|host| works(state, host, lost_at, has_check)).count();
+    let working = members.iter().filter(|host| works(state, host, lost_at)).count();
     let expected = state.nodes_of(cluster).filter(|host| !verdict::is_out_by_order(state, host)).count();
     // Other hosts have probably replaced the missing ones.
     if working * 2 < expected {
@@ -31,25 +31,19 @@ pub(crate) fn can_go_on(state: &State, cluster: &Name) -> bool {
     if observed.entries.is_empty() {
         return is_read;
     }
-    if working < members.len() {
-        return false;
-    }
-    match do_balancers_agree(state, cluster, &observed, lost_at) {
-        Some(agree) => agree && (is_read || is_pool),
-        // A host that has returned to its pool still answers logins. So without a health check, a list is risked only for a reason.
-        None => is_pool && working > 0 && (has_check || is_change_due(state, cluster)),
+    let agree = do_balancers_agree(state, cluster, &observed, lost_at);
+    if has_provider {
+        // It may have given a listed name to another machine.
+        agree == Some(true) && is_read && working == members.len()
+    } else {
+        agree != Some(false) && (!has_check || working == members.len())
     }
 }
 
-/// A health check knows which readings matter. Without one, each must succeed.
-fn works(state: &State, host: &Name, lost_at: Timestamp, has_check: bool) -> bool {
+/// True also for a host that no counter reads.
+fn works(state: &State, host: &Name, lost_at: Timestamp) -> bool {
     let mut checks = state.checks_of(host).map(|(_, check)| check).peekable();
-    if checks.peek().is_none() {
-        return true;
-    }
-    let fresh = Vec::from_iter(checks.filter(|check| check.last > lost_at));
-    let good = fresh.iter().filter(|check| !check.has_failed(state.clock().wall)).count();
-    good > 0 && (has_check || good == fresh.len())
+    checks.peek().is_none() || checks.any(|check| check.last > lost_at && check.failures_in_row == 0)
 }
 
 /// Whether a list would drop no unknown server, and add no unchecked host. `None` if no balancer reports its servers by host names.
@@ -60,11 +54,12 @@ fn do_balancers_agree(
     lost_at: Timestamp,
 ) -> Option<bool> {
     let prefix = format!("{cluster}-");
+    let has_matched = observed.records.iter().any(|record| record.baseline.has_matched);
     let mut agree = None;
     for reading in observed.entries.iter().flat_map(|entry| entry.readings.values()) {
         let servers = &reading.servers;
         let known = state.nodes_of(cluster).filter(|host| servers.contains(host.as_str())).count();
-        if known == 0 && servers.iter().any(|server| !server.starts_with(&prefix)) {
+        if !has_matched && known == 0 && servers.iter().any(|server| !server.starts_with(&prefix)) {
             continue;
         }
         let adds_hosts = observed.members.keys().any(|host| !servers.contains(host.as_str()));
@@ -74,11 +69,4 @@ fn do_balancers_agree(
         agree = Some(true);
     }
     agree
-}
-
-fn is_change_due(state: &State, cluster: &Name) -> bool {
-    let size = state.size_of(cluster);
-    size.replaced > 0
-        || state.scaling(cluster).is_some_and(|row| row.desired != size.staying() || row.renewal.is_some())
-        || balancers::have_members_changed(state, cluster)
 }

@@ -20,15 +20,14 @@ use crate::{Notice, State};
 use rscaler_command::restore::{Comparison, ProviderAnswer};
 use rscaler_command::{Outcome, Rejection, Reply};
 use rscaler_model::{
-    ActionKind, Cluster, FollowReport, Kind, MachineProfile, MachineSource, Name, Scaling, Supply, Timestamp,
-    level, stored,
+    ActionKind, Cluster, FollowReport, Kind, MachineSource, Name, Scaling, Supply, Timestamp, level, stored,
 };
 
-/// How long the hosts of a pool are read before a person is asked about them.
-const POOL_READING_TIME: Duration = Duration::from_secs(60);
+/// How long unconfirmed hosts are read before a person is asked about them.
+const READING_TIME: Duration = Duration::from_secs(60);
 
 /// What a restored control plane has to ask, and what was answered.
-#[stored(fields = 6)]
+#[stored(fields = 7)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Inquiries {
     pub(crate) providers: BTreeMap<MachineSource, Inquiry>,
@@ -42,6 +41,8 @@ pub(crate) struct Inquiries {
     pub(crate) abandoned: Vec<String>,
     /// Readings up to this time are from before the restore or the recovery.
     pub(crate) lost_at: Timestamp,
+    /// The clusters with [`Wait::Confirmation`].
+    pub(crate) unconfirmed: BTreeSet<Name>,
 }
 
 /// The question to one provider.
@@ -56,7 +57,7 @@ pub struct Inquiry {
     pub is_reclaimed: bool,
     /// Why the last comparison failed.
     pub failure: Option<String>,
-    /// The clusters that don't wait while it fails, or although it is a pool.
+    /// The clusters that don't wait while it fails.
     pub going_on: BTreeSet<Name>,
 }
 
@@ -65,8 +66,8 @@ pub struct Inquiry {
 pub enum Wait<'a> {
     /// The list of this provider's machines. With the reason, if asking has failed.
     Provider(&'a MachineSource, Option<&'a str>),
-    /// Evidence or a person: only the original control plane knew which hosts of this pool were in use.
-    Pool(&'a Name),
+    /// Evidence or a person. Only the original knew which hosts it had taken from a pool, or which ones people had added.
+    Confirmation,
     /// A reading of its inventory or its tag.
     Inventory,
     /// New health readings. An earlier list would lack the hosts that were found, and have those that have failed since the backup.
@@ -83,7 +84,7 @@ pub fn wait_of<'a>(state: &'a State, cluster: &Name) -> Option<Wait<'a>> {
     let all = &state.scaling.owners.get(&())?.inquiries;
     let read_for = state.clock().wall.since(all.lost_at.max(state.resumed_at()));
     match wait_for_hosts(state, cluster) {
-        Some(Wait::Pool(_)) if state.is_plane_paused() || read_for < POOL_READING_TIME => {
+        Some(Wait::Confirmation) if state.is_plane_paused() || read_for < READING_TIME => {
             Some(Wait::FirstReadings)
         }
         Some(wait) => Some(wait),
@@ -95,22 +96,19 @@ pub fn wait_of<'a>(state: &'a State, cluster: &Name) -> Option<Wait<'a>> {
 fn wait_for_hosts<'a>(state: &'a State, cluster: &Name) -> Option<Wait<'a>> {
     let all = &state.scaling.owners.get(&())?.inquiries;
     for (source, inquiry) in &all.providers {
-        if inquiry.is_answered || !inquiry.clusters.contains(cluster) || !exists(state, source) {
-            continue;
+        let goes_on = inquiry.is_answered || inquiry.failure.is_some() && inquiry.going_on.contains(cluster);
+        if !goes_on && inquiry.clusters.contains(cluster) && can_list(state, source) {
+            return Some(Wait::Provider(source, inquiry.failure.as_deref()));
         }
-        let goes_on = inquiry.going_on.contains(cluster);
-        match pool_of(state, source) {
-            Some(_) if goes_on || state.service_of(cluster).balancers.is_empty() => {}
-            Some(pool) => return Some(Wait::Pool(pool)),
-            None if goes_on && inquiry.failure.is_some() => {}
-            None => return Some(Wait::Provider(source, inquiry.failure.as_deref())),
-        }
-    }
-    if !all.inventories.contains(cluster) || !follows(state, cluster) {
-        return None;
     }
     // A cluster without a planner has no list to send, and no machine to delete.
-    (planning::is_planned(state, cluster) || !does_inventory_fail(state, cluster)).then_some(Wait::Inventory)
+    if all.inventories.contains(cluster)
+        && follows(state, cluster)
+        && (planning::is_planned(state, cluster) || !does_inventory_fail(state, cluster))
+    {
+        return Some(Wait::Inventory);
+    }
+    (all.unconfirmed.contains(cluster) && sends_lists(state, cluster)).then_some(Wait::Confirmation)
 }
 
 /// The wait of a cluster, if its provider was asked and has failed, or can't be asked.
@@ -119,7 +117,7 @@ pub(super) fn unanswerable_wait<'a>(state: &'a State, cluster: &Name) -> Option<
     let has_failed = match wait {
         Wait::Provider(_, failure) => failure.is_some(),
         Wait::Inventory => does_inventory_fail(state, cluster),
-        Wait::Pool(_) | Wait::FirstReadings => true,
+        Wait::Confirmation | Wait::FirstReadings => true,
     };
     (has_failed && !state.is_plane_paused()).then_some(wait)
 }
@@ -127,11 +125,6 @@ pub(super) fn unanswerable_wait<'a>(state: &'a State, cluster: &Name) -> Option<
 /// Whether a restored cluster does not know its present hosts yet.
 pub(crate) fn awaits_hosts(state: &State, cluster: &Name) -> bool {
     wait_for_hosts(state, cluster).is_some()
-}
-
-/// Whether a removal must not choose a host yet. A pool will never tell more, and the deletion itself still waits.
-pub(crate) fn defers_choice(state: &State, cluster: &Name) -> bool {
-    awaits_provider(state, cluster) && !matches!(wait_for_hosts(state, cluster), Some(Wait::Pool(_)))
 }
 
 /// The clusters that only a person can let go on, as long as their providers and readings stay as they are.
@@ -145,22 +138,23 @@ pub fn unconfirmed_clusters(state: &State) -> Vec<Name> {
 pub(crate) fn confirm_hosts(state: &mut State) {
     for cluster in unconfirmed_clusters(state) {
         while go_on(state, &cluster) {}
+        balancers::forget_lists(state, &cluster);
     }
 }
 
 /// Ends a cluster's [`unanswerable_wait`], and returns whether it had one. A failing provider is still asked.
 pub(crate) fn go_on(state: &mut State, cluster: &Name) -> bool {
-    let source = match unanswerable_wait(state, cluster) {
-        Some(Wait::Provider(source, _)) => Some(source.clone()),
-        Some(Wait::Pool(pool)) => Some(MachineSource::Profile(pool.clone())),
-        Some(Wait::Inventory) => None,
+    match unanswerable_wait(state, cluster) {
+        Some(Wait::Provider(source, _)) => {
+            let source = source.clone();
+            change(state, |all| {
+                _ = all.providers.entry(source).or_default().going_on.insert(cluster.clone())
+            });
+        }
+        Some(Wait::Confirmation) => change(state, |all| _ = all.unconfirmed.remove(cluster)),
+        Some(Wait::Inventory) => change(state, |all| _ = all.inventories.remove(cluster)),
         Some(Wait::FirstReadings) | None => return false,
-    };
-    change(state, |all| match source {
-        Some(source) => _ = all.providers.entry(source).or_default().going_on.insert(cluster.clone()),
-        None => _ = all.inventories.remove(cluster),
-    });
-    balancers::forget_lists(state, cluster);
+    }
     state.notify(Notice::Scaling(cluster.clone()));
     true
 }
@@ -185,7 +179,7 @@ pub fn inquiries(state: &State) -> BTreeMap<&MachineSource, &Inquiry> {
     let Some(owners) = state.scaling.owners.get(&()) else { return BTreeMap::new() };
     let open =
         owners.inquiries.providers.iter().filter(|(_, it)| !it.is_answered || !owners.disowned.is_empty());
-    open.filter(|(source, _)| exists(state, source) && pool_of(state, source).is_none()).collect()
+    open.filter(|(source, _)| can_list(state, source)).collect()
 }
 
 /// The ids with which the machines in question are marked. `own` is the id of this control plane.
@@ -203,21 +197,48 @@ pub fn asks_about_others(state: &State) -> bool {
 /// For each pool of the backup, the hosts that count as free. The original may have taken them since the backup.
 pub fn doubtful_pools(state: &State) -> BTreeMap<Name, Vec<String>> {
     let mut pools = BTreeMap::new();
-    for (source, inquiry) in &state.owners().inquiries.providers {
-        if !inquiry.is_answered
-            && let Some(pool) = pool_of(state, source)
-            && let Some(Supply::Pool { hosts, .. }) = state.machine_profile(pool).map(|it| &it.supply)
-        {
+    for (pool, _) in state.objects_of(Kind::MachineProfile) {
+        if let Some(Supply::Pool { hosts, .. }) = state.machine_profile(pool).map(|it| &it.supply) {
             pools.insert(pool.clone(), state.free_hosts(hosts, None).into_iter().cloned().collect());
         }
     }
     pools
 }
 
-/// Makes the clusters of a state that has lost entries wait for their providers. In a restore, this comes after
-/// [`State::remember_original`].
+/// Like [`await_providers`], unless the restoring peer has a feature level without these waits.
+pub fn await_providers_at(state: &mut State, peer_level: u16) {
+    if peer_level >= level::PLANS {
+        await_providers(state);
+    }
+}
+
+/// Makes the clusters of a backup wait until their hosts are known. This comes after [`State::remember_original`].
 pub fn await_providers(state: &mut State) {
-    let mut all = Inquiries { abandoned: state.owners().inquiries.abandoned, ..Inquiries::default() };
+    let mut all = questions(state);
+    for cluster in Vec::from_iter(state.objects_of(Kind::Cluster).map(|(name, _)| name.clone())) {
+        let sources = Vec::from_iter(all.providers.iter().filter(|(_, it)| it.clusters.contains(&cluster)));
+        let has_source = !sources.is_empty() || follows(state, &cluster);
+        let can_ask = has_source && sources.iter().all(|(source, _)| can_list(state, source));
+        if !can_ask && sends_lists(state, &cluster) {
+            all.unconfirmed.insert(cluster.clone());
+        }
+        // A retired host may still answer logins. So without a health check, the balancer's list is the better one until a change.
+        if can_ask || state.acts_on_health(&cluster) && !state.members_of(&cluster).is_empty() {
+            balancers::forget_lists(state, &cluster);
+        }
+    }
+    begin(state, all);
+}
+
+/// The entries that a surviving peer lacks may have launched and deleted machines.
+pub(crate) fn ask_after_recovery(state: &mut State) {
+    let all = questions(state);
+    begin(state, all);
+}
+
+fn questions(state: &State) -> Inquiries {
+    let Inquiries { abandoned, unconfirmed, .. } = state.owners().inquiries;
+    let mut all = Inquiries { abandoned, unconfirmed, ..Inquiries::default() };
     for (_, machine) in state.machines().chain(state.disowned_machines()) {
         all.providers.entry(machine.source.clone()).or_default().clusters.insert(machine.cluster.clone());
     }
@@ -233,16 +254,11 @@ pub fn await_providers(state: &mut State) {
             all.unjudged.insert(cluster.clone(), state.globals.clock.wall);
         }
     }
-    if state.disowned_owners().is_empty() {
-        // A recovery begins no wait for a pool.
-        all.providers.retain(|source, _| pool_of(state, source).is_none());
-    }
-    for (_, inquiry) in all.providers.iter_mut().filter(|(source, _)| pool_of(state, source).is_some()) {
-        inquiry.clusters.retain(|cluster| !state.service_of(cluster).balancers.is_empty());
-    }
-    // Nor does a recovery change the wait of an earlier restore.
-    let earlier = state.owners().inquiries.providers.into_iter();
-    all.providers.extend(earlier.filter(|(source, _)| pool_of(state, source).is_some()));
+    all
+}
+
+fn begin(state: &mut State, mut all: Inquiries) {
+    all.providers.retain(|source, _| can_list(state, source));
     if all != Inquiries::default() {
         all.lost_at = state.globals.clock.wall;
         // An older peer would not wait, so it must not join.
@@ -357,13 +373,16 @@ fn change(state: &mut State, change: impl FnOnce(&mut Inquiries)) {
     state.scaling.owners.insert((), owners);
 }
 
-fn exists(state: &State, source: &MachineSource) -> bool {
-    source.profile().is_none_or(|(kind, name)| state.object(kind, name).is_some())
+/// False for a pool, and for a profile that was deleted.
+fn can_list(state: &State, source: &MachineSource) -> bool {
+    match source {
+        MachineSource::Profile(name) => state.machine_profile(name).is_some_and(|it| !it.is_pool()),
+        _ => source.profile().is_none_or(|(kind, name)| state.object(kind, name).is_some()),
+    }
 }
 
-fn pool_of<'a>(state: &State, source: &'a MachineSource) -> Option<&'a Name> {
-    let MachineSource::Profile(name) = source else { return None };
-    state.machine_profile(name).is_some_and(MachineProfile::is_pool).then_some(name)
+fn sends_lists(state: &State, cluster: &Name) -> bool {
+    !state.service_of(cluster).balancers.is_empty()
 }
 
 fn follows(state: &State, cluster: &Name) -> bool {

@@ -21,10 +21,10 @@ pub use self::differences::{UNKNOWN_RUN, dismissed_instances, is_name_used, know
 pub(crate) use self::evidence::can_go_on;
 use self::inquiries::Inquiries;
 pub use self::inquiries::{
-    Inquiry, Wait, asks_about_others, await_providers, awaits_provider, doubtful_pools, ends_wait,
-    inquired_owners, inquiries, unconfirmed_clusters, wait_of,
+    Inquiry, Wait, asks_about_others, await_providers, await_providers_at, awaits_provider, doubtful_pools,
+    ends_wait, inquired_owners, inquiries, unconfirmed_clusters, wait_of,
 };
-pub(crate) use self::inquiries::{awaits_hosts, confirm_hosts, defers_choice, go_on, note_judged};
+pub(crate) use self::inquiries::{ask_after_recovery, awaits_hosts, confirm_hosts, go_on, note_judged};
 use super::tables::MachineRow;
 use crate::history::NewFact;
 use crate::{Notice, State};

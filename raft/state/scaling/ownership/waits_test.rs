@@ -180,9 +180,10 @@ fn a_pool_goes_on_by_itself_if_half_of_its_hosts_are_healthy() {
 fn a_pool_without_a_health_check_sends_its_list_only_for_a_change() {
     let mut driver = unanswered(true, |_| ());
     log_in_to(&mut driver, 3);
-    assert!(waits(&mut driver));
-    set_desired(&mut driver, 2);
+    assert_eq!(work(&mut driver, "nothing"), [""; 0]);
     assert!(!waits(&mut driver));
+    set_desired(&mut driver, 2);
+    assert_eq!(only(&work(&mut driver, "nothing"), "balance").len(), 1);
     assert_eq!(driver.state.machines().count(), 2);
 }
 
@@ -193,9 +194,9 @@ fn one_command_ends_the_wait_for_a_pool_whose_hosts_fail() {
     set_desired(&mut driver, 2);
     driver.apply(Command::Resume).unwrap();
     assert!(waits(&mut driver), "a script that resumes at once has not looked at the balancer");
-    driver.change_outside_log(await_providers);
+    driver.change_outside_log(super::ask_after_recovery);
     driver.pass(60_000);
-    assert_eq!(wait_of(&driver.state, &name("web")), Some(Wait::Pool(&name("spare"))));
+    assert_eq!(wait_of(&driver.state, &name("web")), Some(Wait::Confirmation));
     driver.apply(Command::Resume).unwrap();
     assert!(!waits(&mut driver));
 }
@@ -204,14 +205,13 @@ fn one_command_ends_the_wait_for_a_pool_whose_hosts_fail() {
 fn a_reading_of_the_balancer_shows_whether_a_list_would_harm() {
     for is_pool in [true, false] {
         let mut driver = unanswered(is_pool, |_| ());
-        log_in_to(&mut driver, 3);
-        assert!(waits(&mut driver));
         for servers in [4, 2, 3] {
             for number in 1..=servers {
                 let server = format!("web-{number}");
                 sample(&mut driver, "haproxy_server_status", &[("proxy", "shop"), ("server", &server)], 0.0);
             }
             sample(&mut driver, "haproxy_backend_status", &[("proxy", "shop")], 0.0);
+            log_in_to(&mut driver, 3);
             assert_eq!(waits(&mut driver), servers != 3, "{is_pool} {servers}");
         }
     }

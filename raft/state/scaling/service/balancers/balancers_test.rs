@@ -265,3 +265,17 @@ fn a_run_from_before_an_upgrade_ends_before_the_next_list() {
     assert_eq!(succeed(&mut driver, ""), ["lb1 write c"]);
     assert!(!has_requests(&driver, "b"));
 }
+
+#[test]
+fn restored_hosts_that_do_not_answer_are_sent_only_if_a_person_confirms_them() {
+    let mut driver = site(vec![on("lb1", "write")]);
+    for host in ["a", "b", "c"] {
+        log_in(&mut driver, host, "cores", false);
+    }
+    driver.change_outside_log(crate::ownership::await_providers);
+    cordon(&mut driver, "a", None);
+    driver.pass(60_000);
+    assert_eq!(succeed(&mut driver, ""), NOTHING);
+    driver.apply(Command::Resume).unwrap();
+    assert_eq!(succeed(&mut driver, ""), ["lb1 write bc"]);
+}

@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rscaler_model::balancers::{BalancerId, BalancerRecord, Members};
-use rscaler_model::{Kind, MachineStage, Name, Run, ScalingFailure};
+use rscaler_model::{MachineStage, Name, Run, ScalingFailure};
 
 pub(crate) use self::observe::observe;
 pub(crate) use self::runs::{apply, run_ended};
@@ -56,13 +56,6 @@ fn listings<'a>(state: &'a State, cluster: &Name) -> impl Iterator<Item = Listin
 /// Whether any balancer has accepted a list that is not empty.
 pub(crate) fn has_members(state: &State, cluster: &Name) -> bool {
     listings(state, cluster).filter_map(|it| it.confirmed).any(|members| !members.is_empty())
-}
-
-/// Whether the members differ from the last list that a balancer has accepted.
-pub(crate) fn have_members_changed(state: &State, cluster: &Name) -> bool {
-    let members = state.members_of(cluster);
-    listings(state, cluster)
-        .any(|it| it.confirmed.is_none_or(|list| !list.iter().eq(members.iter().copied())))
 }
 
 impl State {
@@ -182,12 +175,5 @@ pub(crate) fn forget_lists(state: &mut State, cluster: &Name) {
     if let Some(joint) = state.scaling.balancing.get_mut(cluster) {
         joint.sent = None;
         joint.listed.extend(nodes);
-    }
-}
-
-/// Called by a restore, because the balancers may have got other lists since the backup.
-pub(crate) fn forget_all_lists(state: &mut State) {
-    for cluster in state.objects_of(Kind::Cluster).map(|(name, _)| name.clone()).collect::<Vec<_>>() {
-        forget_lists(state, &cluster);
     }
 }
