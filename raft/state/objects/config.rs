@@ -95,9 +95,8 @@ impl State {
         let (mut preview, keys) = self.draft(index, changes)?;
         let returning = self.take_returning(&mut preview, uids, origin.actor.is_client());
         versioned::record_changes(self, origin, &preview);
-        let departures = samples::versioned::keep_former_nodes(self, &preview, &keys);
-        versioned::keep_belongings(self, &preview, departures);
-        let hosts = versioned::note_departures(self, origin, &preview);
+        let departures = self.keep_samples_of_leavers(&preview, &keys);
+        let hosts = versioned::keep_belongings(self, origin, &preview, departures);
         self.count_nodes_of_people(&preview, &keys);
         self.put_objects(&preview, &keys);
         self.give_back(returning);
@@ -192,9 +191,17 @@ impl State {
     }
 
     pub(crate) fn put_drafted(&mut self, preview: Preview, keys: Vec<(Kind, Name)>) -> Reply {
-        samples::versioned::keep_former_nodes(self, &preview, &keys);
+        self.keep_samples_of_leavers(&preview, &keys);
         self.put_objects(&preview, &keys);
         self.follow_objects(preview, &keys)
+    }
+
+    fn keep_samples_of_leavers(
+        &mut self,
+        preview: &Preview,
+        keys: &[(Kind, Name)],
+    ) -> BTreeMap<Name, Vec<u64>> {
+        samples::versioned::keep_former_nodes(self, preview, keys)
     }
 
     fn put_objects(&mut self, preview: &Preview, keys: &[(Kind, Name)]) {

@@ -10,10 +10,8 @@ use crate::identity::mutes;
 use rscaler_model::{Action, Kind, Name, Origin, SeriesId, Settings, Spec, ValidationErrors};
 
 crate::versioned_rules! {
-    fn keep_belongings(state: &mut State, preview: &Preview, departures: BTreeMap<Name, Vec<u64>>)
-        = belongings::keep_belongings;
-    fn note_departures(state: &mut State, origin: &Origin, preview: &Preview) -> HostChanges
-        = changes::note_departures;
+    fn keep_belongings(state: &mut State, origin: &Origin, preview: &Preview, departures: BTreeMap<Name, Vec<u64>>)
+        -> HostChanges = keep_for_undo_and_return;
     fn goes_with_host(state: &State, spec: &Spec) -> bool = mutes::goes_with_host;
     fn delay_deletions(state: &mut State, origin: &Origin, wanted: &Settings)
         = deletion_delay::delay_deletions;
@@ -24,4 +22,14 @@ crate::versioned_rules! {
         = pending_deletions::series_to_delete;
     fn check_content(state: &State, spec: &Spec, errors: &mut ValidationErrors) = validate::check_content;
     fn affects_steps(state: &State, before: &Action, after: &Action) -> bool = validate::steps::affects_steps;
+}
+
+fn keep_for_undo_and_return(
+    state: &mut State,
+    origin: &Origin,
+    preview: &Preview,
+    departures: BTreeMap<Name, Vec<u64>>,
+) -> HostChanges {
+    belongings::keep_belongings(state, preview, departures);
+    changes::note_departures(state, origin, preview)
 }

@@ -66,7 +66,7 @@ impl State {
             with_machine += usize::from(self.node(node).is_some_and(|node| node.cluster == *cluster));
             match machine.stage {
                 MachineStage::InService if machine.replace.is_some() => size.replaced += 1,
-                MachineStage::InService => size.serving += u32::from(versioned::is_capacity(self, node)),
+                MachineStage::InService => size.serving += u32::from(self.is_capacity(node)),
                 MachineStage::Leaving => {
                     size.leaving += 1;
                     let is_kept = self.balancing_failure(cluster).is_some() && self.is_listed(cluster, node);
@@ -81,7 +81,7 @@ impl State {
         let may_have_any = nodes > with_machine && (self.has_cordons() || !self.scaling.hosts.is_empty());
         let of_people =
             self.nodes_of(cluster).take_while(|_| may_have_any).filter(|node| self.machine(node).is_none());
-        let aside = of_people.filter(|node| !versioned::is_capacity(self, node)).count();
+        let aside = of_people.filter(|node| !self.is_capacity(node)).count();
         size.serving += u32::try_from(nodes.saturating_sub(with_machine + aside)).unwrap_or(u32::MAX);
         size
     }

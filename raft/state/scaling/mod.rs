@@ -84,11 +84,16 @@ impl State {
     /// What the scaling policy of a cluster would decide now, and what each of its rules has measured.
     pub fn scaling_verdict(&self, cluster: &Name) -> Option<(Verdict, Vec<RuleInput>)> {
         let (_, policy) = self.policy_of(cluster)?;
-        let situation = self.situation(policy, self.scaling.clusters.get(cluster)?);
-        let verdict =
-            scale::decide_with(&situation, &versioned::loads(self, &situation), self.level_in_log());
+        let situation =
+            self.situation(policy, self.scaling.clusters.get(cluster)?, self.fresh_readings(cluster));
+        let (verdict, _) = self.verdict_and_loads(&situation);
         let inputs = verdict.inputs(&situation);
         Some((verdict, inputs))
+    }
+
+    fn verdict_and_loads(&self, situation: &Situation<'_>) -> (Verdict, Vec<Option<Load>>) {
+        let loads = versioned::loads(self, situation);
+        (scale::decide_with(situation, &loads, self.level_in_log()), loads)
     }
 
     /// What the targets of a cluster know of their loads, with the readings of this situation.
@@ -164,9 +169,8 @@ impl State {
         let Some(object) = self.object(Kind::ScalingPolicy, &name).map(Arc::clone) else { return false };
         let Some(policy) = object.spec.get::<ScalingPolicy>() else { return false };
         let Some(before) = self.scaling.clusters.get(cluster).map(Arc::clone) else { return false };
-        let situation = self.situation(policy, &before);
-        let loads = versioned::loads(self, &situation);
-        let verdict = scale::decide_with(&situation, &loads, self.level_in_log());
+        let situation = self.situation(policy, &before, self.fresh_readings(cluster));
+        let (verdict, loads) = self.verdict_and_loads(&situation);
         if loads.iter().any(Option::is_some)
             && self.scaling.loads.get(cluster).is_none_or(|known| **known != loads)
         {
@@ -185,7 +189,12 @@ impl State {
             }
             self.scaling.clusters.insert(cluster.clone(), row);
         }
-        !policy.dry_run && versioned::meet(self, cluster, policy)
+        self.reach_size(policy)
+    }
+
+    /// Returns whether any run has begun.
+    fn reach_size(&mut self, policy: &ScalingPolicy) -> bool {
+        !policy.dry_run && versioned::meet(self, &policy.cluster, policy)
     }
 
     /// Records a decision of a person or a schedule.
@@ -325,7 +334,7 @@ impl State {
         self.decide_without_rules(cluster, &mut row, nodes, by, false);
         self.scaling.clusters.insert(cluster.clone(), row);
         self.notify(Notice::Scaling(cluster.clone()));
-        versioned::meet(self, cluster, &policy);
+        self.reach_size(&policy);
         self.dispatch();
         Ok(Reply::Done)
     }

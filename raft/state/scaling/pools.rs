@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use super::versioned;
 use crate::State;
 use rscaler_model::{
     ActionKind, DeployPart, HostKeyPolicy, Machine, MachineProfile, MachineSource, Name, RecordedKeys,
@@ -43,7 +42,7 @@ impl State {
 
     /// A standby host that has failed goes back to its pool, but others come first.
     pub(super) fn avoid_failed_host(&mut self, node: &Name) {
-        let has_failed = self.standby_host(node).is_some() && versioned::has_fault(self, node);
+        let has_failed = self.standby_host(node).is_some() && self.has_fault(node);
         if has_failed && let Some(machine) = self.machine(node).cloned() {
             self.subnet_failed(node, &machine);
         }

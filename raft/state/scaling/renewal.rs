@@ -140,7 +140,7 @@ impl State {
                 machine.replace == Some(ReplaceReason::Renewed) && machine.stage == MachineStage::InService
             });
             let marked: Vec<Name> = marked.map(|(node, _)| node.clone()).collect();
-            versioned::keep_machines(self, cluster, &marked);
+            self.cancel_replacement(cluster, &marked);
         }
         self.scale(cluster);
         self.dispatch();

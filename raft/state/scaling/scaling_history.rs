@@ -93,7 +93,7 @@ impl State {
             (ACTUAL.to_string(), f64::from(self.actual_size(cluster))),
             (DESIRED.to_string(), f64::from(row.desired)),
         ]);
-        let measured = (0..).zip(self.situation(policy, row).readings);
+        let measured = (0..).zip(self.situation(policy, row, self.fresh_readings(&policy.cluster)).readings);
         values.extend(
             measured.filter_map(|(at, value)| Some((self.instance_of_rule(&policy.rules, at)?, value?))),
         );

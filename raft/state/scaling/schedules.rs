@@ -107,7 +107,8 @@ pub(super) fn end_hold(state: &mut State, cluster: &Name) {
     let Some(mut row) = state.scaling(cluster).map(|row| Scaling::clone(row)) else { return };
     let (min, max) = scale::bounds(policy, &row);
     let size = earlier.clamp(min, max);
-    let has_data = state.situation(policy, &row).readings.iter().any(Option::is_some);
+    let has_data =
+        state.situation(policy, &row, state.fresh_readings(cluster)).readings.iter().any(Option::is_some);
     if policy.rules.iter().all(is_schedule) || !has_data && size > row.desired {
         state.decide_without_rules(cluster, &mut row, size, "the held size has expired".to_string(), false);
         state.scaling.clusters.insert(cluster.clone(), row);

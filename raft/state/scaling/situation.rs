@@ -54,7 +54,7 @@ impl State {
         let desired = stored.map_or_else(|| self.size_of(&policy.cluster).staying(), |row| row.desired);
         let mut row = Scaling { desired, ..Scaling::default() };
         scale::set_bounds(policy, &mut row, schedules);
-        let situation = versioned::situation(self, policy, &row, Some(readings));
+        let situation = self.situation(policy, &row, Some(readings));
         let verdict = scale::decide_with(
             &situation,
             &scale::observe(&situation, &[], level::FEATURE_LEVEL),
@@ -65,8 +65,13 @@ impl State {
         (verdict, inputs, decision)
     }
 
-    pub(super) fn situation<'a>(&self, policy: &'a ScalingPolicy, row: &'a Scaling) -> Situation<'a> {
-        versioned::situation(self, policy, row, self.fresh_readings(&policy.cluster))
+    pub(super) fn situation<'a>(
+        &self,
+        policy: &'a ScalingPolicy,
+        row: &'a Scaling,
+        readings: Option<&PolicyReadings>,
+    ) -> Situation<'a> {
+        versioned::situation(self, policy, row, readings)
     }
 
     pub(super) fn situation_with<'a>(
@@ -193,7 +198,7 @@ impl State {
 
     /// For loops over a cluster: finding out whether it has a batch reads the batches of all clusters.
     pub(super) fn may_go_between_batches(&self, cluster: &Name, node: &Name) -> bool {
-        !self.is_protected(node) && versioned::is_capacity(self, node) && !self.is_busy(cluster, node)
+        !self.is_protected(node) && self.is_capacity(node) && !self.is_busy(cluster, node)
     }
 
     /// The value of the whole cluster, unless its nodes have values.

@@ -18,6 +18,8 @@ crate::versioned_rules! {
     fn scale(state: &mut State, cluster: &Name) -> bool = State::follow_policy;
     // The planner begins the runs.
     fn meet(state: &mut State, cluster: &Name, policy: &ScalingPolicy) -> bool = |_, _, _| false;
+    fn send_members(state: &mut State, cluster: &Name) = |_, _| {};
+    fn balancers_edited(state: &mut State, cluster: &Name) = super::service::balancers::entries_edited;
     fn judge_health(state: &mut State, readings: &PolicyReadings, results: &Values) = wake_planner;
     fn keep_machines(state: &mut State, cluster: &Name, hosts: &[Name]) = unmark;
     fn absences<'a>(state: &'a State, host: &Name) -> Vec<Absence<'a>> = verdict::absences;

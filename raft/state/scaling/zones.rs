@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::versioned;
 use crate::State;
 use crate::history::NewFact;
 use crate::tasks::shorten;
@@ -114,7 +113,7 @@ impl State {
             *census.in_zone.entry(zone).or_default() += u32::from(stays);
             if serves {
                 let (working, failing) = census.health.entry(zone).or_default();
-                *(if versioned::has_fault(self, node) { failing } else { working }) += 1;
+                *(if self.has_fault(node) { failing } else { working }) += 1;
             }
         }
         census

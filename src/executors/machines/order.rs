@@ -54,8 +54,11 @@ impl MachineExecutor {
 
     /// Over how many zones the machines of the profile are spread. Without stored choices, an order can't change its zone.
     fn zone_count(&self, job: &Job, zones: &BTreeMap<String, String>) -> usize {
+        if !job.keeps_facts {
+            return 0;
+        }
         self.handle.read(|state| {
-            let profile = state.profile_of(&job.machine).filter(|_| state.keeps_machine_facts());
+            let profile = state.profile_of(&job.machine);
             let subnets = profile.into_iter().flat_map(|profile| &profile.subnets);
             subnets.map(|subnet| zones.get(subnet).unwrap_or(subnet)).collect::<BTreeSet<_>>().len()
         })
@@ -79,7 +82,7 @@ impl MachineExecutor {
             return Ok(order);
         }
         let token = format!("{:032x}", rand::random::<u128>());
-        let stored = if self.handle.read(|state| state.keeps_machine_facts()) {
+        let stored = if job.keeps_facts {
             MachineReport::Ordering {
                 token,
                 zones: zones.clone(),

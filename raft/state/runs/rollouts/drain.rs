@@ -1,6 +1,5 @@
 //! With `drain`, a host is out of service while a step works on it. It serves during a `verify`, and again before the next batch.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::State;
@@ -105,12 +104,6 @@ impl State {
             self.undrain_node(node);
         }
         self.tell_balancers_of(hosts);
-    }
-
-    fn tell_balancers_of(&mut self, hosts: &[Name]) {
-        let clusters: BTreeSet<Name> =
-            hosts.iter().filter_map(|node| Some(self.node(node)?.cluster.clone())).collect();
-        clusters.iter().for_each(|cluster| _ = self.tell_balancers(cluster));
     }
 
     /// Brings back the hosts of a batch that has ended, as far as they can be trusted. Returns whether the run waits for them.

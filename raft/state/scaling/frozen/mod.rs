@@ -38,6 +38,8 @@ const BEFORE_PLANS: Rules = Rules {
     reads_targets: |_| false,
     scale: |state, cluster| state.follow_policy(cluster) | state.tell_balancers(cluster),
     meet: State::meet,
+    send_members: |state, cluster| _ = state.tell_balancers(cluster),
+    balancers_edited: super::service::balancers::frozen::entries_edited,
     judge_health: State::judge_health,
     keep_machines: State::keep_machines,
     absences: State::old_absences,

@@ -147,14 +147,28 @@ impl State {
         versioned::members(self, cluster)
     }
 
+    /// Whether a host counts towards the desired number.
+    pub(super) fn is_capacity(&self, host: &Name) -> bool {
+        versioned::is_capacity(self, host)
+    }
+
+    pub(super) fn has_fault(&self, host: &Name) -> bool {
+        versioned::has_fault(self, host)
+    }
+
+    /// Lets these hosts stay, so that their successors leave instead.
+    pub(super) fn cancel_replacement(&mut self, cluster: &Name, hosts: &[Name]) {
+        versioned::keep_machines(self, cluster, hosts);
+    }
+
     /// Makes a change that may take a node out of service or bring it back. Then the machine that stood in for it leaves.
     pub(crate) fn change_service(&mut self, node: &Name, change: impl FnOnce(&mut super::Tables)) {
-        let was_aside = !versioned::is_capacity(self, node);
+        let was_aside = !self.is_capacity(node);
         change(&mut self.scaling);
         let Some(cluster) = self.node(node).map(|it| it.cluster.clone()) else { return };
         let is_unmarked = self.machine(node).is_none_or(|machine| machine.replace.is_none());
         if was_aside && is_unmarked && self.is_in_service(node) && self.acting_policy(&cluster).is_ok() {
-            versioned::keep_machines(self, &cluster, std::slice::from_ref(node));
+            self.cancel_replacement(&cluster, std::slice::from_ref(node));
         }
         self.notify(Notice::Machine(node.clone()));
         self.notify(Notice::Scaling(cluster));
@@ -223,7 +237,7 @@ impl State {
         if self.service_of(cluster).balancers.is_empty() {
             balancers::delete_records(self, cluster);
         } else if before.balancers != after.balancers {
-            balancers::frozen::entries_edited(self, cluster);
+            versioned::balancers_edited(self, cluster);
         }
     }
 }

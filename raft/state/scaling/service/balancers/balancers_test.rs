@@ -208,7 +208,11 @@ fn a_balancer_is_told_again_if_it_may_have_lost_its_list() {
         ("back", |it| log_in(it, "lb1", "login", true), &["lb1"]),
         ("action", |it| put_script(it, "one"), &["lb1", "lb2"]),
         ("file", |it| put_script(it, "two"), &["lb1", "lb2"]),
-        ("restore", |it| it.change_outside_log(super::forget_all_lists), &["lb1", "lb2"]),
+        (
+            "restore",
+            |it| it.change_outside_log(|state| super::forget_lists(state, &name("web"))),
+            &["lb1", "lb2"],
+        ),
         ("further host", |it| it.put("lb3", node("edge")), &["lb3"]),
     ];
     let mut driver = site(vec![on_edge("reload")]);

@@ -21,6 +21,7 @@ use rscaler_model::{MachineStage, Name, Run, ScalingFailure};
 
 pub(crate) use self::observe::observe;
 pub(crate) use self::runs::{apply, run_ended};
+use crate::scaling::versioned;
 use crate::{Notice, State};
 
 /// What the balancers of a cluster were told.
@@ -59,6 +60,14 @@ pub(crate) fn has_members(state: &State, cluster: &Name) -> bool {
 }
 
 impl State {
+    /// Called when a job has taken these hosts out of service, or brought them back.
+    pub(crate) fn tell_balancers_of(&mut self, hosts: &[Name]) {
+        let clusters = hosts.iter().filter_map(|host| Some(self.node(host)?.cluster.clone()));
+        for cluster in BTreeSet::from_iter(clusters) {
+            versioned::send_members(self, &cluster);
+        }
+    }
+
     /// Why a balancer of a cluster does not have its present members.
     pub fn balancing_failure(&self, cluster: &Name) -> Option<&ScalingFailure> {
         listings(self, cluster).find_map(|it| it.failure)
@@ -153,6 +162,13 @@ pub(crate) fn add_new_names(state: &mut State, renamed: &BTreeMap<Name, Name>) {
             }
             store(state, &cluster, record);
         }
+    }
+}
+
+/// Called when the `balancers` of a cluster were edited. The planner sees that by itself once it has taken over.
+pub(crate) fn entries_edited(state: &mut State, cluster: &Name) {
+    if let Some(joint) = state.scaling.balancing.get_mut(cluster) {
+        joint.sent = None;
     }
 }
 

@@ -1,4 +1,4 @@
-//! Before [`level::PLANS`], `apply` gave the members of a cluster to all its `balancers` in one run.
+//! Before [`rscaler_model::level::PLANS`], `apply` gave the members of a cluster to all its `balancers` in one run.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -11,7 +11,7 @@ use crate::{Notice, State};
 use rscaler_decide::observed_balancers::Handover;
 use rscaler_model::{
     Cause, Elapsed, MachineStage, Name, OnFailure, PlanId, RunId, RunState, Scaling, ScalingFailure, Scope,
-    Step, Target, TaskState, level, stored,
+    Step, Target, TaskState, stored,
 };
 use rscaler_util::backoff;
 
@@ -61,15 +61,13 @@ pub(super) fn handover(state: &State, cluster: &Name) -> Option<Handover> {
 
 /// Called when the `balancers` of a cluster were edited.
 pub(crate) fn entries_edited(state: &mut State, cluster: &Name) {
-    if state.level_in_log() < level::PLANS || state.scaling.balancing.contains(cluster) {
-        state.change_balancing(cluster, |row| row.sent = None);
-    }
+    state.change_balancing(cluster, |row| row.sent = None);
 }
 
 impl State {
     /// Takes the result of the last run, and begins another if that is needed. Returns whether it has.
     pub(crate) fn tell_balancers(&mut self, cluster: &Name) -> bool {
-        if self.level_in_log() >= level::PLANS || self.service_of(cluster).balancers.is_empty() {
+        if self.service_of(cluster).balancers.is_empty() {
             return false;
         }
         if let Some(run) = self.scaling.balancing.get(cluster).and_then(|row| row.run) {
