@@ -45,8 +45,23 @@ search() {
         }'
 }
 
+# Prints the servers in the files of the ready-made action for balancers, which puts each host's name in a comment.
+upstreams() {
+    for file in "${server%/*}"/conf.d/upstream-*.conf; do
+        upstream=${file##*/upstream-}
+        if ! is_file "$file" || ! is_plain "$upstream"; then continue; fi
+        text_of "$file" | awk -v own="{server=\"$server\",upstream=\"${upstream%.conf}\"" '
+            $1 == "server" && !/^[^#]*[ \t]down[ \t;]/ {
+                member = $(NF - 1) == "#" ? $NF : $2; gsub(/[^A-Za-z0-9_.:-]/, "", member)
+                if (!seen[member]++ && ++count <= 1000) print "nginx_upstream_member_info" own ",member=\"" member "\"} 1"
+            }
+            END { if (NR && count <= 1000) print "nginx_upstream_members" own "} " count + 0 }'
+    done
+}
+
 measure() {
     [ -f "$server" ] || { unread "can't be read: $(id -un) finds no such file, or its path has a space" && return; }
+    upstreams
     found="include $server" pages='' hidden='' foreign=''
     for depth in 1 2 3 4 last; do
         set --

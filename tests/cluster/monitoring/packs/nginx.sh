@@ -8,7 +8,9 @@ expect '' 'INCOMPLETE .* shows no status at http://127.0.0.1:8089/stub_status. R
 reload_nginx
 expect '' '^nginx_up.* 1$' 'connections_writing.* 1$' 'http_requests_total' '!INCOMPLETE'
 mount --bind /dev/null /usr/bin/curl
-expect '' '^nginx_up.* 1$' '!INCOMPLETE'
+printf 'server %s\n' '127.0.0.2:80;    # web-1' '127.0.0.3:80 down;    # web-2' '127.0.0.4:80;' >/etc/nginx/conf.d/upstream-web.conf
+expect '' '^nginx_up[{].* 1$' '!INCOMPLETE' 'member="web-1"' 'member="127.0.0.4:80"' '^nginx_upstream_members.*"web". 2$'
+rm /etc/nginx/conf.d/upstream-web.conf
 umount /usr/bin/curl
 
 sed -i 's/stub_status;/& deny all;/' /etc/nginx/conf.d/status.conf

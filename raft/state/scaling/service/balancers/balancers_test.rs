@@ -247,6 +247,29 @@ fn a_list_that_differs_in_a_reading_is_corrected() {
 }
 
 #[test]
+fn an_edited_upstream_of_nginx_is_corrected() {
+    let mut driver = site(Vec::new());
+    put_command(&mut driver, "nginx", Some("upstream"));
+    let mut entry = on("lb1", "nginx");
+    entry.options.with.insert("upstream".to_string(), Argument::Text("shop".to_string()));
+    set_entries(&mut driver, vec![entry]);
+    succeed(&mut driver, "");
+    for (members, runs) in [("a b c", 0), ("a c", 1)] {
+        driver.pass(10_000);
+        for member in members.split(' ') {
+            sample(
+                &mut driver,
+                "nginx_upstream_member_info",
+                &[("upstream", "shop"), ("member", member)],
+                1.0,
+            );
+        }
+        sample(&mut driver, "nginx_upstream_members", &[("upstream", "shop")], 0.0);
+        assert_eq!(succeed(&mut driver, "").len(), runs, "{members}");
+    }
+}
+
+#[test]
 fn an_upgrade_reloads_no_balancer_that_has_its_list() {
     let mut driver = site_on(Driver::at_level(level::PLANS - 1, 1), vec![on_edge("write")]);
     driver.use_level();

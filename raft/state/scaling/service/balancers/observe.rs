@@ -16,6 +16,33 @@ use super::{frozen, records};
 use crate::State;
 use crate::runs::plans::Planned;
 
+/// The series in which a pack reports a balancer's groups of servers.
+struct ServerMetrics {
+    /// The argument of an entry that names its group.
+    argument: &'static str,
+    group_metric: &'static str,
+    group_label: &'static str,
+    server_metric: &'static str,
+    server_label: &'static str,
+}
+
+const SERVER_METRICS: [ServerMetrics; 2] = [
+    ServerMetrics {
+        argument: "backend",
+        group_metric: "haproxy_backend_status",
+        group_label: "proxy",
+        server_metric: "haproxy_server_status",
+        server_label: "server",
+    },
+    ServerMetrics {
+        argument: "upstream",
+        group_metric: "nginx_upstream_members",
+        group_label: "upstream",
+        server_metric: "nginx_upstream_member_info",
+        server_label: "member",
+    },
+];
+
 pub(crate) fn observe(state: &State, cluster: &Name) -> Balancers {
     let steps = state.service_of(cluster).balancers;
     if steps.is_empty() {
@@ -26,9 +53,11 @@ pub(crate) fn observe(state: &State, cluster: &Name) -> Balancers {
         steps.iter().zip(&planned).map(|(step, planned)| entry(state, cluster, step, planned)).collect();
     let hosts = watched_hosts(state, &entries);
     for entry in &mut entries {
-        let Some(Argument::Text(backend)) = entry.step.options.with.get("backend") else { continue };
-        for host in hosts.keys().filter(|host| entry.hosts.contains_key(*host)) {
-            entry.readings.extend(haproxy_servers(state, host, backend).map(|it| (host.clone(), it)));
+        for metrics in &SERVER_METRICS {
+            let Some(Argument::Text(group)) = entry.step.options.with.get(metrics.argument) else { continue };
+            for host in hosts.keys().filter(|host| entry.hosts.contains_key(*host)) {
+                entry.readings.extend(servers(state, host, metrics, group).map(|it| (host.clone(), it)));
+            }
         }
     }
     Balancers {
@@ -118,18 +147,21 @@ fn host(state: &State, name: &Name) -> BalancerHost {
     }
 }
 
-/// The servers of a backend in its last reading. HAProxy reports a backend after its servers, so a truncated reading does not count.
-fn haproxy_servers(state: &State, host: &Name, backend: &str) -> Option<ServerReading> {
+/// The servers of a group in its last reading. A group is reported after its servers, so a truncated reading does not count.
+fn servers(state: &State, host: &Name, metrics: &ServerMetrics, group: &str) -> Option<ServerReading> {
     // A quota may have kept out the series of a new server.
     if state.checks_of(host).any(|(_, check)| check.full_at(state.clock().wall).is_some()) {
         return None;
     }
-    let mut backends = series_of(state, host, "haproxy_backend_status");
-    backends.retain(|id| label(state, *id, "proxy") == Some(backend));
-    let at = backends.into_iter().filter_map(|id| state.series.live_at(id)).max()?;
-    let mut servers = series_of(state, host, "haproxy_server_status");
-    servers.retain(|id| label(state, *id, "proxy") == Some(backend) && state.series.live_at(*id) >= Some(at));
-    let servers = servers.into_iter().filter_map(|id| label(state, id, "server")).map(str::to_string);
+    let mut groups = series_of(state, host, metrics.group_metric);
+    groups.retain(|id| label(state, *id, metrics.group_label) == Some(group));
+    let at = groups.into_iter().filter_map(|id| state.series.live_at(id)).max()?;
+    let mut servers = series_of(state, host, metrics.server_metric);
+    servers.retain(|id| {
+        label(state, *id, metrics.group_label) == Some(group) && state.series.live_at(*id) >= Some(at)
+    });
+    let servers =
+        servers.into_iter().filter_map(|id| label(state, id, metrics.server_label)).map(str::to_string);
     Some(ServerReading { at: Timestamp(at), servers: servers.collect() })
 }
 
