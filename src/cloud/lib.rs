@@ -1,6 +1,7 @@
 //! What rscaler asks of a cloud.
 
 pub mod survey;
+pub mod targets;
 
 use std::collections::BTreeMap;
 
@@ -53,32 +54,14 @@ pub trait Provider: Send + Sync {
         Ok(Vec::new())
     }
 
-    /// Registers a machine with these load balancers, and marks it as in service. Harmless if repeated.
-    async fn enter_service(&self, _instance: &str, _at: &[Registration]) -> Result<(), ProviderError> {
+    /// Marks a machine as in service. Harmless if repeated.
+    async fn enter_service(&self, _instance: &str) -> Result<(), ProviderError> {
         Ok(())
     }
 
-    /// What keeps a registered machine from getting requests; `None` if all these load balancers find it healthy.
-    async fn why_unhealthy(
-        &self,
-        _instance: &str,
-        _at: &[Registration],
-    ) -> Result<Option<String>, ProviderError> {
-        Ok(None)
-    }
-
-    /// Takes a machine out of these load balancers. Harmless if repeated.
-    async fn leave_service(&self, _instance: &str, _at: &[Registration]) -> Result<(), ProviderError> {
+    /// Tells the provider that a machine is about to be deleted. Harmless if repeated.
+    async fn leave_service(&self, _instance: &str) -> Result<(), ProviderError> {
         Ok(())
-    }
-
-    /// What a machine is still needed for after [`Provider::leave_service`]; `None` once each of them has let it go.
-    async fn why_draining(
-        &self,
-        _instance: &str,
-        _at: &[Registration],
-    ) -> Result<Option<String>, ProviderError> {
-        Ok(None)
     }
 
     /// What load balancers and scaling groups say about these hosts, and the sizes of the groups whose limits are moved.

@@ -3,7 +3,6 @@
 use std::path::PathBuf;
 
 use async_trait::async_trait;
-use rscaler_model::Registration;
 
 use crate::machines;
 use crate::machines::Described;
@@ -62,11 +61,11 @@ impl Provider for Demo {
         self.ask(machines::Order::Terminate(instance.to_string())).await.map(drop)
     }
 
-    async fn enter_service(&self, instance: &str, _: &[Registration]) -> Result<(), ProviderError> {
+    async fn enter_service(&self, instance: &str) -> Result<(), ProviderError> {
         self.ask(machines::Order::Serve(instance.to_string(), true)).await.map(drop)
     }
 
-    async fn leave_service(&self, instance: &str, _: &[Registration]) -> Result<(), ProviderError> {
+    async fn leave_service(&self, instance: &str) -> Result<(), ProviderError> {
         if self.ask(machines::Order::Find(instance.to_string())).await?.is_empty() {
             return Ok(());
         }

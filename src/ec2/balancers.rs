@@ -84,14 +84,7 @@ impl Ec2 {
         Ok(kind)
     }
 
-    pub(super) async fn register(&self, registrations: &[Registration]) -> Result<(), ProviderError> {
-        for registration in registrations {
-            self.register_port(registration, None).await?;
-        }
-        Ok(())
-    }
-
-    pub(super) async fn register_port(
+    pub(super) async fn register(
         &self,
         registration: &Registration,
         port: Option<u16>,
@@ -112,16 +105,7 @@ impl Ec2 {
         }
     }
 
-    /// Asks all load balancers, also if one of them refuses. Returns the error that may pass, if there are several.
-    pub(super) async fn deregister(&self, registrations: &[Registration]) -> Result<(), ProviderError> {
-        let mut errors = Vec::new();
-        for registration in registrations {
-            errors.extend(self.deregister_port(registration, None).await.err());
-        }
-        errors.into_iter().min_by_key(|error| matches!(error, ProviderError::Refused(_))).map_or(Ok(()), Err)
-    }
-
-    pub(super) async fn deregister_port(
+    pub(super) async fn deregister(
         &self,
         registration: &Registration,
         port: Option<u16>,
@@ -141,36 +125,6 @@ impl Ec2 {
             }
         };
         error.map_or(Ok(()), Err)
-    }
-
-    /// The first load balancer that sends no requests to its target, with its reason.
-    ///
-    /// # Errors
-    /// [`ProviderError::Refused`] also if it never will.
-    pub(super) async fn unhealthy(
-        &self,
-        registrations: &[Registration],
-    ) -> Result<Option<String>, ProviderError> {
-        for registration in registrations {
-            let state = self.standing(registration).await?;
-            if let Some(why) = state.why_not_joined(&registration.balancer).map_err(ProviderError::Refused)? {
-                return Ok(Some(why));
-            }
-        }
-        Ok(None)
-    }
-
-    /// The first load balancer that has not let go of its target.
-    pub(super) async fn draining(
-        &self,
-        registrations: &[Registration],
-    ) -> Result<Option<String>, ProviderError> {
-        for registration in registrations {
-            if let Some(why) = self.standing(registration).await?.why_not_left(&registration.balancer) {
-                return Ok(Some(why));
-            }
-        }
-        Ok(None)
     }
 }
 

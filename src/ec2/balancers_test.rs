@@ -3,8 +3,9 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
-use crate::testing::{connect, launch, profile};
+use crate::testing::{connect, launch, name, profile};
 use rscaler_cloud::survey::{Health, Watched};
+use rscaler_cloud::targets::{Transition, advance, begin};
 use rscaler_cloud::{InstanceState, Provider};
 use rscaler_test_support::ec2::{Cloud, Faults, values};
 
@@ -24,20 +25,23 @@ async fn each_kind_of_load_balancer_is_believed_only_when_it_has_decided() {
     let all = ec2.registrations(&id, &[]).await.unwrap();
     assert_eq!(all.iter().map(|it| &it.target).collect::<Vec<_>>(), [&id, &id, &hostname]);
 
+    let host = name("web-1");
     for registration in &all {
         let at = std::slice::from_ref(registration);
+        let joining = Transition::joining(&host, &id, at);
+        let leaving = Transition::leaving(&host, &id, at);
         let slow = Faults { stale: 1, unavailable: 1, draining: 1, ..Faults::default() };
         cloud.set(slow.clone());
-        ec2.register(at).await.unwrap();
+        begin(&ec2, &joining).await.unwrap();
         let mut waits = 0;
-        while ec2.unhealthy(at).await.unwrap().is_some() {
+        while advance(&ec2, &joining).await.unwrap().is_some() {
             waits += 1;
             assert!(waits <= 2, "{at:?}");
         }
         assert_eq!(waits, 2, "{at:?}");
 
         cloud.set(Faults { not_in_use: true, ..Faults::default() });
-        let ended = ec2.unhealthy(at).await;
+        let ended = advance(&ec2, &joining).await;
         assert!(
             matches!(&ended, Err(ProviderError::Refused(why)) if why.contains("Availability Zone")),
             "{ended:?}"
@@ -52,29 +56,33 @@ async fn each_kind_of_load_balancer_is_believed_only_when_it_has_decided() {
         );
 
         cloud.set(slow);
-        ec2.deregister(at).await.unwrap();
+        begin(&ec2, &leaving).await.unwrap();
         for expected in ["still lists it", "has not let it go yet", "waits until connections end"] {
-            let why = ec2.draining(at).await.unwrap().unwrap_or_default();
+            let why = advance(&ec2, &leaving).await.unwrap().unwrap_or_default();
             assert!(why.contains(expected), "{at:?}: {why}");
         }
-        assert_eq!(ec2.draining(at).await, Ok(None), "{at:?}");
+        assert_eq!(advance(&ec2, &leaving).await, Ok(None), "{at:?}");
     }
 
     cloud.set(Faults { forbidden: ["DeregisterInstancesFromLoadBalancer"].into(), ..Faults::default() });
-    ec2.register(&all).await.unwrap();
-    assert!(matches!(ec2.deregister(&all).await, Err(ProviderError::Refused(_))));
-    assert_eq!(ec2.draining(&all[1..]).await, Ok(None), "one refusal does not keep it in the others");
+    begin(&ec2, &Transition::joining(&host, &id, &all)).await.unwrap();
+    let leaving = Transition::leaving(&host, &id, &all);
+    begin(&ec2, &leaving).await.unwrap();
+    assert!(matches!(advance(&ec2, &leaving).await, Err(ProviderError::Refused(_))));
+    let leaving = Transition::leaving(&host, &id, &all[1..]);
+    assert_eq!(advance(&ec2, &leaving).await, Ok(None), "one refusal does not keep it in the others");
 
     cloud.set(Faults { draining: u32::MAX, ..Faults::default() });
-    assert!(ec2.draining(&all[1..2]).await.unwrap().is_some());
+    let leaving = Transition::leaving(&host, &id, &all[1..2]);
+    assert!(advance(&ec2, &leaving).await.unwrap().is_some());
     let delete = [
         ("Action", "DeleteTargetGroup"),
         ("Version", "2015-12-01"),
         ("TargetGroupArn", &profile.target_groups[0]),
     ];
     cloud.call("elasticloadbalancing", &delete).await;
-    assert_eq!(ec2.deregister(&all[1..2]).await, Ok(()));
-    assert_eq!(ec2.draining(&all[1..2]).await, Ok(None), "a deleted group holds nothing");
+    assert_eq!(ec2.deregister(&all[1], None).await, Ok(()));
+    assert_eq!(advance(&ec2, &leaving).await, Ok(None), "a deleted group holds nothing");
 
     // Instances that EC2 does not know, or can't tell about, do not spoil the request that others share with them.
     let subnet = cloud.loopback_subnets(&["eu-west-1c"]).await.remove(0);

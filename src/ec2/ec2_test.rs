@@ -10,6 +10,7 @@ use rscaler_model::Ec2Disk;
 
 use super::*;
 use crate::testing::*;
+use rscaler_cloud::targets::{Transition, advance, begin};
 use rscaler_test_support::ec2::{Cloud, Faults, values};
 
 /// The SDK asks three times.
@@ -130,20 +131,22 @@ async fn an_instance_is_as_its_profile_says_until_its_end() {
     assert!(ec2.console(id).await.unwrap().unwrap().contains("Linux version"));
 
     let at = ec2.registrations(id, &[]).await.unwrap();
-    assert!(ec2.why_unhealthy(id, &at).await.unwrap().unwrap().starts_with("load balancer old: "));
+    let joining = Transition::joining(&name("web-7"), id, &at);
+    let leaving = Transition::leaving(&name("web-7"), id, &at);
+    assert!(advance(&ec2, &joining).await.unwrap().unwrap().starts_with("load balancer old: "));
     for _ in 0..2 {
-        ec2.enter_service(id, &at).await.unwrap();
-        assert_eq!(ec2.why_unhealthy(id, &at).await, Ok(None));
+        begin(&ec2, &joining).await.unwrap();
+        assert_eq!(advance(&ec2, &joining).await, Ok(None));
     }
     let ours = ec2.own_instances().await.unwrap().remove(0);
     assert_eq!((ours.token.as_str(), ours.node.as_str(), ours.cluster.as_str()), ("web-7", "web-7", "web"));
     assert!(ours.served && ours.started > 0);
     assert_eq!((&*ours.tags["Name"], &*ours.tags["team"]), ("web-7", "shop"));
     for _ in 0..2 {
-        ec2.leave_service(id, &at).await.unwrap();
-        assert_eq!(ec2.why_draining(id, &at).await, Ok(None));
+        begin(&ec2, &leaving).await.unwrap();
+        assert_eq!(advance(&ec2, &leaving).await, Ok(None));
     }
-    assert!(ec2.why_unhealthy(id, &at).await.unwrap().is_some());
+    assert!(advance(&ec2, &joining).await.unwrap().is_some());
 
     for _ in 0..2 {
         ec2.terminate(id).await.unwrap();

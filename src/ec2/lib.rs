@@ -43,6 +43,7 @@ use futures::future::BoxFuture;
 use rscaler_model::target_groups::Withdrawals;
 use rscaler_model::{Ec2Profile, Name, Registration};
 use rscaler_planners::target_groups::{Call, Host, Observed};
+use tracing::info;
 
 pub use self::auto_scaling::GROUP_TAG;
 pub use self::check::{check, check_clusters};
@@ -204,23 +205,10 @@ impl Provider for Ec2 {
         self.wanted_registrations(instance, target_groups).await
     }
 
-    async fn enter_service(&self, instance: &str, at: &[Registration]) -> Result<(), ProviderError> {
-        self.register(at).await?;
+    async fn enter_service(&self, instance: &str) -> Result<(), ProviderError> {
         let tag = Tag::builder().key(IN_SERVICE).value("true").build();
         let tagged = self.clients.ec2.create_tags().resources(instance).tags(tag).send().await;
         tagged.map(|_| ()).map_err(|error| failure(&format!("tag {instance}"), error))
-    }
-
-    async fn why_unhealthy(&self, _: &str, at: &[Registration]) -> Result<Option<String>, ProviderError> {
-        self.unhealthy(at).await
-    }
-
-    async fn leave_service(&self, _: &str, at: &[Registration]) -> Result<(), ProviderError> {
-        self.deregister(at).await
-    }
-
-    async fn why_draining(&self, _: &str, at: &[Registration]) -> Result<Option<String>, ProviderError> {
-        self.draining(at).await
     }
 
     async fn observe_targets(&self, hosts: &[Host], withdrawals: &Withdrawals) -> Observed {
@@ -228,9 +216,9 @@ impl Provider for Ec2 {
     }
 
     async fn change_targets(&self, call: &Call) -> Result<(), ProviderError> {
-        match call {
-            Call::Register(registration, port) => self.register_port(registration, *port).await,
-            Call::Deregister(registration, port) => self.deregister_port(registration, *port).await,
+        let result = match call {
+            Call::Register(registration, port) => self.register(registration, *port).await,
+            Call::Deregister(registration, port) => self.deregister(registration, *port).await,
             Call::EnterStandby { group, instance, decrements } => {
                 self.enter_standby(group, instance, *decrements).await
             }
@@ -238,7 +226,8 @@ impl Provider for Ec2 {
             Call::SetDesired { group, size } => self.set_desired(group, *size).await,
             Call::SetMinimum { group, size } => self.set_limits(group, Some(*size), None).await,
             Call::SetMaximum { group, size } => self.set_limits(group, None, Some(*size)).await,
-        }
+        };
+        result.inspect(|()| info!(profile = %self.name, ?call, "AWS has accepted a change"))
     }
 
     async fn own_instances(&self) -> Result<Vec<OwnInstance>, ProviderError> {

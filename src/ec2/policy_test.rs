@@ -9,6 +9,7 @@ use super::*;
 use crate::testing::{connect, launch, profile};
 use crate::tests::{full_profile, template};
 use crate::{check, tags};
+use rscaler_cloud::targets::{Transition, advance, begin};
 use rscaler_cloud::{Provider, ProviderError};
 use rscaler_test_support::ec2::{Cloud, Faults};
 
@@ -228,13 +229,16 @@ async fn the_policy_allows_the_life_of_an_own_instance_and_nothing_with_others()
     let id = launch(&ec2, "web-1").await.instance;
     let own = tags(&ec2.list(Vec::new()).await.unwrap()[0]);
     let at = ec2.registrations(&id, &[]).await.unwrap();
+    let host = Name::new("web-1").unwrap();
+    let joining = Transition::joining(&host, &id, &at);
+    let leaving = Transition::leaving(&host, &id, &at);
     ec2.describe(&id).await.unwrap();
     ec2.console(&id).await.unwrap();
-    ec2.enter_service(&id, &at).await.unwrap();
-    ec2.why_unhealthy(&id, &at).await.unwrap();
+    begin(&ec2, &joining).await.unwrap();
+    advance(&ec2, &joining).await.unwrap();
     ec2.is_protected(&id).await;
-    ec2.leave_service(&id, &at).await.unwrap();
-    ec2.why_draining(&id, &at).await.unwrap();
+    begin(&ec2, &leaving).await.unwrap();
+    advance(&ec2, &leaving).await.unwrap();
     ec2.terminate(&id).await.unwrap();
     check(&ec2).await;
 

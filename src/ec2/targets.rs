@@ -201,7 +201,8 @@ impl Ec2 {
         observed: &mut Observed,
     ) -> Result<(), ProviderError> {
         let ids = members.iter().filter_map(|it| it.membership.target.clone()).collect();
-        let states = self.standings(balancer, ids).await?;
+        // Many runs may wait for one machine each, and `standing` lets them share requests.
+        let states = if members.len() > 1 { self.standings(balancer, ids).await? } else { None };
         for Member { host, membership } in members {
             let Some(registration) = membership.registration() else { continue };
             let state = match &states {

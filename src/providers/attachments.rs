@@ -7,14 +7,15 @@ use std::time::Duration;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use rscaler_cloud::Provider;
+use rscaler_cloud::targets::call_all;
 use rscaler_command::{Attachment, Command};
 use rscaler_handle::Handle;
 use rscaler_model::target_groups::Withdrawals;
 use rscaler_model::{Actor, MachineSource, Name, Scaling};
-use rscaler_planners::target_groups::{Call, Host, HostPlan, Plan, plan};
+use rscaler_planners::target_groups::{Host, HostPlan, Plan, plan};
 use rscaler_state::{State, target_groups};
 use tokio::time::{Instant, timeout};
-use tracing::{info, warn};
+use tracing::warn;
 
 use super::Providers;
 use crate::sweep::every;
@@ -126,7 +127,7 @@ impl Round<'_> {
                 self.change(&*provider, host, planned).await?;
             }
         }
-        self.call(&*provider, &plan.restorations).await?;
+        call_all(&*provider, &plan.restorations).await.map_err(|error| error.to_string())?;
         let mut moved = withdrawals.minimums.keys().chain(withdrawals.maximums.keys());
         match moved.find(|group| !observed.groups.contains_key(*group)) {
             Some(group) => Err(format!("Auto Scaling group {group} could not be read")),
@@ -157,27 +158,15 @@ impl Round<'_> {
                 return Ok(());
             }
         }
-        match self.call(provider, &planned.calls).await {
+        match call_all(provider, &planned.calls).await {
             Ok(()) => self.note(host, planned.attachment.clone()).await,
-            Err(why) => self.note(host, Attachment::Changing(Some(why))).await,
+            Err(error) => self.note(host, Attachment::Changing(Some(error.to_string()))).await,
         }
     }
 
     fn is_still_wanted(&self, host: &Host) -> bool {
         let hosts = hosts_by_profile(self.handle).remove(&self.profile).unwrap_or_default();
         hosts.iter().any(|it| it.name == host.name && it.instance == host.instance && it.want == host.want)
-    }
-
-    /// Makes all calls, and returns the first error.
-    async fn call(&self, provider: &dyn Provider, calls: &[Call]) -> Result<(), String> {
-        let mut result = Ok(());
-        for call in calls {
-            match provider.change_targets(call).await {
-                Ok(()) => info!(profile = %self.profile, ?call, "AWS has accepted a change"),
-                Err(error) => result = result.and(Err(error.to_string())),
-            }
-        }
-        result
     }
 
     /// Adds an entry to the log only if the attachment is new.

@@ -6,6 +6,7 @@ use futures::future::join_all;
 use rscaler_model::{Balancer, Registration};
 
 use super::*;
+use rscaler_cloud::targets::{Transition, observe};
 use rscaler_ec2::testing::{connect, launch, profile};
 use rscaler_handle::wall_clock;
 use rscaler_inventory::testing::{World, name};
@@ -43,7 +44,7 @@ async fn only_own_old_orphans_that_never_served_are_deleted_and_what_ec2_finds_i
     let ec2 = connect(&profile(&cloud.url)).await;
     let unused = launch(&ec2, "unused").await.instance;
     let served = launch(&ec2, "served").await.instance;
-    ec2.enter_service(&served, &[]).await.unwrap();
+    ec2.enter_service(&served).await.unwrap();
     let foreign = launch(&ec2, "foreign").await.instance;
     let tag = [
         ("Action", "CreateTags"),
@@ -121,9 +122,10 @@ async fn two_thousand_machines_need_few_requests_and_a_failed_zone_hides_only_it
     // As many runs as may be at work ask at once. The first few may get requests of their own.
     let ec2 = &ec2;
     let runs = watched[..50].iter().map(|Watched { instance, registered, .. }| async move {
-        let draining = ec2.why_draining(instance, registered.as_ref().unwrap());
-        let (state, draining) = tokio::join!(ec2.describe(instance), draining);
-        assert!(matches!((state, draining), (Ok(InstanceState::Running { .. }), Ok(Some(_)))));
+        let leaving = Transition::leaving(&name("web-1"), instance, registered.as_ref().unwrap());
+        let (state, seen) = tokio::join!(ec2.describe(instance), observe(ec2, &leaving));
+        assert!(matches!(state, Ok(InstanceState::Running { .. })));
+        assert!(matches!(leaving.why_unfinished(&seen.unwrap()), Ok(Some(_))));
     });
     join_all(runs).await;
     let [instances, _, health] = requests();

@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rscaler_command::Attachment;
-use rscaler_model::Balancer;
 use rscaler_model::target_groups::Withdrawals;
+use rscaler_model::{Balancer, Registration};
 
 use super::limits::{Sizes, note_owed_capacity};
 use super::{
-    Call, Host, HostPlan, Instance, Lifecycle, Listing, Observed, Source, TargetState, Want, called,
+    Call, Host, HostPlan, Instance, Lifecycle, Listing, Membership, Observed, Source, TargetState, Want,
+    called,
 };
 
 type Ports = BTreeSet<Option<u16>>;
@@ -120,6 +121,9 @@ impl<'a> Planner<'a> {
     fn register(&self, host: &Host, instance: &Instance) -> HostPlan {
         let is_returning = host.attachment != Attachment::Attached;
         let mut calls = Vec::new();
+        if is_returning {
+            calls.extend(unread_registrations(host, instance).map(|it| Call::Register(it, None)));
+        }
         let mut is_waiting = false;
         let mut failure = None;
         for listing in instance.listings.iter().filter(|it| is_returning || it.source != Source::Former) {
@@ -252,8 +256,11 @@ fn deregister_addresses(host: &Host, instance: &Instance) -> Vec<Call> {
 
 fn deregister(host: &Host, instance: &Instance) -> HostPlan {
     let mut calls = Vec::new();
+    if host.attachment != Attachment::Detached {
+        calls.extend(unread_registrations(host, instance).map(|it| Call::Deregister(it, None)));
+    }
     // The group may also be draining load balancers that the cluster does not name.
-    let mut has_left = instance.lifecycle != Lifecycle::EnteringStandby;
+    let mut has_left = calls.is_empty() && instance.lifecycle != Lifecycle::EnteringStandby;
     for listing in &instance.listings {
         for (port, state) in &listing.ports {
             let is_idle = state.why_not_left(&listing.registration.balancer).is_none();
@@ -265,6 +272,15 @@ fn deregister(host: &Host, instance: &Instance) -> HostPlan {
         }
     }
     HostPlan { calls, attachment: if has_left { Attachment::Detached } else { Attachment::Changing(None) } }
+}
+
+/// A machine is in no group and has each load balancer's own port, so its change can begin without a read.
+fn unread_registrations(host: &Host, instance: &Instance) -> impl Iterator<Item = Registration> {
+    let stored: &[Membership] = if host.is_machine { &host.memberships } else { &[] };
+    stored
+        .iter()
+        .filter_map(Membership::registration)
+        .filter(|registration| instance.listings.iter().all(|it| it.registration != *registration))
 }
 
 fn fails_everywhere(instance: &Instance) -> bool {

@@ -5,7 +5,7 @@
 //!
 //! - `input`: what AWS reports. `target_state`: when a target has joined or left.
 //! - `hosts`: the calls for one host. `limits`: the size limits that a group needs for these calls.
-//! - `departures`: instances whose hosts are deleted.
+//! - `departures`: instances whose hosts are deleted. `transition`: launches and removals.
 
 mod departures;
 mod hosts;
@@ -14,6 +14,7 @@ mod limits;
 #[cfg(test)]
 mod target_groups_test;
 mod target_state;
+mod transition;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,6 +24,7 @@ use rscaler_model::{Name, Registration};
 
 pub use self::input::{Departed, Group, Instance, Lifecycle, Listing, Observed, ReadError};
 pub use self::target_state::{TargetState, called};
+pub use self::transition::Transition;
 pub use rscaler_decide::observed_targets::{Host, Membership, Source, Want};
 
 /// A request to AWS. A port of `None` is the target group's own.

@@ -1,4 +1,4 @@
-//! When a target has joined or left. Launches and removals wait by the same rules as cordons and drains.
+//! When a target has joined or left.
 
 use rscaler_model::Balancer;
 

@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::cloud_init::{NotPrepared, until_prepared};
 use super::polling::{Looks, pause, until};
-use super::{Job, MachineExecutor, reached, report};
+use super::{Job, MachineExecutor, balancers, reached, report};
 use crate::{Executor, Work, ending};
 use rscaler_cloud::InstanceState;
 use rscaler_ssh::{ConnectFailure, Connection, HostKeyError, HostKeyPolicy};
@@ -201,14 +201,7 @@ impl MachineExecutor {
         if job.keeps_facts {
             report(work, MachineReport::Registering(wanted.clone())).await?;
         }
-        let register = || job.provider.enter_service(instance, &wanted);
-        job.ask(work, "register it with its load balancers", register).await?;
-        let mut looks = Looks::default();
-        let health = || job.provider.why_unhealthy(instance, &wanted);
-        while let Some(why) = job.ask(work, "ask for its health", health).await? {
-            job.waits(work, "not healthy yet", &why).await;
-            looks.pause(work).await.map_err(|over| format!("{over}, and it is not healthy: {why}"))?;
-        }
+        balancers::join(&job, instance, &wanted, work).await?;
         reached(work, MachineStage::InService).await?;
         Ok(job.node.clone())
     }

@@ -1,6 +1,7 @@
 //! Makes and deletes the machines of nodes. Each stage is reported to the log before the next one begins, so another peer can
 //! continue where this one stopped. If a machine does not come into service, the control plane starts a run that deletes it.
 
+mod balancers;
 mod cloud_init;
 mod console;
 mod deploy;

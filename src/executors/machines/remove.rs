@@ -4,18 +4,17 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use rscaler_command::{Ending, EndingResult};
-use rscaler_model::{MachineReport, Registration, RemoveNodeAction, RemovePart};
-use tokio::time::{Instant, timeout, timeout_at};
+use rscaler_model::{MachineReport, RemoveNodeAction, RemovePart};
+use tokio::time::{Instant, timeout};
 
-use super::polling::{Looks, until};
+use super::balancers::drain;
+use super::polling::Looks;
 use super::{Job, MachineExecutor, report};
 use crate::{Executor, Work, ending};
-use rscaler_cloud::{InstanceState, ProviderError};
+use rscaler_cloud::InstanceState;
 
 /// A provider may not know a machine that it has just started to make. So long it is searched by the token of its order.
 const APPEARS_WITHIN: Duration = Duration::from_secs(90);
-/// While a machine drains, its provider is asked after so many looks whether it still runs.
-const LOOKS_PER_DESCRIPTION: u32 = 8;
 /// After so many looks, a deletion that the provider has accepted counts even if the provider can't show the machine.
 const UNSEEN_LOOKS: u32 = 2;
 /// How long the deletion itself may take. The task has much more time, but that is meant for load balancers.
@@ -71,87 +70,6 @@ impl MachineExecutor {
         })??;
         report(work, MachineReport::Gone).await
     }
-}
-
-/// Takes a machine out of all load balancers that it was registered with, and waits until each has let it go.
-async fn drain(job: &Job, instance: &str, work: &Work) -> Result<(), String> {
-    let registered = match job.facts.registered.clone() {
-        Some(registered) => registered,
-        None => {
-            match refusable(job, work, "find its load balancers", || {
-                job.provider.registrations(instance, &[])
-            })
-            .await?
-            {
-                Ok(registered) => registered,
-                Err(why) => return despite(job, instance, work, why).await,
-            }
-        }
-    };
-    let leave = || job.provider.leave_service(instance, &registered);
-    let refusal = refusable(job, work, "take it out of its load balancers", leave).await?.err();
-    let mut looks = Looks::default();
-    loop {
-        let why = match (why_draining(job, instance, &registered, work).await?, &refusal) {
-            // Somebody else may have taken it out.
-            (Ok(None), _) => return Ok(()),
-            (_, Some(why)) => return despite(job, instance, work, why.clone()).await,
-            (Err(why), None) => return despite(job, instance, work, why).await,
-            (Ok(Some(why)), None) => why,
-        };
-        if looks.count.is_multiple_of(LOOKS_PER_DESCRIPTION) && has_ended(job, instance, work).await {
-            return Ok(());
-        }
-        job.waits(work, "waiting", &why).await;
-        looks.pause(work).await.map_err(|over| format!("{over}: {why}"))?;
-    }
-}
-
-async fn why_draining(
-    job: &Job,
-    instance: &str,
-    registered: &[Registration],
-    work: &Work,
-) -> Result<Result<Option<String>, String>, String> {
-    refusable(job, work, "ask for its connections", || job.provider.why_draining(instance, registered)).await
-}
-
-/// As [`Job::ask`], but a refusal is the inner error.
-async fn refusable<T, F>(
-    job: &Job,
-    work: &Work,
-    what: &str,
-    request: impl Fn() -> F,
-) -> Result<Result<T, String>, String>
-where
-    F: Future<Output = Result<T, ProviderError>>,
-{
-    let request = || {
-        let answer = request();
-        async move {
-            match answer.await {
-                Err(ProviderError::Refused(why)) => Ok(Err(format!("could not {what}: {why}"))),
-                answer => answer.map(Ok),
-            }
-        }
-    };
-    job.ask(work, what, request).await
-}
-
-/// Goes on after a refusal of a load balancer if the machine serves no requests anyway. It would only cost.
-async fn despite(job: &Job, instance: &str, work: &Work, refusal: String) -> Result<(), String> {
-    if job.facts.never_served || job.machine.impaired || has_ended(job, instance, work).await {
-        work.output.note(&refusal);
-        return Ok(());
-    }
-    Err(format!("{instance} may still get requests, so it is not deleted: {refusal}"))
-}
-
-/// Whether the provider says that a machine does not run, so that it has no connections.
-async fn has_ended(job: &Job, instance: &str, work: &Work) -> bool {
-    use InstanceState::{Gone, Missing, NoCapacity, Stopped};
-    let state = timeout_at(until(work), job.provider.describe(instance)).await;
-    matches!(state, Ok(Ok(Gone(_) | NoCapacity(_) | Stopped(_) | Missing)))
 }
 
 async fn delete(job: &Job, instance: &str, work: &Work) -> Result<(), String> {

@@ -1,0 +1,76 @@
+//! A machine that joins its load balancers at its launch, or leaves them at its removal. Its run makes these rounds, and not the
+//! leader, because a leader of 0.3.0 looks only after machines in service.
+
+use rscaler_command::Attachment;
+use rscaler_model::target_groups::Withdrawals;
+use rscaler_model::{Name, Registration};
+
+use super::{Call, Host, Instance, Membership, Observed, Source, Want, plan};
+
+pub struct Transition {
+    host: Host,
+}
+
+impl Transition {
+    pub fn joining(name: &Name, instance: &str, at: &[Registration]) -> Transition {
+        Transition::new(name, instance, at, Want::Serving)
+    }
+
+    /// The cluster's planner or a person has decided that it can be spared, so it leaves as for a cordon.
+    pub fn leaving(name: &Name, instance: &str, at: &[Registration]) -> Transition {
+        Transition::new(name, instance, at, Want::Cordoned)
+    }
+
+    fn new(name: &Name, instance: &str, at: &[Registration], want: Want) -> Transition {
+        let memberships = at.iter().map(|it| Membership {
+            balancer: it.balancer.clone(),
+            target: Some(it.target.clone()),
+            source: Source::Profile,
+        });
+        let host = Host {
+            name: name.clone(),
+            instance: instance.to_string(),
+            is_machine: true,
+            want,
+            attachment: Attachment::Changing(None),
+            memberships: memberships.collect(),
+        };
+        Transition { host }
+    }
+
+    pub fn host(&self) -> &Host {
+        &self.host
+    }
+
+    pub fn is_leaving(&self) -> bool {
+        self.host.want.is_out()
+    }
+
+    /// The calls that are due. Before the first read, pass [`Instance::default`].
+    pub fn calls(&self, instance: Instance) -> Vec<Call> {
+        let instances = [(self.host.instance.clone(), instance)].into();
+        let observed = Observed { instances, ..Observed::default() };
+        let planned = plan(std::slice::from_ref(&self.host), &Withdrawals::default(), &observed);
+        planned.hosts.into_values().flat_map(|it| it.calls).collect()
+    }
+
+    /// `None` once it has joined or left.
+    ///
+    /// # Errors
+    /// Why it will never join.
+    pub fn why_unfinished(&self, instance: &Instance) -> Result<Option<String>, String> {
+        let mut first = None;
+        for listing in &instance.listings {
+            let balancer = &listing.registration.balancer;
+            for state in listing.ports.values() {
+                let why = if self.is_leaving() {
+                    state.why_not_left(balancer)
+                } else {
+                    state.why_not_joined(balancer)?
+                };
+                first = first.or(why);
+            }
+        }
+        Ok(first)
+    }
+}

@@ -1,0 +1,97 @@
+//! Waits until a machine has joined or left its load balancers. [`rscaler_cloud::targets`] makes the reads and the calls.
+
+use rscaler_cloud::targets::{self, Transition};
+use rscaler_cloud::{InstanceState, ProviderError};
+use rscaler_model::Registration;
+use tokio::time::timeout_at;
+
+use super::Job;
+use super::polling::{Looks, until};
+use crate::Work;
+
+/// While a machine drains, its provider is asked after so many looks whether it still runs.
+const LOOKS_PER_DESCRIPTION: u32 = 8;
+
+/// Why a machine has not joined or left.
+enum Failure {
+    Refused(String),
+    /// The task was cancelled, or its time is over.
+    Stopped(String),
+}
+
+pub(super) async fn join(job: &Job, instance: &str, at: &[Registration], work: &Work) -> Result<(), String> {
+    let joined = complete(job, &Transition::joining(&job.node, instance, at), work).await;
+    joined.map_err(|(Failure::Refused(why) | Failure::Stopped(why))| why)
+}
+
+/// Takes a machine out of all load balancers that it was registered with.
+pub(super) async fn drain(job: &Job, instance: &str, work: &Work) -> Result<(), String> {
+    let refusal = match leave(job, instance, work).await {
+        Ok(()) => return Ok(()),
+        Err(Failure::Stopped(why)) => return Err(why),
+        Err(Failure::Refused(why)) => why,
+    };
+    // A machine that serves no requests anyway would only cost.
+    if job.facts.never_served || job.machine.impaired || has_ended(job, instance, work).await {
+        work.output.note(&refusal);
+        return Ok(());
+    }
+    Err(format!("{instance} may still get requests, so it is not deleted: {refusal}"))
+}
+
+async fn leave(job: &Job, instance: &str, work: &Work) -> Result<(), Failure> {
+    let registered = match job.facts.registered.clone() {
+        Some(registered) => registered,
+        None => {
+            ask(job, work, "find its load balancers", || job.provider.registrations(instance, &[])).await?
+        }
+    };
+    complete(job, &Transition::leaving(&job.node, instance, &registered), work).await
+}
+
+async fn complete(job: &Job, transition: &Transition, work: &Work) -> Result<(), Failure> {
+    let is_leaving = transition.is_leaving();
+    let what =
+        if is_leaving { "take it out of its load balancers" } else { "register it with its load balancers" };
+    let label = if is_leaving { "waiting" } else { "not healthy yet" };
+    ask(job, work, what, || targets::begin(&*job.provider, transition)).await?;
+    let mut looks = Looks::default();
+    while let Some(why) = ask(job, work, what, || targets::advance(&*job.provider, transition)).await? {
+        if is_leaving
+            && looks.count.is_multiple_of(LOOKS_PER_DESCRIPTION)
+            && has_ended(job, &transition.host().instance, work).await
+        {
+            break;
+        }
+        job.waits(work, label, &why).await;
+        looks
+            .pause(work)
+            .await
+            .map_err(|over| Failure::Stopped(format!("{over}, and it is {label}: {why}")))?;
+    }
+    Ok(())
+}
+
+/// As [`Job::ask`], but the caller can tell a refusal.
+async fn ask<T, F>(job: &Job, work: &Work, what: &str, request: impl Fn() -> F) -> Result<T, Failure>
+where
+    F: Future<Output = Result<T, ProviderError>>,
+{
+    let request = || {
+        let answer = request();
+        async move {
+            match answer.await {
+                Err(ProviderError::Refused(why)) => Ok(Err(format!("could not {what}: {why}"))),
+                answer => answer.map(Ok),
+            }
+        }
+    };
+    job.ask(work, what, request).await.map_err(Failure::Stopped)?.map_err(Failure::Refused)
+}
+
+/// Whether the provider says that a machine does not run, so that it has no connections.
+async fn has_ended(job: &Job, instance: &str, work: &Work) -> bool {
+    use InstanceState::{Gone, Missing, NoCapacity, Stopped};
+    let state = timeout_at(until(work), job.provider.describe(instance)).await;
+    matches!(state, Ok(Ok(Gone(_) | NoCapacity(_) | Stopped(_) | Missing)))
+}
