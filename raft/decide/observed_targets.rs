@@ -17,11 +17,11 @@ pub struct Host {
 }
 
 impl Host {
-    /// Whether the last round has found it where it should be.
+    /// Whether the last round has left nothing to do for it.
     pub fn is_settled(&self) -> bool {
         match self.want {
             Want::Unchanged => true,
-            Want::Serving => self.attachment == Attachment::Attached,
+            Want::Serving => matches!(self.attachment, Attachment::Attached | Attachment::Withheld(_)),
             Want::Cordoned | Want::Drained | Want::Unhealthy => self.attachment == Attachment::Detached,
         }
     }
@@ -63,7 +63,9 @@ impl Membership {
 /// Which document names a load balancer.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Source {
+    /// rscaler corrects what others change.
     Cluster,
+    /// rscaler registers only a machine that is new, or that it has taken out itself.
     Profile,
     /// None does any more, so people may empty or delete the load balancer.
     Former,

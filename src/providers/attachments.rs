@@ -170,8 +170,9 @@ impl Round<'_> {
     }
 
     /// Adds an entry to the log only if the attachment is new.
-    async fn note(&self, host: &Host, mut attachment: Attachment) -> Result<(), String> {
-        if let Attachment::Changing(Some(why)) = &mut attachment {
+    async fn note(&self, host: &Host, attachment: Attachment) -> Result<(), String> {
+        let mut attachment = self.handle.read(|state| target_groups::storable(state, attachment));
+        if let Attachment::Changing(Some(why)) | Attachment::Withheld(Some(why)) = &mut attachment {
             why.truncate(why.floor_char_boundary(Scaling::REASON_BYTES_MAX));
         }
         if self.handle.read(|state| *state.attachment(&host.name) == attachment) {

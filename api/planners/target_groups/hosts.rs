@@ -78,6 +78,15 @@ impl<'a> Planner<'a> {
                 Attachment::Changing(Some(error.why.clone()))
             };
         }
+        // `Changing` would let the next round register a target that somebody else has taken out.
+        if host.want == Want::Serving
+            && !has_entry(host)
+            && !has_to_rejoin(host)
+            && planned.calls.is_empty()
+            && let Attachment::Changing(why) = planned.attachment.clone()
+        {
+            planned.attachment = Attachment::Withheld(why);
+        }
         // One read may be older than the last call, so the record stays until a second one agrees.
         if planned.attachment == Attachment::Attached && host.attachment == Attachment::Attached {
             self.withdrawals.instances.remove(&host.instance);
@@ -119,37 +128,50 @@ impl<'a> Planner<'a> {
     }
 
     fn register(&self, host: &Host, instance: &Instance) -> HostPlan {
-        let is_returning = host.attachment != Attachment::Attached;
+        let has_joined = host.attachment == Attachment::Attached;
+        // Only a machine has a profile. Other hosts are here for an entry, or to undo what was done for one.
+        let is_returning = has_to_rejoin(host) || !has_joined && !host.is_machine;
         let mut calls = Vec::new();
         if is_returning {
             calls.extend(unread_registrations(host, instance).map(|it| Call::Register(it, None)));
         }
         let mut is_waiting = false;
         let mut failure = None;
+        let mut withheld = None;
         for listing in instance.listings.iter().filter(|it| is_returning || it.source != Source::Former) {
+            let balancer = &listing.registration.balancer;
+            let problem = if listing.source == Source::Profile { &mut withheld } else { &mut failure };
             for port in self.wanted_ports(host, listing) {
                 let state = listing.ports.get(&port).unwrap_or(&TargetState::Absent);
-                if matches!(state, TargetState::Absent | TargetState::Draining) {
-                    calls.push(Call::Register(listing.registration.clone(), port));
-                }
-                match state.why_not_joined(&listing.registration.balancer) {
-                    Ok(why)
-                        if matches!(state, TargetState::Failing { .. })
-                            && (is_returning || self.is_passed_over(instance, listing)) =>
-                    {
-                        failure = why
+                let is_missing = matches!(state, TargetState::Absent | TargetState::Draining);
+                let may_register = is_returning || listing.source == Source::Cluster;
+                match state.why_not_joined(balancer) {
+                    Ok(None) => {}
+                    Ok(_) if is_missing && may_register => {
+                        calls.push(Call::Register(listing.registration.clone(), port))
                     }
-                    Ok(why) => is_waiting |= is_returning && why.is_some(),
+                    Ok(_) if is_missing => *problem = Some(deregistered_by_others(balancer)),
+                    Ok(why) if matches!(state, TargetState::Failing { .. }) => {
+                        if !has_joined || self.is_passed_over(instance, listing) {
+                            *problem = why;
+                        }
+                    }
+                    Ok(_) if has_joined => {}
+                    Ok(_) if may_register => is_waiting = true,
+                    Ok(why) => *problem = why,
                     Err(_) if listing.source == Source::Former => {}
-                    Err(why) => failure = Some(why),
+                    Err(why) => *problem = Some(why),
                 }
             }
         }
-        let has_joined = calls.is_empty() && !is_waiting && failure.is_none();
-        HostPlan {
-            calls,
-            attachment: if has_joined { Attachment::Attached } else { Attachment::Changing(failure) },
-        }
+        let attachment = if !calls.is_empty() || is_waiting || failure.is_some() {
+            Attachment::Changing(failure.or(withheld))
+        } else if withheld.is_some() {
+            Attachment::Withheld(withheld)
+        } else {
+            Attachment::Attached
+        };
+        HostPlan { calls, attachment }
     }
 
     /// Whether a target that fails after it has joined has to join again. It still gets requests if all targets fail. And joining
@@ -242,6 +264,22 @@ impl<'a> Planner<'a> {
             }
         }
     }
+}
+
+fn has_entry(host: &Host) -> bool {
+    host.memberships.iter().any(|it| it.source == Source::Cluster)
+}
+
+/// Whether rscaler itself may have taken the host out. Only then does it register it with the load balancers of a profile.
+fn has_to_rejoin(host: &Host) -> bool {
+    matches!(host.attachment, Attachment::Detached | Attachment::Changing(_))
+}
+
+fn deregistered_by_others(balancer: &Balancer) -> String {
+    format!(
+        "somebody else has deregistered it from {}: register it again, or cordon the host",
+        called(balancer)
+    )
 }
 
 /// A group drains only the targets that are instances. A machine's removal does this itself.

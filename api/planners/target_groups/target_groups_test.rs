@@ -44,6 +44,24 @@ impl Case {
         instance
     }
 
+    /// A machine whose profile names the target group.
+    fn add_machine(
+        &mut self,
+        id: &str,
+        want: Want,
+        attachment: Attachment,
+        state: TargetState,
+    ) -> &mut Instance {
+        let listing = &mut self.add(id, want, attachment, Absent).listings[0];
+        listing.source = Source::Profile;
+        listing.ports.insert(None, state);
+        let host = self.hosts.last_mut().unwrap();
+        host.is_machine = true;
+        host.memberships[0].source = Source::Profile;
+        host.memberships[0].target = Some(id.to_string());
+        self.observed.instances.get_mut(id).unwrap()
+    }
+
     fn own_standby(&mut self, id: &str) {
         let withdrawal = Withdrawal { standby_in: Some("asg".to_string()), ..Withdrawal::default() };
         self.withdrawals.instances.insert(id.to_string(), withdrawal);
@@ -273,10 +291,61 @@ fn only_a_cordon_takes_a_host_out_after_a_failed_read_or_with_no_way_back() {
 
 #[test]
 fn the_last_healthy_target_of_a_profile_stays() {
-    let mut case = Case::default();
-    case.add("a", Drained, Attached, Healthy).listings[0].source = Source::Profile;
-    case.add("b", Serving, Attached, failing()).listings[0].source = Source::Profile;
-    assert_eq!(case.calls(), "");
+    for other in [failing(), Draining, Absent] {
+        let mut case = Case::default();
+        case.add_machine("a", Drained, Attached, Healthy);
+        case.add_machine("b", Serving, Attached, other);
+        assert_eq!(case.calls(), "");
+    }
+}
+
+#[test]
+fn a_machine_that_others_take_out_of_its_profiles_group_is_only_reported() {
+    let mut attachment = Attached;
+    // `None` is a refused read.
+    let reads =
+        [Some(failing()), Some(Draining), None, Some(Absent), Some(undecided()), Some(Absent), Some(Healthy)];
+    for read in reads {
+        let mut case = Case::default();
+        let instance = case.add_machine("a", Serving, attachment, read.clone().unwrap_or(Absent));
+        if read.is_none() {
+            instance.listings.clear();
+            instance.error = Some(ReadError { why: "denied".to_string(), is_transient: false });
+        }
+        case.add_machine("b", Serving, Attached, Healthy);
+        attachment = case.attachment();
+        assert_eq!(case.calls(), "", "{read:?}");
+        assert_eq!(matches!(attachment, Withheld(Some(_))), read != Some(Healthy), "{read:?}");
+    }
+    assert_eq!(attachment, Attached);
+}
+
+#[test]
+fn a_machine_is_registered_after_its_own_absence_or_for_an_entry() {
+    for (source, before) in
+        [(Source::Profile, Detached), (Source::Cluster, Withheld(Some("why".to_string())))]
+    {
+        let mut case = Case::default();
+        case.add_machine("a", Serving, before, Absent).listings[0].source = source;
+        assert_eq!(case.calls(), "register", "{source:?}");
+    }
+}
+
+#[test]
+fn a_launch_and_a_removal_begin_without_a_read_and_end_with_one() {
+    let name = Name::new("a").unwrap();
+    let at = [Registration { balancer: Balancer::TargetGroup("web".to_string()), target: "a".to_string() }];
+    for (transition, call, between, end) in [
+        (Transition::joining(&name, "a", &at), "register", undecided(), Healthy),
+        (Transition::leaving(&name, "a", &at), "deregister", Draining, Absent),
+    ] {
+        assert_eq!(Vec::from_iter(transition.calls(Instance::default()).iter().map(in_words)), [call]);
+        for (state, waits) in [(between, true), (end, false)] {
+            let instance = Case::default().add_machine("a", Serving, Attached, state).clone();
+            assert_eq!(transition.why_unfinished(&instance).unwrap().is_some(), waits, "{call}");
+            assert_eq!(transition.calls(instance), []);
+        }
+    }
 }
 
 #[test]

@@ -205,7 +205,7 @@ pub fn detail(trouble: &Trouble, audience: Audience) -> String {
             its_balancers(balancers)
         ),
         Cause::AttachmentFails { host, why } => {
-            format!("Host `{host}` can't join or leave its load balancers ({why}); rscaler keeps trying.")
+            format!("Host `{host}` can't join or leave its load balancers ({why}).")
         }
         Cause::Stranded { hosts, run, job } => format!(
             "Run {run} has left host {hosts} broken and out of service: run job `{job}` there again, \

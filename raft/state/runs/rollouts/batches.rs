@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use super::super::TASKS_MADE_MAX;
 use crate::runs::versioned;
-use crate::target_groups::is_rejected;
+use crate::target_groups::{is_rejected, serves};
 use crate::{Notice, State};
 use rscaler_model::holds::StepWait;
 use rscaler_model::{HostState, Name, Pace, Rollout, RolloutHost, Run, RunId, StepPart, StepState, Stop};
@@ -134,9 +134,9 @@ impl State {
 
     /// Whether a cluster would have no host in service without these.
     fn would_all_leave(&self, batch: &[Name]) -> bool {
-        let last = batch.last().filter(|node| self.is_in_service(node)).and_then(|node| self.node(node));
+        let last = batch.last().filter(|node| serves(self, node)).and_then(|node| self.node(node));
         last.is_some_and(|last| {
-            self.nodes_of(&last.cluster).all(|node| !self.is_in_service(node) || batch.contains(node))
+            self.nodes_of(&last.cluster).all(|node| !serves(self, node) || batch.contains(node))
         })
     }
 

@@ -146,12 +146,32 @@ pub(crate) fn serves_between_tries(state: &State, node: &Name) -> bool {
 
 /// Whether AWS is still bringing a host back, and has found no fault so far.
 pub(crate) fn is_joining(state: &State, node: &Name) -> bool {
-    versioned::reads_targets(state) && *state.attachment(node) == Attachment::Changing(None)
+    reported_attachment(state, node) == Some(&Attachment::Changing(None))
 }
 
-/// Whether a host fails the checks of AWS, or can't be registered.
+/// Whether a host fails the checks of AWS, can't be registered, or was taken out by somebody else.
 pub(crate) fn is_rejected(state: &State, node: &Name) -> bool {
-    versioned::reads_targets(state) && matches!(state.attachment(node), Attachment::Changing(Some(_)))
+    matches!(
+        reported_attachment(state, node),
+        Some(Attachment::Changing(Some(_)) | Attachment::Withheld(Some(_)))
+    )
+}
+
+/// Whether AWS would keep requests from a host even after a drain. A drain ends with the registration of a machine.
+pub(crate) fn stays_withheld(state: &State, node: &Name) -> bool {
+    matches!(state.attachment(node), Attachment::Withheld(why) if why.is_none() || machine_of(state, node).is_none())
+}
+
+/// An attachment as all peers can read it. Those of 0.3.0 lack `Withheld`, and leave only an `Attached` machine alone.
+pub fn storable(state: &State, attachment: Attachment) -> Attachment {
+    match attachment {
+        Attachment::Withheld(_) if !versioned::reads_targets(state) => Attachment::Attached,
+        other => other,
+    }
+}
+
+fn reported_attachment<'a>(state: &'a State, node: &Name) -> Option<&'a Attachment> {
+    versioned::reads_targets(state).then(|| state.attachment(node))
 }
 
 /// Where a machine of a restored backup is registered, until it is reclaimed.
@@ -195,7 +215,7 @@ pub(super) fn is_compared(state: &State, node: &Name) -> bool {
     state.is_set_up(node) && (state.may_drain(node) || withdrawal_of(state, node).is_some())
 }
 
-fn serves(state: &State, node: &Name) -> bool {
+pub(crate) fn serves(state: &State, node: &Name) -> bool {
     state.is_in_service(node) && !matches!(state.attachment(node), Attachment::Withheld(_))
 }
 

@@ -156,9 +156,11 @@ fn a_release_waits_for_slow_first_checks_and_fails_if_the_group_terminates_the_h
 }
 
 #[test]
-fn a_release_begins_with_a_failing_target() {
-    let (driver, _) = rolling(Attachment::Changing(Some("unhealthy".to_string())));
-    assert_eq!(wants(&driver), [Serving, Drained]);
+fn a_release_begins_with_a_target_that_gets_no_requests() {
+    for attachment in [Attachment::Changing, Attachment::Withheld] {
+        let (driver, _) = rolling(attachment(Some("why".to_string())));
+        assert_eq!(wants(&driver), [Serving, Drained]);
+    }
 }
 
 #[test]

@@ -60,7 +60,7 @@ impl State {
     }
 
     pub(crate) fn begin_turn(&mut self, node: &Name, run: RunId) {
-        let must_return = !matches!(self.attachment(node), Attachment::Withheld(_))
+        let must_return = !super::target_groups::stays_withheld(self, node)
             && self
                 .absences(node)
                 .iter()
