@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use aws_sdk_autoscaling::types::{AutoScalingGroup, LifecycleState};
+use aws_sdk_autoscaling::types::{AutoScalingGroup, LifecycleState, Tag};
 use rscaler_cloud::ProviderError;
 use rscaler_model::Balancer;
-use rscaler_planners::target_groups::{Group, Instance, Lifecycle};
+use rscaler_model::target_groups::MovedLimit;
+use rscaler_planners::target_groups::{Group, Instance, Lifecycle, MovedLimits};
 use tracing::debug;
 
 use super::Ec2;
@@ -13,6 +14,8 @@ use super::error::{failure, is_busy};
 
 /// The tag that Auto Scaling gives to its instances.
 pub const GROUP_TAG: &str = "aws:autoscaling:groupName";
+/// The tag of a group whose limits are moved. `min=3:2 max=4:5` gives the original and the furthest value of each.
+pub(super) const LIMITS_TAG: &str = "rscaler:moved-limits";
 /// The most ids that DescribeAutoScalingInstances takes.
 const IDS_MAX: usize = 50;
 
@@ -88,6 +91,22 @@ impl Ec2 {
         sent.map(drop).map_err(|error| failure(&format!("resize Auto Scaling group {group}"), error))
     }
 
+    pub(super) async fn tag_group(&self, group: &str, moved: MovedLimits) -> Result<(), ProviderError> {
+        let what = format!("change a tag of Auto Scaling group {group}");
+        let client = &self.clients.auto_scaling;
+        let tag = Tag::builder().resource_type("auto-scaling-group").resource_id(group).key(LIMITS_TAG);
+        let mut words = Vec::new();
+        for (name, limit) in [("min", moved.min), ("max", moved.max)] {
+            words.extend(limit.map(|it| format!("{name}={}:{}", it.original, it.furthest)));
+        }
+        if words.is_empty() {
+            let sent = client.delete_tags().tags(tag.build()).send().await;
+            return sent.map(drop).map_err(|error| failure(&what, error));
+        }
+        let tag = tag.value(words.join(" ")).propagate_at_launch(false).build();
+        client.create_or_update_tags().tags(tag).send().await.map(drop).map_err(|error| failure(&what, error))
+    }
+
     pub(super) async fn set_limits(
         &self,
         group: &str,
@@ -110,7 +129,15 @@ pub(super) fn sizes(group: &AutoScalingGroup) -> Group {
         min: group.min_size().unwrap_or_default().unsigned_abs(),
         desired: group.desired_capacity().unwrap_or_default().unsigned_abs(),
         max: group.max_size().unwrap_or_default().unsigned_abs(),
+        moved: MovedLimits { min: tagged_limit(group, "min="), max: tagged_limit(group, "max=") },
     }
+}
+
+fn tagged_limit(group: &AutoScalingGroup, prefix: &str) -> Option<MovedLimit> {
+    let value = group.tags().iter().find(|it| it.key() == Some(LIMITS_TAG))?.value()?;
+    let (original, furthest) =
+        value.split(' ').find_map(|word| word.strip_prefix(prefix))?.split_once(':')?;
+    Some(MovedLimit { original: original.parse().ok()?, furthest: furthest.parse().ok()? })
 }
 
 /// Adds what a group says about one of its instances, whose listings have been read.

@@ -6,6 +6,7 @@ use aws_sdk_ec2::error::ProvideErrorMetadata;
 use aws_sdk_elasticloadbalancing::types::Instance;
 use aws_sdk_elasticloadbalancingv2::types::{TargetDescription, TargetTypeEnum};
 use parking_lot::Mutex;
+use rscaler_model::target_groups::TargetAttributes;
 use rscaler_model::{Balancer, Registration};
 use rscaler_planners::target_groups::called;
 
@@ -88,6 +89,7 @@ impl Ec2 {
         &self,
         registration: &Registration,
         port: Option<u16>,
+        attributes: &TargetAttributes,
     ) -> Result<(), ProviderError> {
         let Registration { balancer, target: id } = registration;
         let what = format!("register {id} with {}", called(balancer));
@@ -98,8 +100,11 @@ impl Ec2 {
                 sent.map(drop).map_err(|error| failure(&what, error))
             }
             Balancer::TargetGroup(group) => {
+                let mut target = target(id, port);
+                target.availability_zone.clone_from(&attributes.availability_zone);
+                target.quic_server_id.clone_from(&attributes.quic_server_id);
                 let request = self.clients.groups.register_targets();
-                let sent = request.target_group_arn(group).targets(target(id, port)).send().await;
+                let sent = request.target_group_arn(group).targets(target).send().await;
                 sent.map(drop).map_err(|error| failure(&what, error))
             }
         }

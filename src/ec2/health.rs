@@ -1,11 +1,13 @@
 //! How load balancers find their targets.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use aws_sdk_ec2::error::{ProvideErrorMetadata, SdkError};
 use aws_sdk_elasticloadbalancing::types::InstanceState;
 use aws_sdk_elasticloadbalancingv2::types::{TargetHealth, TargetHealthReasonEnum, TargetHealthStateEnum};
+use rscaler_model::target_groups::TargetAttributes;
 use rscaler_model::{Balancer, Registration};
 use rscaler_planners::target_groups::{TargetState, called};
 
@@ -14,8 +16,14 @@ use super::balancers::{DELETED, UNKNOWN_TARGET, member, target};
 use super::error::failure;
 use rscaler_cloud::ProviderError;
 
-/// The states of targets, by their ids and ports.
-type ByPort = BTreeMap<String, BTreeMap<Option<u16>, TargetState>>;
+/// The targets of a target group, by their ids.
+type ByPort = BTreeMap<String, Ports>;
+
+#[derive(Clone, Default)]
+pub(super) struct Ports {
+    pub(super) states: BTreeMap<Option<u16>, TargetState>,
+    pub(super) attributes: BTreeMap<Option<u16>, TargetAttributes>,
+}
 
 /// The standing of targets by their ids. `None` if the request was refused because one of them is unknown.
 pub(super) type Standings = Result<Option<BTreeMap<String, TargetState>>, ProviderError>;
@@ -51,9 +59,14 @@ impl Ec2 {
                 continue;
             };
             let port = target.port().and_then(|port| u16::try_from(port).ok());
-            all.entry(target.id().unwrap_or_default().to_string())
-                .or_default()
-                .insert(port, of_target(health));
+            let id = target.id().unwrap_or_default();
+            // A registration may name a zone only for an address.
+            let availability_zone =
+                if id.parse::<IpAddr>().is_ok() { target.availability_zone.clone() } else { None };
+            let quic_server_id = target.quic_server_id.clone();
+            let ports = all.entry(id.to_string()).or_default();
+            ports.states.insert(port, of_target(health));
+            ports.attributes.insert(port, TargetAttributes { availability_zone, quic_server_id });
         }
         Ok(Some(all))
     }

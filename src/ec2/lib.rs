@@ -217,12 +217,15 @@ impl Provider for Ec2 {
 
     async fn change_targets(&self, call: &Call) -> Result<(), ProviderError> {
         let result = match call {
-            Call::Register(registration, port) => self.register(registration, *port).await,
+            Call::Register(registration, port, attributes) => {
+                self.register(registration, *port, attributes).await
+            }
             Call::Deregister(registration, port) => self.deregister(registration, *port).await,
             Call::EnterStandby { group, instance, decrements } => {
                 self.enter_standby(group, instance, *decrements).await
             }
             Call::ExitStandby { group, instance } => self.exit_standby(group, instance).await,
+            Call::Tag { group, moved } => self.tag_group(group, *moved).await,
             Call::SetDesired { group, size } => self.set_desired(group, *size).await,
             Call::SetMinimum { group, size } => self.set_limits(group, Some(*size), None).await,
             Call::SetMaximum { group, size } => self.set_limits(group, None, Some(*size)).await,

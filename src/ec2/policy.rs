@@ -6,6 +6,7 @@ use rscaler_model::{Balancer, Ec2Profile, MachineFacts, Name};
 use rscaler_types::Ec2Policy;
 use serde_json::{Value, json};
 
+use super::auto_scaling::LIMITS_TAG;
 use super::{CONTROL_PLANE, IN_SERVICE, PROFILE};
 
 /// The name of an Auto Scaling group that does not exist. The check tries permissions on it.
@@ -182,9 +183,16 @@ impl Draft<'_> {
         let arns = names
             .map(|name| self.arn("autoscaling", &format!("autoScalingGroup:*:autoScalingGroupName/{name}")))
             .collect();
-        let actions =
-            ["autoscaling:EnterStandby", "autoscaling:ExitStandby", "autoscaling:UpdateAutoScalingGroup"];
-        self.allow("Standby", &actions, arns, None);
+        let actions = [
+            "autoscaling:CreateOrUpdateTags",
+            "autoscaling:DeleteTags",
+            "autoscaling:EnterStandby",
+            "autoscaling:ExitStandby",
+            "autoscaling:UpdateAutoScalingGroup",
+        ];
+        // A request without tags meets this condition, too.
+        let own_tag = json!({"ForAllValues:StringEquals": {"aws:TagKeys": [LIMITS_TAG]}});
+        self.allow("Standby", &actions, arns, Some(own_tag));
         if groups.contains("*") {
             self.notes.push("Standby covers all Auto Scaling groups: put your group's name into `autoScalingGroupName/*`.".to_string());
         }

@@ -14,6 +14,7 @@ use tracing::warn;
 
 use super::auto_scaling::{GROUP_TAG, describe_member, lifecycle, sizes};
 use super::balancers::TargetKind;
+use super::health::Ports;
 use super::reads::IDS_MAX;
 use super::{Ec2, tag};
 
@@ -98,7 +99,7 @@ impl Ec2 {
         for (registration, port) in withdrawals.addresses.get(id).into_iter().flatten() {
             let Balancer::TargetGroup(arn) = &registration.balancer else { continue };
             let listed = self.targets_by_port(arn).await?.unwrap_or_default();
-            let state = listed.get(&registration.target).and_then(|ports| ports.get(port));
+            let state = listed.get(&registration.target).and_then(|ports| ports.states.get(port));
             if state.is_some_and(TargetState::is_registered) {
                 registered.push((registration.clone(), *port));
             }
@@ -179,15 +180,16 @@ impl Ec2 {
             };
             // A terminated instance has lost its address, and another instance may have it now.
             let Some(target) = target else { continue };
-            let ports = match &listed {
+            let Ports { states: ports, attributes } = match &listed {
                 Some(all) => all.get(&target).cloned().unwrap_or_default(),
-                None => [(None, TargetState::Deleted)].into(),
+                None => Ports { states: [(None, TargetState::Deleted)].into(), ..Ports::default() },
             };
             let registration = Registration { balancer: membership.balancer.clone(), target };
             instance_of(observed, host).listings.push(Listing {
                 registration,
                 source: membership.source,
                 ports,
+                attributes,
             });
         }
         Ok(())
@@ -210,10 +212,12 @@ impl Ec2 {
                 None => self.standing(&registration).await?,
             };
             let ports = [(None, state)].into();
+            let attributes = BTreeMap::new();
             instance_of(observed, host).listings.push(Listing {
                 registration,
                 source: membership.source,
                 ports,
+                attributes,
             });
         }
         Ok(())

@@ -122,6 +122,9 @@ impl Round<'_> {
         let observed = provider.observe_targets(&self.hosts, &withdrawals).await;
         let plan = plan(&self.hosts, &withdrawals, &observed);
         self.store(&plan, &withdrawals).await?;
+        if let Err(error) = call_all(&*provider, &plan.tags).await {
+            warn!(profile = %self.profile, %error, "the tag with a group's original size limits is out of date");
+        }
         for host in &self.hosts {
             if let Some(planned) = plan.hosts.get(&host.name) {
                 self.change(&*provider, host, planned).await?;

@@ -201,3 +201,23 @@ async fn a_deleted_host_that_is_added_again_leaves_its_standby() {
     site.round().await;
     assert_eq!(site.group.state().lifecycles["i-1"], "Pending");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_control_plane_from_before_a_cordon_restores_the_minimum() {
+    let original = Site::start().await;
+    original.cordon().await;
+    original.round().await;
+
+    let restored = Site::start().await;
+    *restored.group.state() = std::mem::take(&mut *original.group.state());
+    assert!(matches!(restored.round_after(300).await, Attachment::Withheld(Some(_))));
+    assert_eq!(restored.sizes(), [2, 2, 3]);
+
+    // A person ends the standby.
+    restored.group.state().lifecycles.insert("i-1".to_string(), "Pending");
+    restored.group.state().desired = 3;
+    restored.round_after(1).await;
+    assert_eq!(restored.round_after(30).await, Attachment::Attached);
+    assert_eq!(restored.sizes(), [3, 3, 3]);
+    assert!(restored.group.state().tags.is_empty());
+}

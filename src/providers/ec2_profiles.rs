@@ -137,8 +137,8 @@ fn cluster_use(state: &State, profile: &Name) -> ClusterUse {
     let withdrawn = target_groups::withdrawals(state, profile).instances;
     for withdrawal in withdrawn.into_values() {
         used.scaling_groups.extend(withdrawal.standby_in);
-        for (registration, _) in withdrawal.targets {
-            if let Balancer::TargetGroup(arn) = registration.balancer {
+        for target in withdrawal.targets {
+            if let Balancer::TargetGroup(arn) = target.registration.balancer {
                 used.target_groups.insert(arn);
             }
         }

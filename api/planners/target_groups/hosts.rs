@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rscaler_command::Attachment;
-use rscaler_model::target_groups::Withdrawals;
+use rscaler_model::target_groups::{TargetAttributes, Withdrawals, WithdrawnTarget};
 use rscaler_model::{Balancer, Registration};
 
 use super::limits::{Sizes, note_owed_capacity};
@@ -112,7 +112,7 @@ impl<'a> Planner<'a> {
             },
             (Lifecycle::Standby | Lifecycle::EnteringStandby, None) => {
                 let why = format!(
-                    "somebody else has put {} in standby: end that with `aws autoscaling exit-standby` and check the group's minimum size, or cordon the host",
+                    "somebody else has put {} in standby: end that with `aws autoscaling exit-standby`, or cordon the host",
                     host.instance
                 );
                 without_calls(Attachment::Withheld(Some(why)))
@@ -133,7 +133,10 @@ impl<'a> Planner<'a> {
         let is_returning = has_to_rejoin(host) || !has_joined && !host.is_machine;
         let mut calls = Vec::new();
         if is_returning {
-            calls.extend(unread_registrations(host, instance).map(|it| Call::Register(it, None)));
+            calls.extend(
+                unread_registrations(host, instance)
+                    .map(|it| Call::Register(it, None, TargetAttributes::default())),
+            );
         }
         let mut is_waiting = false;
         let mut failure = None;
@@ -148,7 +151,7 @@ impl<'a> Planner<'a> {
                 match state.why_not_joined(balancer) {
                     Ok(None) => {}
                     Ok(_) if is_missing && may_register => {
-                        calls.push(Call::Register(listing.registration.clone(), port))
+                        calls.push(self.register_call(host, listing, port))
                     }
                     Ok(_) if is_missing => *problem = Some(deregistered_by_others(balancer)),
                     Ok(why) if matches!(state, TargetState::Failing { .. }) => {
@@ -174,6 +177,14 @@ impl<'a> Planner<'a> {
         HostPlan { calls, attachment }
     }
 
+    fn register_call(&self, host: &Host, listing: &Listing, port: Option<u16>) -> Call {
+        let mut targets =
+            self.withdrawals.instances.get(&host.instance).into_iter().flat_map(|it| &it.targets);
+        let remembered = targets.find(|it| it.registration == listing.registration && it.port == port);
+        let attributes = listing.attributes.get(&port).or(remembered.map(|it| &it.attributes));
+        Call::Register(listing.registration.clone(), port, attributes.cloned().unwrap_or_default())
+    }
+
     /// Whether a target that fails after it has joined has to join again. It still gets requests if all targets fail. And joining
     /// again would put it back into a former load balancer that people have emptied.
     fn is_passed_over(&self, instance: &Instance, listing: &Listing) -> bool {
@@ -188,8 +199,8 @@ impl<'a> Planner<'a> {
         }
         let mut ports = listing.registered_ports();
         if let Some(withdrawal) = self.withdrawals.instances.get(&host.instance) {
-            let here = withdrawal.targets.iter().filter(|(at, _)| *at == listing.registration);
-            ports.extend(here.map(|(_, port)| *port));
+            let here = withdrawal.targets.iter().filter(|it| it.registration == listing.registration);
+            ports.extend(here.map(|it| it.port));
         }
         if ports.is_empty() {
             ports.extend(listing.ports.keys());
@@ -260,7 +271,12 @@ impl<'a> Planner<'a> {
         for listing in instance.listings.iter().filter(|it| it.source == Source::Cluster) {
             for port in listing.registered_ports() {
                 let withdrawal = self.withdrawals.instances.entry(host.instance.clone()).or_default();
-                withdrawal.targets.insert((listing.registration.clone(), port));
+                let attributes = listing.attributes.get(&port).cloned().unwrap_or_default();
+                withdrawal.targets.insert(WithdrawnTarget {
+                    registration: listing.registration.clone(),
+                    port,
+                    attributes,
+                });
             }
         }
     }

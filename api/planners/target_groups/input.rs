@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rscaler_model::Registration;
+use rscaler_model::target_groups::{MovedLimit, TargetAttributes};
 
 use super::{Host, Source, TargetState};
 
@@ -71,6 +72,8 @@ pub struct Listing {
     pub source: Source,
     /// By port; `None` is the load balancer's own. Empty if the instance is not registered.
     pub ports: BTreeMap<Option<u16>, TargetState>,
+    /// By port, as far as they were read.
+    pub attributes: BTreeMap<Option<u16>, TargetAttributes>,
 }
 
 impl Listing {
@@ -100,4 +103,12 @@ pub struct Group {
     pub min: u32,
     pub desired: u32,
     pub max: u32,
+    /// What its tag says about moved limits.
+    pub moved: MovedLimits,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct MovedLimits {
+    pub min: Option<MovedLimit>,
+    pub max: Option<MovedLimit>,
 }

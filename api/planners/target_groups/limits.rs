@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rscaler_model::target_groups::{MovedLimit, Withdrawals};
 
-use super::{Call, Group, Host, Instance, Lifecycle, Listing, Observed, Want};
+use super::{Call, Group, Host, Instance, Lifecycle, Listing, MovedLimits, Observed, Want};
 
 /// The sizes that the groups have after the calls that are planned so far.
 pub(super) struct Sizes(BTreeMap<String, Option<Group>>);
@@ -99,16 +99,35 @@ fn unmoved(size: u32) -> MovedLimit {
     MovedLimit { original: size, furthest: size }
 }
 
-/// Forgets the limits of deleted groups, and those that somebody else has set since.
-pub(super) fn forget_overridden(withdrawals: &mut Withdrawals, observed: &Observed) {
-    withdrawals.minimums.retain(|name, moved| match observed.groups.get(name) {
-        Some(group) => group.is_some_and(|it| (moved.furthest..=moved.original).contains(&it.min)),
-        None => true,
-    });
-    withdrawals.maximums.retain(|name, moved| match observed.groups.get(name) {
-        Some(group) => group.is_some_and(|it| (moved.original..=moved.furthest).contains(&it.max)),
-        None => true,
-    });
+/// Adopts the limits that only a group's tag knows. Forgets those of deleted groups, and those that somebody else has set since.
+pub(super) fn refresh(withdrawals: &mut Withdrawals, observed: &Observed) {
+    for (name, group) in &observed.groups {
+        let minimum = withdrawals.minimums.remove(name);
+        let maximum = withdrawals.maximums.remove(name);
+        let Some(group) = group else { continue };
+        let mut minimums = minimum.into_iter().chain(group.moved.min);
+        if let Some(moved) = minimums.find(|it| (it.furthest..=it.original).contains(&group.min)) {
+            withdrawals.minimums.insert(name.clone(), moved);
+        }
+        let mut maximums = maximum.into_iter().chain(group.moved.max);
+        if let Some(moved) = maximums.find(|it| (it.original..=it.furthest).contains(&group.max)) {
+            withdrawals.maximums.insert(name.clone(), moved);
+        }
+    }
+}
+
+pub(super) fn tags(withdrawals: &Withdrawals, observed: &Observed) -> Vec<Call> {
+    let mut calls = Vec::new();
+    for (name, group) in &observed.groups {
+        let moved = MovedLimits {
+            min: withdrawals.minimums.get(name).copied(),
+            max: withdrawals.maximums.get(name).copied(),
+        };
+        if group.is_some_and(|it| it.moved != moved) {
+            calls.push(Call::Tag { group: name.clone(), moved });
+        }
+    }
+    calls
 }
 
 /// The calls that move limits back. A limit is forgotten once a read shows its original value.
@@ -131,12 +150,14 @@ pub(super) fn restore(hosts: &[Host], observed: &Observed, withdrawals: &mut Wit
     for (name, group) in observed.groups.iter().filter(|(name, _)| !changing.contains(name)) {
         let Some(group) = group else { continue };
         if let Some(moved) = withdrawals.minimums.get(name).copied() {
+            let may_return =
+                with_standby.contains(name) || group.min < moved.original && has_standby(name, observed);
             // A minimum above the desired capacity launches instances. That is right only if none is left to return.
-            let ceiling = if with_standby.contains(name) { group.desired } else { group.max };
+            let ceiling = if may_return { group.desired } else { group.max };
             let size = moved.original.min(ceiling);
             if size > group.min {
                 calls.push(Call::SetMinimum { group: name.clone(), size });
-            } else if !with_standby.contains(name) {
+            } else if !may_return {
                 withdrawals.minimums.remove(name);
             }
         }
@@ -150,6 +171,12 @@ pub(super) fn restore(hosts: &[Host], observed: &Observed, withdrawals: &mut Wit
         }
     }
     calls
+}
+
+/// A restored control plane does not know the standbys that began after its backup.
+fn has_standby(group: &String, observed: &Observed) -> bool {
+    let mut members = observed.instances.values().filter(|it| it.group.as_ref() == Some(group));
+    members.any(|it| matches!(it.lifecycle, Lifecycle::EnteringStandby | Lifecycle::Standby))
 }
 
 /// A group that has to shrink chooses an instance without regard to its target's health.

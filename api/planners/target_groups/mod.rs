@@ -19,10 +19,10 @@ mod transition;
 use std::collections::{BTreeMap, BTreeSet};
 
 use rscaler_command::Attachment;
-use rscaler_model::target_groups::Withdrawals;
+use rscaler_model::target_groups::{TargetAttributes, Withdrawals};
 use rscaler_model::{Name, Registration};
 
-pub use self::input::{Departed, Group, Instance, Lifecycle, Listing, Observed, ReadError};
+pub use self::input::{Departed, Group, Instance, Lifecycle, Listing, MovedLimits, Observed, ReadError};
 pub use self::target_state::{TargetState, called};
 pub use self::transition::Transition;
 pub use rscaler_decide::observed_targets::{Host, Membership, Source, Want};
@@ -30,7 +30,7 @@ pub use rscaler_decide::observed_targets::{Host, Membership, Source, Want};
 /// A request to AWS. A port of `None` is the target group's own.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Call {
-    Register(Registration, Option<u16>),
+    Register(Registration, Option<u16>, TargetAttributes),
     Deregister(Registration, Option<u16>),
     /// Unless the call `decrements` the desired capacity, the group launches a replacement.
     EnterStandby {
@@ -41,6 +41,11 @@ pub enum Call {
     ExitStandby {
         group: String,
         instance: String,
+    },
+    /// Without a moved limit, the tag is deleted.
+    Tag {
+        group: String,
+        moved: MovedLimits,
     },
     SetDesired {
         group: String,
@@ -70,6 +75,9 @@ pub struct Plan {
     pub withdrawals: Withdrawals,
     /// Further registrations of machines. They are stored with the withdrawals, so that a removal finds them.
     pub registrations: BTreeMap<Name, Vec<Registration>>,
+    /// The calls that copy moved limits to their groups, for a control plane that is restored from an older backup. They come
+    /// first, and may fail.
+    pub tags: Vec<Call>,
     /// Only the hosts that need a call or have another attachment.
     pub hosts: BTreeMap<Name, HostPlan>,
     /// The calls that restore the sizes of groups, and deregister the addresses of terminated instances.
@@ -80,7 +88,7 @@ pub struct Plan {
 pub fn plan(hosts: &[Host], withdrawals: &Withdrawals, observed: &Observed) -> Plan {
     let mut plan = Plan { withdrawals: withdrawals.clone(), ..Plan::default() };
     departures::remember_addresses(hosts, observed, &mut plan.withdrawals);
-    limits::forget_overridden(&mut plan.withdrawals, observed);
+    limits::refresh(&mut plan.withdrawals, observed);
 
     let mut sizes = limits::Sizes::new(observed);
     let mut planner = hosts::Planner::new(hosts, observed, &mut sizes, &mut plan.withdrawals);
@@ -99,6 +107,7 @@ pub fn plan(hosts: &[Host], withdrawals: &Withdrawals, observed: &Observed) -> P
     }
     plan.restorations = departures::clean_up(observed, &mut sizes, &mut plan.withdrawals);
     plan.restorations.extend(limits::restore(hosts, observed, &mut plan.withdrawals));
+    plan.tags = limits::tags(&plan.withdrawals, observed);
     plan
 }
 

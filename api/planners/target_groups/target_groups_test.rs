@@ -19,7 +19,9 @@ struct Case {
 impl Case {
     fn with_group(min: u32, desired: u32, max: u32) -> Case {
         let mut case = Case::default();
-        case.observed.groups.insert("asg".to_string(), Some(Group { min, desired, max }));
+        case.observed
+            .groups
+            .insert("asg".to_string(), Some(Group { min, desired, max, moved: MovedLimits::default() }));
         case
     }
 
@@ -40,7 +42,8 @@ impl Case {
         let registration = Registration { balancer, target: id.to_string() };
         let instance = self.observed.instances.entry(id.to_string()).or_default();
         instance.group = self.observed.groups.keys().next().cloned();
-        instance.listings = vec![Listing { registration, source: Source::Cluster, ports }];
+        instance.listings =
+            vec![Listing { registration, source: Source::Cluster, ports, attributes: BTreeMap::new() }];
         instance
     }
 
@@ -86,12 +89,13 @@ impl Case {
 
 fn in_words(call: &Call) -> String {
     match call {
-        Call::Register(_, None) => "register".to_string(),
-        Call::Register(_, Some(port)) => format!("register {port}"),
+        Call::Register(_, None, _) => "register".to_string(),
+        Call::Register(_, Some(port), _) => format!("register {port}"),
         Call::Deregister(..) => "deregister".to_string(),
         Call::EnterStandby { decrements: true, .. } => "standby".to_string(),
         Call::EnterStandby { .. } => "replace".to_string(),
         Call::ExitStandby { .. } => "exit".to_string(),
+        Call::Tag { .. } => "tag".to_string(),
         Call::SetDesired { size, .. } => format!("desired {size}"),
         Call::SetMinimum { size, .. } => format!("min {size}"),
         Call::SetMaximum { size, .. } => format!("max {size}"),
@@ -230,12 +234,17 @@ fn a_maximum_is_restored_once_the_returning_host_serves() {
 }
 
 #[test]
-fn a_host_returns_with_its_ports() {
+fn a_host_returns_with_its_ports_and_attributes() {
     let mut leaving = Case::default();
-    leaving.add("a", Cordoned, Attached, Healthy).listings[0].ports.insert(Some(82), Healthy);
+    let listing = &mut leaving.add("a", Cordoned, Attached, Healthy).listings[0];
+    let attributes = TargetAttributes { availability_zone: Some("all".to_string()), quic_server_id: None };
+    listing.ports.insert(Some(82), Healthy);
+    listing.attributes.insert(Some(82), attributes.clone());
+    let expected = Call::Register(listing.registration.clone(), Some(82), attributes);
     let mut returning = Case { withdrawals: leaving.plan().withdrawals, ..Case::default() };
     returning.add("a", Serving, Detached, Absent);
     assert_eq!(returning.calls(), "register 81, register 82");
+    assert_eq!(returning.plan().hosts[&returning.hosts[0].name].calls[1], expected);
 }
 
 #[test]

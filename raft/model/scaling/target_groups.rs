@@ -88,10 +88,32 @@ impl Withdrawals {
 pub struct Withdrawal {
     /// The Auto Scaling group in which rscaler has put it in standby.
     pub standby_in: Option<String>,
-    /// Where it was registered, with the ports. `None` is the target group's own port.
-    pub targets: BTreeSet<(Registration, Option<u16>)>,
+    /// Where it was registered.
+    pub targets: BTreeSet<WithdrawnTarget>,
     /// The desired capacity that the group gets back if the instance ends in standby.
     pub owed_capacity: u32,
+}
+
+/// One registration to restore.
+#[stored(fields = 3)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub struct WithdrawnTarget {
+    /// The target group, and the target's id.
+    pub registration: Registration,
+    /// `None` is the target group's own port.
+    pub port: Option<u16>,
+    /// As AWS has reported them.
+    pub attributes: TargetAttributes,
+}
+
+/// What AWS needs to register some targets, besides their id and port.
+#[stored(fields = 2)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
+pub struct TargetAttributes {
+    /// Required for an address outside the target group's VPC.
+    pub availability_zone: Option<String>,
+    /// Required if the target group's protocol is QUIC.
+    pub quic_server_id: Option<String>,
 }
 
 /// A size limit of an Auto Scaling group. If the limit is not between these values, somebody else has changed it since.

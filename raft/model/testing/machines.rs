@@ -82,12 +82,24 @@ pub fn cluster_with_target_group() -> Cluster {
 }
 
 pub fn withdrawals() -> crate::target_groups::Withdrawals {
-    use crate::target_groups::{MovedLimit, Withdrawal, Withdrawals};
-    let targets = super::registrations().into_iter().map(|it| (it, Some(8080))).collect();
+    use crate::target_groups::{MovedLimit, TargetAttributes, Withdrawal, Withdrawals, WithdrawnTarget};
+    let attributes = TargetAttributes {
+        availability_zone: Some("all".to_string()),
+        quic_server_id: Some("0x0123456789abcdef".to_string()),
+    };
+    let addresses = super::registrations().into_iter().map(|it| (it, Some(8080))).collect();
+    let targets = super::registrations()
+        .into_iter()
+        .map(|registration| WithdrawnTarget {
+            registration,
+            port: Some(8080),
+            attributes: attributes.clone(),
+        })
+        .collect();
     let withdrawal = Withdrawal { standby_in: Some("web".to_string()), targets, owed_capacity: 1 };
     Withdrawals {
         revision: 300,
-        addresses: [("i-2".to_string(), withdrawal.targets.clone())].into(),
+        addresses: [("i-2".to_string(), addresses)].into(),
         instances: [("i-1".to_string(), withdrawal)].into(),
         minimums: [("web".to_string(), MovedLimit { original: 3, furthest: 2 })].into(),
         maximums: [("web".to_string(), MovedLimit { original: 4, furthest: 5 })].into(),

@@ -41,6 +41,8 @@ pub struct GroupState {
     pub broken: BTreeSet<&'static str>,
     /// Whether the group ignores that check, as with the `HealthCheckType` `EC2`.
     pub ignores_targets: bool,
+    /// The tags of the group.
+    pub tags: BTreeMap<String, String>,
     /// Actions without permission.
     pub forbidden: BTreeSet<&'static str>,
 }
@@ -171,6 +173,10 @@ impl GroupState {
                 self.resize(self.desired + 1)?;
                 self.lifecycles.insert(id, "Pending");
             }
+            ("CreateOrUpdateTags", _) => {
+                self.tags.insert(asked["Tags.member.1.Key"].clone(), asked["Tags.member.1.Value"].clone());
+            }
+            ("DeleteTags", _) => _ = self.tags.remove(&asked["Tags.member.1.Key"]),
             ("UpdateAutoScalingGroup", _) => {
                 self.min = asked.get("MinSize").map_or(self.min, |size| size.parse().unwrap());
                 self.max = asked.get("MaxSize").map_or(self.max, |size| size.parse().unwrap());
@@ -220,11 +226,15 @@ impl GroupState {
                 "<member><InstanceId>{id}</InstanceId><LifecycleState>{state}</LifecycleState></member>"
             );
         }
+        let mut tags = String::new();
+        for (key, value) in &self.tags {
+            tags += &format!("<member><Key>{key}</Key><Value>{value}</Value></member>");
+        }
         format!(
             "<AutoScalingGroups><member><AutoScalingGroupName>web</AutoScalingGroupName><MinSize>{min}</MinSize>\
              <MaxSize>{max}</MaxSize><DesiredCapacity>{desired}</DesiredCapacity><Instances>{members}</Instances>\
              <HealthCheckType>{checks}</HealthCheckType><TargetGroupARNs><member>{arn}</member></TargetGroupARNs>\
-             </member></AutoScalingGroups>"
+             <Tags>{tags}</Tags></member></AutoScalingGroups>"
         )
     }
 

@@ -334,7 +334,7 @@ fn memberships(state: &State, cluster: &Name, node: &Name, instance: &str) -> Ve
             .collect(),
     };
     if let Some((_, withdrawal)) = withdrawal_of(state, node) {
-        stored.extend(withdrawal.targets.iter().map(|(registration, _)| registration.clone()));
+        stored.extend(withdrawal.targets.iter().map(|it| it.registration.clone()));
     }
     let mut all = BTreeMap::new();
     for Registration { balancer, target } in stored {
