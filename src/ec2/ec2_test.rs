@@ -99,7 +99,12 @@ async fn an_instance_is_as_its_profile_says_until_its_end() {
     let ec2 = connect(&profile).await;
     let wrong: Vec<_> = check(&ec2).await.into_iter().filter(|finding| !finding.ok).collect();
     assert_eq!(wrong, []);
-    let needed = ["DescribeInstanceHealth", "DescribeTargetHealth"];
+    let needed = [
+        "DescribeInstanceHealth",
+        "RegisterInstancesWithLoadBalancer",
+        "DeregisterInstancesFromLoadBalancer",
+        "DescribeTargetHealth",
+    ];
     cloud.set(Faults { forbidden: needed.into(), ..Faults::default() });
     let wrong: Vec<_> = check(&ec2).await.into_iter().filter(|f| !f.ok).map(|f| f.what).collect();
     assert_eq!(wrong, needed.map(|action| format!("elasticloadbalancing:{action}")));

@@ -9,9 +9,6 @@ use serde_json::{Value, json};
 use super::auto_scaling::LIMITS_TAG;
 use super::{CONTROL_PLANE, IN_SERVICE, PROFILE};
 
-/// The name of an Auto Scaling group that does not exist. The check tries permissions on it.
-pub(crate) const NO_GROUP: &str = "rscaler-check";
-
 /// What clusters with target groups among their `balancers` do through a profile.
 #[derive(Default)]
 pub struct ClusterUse {
@@ -19,6 +16,10 @@ pub struct ClusterUse {
     pub target_groups: BTreeSet<String>,
     /// The names of the Auto Scaling groups that their hosts may be in, or `*`.
     pub scaling_groups: BTreeSet<String>,
+    /// The instances that rscaler has not launched, if the names of their groups are not known.
+    pub instances: Vec<String>,
+    /// Whether the profile has no other use: no action launches with it, and it has no machines.
+    pub is_only_use: bool,
     /// Hosts whose load balancers could not be changed, each with the reason.
     pub failures: Vec<(Name, String)>,
 }
@@ -48,12 +49,19 @@ impl InUse {
 pub fn policy(name: &Name, profile: &Ec2Profile, in_use: &InUse, owners: &[String]) -> Ec2Policy {
     let mut draft = Draft { name, profile, in_use, owners, statements: Vec::new(), notes: Vec::new() };
     draft.reads();
-    draft.launches();
-    draft.own_instances();
-    draft.balancers();
+    if in_use.clusters.is_only_use {
+        draft.notes.push(
+            "The policy allows no launches, because no deploy-node action uses this profile.".to_string(),
+        );
+        draft.balancers();
+    } else {
+        draft.launches();
+        draft.own_instances();
+        draft.balancers();
+        draft.roles();
+        draft.keys();
+    }
     draft.standby();
-    draft.roles();
-    draft.keys();
     Ec2Policy { policy: json!({"Version": "2012-10-17", "Statement": draft.statements}), notes: draft.notes }
 }
 
@@ -179,8 +187,8 @@ impl Draft<'_> {
         if groups.is_empty() {
             return;
         }
-        let names = groups.iter().map(String::as_str).chain([NO_GROUP]);
-        let arns = names
+        let arns = groups
+            .iter()
             .map(|name| self.arn("autoscaling", &format!("autoScalingGroup:*:autoScalingGroupName/{name}")))
             .collect();
         let actions = [

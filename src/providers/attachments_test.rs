@@ -148,10 +148,15 @@ async fn only_own_hosts_that_the_group_keeps_are_registered_again() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_missing_right_is_named_and_the_instance_is_not_deregistered_instead() {
     let site = Site::start().await;
-    site.group.state().forbidden.insert("EnterStandby");
+    site.group.state().forbidden = ["EnterStandby", "RegisterTargets"].into();
+    let before = format!("{:?}", site.group.state());
     let findings = site.providers().check(&name("aws")).await.unwrap();
-    let missing = findings.iter().filter(|it| !it.ok && it.what.starts_with("autoscaling:"));
-    assert_eq!(Vec::from_iter(missing.map(|it| &it.what)), ["autoscaling:EnterStandby"]);
+    let missing = findings.iter().filter(|it| !it.ok);
+    assert_eq!(
+        Vec::from_iter(missing.map(|it| &it.what)),
+        ["elasticloadbalancing:RegisterTargets", "autoscaling:EnterStandby"]
+    );
+    assert_eq!(format!("{:?}", site.group.state()), before, "the check changes nothing");
     assert!(
         site.providers()
             .policy(&name("aws"))

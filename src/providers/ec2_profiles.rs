@@ -5,8 +5,10 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use rscaler_handle::Handle;
-use rscaler_model::{Balancer, Cluster, Credential, Ec2Profile, Kind, MachineSource, Name, Value};
-use rscaler_state::{State, target_groups};
+use rscaler_model::{
+    ActionKind, Balancer, Cluster, Credential, Ec2Profile, Kind, MachineSource, Name, Value,
+};
+use rscaler_state::{State, ownership, target_groups};
 use rscaler_types::{Ec2Checked, Ec2Policy};
 
 use crate::known::OwnerIds;
@@ -71,6 +73,9 @@ impl Profiles {
     pub(crate) async fn check(&self, name: &Name) -> Ec2Checked {
         let ec2 = self.get(name).await?;
         let used = self.handle.read(|state| cluster_use(state, name));
+        if used.is_only_use {
+            return Ok(rscaler_ec2::check_clusters(&ec2, &used).await);
+        }
         let (mut findings, of_clusters) =
             tokio::join!(rscaler_ec2::check(&ec2), rscaler_ec2::check_clusters(&ec2, &used));
         findings.extend(of_clusters);
@@ -124,13 +129,13 @@ fn cluster_use(state: &State, profile: &Name) -> ClusterUse {
         }
         used.target_groups.extend(target_groups::arns_of(state, name));
         used.failures.extend(target_groups::failure(state, name));
-        let has_imported = state
-            .nodes_of(name)
-            .any(|node| state.machine(node).is_none() && target_groups::instance_of(state, node).is_some());
+        let unlaunched = state.nodes_of(name).filter(|node| state.machine(node).is_none());
+        let imported = Vec::from_iter(unlaunched.filter_map(|node| target_groups::instance_of(state, node)));
         if let Some(tag) = cluster.follow.as_ref().filter(|tag| tag.key == GROUP_TAG) {
             used.scaling_groups.insert(tag.value.clone());
-        } else if has_imported || target_groups::named_profile(cluster).is_some() {
+        } else if !imported.is_empty() || target_groups::named_profile(cluster).is_some() {
             used.scaling_groups.insert("*".to_string());
+            used.instances.extend(imported.into_iter().map(str::to_string));
         }
     }
     // An instance must be able to return after its cluster has lost the entry.
@@ -143,7 +148,15 @@ fn cluster_use(state: &State, profile: &Name) -> ClusterUse {
             }
         }
     }
+    used.is_only_use = !used.target_groups.is_empty() && !launches_with(state, profile);
     used
+}
+
+fn launches_with(state: &State, profile: &Name) -> bool {
+    let source = MachineSource::Ec2(profile.clone());
+    let mut actions = state.objects_of(Kind::Action).filter_map(|(name, _)| state.action(name));
+    actions.any(|action| matches!(&action.kind, ActionKind::DeployNode(it) if it.source == source))
+        || ownership::known_machines(state).any(|(_, machine)| machine.source == source)
 }
 
 fn secret_of(profile: &Ec2Profile) -> Option<(Kind, Name)> {

@@ -1,22 +1,39 @@
 //! Checks the target groups that clusters name, and the rights for Auto Scaling groups.
 
-use std::error::Error;
+use std::collections::BTreeSet;
 
-use aws_sdk_ec2::error::{ProvideErrorMetadata, SdkError};
 use futures::future::BoxFuture;
+use rscaler_cloud::{Provider, ProviderError};
 
 use super::network::LaunchSite;
-use super::permissions::{NO_INSTANCE, permission};
+use super::permissions::{NO_INSTANCE, permission, probed};
 use super::{Finding, finding};
 use crate::Ec2;
-use crate::policy::{ClusterUse, NO_GROUP};
+use crate::policy::ClusterUse;
+
+const ENTER: &str = "autoscaling:EnterStandby";
+const EXIT: &str = "autoscaling:ExitStandby";
+const UPDATE: &str = "autoscaling:UpdateAutoScalingGroup";
 
 /// Checks what clusters need of a profile for their `balancers`.
 pub fn check_clusters<'a>(ec2: &'a Ec2, used: &'a ClusterUse) -> BoxFuture<'a, Vec<Finding>> {
     Box::pin(async move {
         let mut findings = Vec::new();
+        if used.is_only_use {
+            let listed = ec2.own_instances().await;
+            let is_unanswered = matches!(listed, Err(ProviderError::Unknown(_)));
+            let verdict = listed.map(|_| "allowed".to_string()).map_err(|error| error.to_string());
+            findings.push(finding("ec2:DescribeInstances", verdict));
+            if is_unanswered {
+                return findings;
+            }
+            findings.push(finding(
+                "launches",
+                Ok("not checked: no deploy-node action uses this profile".to_string()),
+            ));
+        }
         for arn in &used.target_groups {
-            if !ec2.profile.target_groups.contains(arn) {
+            if used.is_only_use || !ec2.profile.target_groups.contains(arn) {
                 findings.extend(ec2.check_target_group(arn, &LaunchSite::default()).await);
             }
         }
@@ -29,34 +46,40 @@ pub fn check_clusters<'a>(ec2: &'a Ec2, used: &'a ClusterUse) -> BoxFuture<'a, V
             findings.push(permission("autoscaling:DescribeAutoScalingInstances", instances));
             let groups = client.describe_auto_scaling_groups().max_records(1).send().await;
             findings.push(permission("autoscaling:DescribeAutoScalingGroups", groups));
-            findings.extend(check_standby(ec2).await);
+            findings.extend(check_groups(ec2, used).await);
         }
         findings
     })
 }
 
-/// Auto Scaling has no dry runs, so these calls name a group that does not exist, and ask for nothing that a group could do.
-async fn check_standby(ec2: &Ec2) -> [Finding; 3] {
-    let client = &ec2.clients.auto_scaling;
-    let enter = client.enter_standby().auto_scaling_group_name(NO_GROUP).instance_ids(NO_INSTANCE);
-    let exit = client.exit_standby().auto_scaling_group_name(NO_GROUP).instance_ids(NO_INSTANCE);
-    let update = client.update_auto_scaling_group().auto_scaling_group_name(NO_GROUP);
-    [
-        probed("autoscaling:EnterStandby", enter.should_decrement_desired_capacity(false).send().await),
-        probed("autoscaling:ExitStandby", exit.send().await),
-        probed("autoscaling:UpdateAutoScalingGroup", update.send().await),
-    ]
+async fn check_groups(ec2: &Ec2, used: &ClusterUse) -> Vec<Finding> {
+    let mut groups =
+        BTreeSet::from_iter(used.scaling_groups.iter().filter(|it| !it.contains(['*', '?'])).cloned());
+    groups.extend(ec2.groups_of_untagged(&used.instances).await.unwrap_or_default().into_values());
+    let mut findings = Vec::new();
+    for group in &groups {
+        findings.extend(check_standby(ec2, group).await);
+    }
+    if groups.is_empty() {
+        let why = "not checked: no host is known to be in an Auto Scaling group";
+        findings.extend([ENTER, EXIT, UPDATE].map(|action| finding(action, Ok(why.to_string()))));
+    }
+    for action in ["autoscaling:CreateOrUpdateTags", "autoscaling:DeleteTags"] {
+        findings.push(finding(action, Ok("not checked: trying it would change the group".to_string())));
+    }
+    findings
 }
 
-fn probed<T, E>(action: &str, answer: Result<T, SdkError<E>>) -> Finding
-where
-    E: ProvideErrorMetadata + Error + 'static,
-{
-    if answer.as_ref().is_err_and(|error| error.code() == Some("ValidationError")) {
-        return finding(
-            action,
-            Ok(format!("not denied for the group name `{NO_GROUP}`; AWS has no dry run for real groups")),
-        );
-    }
-    permission(action, answer)
+/// Auto Scaling has no dry runs. So these calls name an instance that does not exist, and the update names no property to change.
+async fn check_standby(ec2: &Ec2, group: &str) -> [Finding; 3] {
+    let client = &ec2.clients.auto_scaling;
+    let enter = client.enter_standby().auto_scaling_group_name(group).instance_ids(NO_INSTANCE);
+    let exit = client.exit_standby().auto_scaling_group_name(group).instance_ids(NO_INSTANCE);
+    let update = client.update_auto_scaling_group().auto_scaling_group_name(group);
+    let resource = format!("Auto Scaling group {group}");
+    [
+        probed(ENTER, &resource, enter.should_decrement_desired_capacity(false).send().await),
+        probed(EXIT, &resource, exit.send().await),
+        probed(UPDATE, &resource, update.send().await),
+    ]
 }

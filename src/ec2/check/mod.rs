@@ -2,7 +2,7 @@
 //!
 //! - `machine`: the image, the disks, the key pair and the launch template.
 //! - `network`: subnets, security groups and load balancers, and whether they fit together.
-//! - `permissions`: dry runs.
+//! - `permissions`: dry runs, and requests that can change nothing.
 //! - `clusters`: the target groups of clusters, and Auto Scaling.
 
 mod clusters;

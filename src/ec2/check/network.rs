@@ -6,14 +6,13 @@ use std::error::Error;
 use aws_sdk_ec2::error::{ProvideErrorMetadata, SdkError};
 use aws_sdk_ec2::types::{Filter, Subnet};
 use aws_sdk_elasticloadbalancingv2::types::{TargetGroup, TargetGroupIpAddressTypeEnum, TargetTypeEnum};
+use rscaler_model::Balancer;
 
 use super::{Finding, Verdict, finding, named};
 use crate::Ec2;
 use crate::error::{is_forbidden, reason};
 use crate::template;
 use crate::template::Template;
-
-const UNTRIED: &str = "AWS has no dry run for the permissions";
 
 /// Where instances are launched, as far as the credentials may read it.
 #[derive(Default)]
@@ -109,10 +108,10 @@ impl Ec2 {
                 let zones: Vec<&str> = balancer.availability_zones().iter().map(String::as_str).collect();
                 site.in_vpc(balancer.vpc_id()).and_then(|()| site.in_zones(&zones))
             });
-            let untried = "RegisterInstancesWithLoadBalancer and DeregisterInstancesFromLoadBalancer";
-            Some(fits.map(|()| format!("{} instances; {UNTRIED} {untried}", health.instance_states().len())))
+            Some(fits.map(|()| format!("{} instances", health.instance_states().len())))
         });
-        lacking.into_iter().chain([found]).collect()
+        let rights = self.check_registration(&Balancer::Classic(name.to_string())).await;
+        lacking.into_iter().chain([found]).chain(rights).collect()
     }
 
     pub(super) async fn check_target_group(&self, arn: &str, site: &LaunchSite) -> Vec<Finding> {
@@ -125,7 +124,8 @@ impl Ec2 {
         let zones: Vec<&str> = zones.iter().map(String::as_str).collect();
         let found =
             named("target_groups", arn, answer, |group| Some(judge_target_group(&group?, &zones, site)));
-        lacking.into_iter().chain([found]).collect()
+        let rights = self.check_registration(&Balancer::TargetGroup(arn.to_string())).await;
+        lacking.into_iter().chain([found]).chain(rights).collect()
     }
 
     /// The zones that these load balancers use; none if that can't be read.
@@ -166,7 +166,7 @@ fn judge_target_group(group: &TargetGroup, zones: &[&str], site: &LaunchSite) ->
         );
     }
     site.in_zones(zones)?;
-    Ok(format!("targets of type `{kind}`; {UNTRIED} RegisterTargets and DeregisterTargets"))
+    Ok(format!("targets of type `{kind}`"))
 }
 
 /// A finding if a request that every deployment makes was forbidden.

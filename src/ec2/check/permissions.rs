@@ -5,9 +5,11 @@ use std::error::Error;
 
 use aws_sdk_ec2::error::{ProvideErrorMetadata, SdkError};
 use aws_sdk_ec2::types::{Filter, InstanceStateName, Tag};
-use rscaler_model::{Ec2Profile, MachineChoice, Name};
+use rscaler_model::{Balancer, Ec2Profile, MachineChoice, Name};
+use rscaler_planners::target_groups::called;
 
 use super::{ALLOWED, Finding, finding};
+use crate::balancers::{UNKNOWN_TARGET, member, target};
 use crate::error::{failure, is_forbidden, reason};
 use crate::template::Template;
 use crate::{Ec2, IN_SERVICE, PROFILE, tag_filter};
@@ -95,6 +97,40 @@ impl Ec2 {
         findings
     }
 
+    /// Load balancers have no dry runs, but AWS refuses to register an instance that does not exist. If another API accepts it,
+    /// the second call undoes that.
+    pub(super) async fn check_registration(&self, balancer: &Balancer) -> [Finding; 2] {
+        let resource = called(balancer);
+        match balancer {
+            Balancer::Classic(name) => {
+                let register =
+                    self.clients.classic.register_instances_with_load_balancer().load_balancer_name(name);
+                let registered = register.instances(member(NO_INSTANCE)).send().await;
+                let deregister =
+                    self.clients.classic.deregister_instances_from_load_balancer().load_balancer_name(name);
+                let deregistered = deregister.instances(member(NO_INSTANCE)).send().await;
+                [
+                    probed("elasticloadbalancing:RegisterInstancesWithLoadBalancer", &resource, registered),
+                    probed(
+                        "elasticloadbalancing:DeregisterInstancesFromLoadBalancer",
+                        &resource,
+                        deregistered,
+                    ),
+                ]
+            }
+            Balancer::TargetGroup(arn) => {
+                let register = self.clients.groups.register_targets().target_group_arn(arn);
+                let registered = register.targets(target(NO_INSTANCE, None)).send().await;
+                let deregister = self.clients.groups.deregister_targets().target_group_arn(arn);
+                let deregistered = deregister.targets(target(NO_INSTANCE, None)).send().await;
+                [
+                    probed("elasticloadbalancing:RegisterTargets", &resource, registered),
+                    probed("elasticloadbalancing:DeregisterTargets", &resource, deregistered),
+                ]
+            }
+        }
+    }
+
     async fn terminated_instance(&self) -> Option<String> {
         let is_over = Filter::builder().name("instance-state-name").values("terminated").build();
         let listed = self.list(vec![is_over, tag_filter(PROFILE, self.name.as_str())]).await.ok()?;
@@ -138,6 +174,23 @@ where
         Some(_) => finding(action, Err(reason(&error))),
         None => finding(action, Err(failure("try it", error).to_string())),
     }
+}
+
+/// Judges the answer to a real request that can change nothing.
+pub(super) fn probed<T, E>(action: &str, resource: &str, answer: Result<T, SdkError<E>>) -> Finding
+where
+    E: ProvideErrorMetadata + Error + 'static,
+{
+    let Err(error) = answer else { return finding(action, Ok(format!("{resource}: allowed"))) };
+    let verdict = match error.code() {
+        Some(_) if is_forbidden(&error) => Err(format!("{resource}: {}", reason(&error))),
+        // AWS does not say whether it looks at the parameters before or after it checks the permission.
+        Some(code) if code == "ValidationError" || UNKNOWN_TARGET.contains(&code) => {
+            Ok(format!("{resource}: not denied, but only a real change proves it"))
+        }
+        _ => Ok(format!("{resource}: not checked: {}", failure("try it", error))),
+    };
+    finding(action, verdict)
 }
 
 /// The permission that is missing. A launch needs several, such as `iam:PassRole`, and the message names the right one.

@@ -137,10 +137,10 @@ impl GroupState {
             "DescribeInstances" => return (StatusCode::OK, self.instances().into()),
             "DescribeAutoScalingGroups" => self.group(),
             "DescribeTargetHealth" => self.target_health(),
-            "DescribeTargetGroups" => {
-                "<TargetGroups><member><TargetType>instance</TargetType></member></TargetGroups>".to_string()
-            }
-            "DescribeAutoScalingInstances" => String::new(),
+            "DescribeTargetGroups" => "<TargetGroups><member><TargetType>instance</TargetType>\
+                 <LoadBalancerArns><member>web</member></LoadBalancerArns></member></TargetGroups>"
+                .to_string(),
+            "DescribeAutoScalingInstances" => self.memberships(),
             _ => match self.change(action, asked) {
                 Ok(()) => String::new(),
                 Err(why) => return balancer_refusal(400, "ValidationError", why),
@@ -214,6 +214,16 @@ impl GroupState {
             "<DescribeInstancesResponse><reservationSet><item><instancesSet>{items}</instancesSet></item></reservationSet>\
              </DescribeInstancesResponse>"
         )
+    }
+
+    fn memberships(&self) -> String {
+        let mut members = String::new();
+        for id in self.lifecycles.keys() {
+            members += &format!(
+                "<member><InstanceId>{id}</InstanceId><AutoScalingGroupName>web</AutoScalingGroupName></member>"
+            );
+        }
+        format!("<AutoScalingInstances>{members}</AutoScalingInstances>")
     }
 
     fn group(&self) -> String {
