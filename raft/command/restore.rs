@@ -46,7 +46,7 @@ pub enum Difference {
 }
 
 /// A machine that was launched since the backup.
-#[stored(fields = 11)]
+#[stored(fields = 12)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct LaunchedMachine {
     /// A free name, or that of the host that has its address already.
@@ -71,4 +71,6 @@ pub struct LaunchedMachine {
     pub registered: Vec<Registration>,
     /// The SSH keys that the provider shows for it.
     pub host_keys: Vec<String>,
+    /// Whether a load balancer sends it no requests, so that its launch may have been failing or its removal may have begun.
+    pub is_unfinished: bool,
 }

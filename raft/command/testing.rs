@@ -348,6 +348,7 @@ fn provider_answer() -> crate::restore::ProviderAnswer {
         started: Some(Timestamp(7)),
         registered: Vec::new(),
         host_keys: vec!["key".to_string()],
+        is_unfinished: true,
     };
     let differences = vec![
         Difference::Gone("i-1".to_string()),

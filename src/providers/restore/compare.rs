@@ -145,6 +145,7 @@ impl Comparer<'_> {
                 started: (own.started > 0).then_some(Timestamp(own.started)),
                 registered: Vec::new(),
                 host_keys: Vec::new(),
+                is_unfinished: false,
             })));
             if found.len() == ProviderAnswer::DIFFERENCES_MAX {
                 break;

@@ -11,13 +11,14 @@ use std::time::Duration;
 
 use futures::future::{BoxFuture, join_all, try_join_all};
 use futures::stream::{FuturesUnordered, StreamExt};
+use rscaler_cloud::targets::{self, Transition};
 use rscaler_cloud::{InstanceState, OwnInstance, Provider, ProviderError};
 use rscaler_command::Command;
 use rscaler_command::restore::{Comparison, Difference, LaunchedMachine, ProviderAnswer};
 use rscaler_handle::Handle;
 use rscaler_model::{ActionKind, Actor, MachineSource, MachineStage, Name};
-use rscaler_state::State;
 use rscaler_state::ownership::{self, Inquiry};
+use rscaler_state::{State, target_groups};
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
@@ -230,6 +231,8 @@ async fn add_details(
 ) -> Result<(), ProviderError> {
     machine.details = provider.find(&machine.token).await?.map(|it| it.details).unwrap_or_default();
     machine.registered = provider.registrations(&machine.instance, &[]).await?;
+    let groups = handle.read(|state| target_groups::arns_of(state, &machine.cluster));
+    machine.is_unfinished = is_unfinished(provider, &machine.node, &machine.instance, &groups).await?;
     let needs_keys = handle.read(|state| {
         let kind = state.action(&machine.deploy).map(|it| &it.kind);
         matches!(kind, Some(ActionKind::DeployNode(it)) if state.needs_recorded_keys(&it.ssh_profile))
@@ -243,4 +246,19 @@ async fn add_details(
         machine.host_keys = console.as_deref().and_then(rscaler_ssh::keys_on_console).unwrap_or_default();
     }
     Ok(())
+}
+
+/// A machine gets its tag before its first health check, and keeps it during its removal. Only its load balancers tell more.
+async fn is_unfinished(
+    provider: &dyn Provider,
+    node: &Name,
+    instance: &str,
+    groups: &[String],
+) -> Result<bool, ProviderError> {
+    let joining = Transition::joining(node, instance, &provider.registrations(instance, groups).await?);
+    match targets::observe(provider, &joining).await {
+        Ok(seen) => Ok(matches!(joining.why_unfinished(&seen), Ok(Some(_)))),
+        Err(ProviderError::Refused(_)) => Ok(false),
+        Err(error) => Err(error),
+    }
 }

@@ -354,3 +354,19 @@ async fn an_instance_exists_without_its_tag_or_its_address() {
     let existing = super::describe_all(&ec2, &MachineSource::Ec2(name("aws")), known).await.unwrap();
     assert_eq!(Vec::from_iter(existing.into_iter().map(|it| it.own.instance)), [untagged, private]);
 }
+
+#[cfg(all(feature = "aws", feature = "testing"))]
+#[tokio::test(flavor = "multi_thread")]
+async fn a_found_machine_is_unfinished_unless_its_target_is_healthy() {
+    use rscaler_ec2::testing::{connect, profile};
+    use rscaler_test_support::ec2::ScalingGroup;
+
+    let group = ScalingGroup::start(&["i-1"]).await;
+    let ec2 = connect(&profile(&group.url)).await;
+    let groups = [ScalingGroup::TARGET_GROUP.to_string()];
+    for state in ["healthy", "unhealthy", "draining"] {
+        group.state().targets.insert("i-1".to_string(), (state, 0));
+        let is_unfinished = super::is_unfinished(&ec2, &name("web-1"), "i-1", &groups).await;
+        assert_eq!(is_unfinished, Ok(state != "healthy"), "{state}");
+    }
+}

@@ -140,7 +140,8 @@ fn row_of(state: &State, source: &MachineSource, found: &LaunchedMachine) -> Mac
     let machine = Machine {
         cluster: found.cluster.clone(),
         source: source.clone(),
-        stage: MachineStage::InService,
+        // Reclaiming turns an earlier stage into a mark for replacement.
+        stage: if found.is_unfinished { MachineStage::Configured } else { MachineStage::InService },
         since: created,
         created,
         made_by: UNKNOWN_RUN,

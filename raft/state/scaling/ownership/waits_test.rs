@@ -47,6 +47,7 @@ fn reclaimed() -> Driver {
         started: None,
         registered: Vec::new(),
         host_keys: Vec::new(),
+        is_unfinished: false,
     };
     answer(&mut driver, Comparison::Differs(vec![Difference::Launched(Box::new(found))]));
     answer(&mut driver, Comparison::Equal);
