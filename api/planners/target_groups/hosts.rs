@@ -174,6 +174,12 @@ impl<'a> Planner<'a> {
         } else {
             Attachment::Attached
         };
+        // The read may be older than rscaler's own deregistration, which later rounds would take for somebody else's.
+        if is_returning && attachment == Attachment::Attached {
+            let of_profile =
+                instance.listings.iter().filter(|it| host.is_machine && it.source == Source::Profile);
+            calls.extend(of_profile.map(|listing| self.register_call(host, listing, None)));
+        }
         HostPlan { calls, attachment }
     }
 

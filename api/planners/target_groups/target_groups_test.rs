@@ -331,12 +331,14 @@ fn a_machine_that_others_take_out_of_its_profiles_group_is_only_reported() {
 
 #[test]
 fn a_machine_is_registered_after_its_own_absence_or_for_an_entry() {
-    for (source, before) in
-        [(Source::Profile, Detached), (Source::Cluster, Withheld(Some("why".to_string())))]
-    {
+    for (name, source, before, state) in [
+        ("returns", Source::Profile, Detached, Absent),
+        ("the read lags behind a short cordon", Source::Profile, Changing(None), Healthy),
+        ("new entry", Source::Cluster, Withheld(Some("why".to_string())), Absent),
+    ] {
         let mut case = Case::default();
-        case.add_machine("a", Serving, before, Absent).listings[0].source = source;
-        assert_eq!(case.calls(), "register", "{source:?}");
+        case.add_machine("a", Serving, before, state).listings[0].source = source;
+        assert_eq!(case.calls(), "register", "{name}");
     }
 }
 
@@ -352,7 +354,7 @@ fn a_launch_and_a_removal_begin_without_a_read_and_end_with_one() {
         for (state, waits) in [(between, true), (end, false)] {
             let instance = Case::default().add_machine("a", Serving, Attached, state).clone();
             assert_eq!(transition.why_unfinished(&instance).unwrap().is_some(), waits, "{call}");
-            assert_eq!(transition.calls(instance), []);
+            assert!(!waits || transition.calls(instance).is_empty(), "{call}");
         }
     }
 }
