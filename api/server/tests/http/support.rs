@@ -264,11 +264,11 @@ impl Fixture {
         self.apply(SEED).await;
     }
 
-    pub(crate) async fn apply(&self, documents: &'static str) {
+    pub(crate) async fn apply(&self, documents: &str) {
         let answer = self
             .request(Method::POST, "/api/v1/apply", ADMIN)
             .header("content-type", "application/yaml")
-            .body(documents)
+            .body(documents.to_string())
             .send()
             .await
             .unwrap();
