@@ -3,7 +3,7 @@
 use rscaler_access::Access;
 use rscaler_command::Command;
 use rscaler_model::{DAY, Kind, Name};
-use rscaler_state::{Absence as Why, State};
+use rscaler_state::{Absence as Why, State, target_groups};
 use rscaler_types::{Absence, Cordon, HostRelease, NodeState, Problem, Span};
 use utoipa::openapi::Required;
 
@@ -65,7 +65,12 @@ pub(crate) fn absences(state: &State, node: &Name) -> Vec<Absence> {
             Why::Cordoned(cordon) => {
                 let why =
                     if cordon.reason.is_empty() { String::new() } else { format!(": {}", cordon.reason) };
-                format!("cordoned by {}{why}", cordon.by.in_words())
+                let progress = if target_groups::is_draining(state, node) {
+                    "; AWS has not finished draining it"
+                } else {
+                    ""
+                };
+                format!("cordoned by {}{why}{progress}", cordon.by.in_words())
             }
             Why::Drained(run) => format!("it is in the present batch of run {run}"),
             Why::Stranded(run, job) => format!(

@@ -122,6 +122,11 @@ pub fn failure(state: &State, cluster: &Name) -> Option<(Name, String)> {
     None
 }
 
+/// Whether a host that is out of service may still have requests from AWS.
+pub fn is_draining(state: &State, node: &Name) -> bool {
+    state.may_drain(node) && state.is_set_up(node) && *state.attachment(node) != Attachment::Detached
+}
+
 /// Whether a host is an instance, and its cluster names target groups.
 pub(crate) fn has_target_groups(state: &State, node: &Name) -> bool {
     state.node(node).is_some_and(|it| !state.own_service_of(&it.cluster).target_groups.is_empty())

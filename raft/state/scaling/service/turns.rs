@@ -113,7 +113,7 @@ impl State {
         let mut listed = super::balancers::records(self, cluster).flat_map(|record| &record.listed);
         let has_old_name = self.machine(node).is_none() && listed.any(|name| self.node(name).is_none());
         has_balancers && (has_old_name || self.is_listed(cluster, node) || !self.is_unlisted(cluster, node))
-            || self.may_drain(node) && self.is_set_up(node) && *self.attachment(node) != Attachment::Detached
+            || super::target_groups::is_draining(self, node)
     }
 
     /// Why a node does not serve yet, although its turn lets it. `None` if it serves, or if nobody expects that.
