@@ -40,10 +40,15 @@ script: |
 
   # HAProxy reads only files that end with .cfg. A backend without servers answers 503.
   file=$backend.cfg
+  states=$PWD/.server-states
+  forget_states() { echo 1 >"$states"; }
+  forget_states
   {
       echo "backend $backend"
       echo "    balance leastconn"
       echo "    option redispatch 1"
+      echo "    load-server-state-from-file local"
+      echo "    server-state-file-name '$states'"
       echo "$RSCALER_MEMBERS" | while read -r name address; do
           [ -z "$name" ] || echo "    server $name $address:$port check"
       done
@@ -68,6 +73,13 @@ script: |
   old=$(all_workers)
   # Without epoll, or without the right to inspect a worker, only its existence can be seen.
   if [ -n "$(polling_workers)" ]; then workers=polling_workers; else workers=all_workers; fi
+  # Servers that a person has disabled, drained or weighted at the socket keep that state, but get the present port.
+  socket=$(awk '$1 == "stats" && $2 == "socket" && sub(/^(unix@)?\//, "/", $3) { print $3; exit }' ../haproxy.cfg)
+  if [ -S "$socket" ] && command -v socat >/dev/null; then
+      trap forget_states EXIT
+      echo "show servers state" | socat -t 5 -T 5 - "UNIX-CONNECT:$socket" | awk -v backend="$backend" -v port="$port" '
+          NR > 2 && NF > 19 && ($7 != 0 || $8 != $9) { if ($2 == backend) $19 = port; print }' >>"$states"
+  fi
   kill -s USR2 "$master"
   end=$(($(date +%s) + 30))
   until "$workers" | grep -qvxF "$old"; do
@@ -78,6 +90,9 @@ script: |
   mv "$old_workers.new" "$old_workers"
   # The master needs a moment to stop the old workers, before the next reload may begin.
   sleep 0.3
+  # A later restart must not load these states.
+  forget_states
+  trap - EXIT
   exec 9<&-
 
   [ "$rscaler_phase" = list ] || wait_for "$old"
