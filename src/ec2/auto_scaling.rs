@@ -154,7 +154,7 @@ pub(super) fn describe_member(group: &AutoScalingGroup, id: &str, instance: &mut
         && !["HealthCheck", "ReplaceUnhealthy", "Terminate"].iter().any(|it| is_suspended(group, it));
 }
 
-fn is_suspended(group: &AutoScalingGroup, process: &str) -> bool {
+pub(super) fn is_suspended(group: &AutoScalingGroup, process: &str) -> bool {
     group.suspended_processes().iter().any(|it| it.process_name() == Some(process))
 }
 

@@ -2,13 +2,15 @@
 
 use std::collections::BTreeSet;
 
+use aws_sdk_autoscaling::types::AutoScalingGroup;
 use futures::future::BoxFuture;
 use rscaler_cloud::{Provider, ProviderError};
 
 use super::network::LaunchSite;
 use super::permissions::{NO_INSTANCE, permission, probed};
-use super::{Finding, finding};
+use super::{Finding, Verdict, finding};
 use crate::Ec2;
+use crate::auto_scaling::is_suspended;
 use crate::policy::ClusterUse;
 
 const ENTER: &str = "autoscaling:EnterStandby";
@@ -58,6 +60,10 @@ async fn check_groups(ec2: &Ec2, used: &ClusterUse) -> Vec<Finding> {
     groups.extend(ec2.groups_of_untagged(&used.instances).await.unwrap_or_default().into_values());
     let mut findings = Vec::new();
     for group in &groups {
+        // A failure of this read has its own finding.
+        if let Ok(found) = ec2.auto_scaling_group(group).await {
+            findings.push(finding(format!("Auto Scaling group {group}"), judge_group(found.as_ref())));
+        }
         findings.extend(check_standby(ec2, group).await);
     }
     if groups.is_empty() {
@@ -68,6 +74,20 @@ async fn check_groups(ec2: &Ec2, used: &ClusterUse) -> Vec<Finding> {
         findings.push(finding(action, Ok("not checked: trying it would change the group".to_string())));
     }
     findings
+}
+
+fn judge_group(group: Option<&AutoScalingGroup>) -> Verdict {
+    let Some(group) = group else { return Err("does not exist in this region".to_string()) };
+    if is_suspended(group, "Launch") {
+        return Err("its `Launch` process is suspended, so no instance can return from standby".to_string());
+    }
+    if group.availability_zones().len() > 1 && !is_suspended(group, "AZRebalance") {
+        return Ok(
+            "suspend its `AZRebalance` process, or AWS may replace instances while a batch is in standby"
+                .to_string(),
+        );
+    }
+    Ok("exists".to_string())
 }
 
 /// Auto Scaling has no dry runs. So these calls name an instance that does not exist, and the update names no property to change.
