@@ -114,10 +114,6 @@ impl Answering<'_> {
 
 /// Whether a needed host stays although the hosts in service pass.
 fn is_lasting(cluster: &Cluster, health: &Health, episode: Duration) -> bool {
-    // A host with a relapse has recovered while it was out, so it fails under load. Without a policy, no new host will relieve it.
-    if cluster.policy.is_none() && health.notes.relapses > 0 {
-        return true;
-    }
     // If the host had to come back, the next attempt waits as long as all earlier ones together.
     let Some(((_, since), left_at)) = health.doubt.zip(health.notes.left_at) else { return false };
     left_at > since && cluster.now.since(left_at) < (left_at.since(since) + episode).min(BACK_OFF_MAX)

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use rscaler_decide::shrinking::{Candidate, Candidates};
-use rscaler_model::{Choose, Machine, Name};
+use rscaler_model::health::Verdict;
+use rscaler_model::{Choose, Machine, Name, Purpose};
 
 use super::service::verdict;
 use crate::State;
@@ -54,7 +55,7 @@ pub(super) fn candidates(
         let Some(machine) = state.machine(host) else { continue };
         let mut candidate = Candidate {
             host: host.clone(),
-            verdict: verdict::of(state, host),
+            verdict: expected_verdict(state, cluster, host),
             on_demand_base: None,
             zone: None,
             preference: preference(state, host, machine, choose.unwrap_or(&Choose::Newest)),
@@ -72,6 +73,15 @@ pub(super) fn candidates(
         all.machines.push(candidate);
     }
     all
+}
+
+/// A reading that has begun to fail since the last evaluation may be that of the health check.
+fn expected_verdict(state: &State, cluster: &Name, host: &Name) -> Verdict {
+    let verdict = verdict::of(state, host);
+    let has_new_failure = verdict::has_failing_reading(state, host)
+        && state.checks_health(cluster)
+        && state.fresh_readings(cluster).is_none_or(|it| it.sign(Purpose::Unhealthy, Some(host)).is_none());
+    if has_new_failure { verdict.min(Verdict::Suspect) } else { verdict }
 }
 
 fn preference(state: &State, host: &Name, machine: &Machine, choose: &Choose) -> f64 {

@@ -10,7 +10,7 @@ use rscaler_util::work::count_rows;
 use super::observe;
 use crate::scaling::application_test::{balanced, cluster_of, only, put_policy, read, read_with, work};
 use crate::scaling::scaling_test::{check, nodes, run_by_hand, set_desired};
-use crate::scaling::service::service_test::{cordon, hosts, listed};
+use crate::scaling::service::service_test::{cordon, hosts, listed, log_in};
 use crate::testing::*;
 use crate::workload::shrinking_cluster;
 
@@ -201,6 +201,39 @@ fn hosts_that_fail_together_all_leave_once_the_others_have_passed_in_a_halved_li
         evaluate(&mut driver, &broken);
     }
     assert_eq!(members(&driver), ["e"]);
+}
+
+#[test]
+fn a_host_in_a_crash_loop_leaves_although_fewer_than_half_remain() {
+    let mut driver = hosts(&["a", "b", "c"]);
+    for failing in [&["b"][..], &[], &["a"]] {
+        evaluate(&mut driver, failing);
+    }
+    (0..61).for_each(|_| evaluate(&mut driver, &["a", "b"]));
+    assert_eq!(members(&driver), ["c"]);
+}
+
+#[test]
+fn without_a_health_check_a_working_machine_stays_beside_a_silent_host() {
+    let mut driver = cluster_of(1, balanced);
+    driver.put("own", node("web"));
+    log_in(&mut driver, "own", "login", false);
+    set_desired(&mut driver, 1);
+    assert_eq!(listed(&mut driver), ["own", "web-1"]);
+}
+
+#[test]
+fn a_machine_whose_reading_has_just_begun_to_fail_leaves_first() {
+    let mut driver = proven(3, 60);
+    let mut readings = driver.state.fresh_readings(&name("web")).unwrap().clone();
+    driver.pass(1000);
+    // The querier sends no signs of healthy hosts.
+    readings.signs.clear();
+    readings.at = driver.state.clock().wall;
+    driver.apply(Command::ReadPolicy(Box::new(readings))).unwrap();
+    check(&mut driver, "web-2", Some(FailureKind::Exit));
+    set_desired(&mut driver, 2);
+    assert_eq!(listed(&mut driver), ["web-1", "web-3"]);
 }
 
 #[test]

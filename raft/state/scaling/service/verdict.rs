@@ -32,7 +32,8 @@ pub(crate) fn of(state: &State, host: &Name) -> Verdict {
     let last_check = health.notes.last_check;
     let has_fault = health.failing_since.is_some()
         || last_check.is_some_and(|it| it != CheckResult::Passed)
-        || machine.is_some_and(|it| it.is_failing() || it.application.is_retiring);
+        || machine.is_some_and(|it| it.is_failing() || it.application.is_retiring)
+ || machine.is_none() && has_failing_reading(state, host) && state.is_silent(host);
     if has_fault {
         return Verdict::Suspect;
     }
