@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use rscaler_model::{FollowedInventory, FollowedTag, HostPath, Kind, Name, Node, Object, Origin};
+use rscaler_model::{
+    FollowedInventory, FollowedTag, HostKeyPolicy, HostPath, Kind, Name, Node, Object, Origin,
+};
 
 use super::{Arrival, CANDIDATES_MAX, Departure, DepartureCause, KEY_WAIT, Lookup, mutes};
 use crate::messages::detached;
@@ -58,7 +60,9 @@ pub(crate) fn note_departures(state: &mut State, origin: &Origin, preview: &Prev
         if let Some(object) = before {
             let cause = match after {
                 Some(_) => DepartureCause::Moved,
-                None if changes.is_by_inventory(object) => DepartureCause::Unlisted,
+                None if changes.is_by_inventory(object) || is_missing(state, name) => {
+                    DepartureCause::Unlisted
+                }
                 None => DepartureCause::Deleted,
             };
             leaving.push((name, object, cause));
@@ -84,6 +88,18 @@ pub(crate) fn note_departures(state: &mut State, origin: &Origin, preview: &Prev
         changes.departed.insert(number, DepartedHost { object: Arc::clone(object), service });
     }
     changes
+}
+
+/// Whether its inventory no longer lists a host, and only a doubt has kept it.
+fn is_missing(state: &State, host: &Name) -> bool {
+    let report = state.node(host).and_then(|it| state.follow_report(&it.cluster));
+    report.is_some_and(|it| it.missing.contains(host))
+}
+
+/// No key of such a host is recorded, but a machine with a new key could not log in.
+fn has_pinned_key(state: &State, host: &Name) -> bool {
+    let profile = state.node(host).and_then(|it| state.ssh_profile(it.ssh_profile.as_ref()?));
+    profile.is_some_and(|it| matches!(it.host_key, HostKeyPolicy::Pinned(_)))
 }
 
 fn address_of(object: Option<&Object>) -> Option<(&str, Option<u16>)> {
@@ -153,7 +169,8 @@ impl HostChanges {
             mutes::take(state, &departure, &departure.name);
             inheritance::take_orders(state, &departure.name, &departure.stay);
             inheritance::take_releases(state, &departure.name);
-            if departure.cause != DepartureCause::Deleted || heir.is_some() {
+            let is_pruned = departure.cause == DepartureCause::Unlisted && self.is_by_person;
+            if departure.cause != DepartureCause::Deleted && !is_pruned || heir.is_some() {
                 unwatched.insert(departure.name.clone());
             }
             if heir.is_none()
@@ -244,8 +261,10 @@ impl HostChanges {
         }
         if is_renamed && let Some(old) = just_departed {
             // Its address is in the balancers already, so it goes on serving. Its key corrects a wrong guess of an inventory.
-            let is_checked =
-                self.is_by_person || departure.is_trusted() || departure.stay.releases.is_empty();
+            let is_checked = self.is_by_person
+                || departure.is_trusted()
+                || has_pinned_key(state, heir)
+                || departure.stay.releases.is_empty();
             if is_checked && let Some(service) = &old.service {
                 inheritance::continue_service(state, heir, &departure.stay, service);
             }

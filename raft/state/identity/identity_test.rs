@@ -311,3 +311,18 @@ fn the_history_has_the_fields_that_an_inventory_has_changed() {
         assert_eq!(matches!(revision, Some(Revision::Object(Some(_), Some(_)))), is_kept);
     }
 }
+
+#[test]
+fn a_host_that_may_be_a_cordoned_machine_serves_only_with_another_key() {
+    for (key, serves) in [("k1", false), ("k9", true)] {
+        let mut driver = Driver::with_peers(1);
+        driver.fleet(&[]);
+        by_inventory(&mut driver, &[listed("a", 1), listed("b", 2)]);
+        trust(&mut driver, "a", "k1");
+        cordon(&mut driver, "a", None);
+        by_inventory(&mut driver, &[dropped("a"), listed("c", 3)]);
+        assert_eq!(driver.state.members_of(&name("web")), [&name("b")].into());
+        shows(&mut driver, "c", key);
+        assert_eq!(driver.state.is_in_service(&name("c")), serves);
+    }
+}

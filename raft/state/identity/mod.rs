@@ -29,8 +29,8 @@ use rscaler_model::{Elapsed, HostPath, Name, stored};
 use serde::{Deserialize, Serialize};
 
 use self::mutes::Mute;
-pub(crate) use self::proof::note_key;
 pub use self::proof::{awaits_key, expected_keys, hosts_to_probe};
+pub(crate) use self::proof::{may_have_orders, note_key};
 pub(super) use self::tables::Tables;
 use crate::State;
 use crate::limits::DEPARTURES_BYTES;

@@ -22,6 +22,17 @@ pub fn hosts_to_probe(state: &State) -> impl Iterator<Item = &Name> {
     state.identity.arrivals.iter().filter(move |(_, it)| now.since(it.at) < KEY_WAIT).map(|(node, _)| node)
 }
 
+/// Whether a host with a new name and a new address has yet to show that it is no cordoned or stranded machine.
+pub(crate) fn may_have_orders(state: &State, node: &Name) -> bool {
+    let Some(arrival) = state.identity.arrivals.get(node) else { return false };
+    if arrival.departure.is_some() || state.globals.clock.elapsed.since(arrival.at) >= KEY_WAIT {
+        return false;
+    }
+    let Some(cluster) = cluster_uid_of(state, node) else { return false };
+    let mut departures = state.identity.find(Lookup::TrustedIn(cluster));
+    departures.any(|(_, it)| it.heir.is_none() && (it.stay.cordon.is_some() || it.stay.stranding.is_some()))
+}
+
 /// The keys that are trusted again as soon as this host shows one of them.
 pub fn expected_keys<'a>(state: &'a State, node: &Name) -> &'a [String] {
     let number = state.identity.arrivals.get(node).and_then(|arrival| arrival.departure);

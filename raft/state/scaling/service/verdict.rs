@@ -33,7 +33,7 @@ pub(crate) fn of(state: &State, host: &Name) -> Verdict {
     let has_fault = health.failing_since.is_some()
         || last_check.is_some_and(|it| it != CheckResult::Passed)
         || machine.is_some_and(|it| it.is_failing() || it.application.is_retiring)
- || machine.is_none() && has_failing_reading(state, host) && state.is_silent(host);
+        || machine.is_none() && has_failing_reading(state, host) && state.is_silent(host);
     if has_fault {
         return Verdict::Suspect;
     }
@@ -80,6 +80,9 @@ pub(crate) fn absences<'a>(state: &'a State, host: &Name) -> Vec<Absence<'a>> {
         Verdict::Silent => Absence::Silent,
         _ => Absence::Failed,
     }));
+    if all.is_empty() && crate::identity::may_have_orders(state, host) {
+        all.push(Absence::Untried);
+    }
     all
 }
 
