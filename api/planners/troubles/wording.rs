@@ -422,7 +422,7 @@ pub fn advice(trouble: &Trouble) -> String {
             format!("`rscaler ec2 check {name}` names missing rights; or set the size at AWS yourself")
         }
         Cause::HostsUnconfirmed => {
-            "look at the balancer: add the hosts that only it has, and cordon those that it lacks. \
+            "look at the balancer: add or uncordon the hosts that only it has, and cordon those that it lacks. \
              Then run `rscaler resume`"
                 .into()
         }

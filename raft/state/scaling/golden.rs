@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::belongings::{OfCluster, OfPolicy, OfProfile, Stay};
+use super::ownership::inquiries::{Inquiries, Inquiry};
 use super::ownership::{Disowned, Owners};
 use super::releases::Release;
 use super::releases::shelf::Shelved;
@@ -45,7 +46,24 @@ pub(super) fn rows() -> Vec<Entry> {
         has_own_machines: true,
         ..Owners::default()
     };
+    let inquiry = Inquiry {
+        clusters: [name("web")].into(),
+        is_answered: false,
+        is_reclaimed: true,
+        failure: Some("exit code 1".to_string()),
+        going_on: [name("web")].into(),
+    };
+    let inquiries = Inquiries {
+        providers: [(rscaler_model::MachineSource::Profile(name("vm")), inquiry)].into(),
+        inventories: [name("db")].into(),
+        answered: [name("api")].into(),
+        unjudged: [(name("web"), rscaler_model::Timestamp(2))].into(),
+        abandoned: vec!["c".to_string()],
+        lost_at: rscaler_model::Timestamp(1),
+        unconfirmed: [name("edge")].into(),
+    };
     vec![
+        row("owners-with-inquiries", prefix::MACHINE_OWNERS, (), Owners { inquiries, ..Owners::default() }),
         row("belongings", prefix::BELONGINGS, 3_u64, kept),
         row("shelved-release", prefix::SHELVED_RELEASES, RunId(7), shelved),
         row("returning-samples", prefix::RETURNING_SAMPLES, name("web01"), vec![17_u64]),

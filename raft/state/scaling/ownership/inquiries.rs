@@ -138,6 +138,9 @@ pub fn unconfirmed_clusters(state: &State) -> Vec<Name> {
 pub(crate) fn confirm_hosts(state: &mut State) {
     for cluster in unconfirmed_clusters(state) {
         while go_on(state, &cluster) {}
+        if !awaits_provider(state, &cluster) {
+            change(state, |all| _ = all.unjudged.remove(&cluster));
+        }
         balancers::forget_lists(state, &cluster);
     }
 }
@@ -165,6 +168,14 @@ pub(crate) fn note_judged(state: &mut State) {
     let judged = owners.inquiries.unjudged.keys().filter(|cluster| !awaits_provider(state, cluster));
     for cluster in Vec::from_iter(judged.cloned()) {
         change(state, |all| _ = all.unjudged.remove(&cluster));
+        // The cordon may have ended after the backup. A list would then replace the only working host with failing ones.
+        let has_cordon = state.nodes_of(&cluster).any(|host| state.cordon(host).is_some());
+        if has_cordon
+            && sends_lists(state, &cluster)
+            && !state.nodes_of(&cluster).any(|host| state.is_in_service(host))
+        {
+            change(state, |all| _ = all.unconfirmed.insert(cluster.clone()));
+        }
         state.notify(Notice::Scaling(cluster));
     }
 }

@@ -11,7 +11,7 @@ use crate::scaling::application_test::{
 };
 use crate::scaling::scaling_test::set_desired;
 use crate::scaling::service::balancers::balancers_test::sample;
-use crate::scaling::service::service_test::log_in;
+use crate::scaling::service::service_test::{cordon, log_in};
 use crate::testing::*;
 
 fn answer(driver: &mut Driver, comparison: Comparison) {
@@ -225,4 +225,16 @@ fn a_cluster_that_sends_no_list_goes_on_while_a_zone_fails() {
     assert!(waits(&mut driver));
     log_in_to(&mut driver, 2);
     assert!(!waits(&mut driver));
+}
+
+#[test]
+fn the_first_list_does_not_prefer_a_failing_host_to_a_cordoned_one() {
+    let mut driver = reclaimed();
+    cordon(&mut driver, "web-2", None);
+    driver.apply(Command::Resume).unwrap();
+    for _ in 0..60 {
+        read(&mut driver, Purpose::Unhealthy, &[("web-1", 0.0)]);
+    }
+    assert!(waits(&mut driver));
+    assert_eq!(super::unconfirmed_clusters(&driver.state), [name("web")]);
 }
