@@ -36,8 +36,15 @@ pub(crate) fn can_go_on(state: &State, cluster: &Name) -> bool {
         // It may have given a listed name to another machine.
         agree == Some(true) && is_read && working == members.len()
     } else {
-        agree != Some(false) && (!has_check || working == members.len())
+        agree != Some(false) && (working == members.len() || !is_list_resent(state, cluster))
     }
+}
+
+/// Whether a cluster without a provider to ask sends its list as soon as it goes on. A host that a policy has returned to its pool
+/// still answers logins, so without a health check the balancer keeps its list until the next change.
+pub(super) fn is_list_resent(state: &State, cluster: &Name) -> bool {
+    (state.acts_on_health(cluster) || state.policy_of(cluster).is_none())
+        && !state.members_of(cluster).is_empty()
 }
 
 /// True also for a host that no counter reads.

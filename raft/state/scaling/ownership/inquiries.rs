@@ -233,8 +233,7 @@ pub fn await_providers(state: &mut State) {
         if !can_ask && sends_lists(state, &cluster) {
             all.unconfirmed.insert(cluster.clone());
         }
-        // A retired host may still answer logins. So without a health check, the balancer's list is the better one until a change.
-        if can_ask || state.acts_on_health(&cluster) && !state.members_of(&cluster).is_empty() {
+        if can_ask || super::evidence::is_list_resent(state, &cluster) {
             balancers::forget_lists(state, &cluster);
         }
     }
