@@ -130,13 +130,7 @@ async fn machines_are_spread_over_zones_say_what_they_wait_for_and_are_drained_t
     plane.cli_ok(&["scale", "web", "3"]);
     waiting(&plane, "may still get requests, so it is not deleted").await;
     cloud.set(Faults { stale: 1, draining: u32::MAX, ..Faults::default() });
-    let asked = cloud.requests("DescribeTargetHealth");
-    until("further looks", TIMEOUT, || async {
-        let looks = cloud.requests("DescribeTargetHealth") - asked;
-        if looks > 2 { Ok(()) } else { Err(looks) }
-    })
-    .await;
-    let draining = waiting(&plane, "target group new").await;
+    let draining = waiting(&plane, "target group new waits until connections end").await;
     assert!(!draining.to_string().contains("not authorized"), "{draining}");
     assert_eq!(cloud.requests("TerminateInstances"), deleted);
     cloud.set(Faults::default());

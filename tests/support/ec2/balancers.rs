@@ -31,8 +31,7 @@ impl Changes {
     /// Notes a successful request that registers or deregisters targets.
     pub(super) fn note(&mut self, asked: &Parameters) {
         let is_registered = asked["Action"].starts_with("Register");
-        for target in [listed(asked, "Targets.", ".Id"), listed(asked, "Instances.", ".InstanceId")].concat()
-        {
+        for target in targets(asked) {
             let key = (balancer(asked), target);
             if self.0.get(&key).is_none_or(|change| change.is_registered != is_registered) {
                 self.0.insert(key, Change { is_registered, reads: 0 });
@@ -75,6 +74,11 @@ impl Changes {
             _ => Health::NotRegistered,
         }
     }
+}
+
+/// The ids of the targets that a request names.
+pub(super) fn targets(asked: &Parameters) -> Vec<String> {
+    [listed(asked, "Targets.", ".Id"), listed(asked, "Instances.", ".InstanceId")].concat()
 }
 
 fn balancer(asked: &Parameters) -> String {

@@ -17,7 +17,7 @@ use hyper_util::rt::TokioIo;
 use tokio::net::TcpListener;
 use tokio::sync::oneshot;
 
-use super::balancers::Changes;
+use super::balancers::{Changes, targets};
 use super::buckets::Buckets;
 use super::crowd::Crowd;
 use super::moto::{Moto, values};
@@ -123,6 +123,16 @@ struct Stop {
     is_carried_out: bool,
     arrived: oneshot::Sender<()>,
     go_on: oneshot::Receiver<()>,
+    /// The targets that were registered or deregistered since the stop was set.
+    changed: Vec<String>,
+}
+
+impl Stop {
+    /// The leader keeps reading the health of the machines in service. Only a read of a changed target is that of a run.
+    fn matches(&self, action: &str, named: &[String]) -> bool {
+        self.action == action
+            && (!action.ends_with("Health") || named.iter().any(|it| self.changed.contains(it)))
+    }
 }
 
 impl Cloud {
@@ -162,7 +172,7 @@ impl Cloud {
     ) -> (oneshot::Receiver<()>, oneshot::Sender<()>) {
         let (arrived, has_arrived) = oneshot::channel();
         let (lets_go, go_on) = oneshot::channel();
-        self.api.state().stop = Some(Stop { action, is_carried_out, arrived, go_on });
+        self.api.state().stop = Some(Stop { action, is_carried_out, arrived, go_on, changed: Vec::new() });
         (has_arrived, lets_go)
     }
 
@@ -226,8 +236,9 @@ impl Api {
         if self.state().faults.ignores_dry_run.contains(action.as_str()) {
             request = rules::without_dry_run(request, &mut asked);
         }
+        let named = targets(&asked);
         // If the client dies meanwhile, this function does not go on.
-        self.hold_up(&action, false).await;
+        self.hold_up(&action, &named, false).await;
         let mut refused = self.refuse(&asked, rules::access_key(&request));
         if refused.is_none() {
             refused = rules::invalid_launch(&self.moto, &asked).await;
@@ -249,15 +260,17 @@ impl Api {
                 _ => self.moto.send(request).await,
             },
         };
-        self.hold_up(&action, true).await;
+        self.hold_up(&action, &named, true).await;
         let mut response = Response::new(Full::from(answer));
         *response.status_mut() = status;
         Ok(response)
     }
 
-    async fn hold_up(&self, action: &str, is_carried_out: bool) {
-        let stop =
-            self.state().stop.take_if(|stop| stop.action == action && stop.is_carried_out == is_carried_out);
+    async fn hold_up(&self, action: &str, named: &[String], is_carried_out: bool) {
+        let stop = self
+            .state()
+            .stop
+            .take_if(|stop| stop.matches(action, named) && stop.is_carried_out == is_carried_out);
         if let Some(stop) = stop {
             let _ = stop.arrived.send(());
             let _ = stop.go_on.await;
@@ -437,7 +450,11 @@ impl Api {
     async fn register(&self, request: Request<Full<Bytes>>, asked: &Parameters) -> Answer {
         let answer = self.moto.send(request).await;
         if answer.0.is_success() {
-            self.state().changes.note(asked);
+            let mut state = self.state();
+            state.changes.note(asked);
+            if let Some(stop) = &mut state.stop {
+                stop.changed.extend(targets(asked));
+            }
         }
         answer
     }
