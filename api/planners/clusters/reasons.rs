@@ -25,6 +25,8 @@ pub enum ReasonKind {
     /// A member fails the health check.
     Failing,
     Untried,
+    /// The health check has no reading of a host that has worked.
+    Unreadable,
     Relapsed,
     ReplacementDeferred,
     MachineLimit,
@@ -42,6 +44,7 @@ impl ReasonKind {
             ReasonKind::Overloaded => "overloaded",
             ReasonKind::Failing => "failing",
             ReasonKind::Untried => "untried",
+            ReasonKind::Unreadable => "unreadable",
             ReasonKind::Relapsed => "relapsed",
             ReasonKind::ReplacementDeferred => "replacement-deferred",
             ReasonKind::MachineLimit => "machine-limit",
@@ -89,6 +92,9 @@ impl fmt::Display for Reason {
             ),
             ReasonKind::Failing => write!(f, "The health check fails on host {hosts}, still in use."),
             ReasonKind::Untried => write!(f, "It waits for the first healthy reading of host {hosts}."),
+            ReasonKind::Unreadable => {
+                write!(f, "The health check has no reading of host {hosts}, still in use.")
+            }
             ReasonKind::Relapsed => write!(
                 f,
                 "Host {hosts} failed again soon after returning, so each further return takes longer."
@@ -130,8 +136,12 @@ pub(super) fn of_health(cluster: &Cluster) -> Vec<Reason> {
     };
     let untried =
         Reason::about(ReasonKind::Untried, hosts.clone().filter(|host| host.verdict == Verdict::Untried));
+    let unread = hosts.clone().filter(|host| {
+        host.verdict.may_serve() && host.health.notes.last_check == Some(CheckResult::Unreadable)
+    });
+    let unreadable = Reason::about(ReasonKind::Unreadable, unread);
     let relapsed = Reason::about(ReasonKind::Relapsed, hosts.filter(|host| is_relapsing(cluster, host)));
-    [of_members, untried, relapsed].into_iter().flatten().collect()
+    [of_members, untried, unreadable, relapsed].into_iter().flatten().collect()
 }
 
 fn is_relapsing(cluster: &Cluster, host: &Host) -> bool {

@@ -438,6 +438,7 @@ fn an_unreadable_host_holds_up_a_replacement_only_if_it_is_the_successor() {
         fail_reading(&mut driver, unreadable);
         work(&mut driver, "nothing");
         assert_eq!(nodes(&driver).len(), remaining, "{unreadable}");
+        assert!(reasons(&driver).contains(&ReasonKind::Unreadable));
     }
 }
 
