@@ -103,12 +103,17 @@ impl World {
         values
     }
 
-    /// A collector does not report that a reading has succeeded again and again.
+    /// A collector does not report that a reading has succeeded again and again, but it reports its first one after a start.
     fn check(&self, state: &State, host: &Name, epoch: u64, reading: Reading) -> Option<CheckBatch> {
         let failure = match reading {
             Reading::Fails => Some((FailureKind::Exit, "exit code 1".to_string())),
             Reading::Unreachable => Some((FailureKind::Unreachable, "no answer".to_string())),
-            _ if state.checks_of(host).any(|(_, check)| check.failure.is_none()) => return None,
+            _ if state
+                .checks_of(host)
+                .any(|(_, check)| check.failure.is_none() && check.last > state.resumed_at()) =>
+            {
+                return None;
+            }
             _ => None,
         };
         let failures = u32::from(failure.is_some());
