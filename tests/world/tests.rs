@@ -119,7 +119,7 @@ fn level_11_drops_the_living_machines_after_a_restore() {
         (50, Event::HoldSize(2, 30)),
         (100, Event::Restore { reclaim_after: 0 }),
     ];
-    assert_only_level_11_breaks(Rule::ListsNoBrokenHost, &scripted(Setup::PLAIN, &events));
+    assert_only_level_11_breaks(Rule::KeepsNeededHostsListed, &scripted(Setup::PLAIN, &events));
 }
 
 #[test]
