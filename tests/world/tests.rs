@@ -136,6 +136,13 @@ fn the_weakest_host_stays_listed_if_the_others_fail_without_it() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn a_cluster_that_is_too_small_stops_trying_machines() {
+    let scenario = scripted(Setup { max: 3, ..Setup::PLAIN }, &[(0, Event::Load(354))]);
+    assert_passes(&Scenario { calm_at: 1800, ..scenario }, FEATURE_LEVEL);
+}
+
+#[test]
 fn half_of_the_hosts_stay_listed_if_most_are_overloaded_at_once() {
     let setup = Setup { supply: Supply::Static, ..Setup::PLAIN };
     for first_load in [700, 900] {

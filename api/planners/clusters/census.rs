@@ -66,9 +66,17 @@ impl<'a> Census<'a> {
     pub(super) fn missing(&self) -> usize {
         let wants_trial = self.desired > self.capacity
             && self.policy.full_pool.is_none()
+            && !self.is_too_small()
             && self.count(|host| self.has_shared_fault(host)) > 0;
         let present = self.staying() + self.count(|host| self.is_deferred(host));
         (self.desired + usize::from(wants_trial)).saturating_sub(present)
+    }
+
+    /// Whether hosts keep failing because the load needs more than the cluster may have. One more machine would cure them, be
+    /// removed as surplus, and be launched again.
+    fn is_too_small(&self) -> bool {
+        self.policy.demand.is_some_and(|demand| demand as usize > self.desired)
+            && self.count(|host| self.has_shared_fault(host) && host.health.notes.relapses > 0) > 0
     }
 
     /// How many more machines may be launched. Failed machines and their successors may exceed `max` by half.

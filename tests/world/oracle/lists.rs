@@ -2,15 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use super::{Oracle, REACTION, Rule, Verdict, Violation};
-use crate::Seconds;
+use super::{BACK_OFF_WINDOW, BACKED_OFF_AT, Oracle, REACTION, Rule, Verdict, Violation};
 use crate::people::Orders;
 use crate::scenario::{Supply, UNHEALTHY_FOR};
 use crate::site::{Address, Balancer, Machine, Reading, Site};
-
-/// By this time, the load of every scenario has long been steady.
-const BACKED_OFF_AT: Seconds = 1500;
-const BACK_OFF_WINDOW: Seconds = 600;
 
 impl Oracle {
     pub(super) fn judge_list(

@@ -19,6 +19,9 @@ use crate::site::{Address, CAPACITY_MIN, Machine, Reading, Site};
 /// The time that rscaler gets to react: `unhealthy_for`, a few late plans, and two slow runs of a balancer.
 const REACTION: Seconds = 40;
 const REACTION_READINGS: u32 = REACTION / INTERVAL;
+/// By this time, the load of every scenario has long been steady.
+const BACKED_OFF_AT: Seconds = 1500;
+const BACK_OFF_WINDOW: Seconds = 600;
 
 /// A change that rscaler makes to the site.
 pub(crate) enum Act {
@@ -70,6 +73,8 @@ pub(crate) struct Oracle {
     present_at: BTreeMap<Address, Seconds>,
     /// The times at which a balancer has lost an overloaded host.
     overloaded_drops: Vec<Seconds>,
+    /// The times at which a removal has begun although the load was too high for `max` weak machines.
+    peak_removals: Vec<Seconds>,
 }
 
 impl Oracle {
@@ -82,6 +87,7 @@ impl Oracle {
             cordoned_at: BTreeMap::new(),
             present_at: BTreeMap::new(),
             overloaded_drops: Vec::new(),
+            peak_removals: Vec::new(),
         }
     }
 
@@ -91,6 +97,7 @@ impl Oracle {
             Act::Install { address, .. } => self.judge_installation(site, address),
             Act::BeginRemoval(address) => {
                 self.present_at.remove(address);
+                self.judge_churn(site)?;
                 self.judge_removal(site, site.machine(address).unwrap())
             }
             Act::Delete(address) => {

@@ -1,7 +1,7 @@
 //! A working machine goes only if enough others work, and only once it has neither requests nor jobs.
 
-use super::{Oracle, REACTION, Rule, Verdict, Violation};
-use crate::site::{Machine, Reading, Site};
+use super::{BACK_OFF_WINDOW, BACKED_OFF_AT, Oracle, REACTION, Rule, Verdict, Violation};
+use crate::site::{CAPACITY_MIN, Machine, Reading, Site};
 
 impl Oracle {
     /// The choice is judged when the removal begins, because the site may change while the machine drains.
@@ -23,6 +23,18 @@ impl Oracle {
                 "{address} works, and {needed} are needed. That leaves {working:?}, and the broken {broken:?}"
             );
             return Err(Violation::new(Rule::KeepsNeededMachines, detail));
+        }
+        Ok(())
+    }
+
+    pub(super) fn judge_churn(&mut self, site: &Site) -> Verdict {
+        if site.load > self.setup.max * CAPACITY_MIN {
+            self.peak_removals.push(site.now);
+        }
+        let count = self.peak_removals.iter().filter(|at| site.now < *at + BACK_OFF_WINDOW).count();
+        if site.now >= BACKED_OFF_AT && count > self.setup.max as usize {
+            let detail = format!("{count} machines were removed in {BACK_OFF_WINDOW} s of a peak");
+            return Err(Violation::new(Rule::BacksOff, detail));
         }
         Ok(())
     }
