@@ -119,15 +119,21 @@ fn no_removal_chooses_or_deletes_a_machine_before_the_provider_has_answered() {
 /// Restores and reclaims `web-1` to `web-3`, whose balancer is on `lb1`. They are from a pool, or else their provider fails.
 fn unanswered(is_pool: bool, change: impl FnOnce(&mut ScalingPolicy)) -> Driver {
     let mut driver = cluster_of(0, |_| ());
-    if is_pool {
-        use_pool(&mut driver, (1..=5).map(|number| format!("10.1.0.{number}")).collect());
-    }
     driver.put("lb1", node("edge"));
     put_command(&mut driver, "balance", Some("backend"));
     let mut entry = step("balance", Target::Named(name("lb1")), |_| ());
     entry.options.with.insert("backend".to_string(), Argument::Text("shop".to_string()));
     set_desired(&mut driver, 3);
     work(&mut driver, "nothing");
+    if is_pool {
+        // The tests' peer launches only simulated hosts.
+        use_pool(&mut driver, (1..=5).map(|number| format!("web-{number}.example")).collect());
+        driver.change_outside_log(|state| {
+            for host in ["web-1", "web-2", "web-3"] {
+                state.change_machine(&name(host), |it| it.source = MachineSource::Profile(name("spare")));
+            }
+        });
+    }
     put_policy(&mut driver, |policy| {
         policy.balancers = vec![entry];
         policy.warm_up = secs(0);
@@ -185,7 +191,7 @@ fn a_pool_without_a_health_check_sends_its_list_only_for_a_change() {
     assert!(!waits(&mut driver));
     set_desired(&mut driver, 2);
     assert_eq!(only(&work(&mut driver, "nothing"), "balance").len(), 1);
-    assert_eq!(driver.state.machines().count(), 2);
+    assert_eq!(driver.state.members_of(&name("web")).len(), 2);
 }
 
 #[test]
