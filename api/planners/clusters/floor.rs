@@ -131,16 +131,18 @@ pub(super) fn is_short(cluster: &Cluster) -> bool {
     let members = cluster.hosts.iter().filter(|host| host.is_member && can_take_requests(host, &host.health));
     let mut failing = members.clone().filter(|host| fails(&host.health) || !host.verdict.may_serve());
     let count = members.count();
-    count == 0
-        || failing.clone().count() * 2 > count
-        || failing.any(|host| host.verdict.may_serve() && !is_on_probation(cluster, host))
+    count == 0 || failing.clone().count() * 2 > count || failing.any(|host| fails_unexpectedly(cluster, host))
 }
 
-fn is_on_probation(cluster: &Cluster, host: &Host) -> bool {
+fn fails_unexpectedly(cluster: &Cluster, host: &Host) -> bool {
+    let Some(check) = &cluster.check else { return false };
     let notes = host.health.notes;
-    let has_just_joined =
-        cluster.check.as_ref().is_some_and(|check| is_within(notes.joined_at, cluster.now, episode(check)));
-    has_just_joined && notes.left_at.is_some()
+    let is_recent = |time| is_within(time, cluster.now, episode(check));
+    if host.verdict.may_serve() {
+        notes.left_at.is_none() || !is_recent(notes.joined_at)
+    } else {
+        notes.relapses == 0 && is_recent(host.health.failing_since)
+    }
 }
 
 /// Whether the load may explain a host's recent failure.
