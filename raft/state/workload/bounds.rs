@@ -87,6 +87,8 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
         Command::RecordAcknowledged(peers) => 20 + 4 * peers.len() as u64,
         // If the node was another host before, the keys of that host may move to any node with the same address.
         Command::RecordHostKey { .. } | Command::SetHostKeys { .. } => 50 + 20 * nodes,
+        // The provider of each machine has to be asked.
+        Command::GoOnAlone { .. } => 50 + 10 * nodes,
         // A level may change what triggers read, so their watches are built again.
         Command::UseLevel(_) => left_work + 10 * fleet.counters as u64,
         // A run with one task.
@@ -111,7 +113,6 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
         | Command::ClusterReading { .. }
         | Command::RotateKeys
         | Command::HoldKey { .. }
-        | Command::GoOnAlone { .. }
         | Command::RecordFailedLogins(_)
         | Command::RecordActivity(_)
         | Command::RecordActivityAt { .. }
