@@ -85,6 +85,7 @@ impl World {
         self.tell(format!("* {old} is now {new}"));
         let machine = self.site.machine_mut(old).unwrap();
         machine.address = new;
+        machine.former_addresses.push(old.to_string());
         // An address changes with a restart, which ends all jobs.
         machine.busy_until = 0;
         if self.setup.supply == Supply::Static {

@@ -172,7 +172,11 @@ impl World {
                 matches!(machine.condition, Condition::NotStarted | Condition::Frozen)
             }
             // On a host that has been healthy, a failing reading may be the fault of its counter, so the host stays.
-            _ if machine.condition == Condition::NotStarted => self.oracle.was_ever_good(&machine.address),
+            _ if machine.condition == Condition::NotStarted => machine
+                .former_addresses
+                .iter()
+                .chain([&machine.address])
+                .any(|it| self.oracle.was_ever_good(it)),
             // rscaler keeps a host on which a release has failed, so that people can look at it.
             _ if self.orders.release.has_failed => true,
             // The pool has no script that could restart a host.

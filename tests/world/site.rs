@@ -44,6 +44,7 @@ pub(crate) struct Machine {
     /// The host name with which it was ordered.
     pub(crate) ordered_as: String,
     pub(crate) address: Address,
+    pub(crate) former_addresses: Vec<Address>,
     pub(crate) launched_at: Seconds,
     pub(crate) condition: Condition,
     pub(crate) capacity: u32,

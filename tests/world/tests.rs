@@ -143,6 +143,14 @@ fn a_cluster_that_is_too_small_stops_trying_machines() {
 }
 
 #[test]
+fn a_backup_from_before_the_first_launch_leaks_no_machine() {
+    let events =
+        [(0, Event::Backup), (1, Event::Load(load_for(4))), (70, Event::Restore { reclaim_after: 0 })];
+    let setup = Setup { min: 0, scales_by_total: true, ..Setup::PLAIN };
+    assert_passes(&scripted(setup, &events), FEATURE_LEVEL);
+}
+
+#[test]
 fn half_of_the_hosts_stay_listed_if_most_are_overloaded_at_once() {
     let setup = Setup { supply: Supply::Static, ..Setup::PLAIN };
     for first_load in [700, 900] {

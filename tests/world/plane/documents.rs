@@ -31,7 +31,11 @@ impl World {
             put("release", release_job(&setup)),
         ]);
         let source = match setup.supply {
-            Supply::Cloud => MachineSource::Demo,
+            Supply::Cloud => {
+                // A real cloud has a profile. Without any, a backup from before the first launch has no owner to reclaim.
+                self.put(vec![put("unused", pool(vec!["unused.invalid".to_string()]))]);
+                MachineSource::Demo
+            }
             Supply::Pool => {
                 let hosts = (0..setup.max).map(|_| self.site.new_address()).collect();
                 self.put(vec![put("spare", pool(hosts))]);
