@@ -644,6 +644,7 @@ pub(crate) fn family() -> Vec<Entry> {
     all.extend(rows_of_jobs());
     all.extend(rows_of_applications());
     all.extend(super::scaling::service::golden::rows());
+    all.extend(super::identity::golden::rows());
 
     // Every table needs a row here, also a new one.
     let state = State::new();
@@ -671,7 +672,6 @@ pub(crate) fn family() -> Vec<Entry> {
         &Globals { last_logged_event: Some(EventId(8)), ..globals() },
     ));
     all.push(entry("globals-with-messages-given-up", &Globals { messages_given_up: 3, ..globals() }));
-    all.extend(crate::identity::golden::rows());
     all.extend(super::holds::golden::all());
     all.extend(super::history::golden::facts());
     all.push(raw("prefix-of-globals", vec![prefix::GLOBALS], |bytes| Ok(bytes.to_vec())));
