@@ -141,7 +141,10 @@ async fn pruning_removes_what_is_absent_but_nobodys_access() {
         ]
     );
     let narrowed = apply(&fixture, "?prune=true&selector=old&dry_run=true", keep).await;
-    assert_eq!(narrowed.status, 409, "a window still names the node: {}", narrowed.text());
+    assert_eq!(narrowed.status, 200, "its window goes with the node: {}", narrowed.text());
+    fixture.apply("{kind: job, name: look, steps: [{script: uptime, target: {node: web02}}]}").await;
+    let narrowed = apply(&fixture, "?prune=true&selector=old&dry_run=true", keep).await;
+    assert_eq!(narrowed.status, 409, "a job still names the node: {}", narrowed.text());
     let client = fixture.client(ADMIN);
     let options = ApplyOptions { prune: true, ..ApplyOptions::default() };
     client.apply(keep, &options).await.unwrap();
