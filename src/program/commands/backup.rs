@@ -319,6 +319,7 @@ pub(crate) async fn restore(args: RestoreArgs) -> Done {
     );
     eprintln!("cordons that were set after the backup are lost: set them again, or those hosts get requests");
     eprintln!("hosts that you added after the backup are lost: add them again, or the balancers drop them");
+    eprintln!("hosts that a job was changing during the backup may be stranded: check and uncordon them");
     eprintln!("it writes a new admin token to {} when you start it with", token.display());
     println!("{}", start_command(&args));
     eprintln!(
