@@ -35,6 +35,10 @@ pub fn plan(cluster: &Cluster) -> Option<PlannedChange> {
     if observed.entries.is_empty() || observed.handover == Some(Handover::Running) {
         return None;
     }
+    // The old list probably still works, and the present one would take the site down.
+    if observed.awaits_renamed_hosts {
+        return None;
+    }
     let wanted = group(observed);
     let mut obsolete: Vec<&BalancerRecord> = observed.records.iter().map(|record| &**record).collect();
     obsolete.retain(|record| wanted.iter().all(|balancer| balancer.id != record.id));

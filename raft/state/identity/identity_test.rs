@@ -326,3 +326,64 @@ fn a_host_that_may_be_a_cordoned_machine_serves_only_with_another_key() {
         assert_eq!(driver.state.is_in_service(&name("c")), serves);
     }
 }
+
+fn note_answer(driver: &mut Driver, report: FollowReport) {
+    let meta = &driver.state.object(Kind::Cluster, &name("web")).unwrap().meta;
+    let version = (meta.uid, meta.version);
+    driver.apply(Command::NoteFollow { cluster: name("web"), version, report: Box::new(report) }).unwrap();
+}
+
+/// A [`site`] whose hosts a person has pruned, because its inventory lists only so many `others`.
+fn pruned_site(others: u32) -> Driver {
+    let mut driver = site();
+    let (username, password, token, headers, ca) = Default::default();
+    let url = "http://127.0.0.1:1/hosts".to_string();
+    let inventory = Some(Box::new(FollowedInventory {
+        source: InventorySource::Url { url, username, password, token, headers, ca },
+        group: None,
+        keep_labels: Vec::new(),
+        ssh_profile: None,
+        interval: secs(60),
+        timeout: secs(60),
+    }));
+    let balancers = vec![step("balance", Target::Named(name("lb")), |_| ())];
+    driver.put("web", Spec::Cluster(Cluster { balancers, inventory, ..Cluster::default() }));
+    assert_eq!(last_list(&mut driver), ["b"]);
+    let missing = vec![name("a"), name("b")];
+    note_answer(&mut driver, FollowReport { listed: Some(others), missing, ..FollowReport::default() });
+    by_person(&mut driver, &[delete(Kind::MaintenanceWindow, "mute-node-a"), dropped("a"), dropped("b")]);
+    driver
+}
+
+fn last_list(driver: &mut Driver) -> Vec<String> {
+    work(driver, "nothing");
+    let records = crate::scaling::service::balancers::records(&driver.state, &name("web"));
+    records.flat_map(|record| record.sent.keys()).map(Name::to_string).collect()
+}
+
+#[test]
+fn the_balancers_keep_pruned_hosts_until_their_machines_serve_under_new_names() {
+    for shows_key in [true, false] {
+        let mut driver = pruned_site(2);
+        assert_eq!(last_list(&mut driver), ["b"]);
+        by_inventory(&mut driver, &[listed("c", 3), listed("d", 4)]);
+        note_answer(&mut driver, FollowReport { listed: Some(2), ..FollowReport::default() });
+        shows(&mut driver, "c", "k1");
+        assert_eq!(last_list(&mut driver), ["b"]);
+        if shows_key {
+            shows(&mut driver, "d", "k2");
+        } else {
+            driver.pass(61_000);
+        }
+        assert_eq!(last_list(&mut driver), ["d"]);
+    }
+}
+
+#[test]
+fn pruned_hosts_leave_the_balancers_if_no_others_come() {
+    assert_eq!(last_list(&mut pruned_site(0)), [""; 0]);
+    let mut driver = pruned_site(2);
+    let failure = Some("timeout".to_string());
+    note_answer(&mut driver, FollowReport { listed: Some(2), failure, ..FollowReport::default() });
+    assert_eq!(last_list(&mut driver), [""; 0]);
+}

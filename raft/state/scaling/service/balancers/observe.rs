@@ -15,6 +15,7 @@ use rscaler_series::labelled::PLACE;
 use super::{frozen, records};
 use crate::State;
 use crate::runs::plans::Planned;
+use crate::scaling::service::inheritance;
 
 /// The series in which a pack reports a balancer's groups of servers.
 struct ServerMetrics {
@@ -65,9 +66,30 @@ pub(crate) fn observe(state: &State, cluster: &Name) -> Balancers {
         entries,
         hosts,
         members: state.addresses_of(cluster),
+        awaits_renamed_hosts: awaits_renamed_hosts(state, cluster),
         records: records(state, cluster).cloned().collect(),
         handover: frozen::handover(state, cluster),
     }
+}
+
+/// An inventory that changes all names and addresses is doubted, so the new hosts come only after a person has pruned the old ones.
+/// The wait lasts until the next reading, and then until half of the new hosts serve or the time for their keys is over.
+fn awaits_renamed_hosts(state: &State, cluster: &Name) -> bool {
+    let Some(report) = state.follow_report(cluster) else { return false };
+    let mut sent = records(state, cluster).flat_map(|record| record.sent.keys()).peekable();
+    if sent.peek().is_none() || sent.any(|host| state.node(host).is_some()) {
+        return false;
+    }
+    let serving = state.nodes_of(cluster).filter(|host| state.is_in_service(host)).count();
+    let is_pruned = report.missing.iter().any(|host| state.node(host).is_none());
+    if serving == 0 && is_pruned && report.listed.is_some_and(|count| count > 0) {
+        return true;
+    }
+    let unidentified = crate::identity::hosts_to_probe(state).filter(|host| {
+        let is_in_cluster = state.node(host).is_some_and(|node| node.cluster == *cluster);
+        is_in_cluster && !state.is_in_service(host) && !inheritance::has_orders(state, host)
+    });
+    unidentified.count() > serving
 }
 
 /// A digest of a cluster's entries and their actions.
