@@ -158,8 +158,14 @@ async fn have_their_size(client: &Client, kind: Kind, names: &[Name]) -> Done {
     for name in names {
         let object: Value = client.get(kind, name.as_str()).await?;
         let cluster = object["cluster"].as_str().unwrap_or(name.as_str());
-        while let Some(why) = why_not_at_size(&client.scaling(cluster).await?)? {
+        let mut scaling = client.scaling(cluster).await?;
+        while let Some(why) = why_not_at_size(&scaling)? {
             pause(why, &mut told).await;
+            scaling = client.scaling(cluster).await?;
+        }
+        // Such a reason may never end although the site works, for example if only an exporter is broken.
+        for reason in &scaling.reasons {
+            eprintln!("warning: cluster/{cluster}: {}", printable(&reason.detail));
         }
     }
     Ok(())
