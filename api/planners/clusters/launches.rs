@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use rscaler_command::cluster_changes::ClusterChange;
 use rscaler_decide::observed::Host;
-use rscaler_model::{FactType, MachineStage, ReplaceReason};
+use rscaler_model::{FactType, MachineStage, ReplaceReason, Sign};
 
 use super::census::{Census, has_fault_mark, is_replaceable, launch_order};
 use super::reasons::{Reason, ReasonKind};
@@ -31,7 +31,7 @@ pub(super) fn revise(census: &Census<'_>) -> Vec<ClusterChange> {
         // A broken machine would add no capacity, and be removed again.
         let is_broken =
             host.verdict.is_broken() || host.machine.as_deref().is_some_and(marks::is_reported_unhealthy);
-        host.progress.is_reversible && !is_broken
+        host.progress.is_reversible && !is_broken && !shows_fault(host)
     });
     changes.extend(leaving.iter().take(missing).map(|host| ClusterChange::CancelRemoval(host.name.clone())));
     changes.truncate(HOSTS_MAX);
@@ -45,6 +45,13 @@ pub(super) fn revise(census: &Census<'_>) -> Vec<ClusterChange> {
         changes.extend(marks::dismiss(host, FactType::MachineOrderWithdrawn));
     }
     changes
+}
+
+/// A leaving host is not judged, so only its last readings tell whether it has failed since.
+fn shows_fault(host: &Host) -> bool {
+    host.readings.is_named
+        || matches!(host.readings.sign, Some(Sign::Stopped(_)))
+        || host.machine.as_ref().is_some_and(|machine| machine.is_failing())
 }
 
 pub(super) fn plan(census: &Census<'_>, reasons: &mut Vec<Reason>) -> Vec<ClusterChange> {

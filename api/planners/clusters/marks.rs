@@ -26,7 +26,9 @@ pub(super) fn of_faults(census: &Census<'_>) -> Vec<ClusterChange> {
         if changes.len() >= HOSTS_MAX {
             break;
         }
-        if is_judged(host) && host.verdict != Verdict::Dead {
+        let is_undecided =
+            host.verdict != Verdict::Dead || host.mark().is_none() && reachability.awaits_answer(host);
+        if is_judged(host) && is_undecided {
             changes.extend(reachability.investigate(host));
         }
         if host.mark().is_some() {

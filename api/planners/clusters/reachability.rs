@@ -38,7 +38,15 @@ impl<'a> Reachability<'a> {
         self.cluster.policy.is_some()
             && self.has_survivor
             && is_judged(host)
-            && (is_stopped || self.is_lost(host))
+            && (is_stopped || self.is_lost(host) || self.awaits_answer(host))
+    }
+
+    /// Whether a machine would return to service, for example from a cordon, but does not answer. A health check has its own wait.
+    pub(super) fn awaits_answer(&self, host: &Host) -> bool {
+        let notes = host.health.notes;
+        // A marked machine has a stand-in although it still serves.
+        let was_out = notes.has_stand_in && (host.mark().is_none() || notes.is_dead);
+        was_out && self.cluster.check.is_none() && !self.is_cut_off && self.outage(host).is_some()
     }
 
     /// Whether a machine has been unreachable for `replace_unreachable`, from as many peers as can try.

@@ -117,8 +117,14 @@ pub(crate) fn seems_down(state: &State, host: &Name) -> bool {
     if !has_failing_reading(state, host) {
         return false;
     }
+    let row = state.scaling.host(host);
+    // A machine that was found after a restore counts as proven, although it may never have passed the check.
+    let has_failed_from_start = matches!(row.doubt, Some((Doubt::Unhealthy, _)))
+        && row.notes.last_check == Some(CheckResult::Failed)
+        && row.notes.left_at.is_none();
     state.is_silent(host)
-        || matches!(state.scaling.host(host).doubt, Some((Doubt::Returning, _)))
+        || has_failed_from_start
+        || matches!(row.doubt, Some((Doubt::Returning, _)))
         || state.machine(host).is_some_and(|machine| !machine.application.is_proven)
 }
 
