@@ -98,13 +98,14 @@ impl World {
         }
     }
 
-    /// Follows the manual. Orders since the backup are lost, and people apply their present documents again.
+    /// Follows the manual. Orders since the backup are lost, and people apply their present documents and cordons again.
     pub(crate) fn restore(&mut self, reclaim_after: Seconds) {
         let Some((backup, orders)) = self.backup.take() else { return };
         self.plane.restore(backup, self.site.now);
         let is_release_lost =
             orders.release.open_run.is_some() || orders.release.version != self.orders.release.version;
-        self.orders = orders;
+        let cordons = std::mem::replace(&mut self.orders, orders).cordons;
+        self.oracle.note_restore(&self.site);
         self.orders.release.open_run = None;
         self.orders.release.has_failed |= is_release_lost;
         self.orders.reclaim_at = Some(self.site.now + reclaim_after);
@@ -114,6 +115,13 @@ impl World {
             self.put_static_hosts();
         }
         self.follow_up_orders();
+        for machine in self.site.machines.clone() {
+            if let Some(time) = cordons.get(&machine.instance)
+                && !self.orders.cordons.contains_key(&machine.instance)
+            {
+                self.cordon(&machine.address, time.end - self.site.now);
+            }
+        }
         self.plane.apply(Command::Resume).unwrap();
         self.orders.repeats_release = is_release_lost;
     }

@@ -185,6 +185,36 @@ fn a_restore_does_not_list_a_host_that_has_failed_since_the_backup() {
 }
 
 #[test]
+fn found_machines_that_never_started_do_not_join_overloaded_ones() {
+    let events = [
+        (0, Event::Backup),
+        (1, Event::NewMachinesAre(Condition::NotStarted)),
+        (1, Event::HoldSize(4, 60)),
+        (35, Event::Restore { reclaim_after: 0 }),
+        (60, Event::Load(260)),
+    ];
+    assert_passes(&scripted(Setup::PLAIN, &events), FEATURE_LEVEL);
+}
+
+#[test]
+fn the_end_of_a_cordon_does_not_list_a_deleted_machine() {
+    let events = [(0, Event::Cordon(0, 62)), (5, Event::DeleteByHand(0))];
+    assert_passes(&scripted(Setup { health_check: None, ..Setup::PLAIN }, &events), FEATURE_LEVEL);
+}
+
+#[test]
+fn a_machine_that_has_failed_during_its_removal_is_not_taken_back() {
+    let events = [
+        (0, Event::Load(load_for(1))),
+        (0, Event::BalancerRefuses(0, 90)),
+        (1, Event::HoldSize(1, 60)),
+        (10, Event::MachineBecomes(0, Condition::Failing)),
+        (60, Event::HoldSize(2, 30)),
+    ];
+    assert_passes(&scripted(Setup { balancers: 2, ..Setup::PLAIN }, &events), FEATURE_LEVEL);
+}
+
+#[test]
 fn a_host_that_is_listed_under_its_old_name_is_not_drained_yet() {
     let events = [(0, Event::BalancerRefuses(0, 30)), (1, Event::Rename(0)), (2, Event::Release)];
     let setup = Setup { supply: Supply::Static, max: 2, drains_releases: true, ..Setup::PLAIN };

@@ -149,6 +149,16 @@ impl Oracle {
         self.evidence.remove(address);
     }
 
+    /// The readings since the backup are lost. Only a health check orders rscaler to wait for new ones.
+    pub(crate) fn note_restore(&mut self, site: &Site) {
+        if self.setup.health_check.is_some() {
+            return;
+        }
+        for machine in &site.machines {
+            self.evidence.entry(machine.address.clone()).and_modify(|it| it.bad_in_row = 0);
+        }
+    }
+
     pub(crate) fn was_ever_good(&self, address: &str) -> bool {
         self.evidence_of(address).was_ever_good
     }

@@ -126,6 +126,8 @@ impl World {
             (Work::Terminate, machine) => {
                 if let Some(machine) = machine {
                     self.act(Act::Delete(machine.address))?;
+                    // A cordon that came too late ends with its host. A pool reuses the instance id.
+                    self.orders.cordons.remove(&machine.instance);
                 }
                 self.report_machine(task, MachineReport::Gone);
             }
