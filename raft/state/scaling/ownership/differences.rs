@@ -132,11 +132,19 @@ fn put_node(state: &mut State, index: u64, found: &LaunchedMachine) -> Result<u6
     state.object(Kind::Node, name).map(|it| it.meta.uid).ok_or_else(|| Rejection::not_found("node", name))
 }
 
+/// The original has given its machines this release or a later one. They lack only the releases since the restore.
+fn last_backed_up_release(state: &State, cluster: &Name) -> u64 {
+    let lost_at = state.owners().inquiries.lost_at;
+    match state.releases_of(cluster).iter().find(|release| release.at > lost_at) {
+        Some(first_new) => first_new.number.saturating_sub(1),
+        None => state.scaling.releases.get(cluster).map_or(0, |row| row.count),
+    }
+}
+
 fn row_of(state: &State, source: &MachineSource, found: &LaunchedMachine) -> MachineRow {
     let now = state.globals.clock.wall;
     let created = found.started.map_or(now, |started| started.min(now));
-    // The original has given it the backup's releases or later ones, so it must not catch up.
-    let release = state.scaling.releases.get(&found.cluster).map_or(0, |row| row.count);
+    let release = last_backed_up_release(state, &found.cluster);
     let machine = Machine {
         cluster: found.cluster.clone(),
         source: source.clone(),
