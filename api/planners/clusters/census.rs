@@ -44,7 +44,7 @@ impl<'a> Census<'a> {
 
     /// Whether a machine is broken, and gets no successor for now.
     pub(super) fn is_deferred(&self, host: &Host) -> bool {
-        let is_silent = matches!(host.health.doubt, Some((Doubt::Silent, _)));
+        let is_silent = matches!(host.health.doubt, Some((Doubt::Silent | Doubt::Returning, _)));
         let awaits_mark = host.mark().is_none() && host.verdict.is_broken() && !is_silent;
         self.has_shared_fault(host) || awaits_mark && is_replaceable(host) && !host.orders.awaits_job
     }
@@ -69,7 +69,22 @@ impl<'a> Census<'a> {
             && !self.is_too_small()
             && self.count(|host| self.has_shared_fault(host)) > 0;
         let present = self.staying() + self.count(|host| self.is_deferred(host));
-        (self.desired + usize::from(wants_trial)).saturating_sub(present)
+        let missing = (self.desired + usize::from(wants_trial)).saturating_sub(present);
+        missing.max(usize::from(wants_trial && self.lacks_trial()))
+    }
+
+    /// Whether only old machines are left, and the load does not explain their failure. A surplus one among them is no trial.
+    fn lacks_trial(&self) -> bool {
+        let is_peak = self.policy.demand.is_some_and(|demand| demand as usize > self.desired);
+        self.staying() == 0 && !is_peak && do_all_fail(self.cluster) && !self.has_failed_trial()
+    }
+
+    /// Whether one of the machines with the shared fault was set up after that fault had begun.
+    pub(super) fn has_failed_trial(&self) -> bool {
+        let failed = self.select(|host| self.has_shared_fault(host));
+        let began = failed.iter().filter_map(|host| host.health.failing_since).min();
+        // AWS does not report since when it rejects a host, so any of those may be the trial.
+        failed.iter().filter_map(|host| host.machine.as_ref()).any(|machine| Some(machine.since) >= began)
     }
 
     /// Whether hosts keep failing because the load needs more than the cluster may have. One more machine would cure them, be

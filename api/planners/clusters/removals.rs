@@ -68,11 +68,14 @@ fn excess_of_shared_fault<'a>(census: &Census<'a>) -> Vec<&'a Host> {
     let required = required(census);
     let mut present =
         failed.len() + census.count(|host| host.is_capacity && !is_unproven(census.cluster, host));
+    // Without its failed trial, the cluster would launch the next one at once.
+    let trial = usize::from(required > 0 && census.capacity == 0 && census.has_failed_trial());
     failed.retain(|host| {
         let goes = if census.has_never_worked(host) {
-            present > required
+            let blocks_trial = census.policy.full_pool.is_some() && !host.is_member;
+            present + usize::from(blocks_trial) > required
         } else {
-            present > required + required.div_ceil(2) && !host.readings.is_busy
+            present > required + required.div_ceil(2) + trial && !host.readings.is_busy
         };
         present -= usize::from(goes);
         goes
