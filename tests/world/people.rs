@@ -165,6 +165,10 @@ impl World {
                 let _ = self.plane.apply(Command::ReplaceNode(name(&machine.ordered_as)));
             }
         }
+        if self.plane.open_incidents().iter().any(|it| it.contains("`rscaler resume`")) {
+            self.tell("* people confirm the restored hosts, as an incident asks".to_string());
+            self.plane.apply(Command::Resume).unwrap();
+        }
         if self.orders.release.has_failed && self.site.now % 60 < INTERVAL {
             self.tell(format!("* people repeat the failed release after {incident}"));
             self.release();
@@ -179,14 +183,14 @@ impl World {
             _ if machine.is_leaving && self.setup.has_jobs => {
                 matches!(machine.condition, Condition::NotStarted | Condition::Frozen)
             }
+            // rscaler keeps a host on which a release has failed, so that people can look at it.
+            _ if self.orders.release.has_failed => true,
             // On a host that has been healthy, a failing reading may be the fault of its counter, so the host stays.
             _ if machine.condition == Condition::NotStarted => machine
                 .former_addresses
                 .iter()
                 .chain([&machine.address])
                 .any(|it| self.oracle.was_ever_good(it)),
-            // rscaler keeps a host on which a release has failed, so that people can look at it.
-            _ if self.orders.release.has_failed => true,
             // The pool has no script that could restart a host.
             Supply::Pool => machine.condition == Condition::Frozen,
             // If no host answers, rscaler must assume that it is cut off itself.
