@@ -162,6 +162,14 @@ fn half_of_the_hosts_stay_listed_if_most_are_overloaded_at_once() {
 }
 
 #[test]
+fn a_cluster_does_not_shrink_while_a_failing_balancer_hides_its_load() {
+    let events =
+        [(0, Event::Load(150)), (80, Event::ReplaceBalancer(0)), (80, Event::BalancerRefuses(0, 60))];
+    let scenario = scripted(Setup { min: 1, ..Setup::PLAIN }, &events);
+    assert_passes(&scenario, FEATURE_LEVEL);
+}
+
+#[test]
 fn the_first_new_host_does_not_get_a_whole_peak() {
     let setup = Setup { min: 3, ..Setup::PLAIN };
     assert_passes(&scripted(setup, &[(40, Event::Load(450))]), FEATURE_LEVEL);

@@ -137,7 +137,8 @@ fn replaced<'a>(census: &Census<'a>, reasons: &mut Vec<Reason>) -> Vec<&'a Host>
     if marked.is_empty() {
         return marked;
     }
-    marked.sort_by_key(|host| (host.verdict, !census.has_never_worked(host)));
+    // A host that has recovered before may only be overloaded.
+    marked.sort_by_key(|host| (host.verdict, !census.has_never_worked(host), host.health.notes.relapses > 0));
     let is_renewal_held = census.policy.renewal_waits_for.is_some()
         || census.policy.scaling.renewal.is_some_and(|it| it.paused);
     let is_at_limit = census.missing() > 0 && census.room() == 0;
@@ -175,6 +176,8 @@ struct Successors {
     failed: Tally,
     /// The serving hosts whose reading fails, except for the successors. Nothing replaces them, so a wait for them may never end.
     unreadable: usize,
+    /// The hosts that count as capacity, and wait for their first healthy reading.
+    untried: usize,
 }
 
 impl Successors {
@@ -183,6 +186,7 @@ impl Successors {
         capacity.sort_by_key(|host| Reverse(launch_order(host)));
         Successors {
             unreadable: capacity.into_iter().skip(marked).filter(|host| is_only_unreadable(host)).count(),
+            untried: census.count(|host| host.is_capacity && host.verdict == Verdict::Untried),
             serving: Tally::of(census, |host| host.is_capacity && host.gets_requests),
             proven: Tally::of(census, |host| {
                 let passes = !is_unproven(census.cluster, host) && host.health.failing_since.is_none();
@@ -205,6 +209,10 @@ impl Successors {
             // The successor may share the fault.
             Some(ReplaceReason::Unhealthy | ReplaceReason::Requested) if !is_retiring(host) => {
                 self.proven.as_good_as(host) + unreadable
+            }
+            // Only their first readings show which of the new machines work.
+            Some(ReplaceReason::Surplus) if host.verdict == Verdict::Untried => {
+                census.capacity - self.untried
             }
             _ if host.is_member => self.serving.as_good_as(host) + unreadable,
             _ => census.capacity,

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use rscaler_decide::shrinking::{Candidate, Candidates};
 use rscaler_model::health::Verdict;
-use rscaler_model::{Choose, Machine, Name, Purpose};
+use rscaler_model::{Choose, Machine, Name, Purpose, Timestamp};
 
 use super::service::verdict;
 use crate::State;
@@ -78,10 +78,19 @@ pub(super) fn candidates(
 /// A reading that has begun to fail since the last evaluation may be that of the health check.
 fn expected_verdict(state: &State, cluster: &Name, host: &Name) -> Verdict {
     let verdict = verdict::of(state, host);
-    let has_new_failure = verdict::has_failing_reading(state, host)
-        && state.checks_health(cluster)
-        && state.fresh_readings(cluster).is_none_or(|it| it.sign(Purpose::Unhealthy, Some(host)).is_none());
-    if has_new_failure { verdict.min(Verdict::Suspect) } else { verdict }
+    let Some(failing_since) = start_of_newest_failure(state, host) else { return verdict };
+    let measured_at =
+        state.fresh_readings(cluster).and_then(|it| it.sign(Purpose::Unhealthy, Some(host))?.measured());
+    let is_new = measured_at.is_none_or(|at| at <= failing_since);
+    if is_new && state.checks_health(cluster) { verdict.min(Verdict::Suspect) } else { verdict }
+}
+
+fn start_of_newest_failure(state: &State, host: &Name) -> Option<Timestamp> {
+    let failing = state.troubled_checks_after(Some(host), None).filter_map(|((_, counter), check)| {
+        let earlier_failures = check.failures_in_row.checked_sub(1)?;
+        Some(check.last - state.counter(counter)?.interval.saturating_mul(earlier_failures))
+    });
+    failing.max()
 }
 
 fn preference(state: &State, host: &Name, machine: &Machine, choose: &Choose) -> f64 {

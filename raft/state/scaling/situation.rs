@@ -74,6 +74,20 @@ impl State {
         versioned::situation(self, policy, row, readings)
     }
 
+    /// A failing balancer may send requests to former members, or to no host. Then the members measure too little load.
+    pub(super) fn situation_behind_balancers<'a>(
+        &self,
+        policy: &'a ScalingPolicy,
+        row: &'a Scaling,
+        readings: Option<&PolicyReadings>,
+    ) -> Situation<'a> {
+        let mut situation = self.situation_with(policy, row, readings);
+        if self.balancing_failure(&policy.cluster).is_some() {
+            situation.removable = 0;
+        }
+        situation
+    }
+
     pub(super) fn situation_with<'a>(
         &self,
         policy: &'a ScalingPolicy,

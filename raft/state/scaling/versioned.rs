@@ -33,7 +33,7 @@ crate::versioned_rules! {
         -> Option<Name> = shrinking::choose;
     fn size_before_removal(state: &State, cluster: &Name, host: &Name) -> u32 = verdict::size_before_removal;
     fn situation<'a>(state: &State, policy: &'a ScalingPolicy, row: &'a Scaling, readings: Option<&PolicyReadings>)
-        -> Situation<'a> = State::situation_with;
+        -> Situation<'a> = State::situation_behind_balancers;
     fn loads(state: &State, situation: &Situation<'_>) -> Vec<Option<Load>> = State::loads_in;
     fn note_edit(state: &mut State, host: &Name, listed: Option<&str>) = super::ownership::addresses::note_edit;
     fn actual_size(state: &State, cluster: &Name) -> u32 = machines::count_members;

@@ -314,7 +314,9 @@ fn size_and_rules(state: &State, observed: &Cluster) -> Option<ClusterScaling> {
         // The warning that follows gives the reason.
         shown.explanation = "It keeps its size.".to_string();
     }
-    let is_blind = state.silent_node(cluster).is_some() || observed.service.is_all_unhealthy;
+    let is_blind = state.silent_node(cluster).is_some()
+        || observed.service.is_all_unhealthy
+        || observed.service.balancing_failure.is_some();
     if is_steady && is_blind && verdict.held == Some(scale::Held::Fixed) {
         // The warning that follows gives the reason.
         shown.explanation = "It keeps its size.".to_string();

@@ -50,6 +50,7 @@ const BEFORE_PLANS: Rules = Rules {
     has_fault,
     is_proven: |state, cluster, node| !has_fault(state, node) && !state.is_in_doubt(cluster, node),
     choose_leaving: State::old_choice,
+    situation: State::situation_with,
     note_edit: |_, _, _| {},
     size_before_removal: |state, cluster, _| state.size_of(cluster).serving,
     size_without_hold: |_, _| None,

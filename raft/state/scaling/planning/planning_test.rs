@@ -237,6 +237,15 @@ fn a_machine_whose_reading_has_just_begun_to_fail_leaves_first() {
 }
 
 #[test]
+fn a_pass_from_before_its_failing_reading_does_not_save_a_machine() {
+    let mut driver = proven(3, 60);
+    driver.pass(1000);
+    check(&mut driver, "web-2", Some(FailureKind::Exit));
+    set_desired(&mut driver, 2);
+    assert_eq!(listed(&mut driver), ["web-1", "web-3"]);
+}
+
+#[test]
 fn dead_machines_leave_the_balancers_together_and_are_replaced_one_by_one() {
     let mut driver = cluster_of(4, balanced);
     check(&mut driver, "web-4", None);
