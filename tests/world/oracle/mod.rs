@@ -63,6 +63,8 @@ struct Evidence {
 pub(crate) struct Oracle {
     setup: Setup,
     evidence: BTreeMap<Address, Evidence>,
+    /// The load, without a rise that no host can have measured because all lists are empty.
+    known_load: u32,
     /// For each recent second, how many machines the load needed, within people's orders.
     needed: VecDeque<usize>,
     /// When an order or a removal last kept each machine out of service, by its instance id.
@@ -82,6 +84,7 @@ impl Oracle {
         Oracle {
             setup,
             evidence: BTreeMap::new(),
+            known_load: 0,
             needed: VecDeque::new(),
             excused_at: BTreeMap::new(),
             cordoned_at: BTreeMap::new(),
@@ -114,7 +117,9 @@ impl Oracle {
 
     /// Called each second.
     pub(crate) fn watch(&mut self, site: &Site, orders: &Orders) {
-        self.needed.push_front(orders.size_for(site.load.div_ceil(CAPACITY_MIN)));
+        let is_measured = self.setup.scales_by_total || site.balancers.iter().any(|it| !it.list.is_empty());
+        self.known_load = if is_measured { site.load } else { site.load.min(self.known_load) };
+        self.needed.push_front(orders.size_for(self.known_load.div_ceil(CAPACITY_MIN)));
         self.needed.truncate((REACTION * self.setup.slowness) as usize);
         self.cordoned_at.extend(orders.cordons.keys().map(|instance| (instance.clone(), site.now)));
         let release = orders.release;
