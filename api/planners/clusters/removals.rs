@@ -111,6 +111,7 @@ fn surplus<'a>(census: &Census<'a>, reasons: &mut Vec<Reason>) -> Vec<&'a Host> 
     let count = census.capacity.saturating_sub(required).min(ClusterChange::RUNS_MAX);
     let mut capacity = Tally::of(census, |host| host.is_capacity);
     let mut serving = Tally::of(census, |host| host.is_capacity && host.gets_requests);
+    let mut unreadable = census.count(|host| host.is_capacity && is_only_unreadable(host));
     let mut chosen = Vec::new();
     for name in census.policy.removable.clone().take(count) {
         let Ok(position) = hosts.binary_search_by(|host| host.name.cmp(&name)) else { continue };
@@ -120,7 +121,12 @@ fn surplus<'a>(census: &Census<'a>, reasons: &mut Vec<Reason>) -> Vec<&'a Host> 
             serving.remove(host);
         }
         let others = if host.gets_requests { &serving } else { &capacity };
-        if others.as_good_as(host) < required || host.is_member && census.policy.has_stale_list {
+        unreadable -= usize::from(is_only_unreadable(host));
+        // A host that has just begun to fail may be overloaded, while an unreadable one may serve nothing.
+        let begins_to_fail =
+            host.verdict == Verdict::Suspect && host.health.notes.last_check == Some(CheckResult::Failed);
+        let worse = if begins_to_fail { unreadable } else { 0 };
+        if others.as_good_as(host) < required + worse || host.is_member && census.policy.has_stale_list {
             reasons.extend(Reason::about(ReasonKind::KeptForWorse, [host]));
             break;
         }

@@ -1,6 +1,8 @@
 //! The planner and the state together: who serves, and who leaves.
 #![allow(clippy::unwrap_used)]
 
+use std::sync::Arc;
+
 use rscaler_command::{Change, Command, Proposal, Reply};
 use rscaler_model::testing::{ec2_profile_with_options, machines};
 use rscaler_model::*;
@@ -243,6 +245,29 @@ fn a_pass_from_before_its_failing_reading_does_not_save_a_machine() {
     check(&mut driver, "web-2", Some(FailureKind::Exit));
     set_desired(&mut driver, 2);
     assert_eq!(listed(&mut driver), ["web-1", "web-3"]);
+}
+
+#[test]
+fn a_machine_that_begins_to_fail_does_not_leave_for_an_unreadable_one() {
+    let mut driver = proven(2, 60);
+    read_with(&mut driver, Purpose::Unhealthy, &[("web-1", 0.0)], |host, now| {
+        if host == "web-1" { Sign::Measured(now) } else { Sign::Stopped(now) }
+    });
+    set_desired(&mut driver, 1);
+    assert_eq!(members(&driver), ["web-1", "web-2"]);
+}
+
+#[test]
+fn a_stand_in_stays_until_the_other_new_machine_has_had_a_reading() {
+    let mut driver = proven(1, 60);
+    set_desired(&mut driver, 3);
+    work(&mut driver, "nothing");
+    let mut cluster = observe(&driver.state, &name("web"));
+    Arc::make_mut(&mut cluster.policy.as_mut().unwrap().scaling).desired = 2;
+    let stand_in = &mut cluster.hosts[2];
+    stand_in.is_capacity = false;
+    Arc::make_mut(stand_in.machine.as_mut().unwrap()).replace = Some(ReplaceReason::Surplus);
+    assert!(plan(&cluster).reasons.iter().any(|reason| reason.kind == ReasonKind::AwaitsSuccessor));
 }
 
 #[test]
