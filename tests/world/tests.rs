@@ -213,11 +213,11 @@ fn the_end_of_a_cordon_does_not_list_a_deleted_machine() {
 #[test]
 fn a_machine_that_has_failed_during_its_removal_is_not_taken_back() {
     let events = [
-        (0, Event::Load(load_for(1))),
-        (0, Event::BalancerRefuses(0, 90)),
-        (1, Event::HoldSize(1, 60)),
-        (10, Event::MachineBecomes(0, Condition::Failing)),
-        (60, Event::HoldSize(2, 30)),
+        (0, Event::HoldSize(3, 60)),
+        (40, Event::MachineBecomes(0, Condition::Failing)),
+        (46, Event::BalancerRefuses(0, 70)),
+        (46, Event::HoldSize(2, 60)),
+        (95, Event::HoldSize(3, 30)),
     ];
     assert_passes(&scripted(Setup { balancers: 2, ..Setup::PLAIN }, &events), FEATURE_LEVEL);
 }

@@ -53,7 +53,9 @@ impl Oracle {
         }
         // While working hosts are overloaded, they fail the health check just as a broken application does.
         let has_overload = site.machines.iter().any(|it| it.works() && is_recently_overloaded(site, it));
-        if !self.is_evidently_broken(site, added) || has_overload && site.read(added) == Reading::Unhealthy {
+        // One that fails only under traffic even recovers like them.
+        let answers = matches!(site.read(added), Reading::Healthy | Reading::Unhealthy);
+        if !self.is_evidently_broken(site, added) || has_overload && answers {
             return Ok(());
         }
         let mut better: BTreeSet<Address> = old.union(new).cloned().collect();
