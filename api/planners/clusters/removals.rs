@@ -21,6 +21,7 @@ pub(super) fn plan(census: &Census<'_>, reasons: &mut Vec<Reason>) -> Vec<Cluste
     let groups = [
         (interrupted(census), "its provider takes it back"),
         (excess_of_shared_fault(census), "it is as unhealthy as the others"),
+        (Vec::from_iter(obstacle_to_trial(census)), "it is as unhealthy as the others"),
         (surplus(census, reasons), "the cluster shrinks"),
         (replaced(census, reasons), "another node has taken its place"),
     ];
@@ -81,6 +82,18 @@ fn excess_of_shared_fault<'a>(census: &Census<'a>) -> Vec<&'a Host> {
         goes
     });
     failed
+}
+
+/// If the limit of machines prevents a trial: one that is down, and that the planner has never seen in service. A restore finds such
+/// machines, and counts them as proven.
+fn obstacle_to_trial<'a>(census: &Census<'a>) -> Option<&'a Host> {
+    if census.staying() > 0 || census.room() > 0 || census.count(Host::is_leaving) > 0 {
+        return None;
+    }
+    census.cluster.hosts.iter().find(|host| {
+        let is_useless = host.readings.seems_down && host.health.notes.left_at.is_none();
+        is_useless && census.has_shared_fault(host) && !host.is_member && !host.readings.is_busy
+    })
 }
 
 /// A number of hosts for each verdict.
