@@ -233,7 +233,7 @@ fn a_host_that_is_listed_under_its_old_name_is_not_drained_yet() {
 fn a_found_machine_gets_a_release_that_ended_before_its_provider_answered() {
     let events = [
         (0, Event::Backup),
-        (0, Event::Renew { batch: 1 }),
+        (0, Event::HoldSize(3, 60)),
         (38, Event::Release),
         (45, Event::Restore { reclaim_after: 0 }),
     ];
@@ -244,7 +244,7 @@ fn a_found_machine_gets_a_release_that_ended_before_its_provider_answered() {
 fn a_machine_that_dies_in_a_cordon_is_replaced_although_its_stand_in_fails() {
     let events = [
         (0, Event::NewMachinesAre(Condition::NotStarted)),
-        (0, Event::Cordon(0, 50)),
+        (0, Event::Cordon(0, 20)),
         (10, Event::MachineBecomes(0, Condition::Frozen)),
     ];
     assert_passes(&scripted(Setup::PLAIN, &events), FEATURE_LEVEL);
@@ -264,6 +264,7 @@ fn a_cluster_that_shrinks_while_all_its_machines_fail_still_tries_a_new_one() {
         (50, Event::MachineBecomes(0, Condition::Failing)),
         (50, Event::MachineBecomes(1, Condition::Failing)),
         (50, Event::NewMachinesAre(Condition::Failing)),
+        (70, Event::HoldSize(1, 120)),
     ];
     let scenario = scripted(Setup { min: 1, ..Setup::PLAIN }, &events);
     assert_passes(&Scenario { final_load: load_for(1), ..scenario }, FEATURE_LEVEL);
