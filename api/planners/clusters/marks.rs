@@ -94,9 +94,7 @@ fn has_recovered(host: &Host, machine: &Machine) -> bool {
             // under the load of others is not to blame.
             let notes = host.health.notes;
             let is_unreliable = notes.relapses > 0 && notes.overloaded_at.is_none() && !host.readings.is_busy;
-            // A job resets the health of its host, but only a reading shows that the job has repaired it.
-            let is_unhealthy =
-                host.health.is_unhealthy || matches!(host.verdict, Verdict::Unhealthy | Verdict::Returning);
+            let is_unhealthy = host.health.is_unhealthy || host.verdict == Verdict::Unhealthy;
             !(is_unhealthy || is_unreliable || is_reported_unhealthy(machine))
         }
         _ => false,
