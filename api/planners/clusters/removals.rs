@@ -157,7 +157,14 @@ fn replaced<'a>(census: &Census<'a>, reasons: &mut Vec<Reason>) -> Vec<&'a Host>
         return marked;
     }
     // A host that has recovered before may only be overloaded.
-    marked.sort_by_key(|host| (host.verdict, !census.has_never_worked(host), host.health.notes.relapses > 0));
+    marked.sort_by_key(|host| {
+        (
+            host.verdict,
+            !census.has_never_worked(host),
+            !host.readings.seems_down,
+            host.health.notes.relapses > 0,
+        )
+    });
     let is_renewal_held = census.policy.renewal_waits_for.is_some()
         || census.policy.scaling.renewal.is_some_and(|it| it.paused);
     let is_at_limit = census.missing() > 0 && census.room() == 0;
