@@ -289,7 +289,8 @@ impl Plane {
 pub fn http_client() -> reqwest::ClientBuilder {
     // This fails if it is installed already.
     let _ = rustls::crypto::ring::default_provider().install_default();
-    reqwest::Client::builder()
+    // A peer closes a connection after 15 idle seconds. A test that is blocked by a command would notice that too late.
+    reqwest::Client::builder().pool_idle_timeout(Duration::from_secs(5))
 }
 
 /// The path of the program under test. `RSCALER_BIN` names another build, to compare the two.

@@ -32,8 +32,7 @@ pub struct Api {
 
 impl Api {
     fn new(base: String, token: &str) -> Api {
-        let _ = rustls::crypto::ring::default_provider().install_default();
-        let http = reqwest::Client::builder().no_proxy().timeout(Duration::from_secs(120)).build().unwrap();
+        let http = crate::plane::http_client().no_proxy().timeout(Duration::from_secs(120)).build().unwrap();
         Api { base, token: token.to_string(), http }
     }
 
