@@ -64,7 +64,7 @@ pub use persist::{
 };
 pub use query::execute::execute;
 pub use query::plan::QueryPlan;
-pub use query::read::RawPlan;
+pub use query::read::{RawPlan, plan_coarsest};
 pub use query::{Agg, Limits, Query, QueryResult, Row, Selector};
 pub use quota::index::INDEX_MAX;
 pub use quota::{MEMORY_MAX, QuotaExceeded, Quotas, Rules, SERIES_MAX, SERIES_PER_NODE, SILENT_MS};

@@ -49,19 +49,11 @@ impl SeriesStore {
     /// Like [`SeriesStore::plan_raw`], unless `from` is before the raw samples. Then it plans the finest rollups for that time,
     /// and those of up to `width_ms` wherever there are some.
     pub fn plan_with_rollups(&self, id: SeriesId, from: i64, to: i64, width_ms: i64) -> RawPlan {
-        let Some(series) = self.series(id).filter(|_| from < self.raw_since()) else {
-            return self.plan_raw(id, from, to);
-        };
-        let fitting = Resolution::ALL.into_iter().rfind(|it| it.width_ms() <= width_ms);
-        // The rollup in which `from` lies begins earlier.
-        let range = (Resolution::Hour.cut(from.max(0)), to.saturating_add(1));
-        let mut sources = self.sources(id, series, range, fitting.unwrap_or(Resolution::Raw), &mut 0);
-        // Without rollups, peers delete expired blocks at their own pace.
-        let raw_from = if self.rolls_up(id) { from } else { self.raw_since() };
-        for source in sources.iter_mut().filter(|source| !source.what.is_rolled_up()) {
-            source.from = source.from.max(raw_from);
+        if from < self.raw_since() {
+            plan_coarsest(self, id, from, to, width_ms)
+        } else {
+            self.plan_raw(id, from, to)
         }
-        RawPlan(sources)
     }
 
     /// Plans to read the raw samples of a series in `from..=to`. Copies its head, which takes about 1 µs.
@@ -89,6 +81,22 @@ impl SeriesStore {
         };
         RawPlan(parts.into_iter().map(source).collect())
     }
+}
+
+/// Plans the rollups of up to `width_ms` wherever a series has some in `from..=to`, even if their samples are still kept. For other
+/// times it plans the finest data.
+pub fn plan_coarsest(store: &SeriesStore, id: SeriesId, from: i64, to: i64, width_ms: i64) -> RawPlan {
+    let Some(series) = store.series(id) else { return RawPlan::default() };
+    let fitting = Resolution::ALL.into_iter().rfind(|it| it.width_ms() <= width_ms);
+    // The rollup in which `from` lies begins earlier.
+    let range = (Resolution::Hour.cut(from.max(0)), to.saturating_add(1));
+    let mut sources = store.sources(id, series, range, fitting.unwrap_or(Resolution::Raw), &mut 0);
+    // Without rollups, peers delete expired blocks at their own pace.
+    let raw_from = if store.rolls_up(id) { from } else { from.max(store.raw_since()) };
+    for source in sources.iter_mut().filter(|source| !source.what.is_rolled_up()) {
+        source.from = source.from.max(raw_from);
+    }
+    RawPlan(sources)
 }
 
 impl RawPlan {
