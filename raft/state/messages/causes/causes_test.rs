@@ -41,13 +41,13 @@ fn put_counter(driver: &mut Driver, counter_name: &str, source: CounterSource) {
     driver.put(counter_name, Spec::Counter(Arc::new(Counter { source, unit: String::new(), ..usual })));
 }
 
-/// Stores an offered trigger. Those that begin with `redis` belong to that pack.
+/// Stores an offered trigger. Those that begin with `redis` or `containers` belong to that pack.
 fn offer(driver: &mut Driver, trigger: &str, change: impl FnOnce(&mut Trigger)) {
     let mut change = put(trigger, expression(change));
     let Change::Put { labels, .. } = &mut change else { panic!("it puts") };
     labels.insert("suggestion".into(), trigger.into());
-    if trigger.starts_with("redis") {
-        labels.insert("pack".into(), "redis".into());
+    if let Some(pack) = ["redis", "containers"].into_iter().find(|it| trigger.starts_with(it)) {
+        labels.insert("pack".into(), pack.into());
     }
     driver.configure(vec![change]).unwrap();
 }
@@ -205,6 +205,22 @@ fn a_dead_server_stands_for_its_unit_and_the_other_alerts_of_its_pack() {
     assert_eq!(titles(&mut driver, 3), ["failed-unit fires on web02"]);
     driver.evaluate("stopped-unit", &[("node=web02 name=redis", 1.0)]);
     assert_eq!(titles(&mut driver, 7), NOTHING);
+}
+
+#[test]
+fn a_container_stands_for_the_unit_that_runs_it() {
+    for (trigger, of_unit) in [("containers-stopped", "failed-unit"), ("containers-restarting", "crash-loop")]
+    {
+        let mut driver = fleet(level::FEATURE_LEVEL);
+        offer(&mut driver, trigger, |_| ());
+        offer(&mut driver, of_unit, |_| ());
+        driver.evaluate(trigger, &[("node=web01 job=containers name=db unit=shop", 1.0)]);
+        assert_eq!(titles(&mut driver, 3), [format!("{trigger} fires on web01")]);
+        driver.evaluate(of_unit, &[("node=web01 name=shop", 1.0)]);
+        assert_eq!(titles(&mut driver, 7), NOTHING);
+        driver.evaluate(of_unit, &[("node=web01 name=shop", 1.0), ("node=web01 name=db", 1.0)]);
+        assert_eq!(titles(&mut driver, 7).len(), 1, "a unit with the container's name is another thing");
+    }
 }
 
 #[test]

@@ -13,6 +13,8 @@ const OFFERED: &str = "suggestion";
 const PACK: &str = "pack";
 /// The label of an alert that names a unit of systemd.
 const UNIT: &str = "name";
+/// The same for an alert about a container, whose own name is in that label.
+const UNIT_OF_CONTAINER: &str = "unit";
 /// The offered triggers about one unit, and those about one file system. Each says more than those before it.
 const UNIT_TRIGGERS: [&str; 5] = ["stopped-unit", "failed-unit", "crash-loop", "failed-job", "not-running"];
 const DISK_TRIGGERS: [&str; 3] = ["disk-trend", "disk-filling", "disk-full"];
@@ -52,6 +54,8 @@ pub(super) enum Role {
     /// With its position in [`DISK_TRIGGERS`].
     DiskFills(usize),
     ServerDown,
+    /// A container has stopped, or keeps restarting.
+    ContainerFails,
     /// Any other trigger of a pack.
     OfServer,
     Conditions,
@@ -74,6 +78,7 @@ impl Role {
         }
         match (object.meta.labels.get(PACK), offered) {
             (Some(pack), _) if offered.strip_suffix("-down") == Some(pack.as_str()) => Role::ServerDown,
+            (Some(_), "containers-stopped" | "containers-restarting") => Role::ContainerFails,
             (Some(_), _) => Role::OfServer,
             (None, "host-down") => Role::HostDown,
             (None, "dead-mount") => Role::DeadMount,
@@ -88,6 +93,7 @@ impl Role {
             (Role::UnitFails(own), Role::UnitFails(other))
             | (Role::DiskFills(own), Role::DiskFills(other)) => own > other,
             (Role::ServerDown, Role::UnitFails(_) | Role::OfServer | Role::CheckFails)
+            | (Role::ContainerFails, Role::UnitFails(_))
             | (Role::DeadMount, Role::CheckFails) => true,
             _ => self.is_about_readings() && effect.is_about_readings(),
         }
@@ -166,9 +172,10 @@ pub(super) fn reported(role: Role, alert: &Alert, failure: Option<&Failure>) -> 
         (Role::ServerDown | Role::DeadMount, _) => {
             found.extend(Name::new(alert.label("job")).ok().map(|it| Component::Check(place, it)));
             found.extend(server(alert, alert.label("job")));
-            found.extend(unit(alert));
+            found.extend(unit(alert, UNIT));
         }
-        (Role::UnitFails(_), _) => found.extend(unit(alert)),
+        (Role::ContainerFails, _) => found.extend(unit(alert, UNIT_OF_CONTAINER)),
+        (Role::UnitFails(_), _) => found.extend(unit(alert, UNIT)),
         (Role::DiskFills(_), _) => found.extend(disk(alert)),
         _ => {}
     }
@@ -201,7 +208,7 @@ pub(super) fn needed(state: &State, role: Role, alert: &Alert, failure: Option<&
             found.extend(server(alert, counter.as_str()));
         }
         (Role::OfServer, _) => found.extend(server(alert, alert.label("job"))),
-        (Role::UnitFails(_), _) => found.extend(unit(alert)),
+        (Role::UnitFails(_), _) => found.extend(unit(alert, UNIT)),
         (Role::DiskFills(_), _) => found.extend(disk(alert)),
         (Role::Expression, Some(failure)) => found.push(target(alert, failure)),
         _ => {}
@@ -264,7 +271,7 @@ fn server(alert: &Alert, counter: &str) -> Option<Component> {
     Some(Component::Server { node: alert.node.clone()?, job: counter.to_string(), server })
 }
 
-fn unit(alert: &Alert) -> Option<Component> {
-    let name = alert.labels.get(UNIT).filter(|it| !it.is_empty())?;
+fn unit(alert: &Alert, label: &str) -> Option<Component> {
+    let name = alert.labels.get(label).filter(|it| !it.is_empty())?;
     Some(Component::Unit(alert.node.clone()?, name.clone()))
 }
