@@ -7,7 +7,7 @@ use rscaler_forward::Forwarder;
 use rscaler_handle::Handle;
 use rscaler_model::{CheckOutput, FailureKind, Name, Timestamp};
 use rscaler_state::servers;
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::timeout;
 
 use super::clusters::Turns;
@@ -19,6 +19,7 @@ use super::read_result::{Failure, ReadResult};
 use super::round::Earlier;
 use rscaler_inventory::{JvmTargets, Targets};
 use rscaler_jvm::Jvms;
+use rscaler_ssh::exec::NotRoot;
 use rscaler_ssh::mask::Secrets;
 use rscaler_ssh::refusals::{NextTry, PAUSED};
 use rscaler_ssh::{
@@ -171,6 +172,21 @@ impl<'a> Visit<'a> {
         Ok((output, next_try))
     }
 
+    /// Runs a counter's script as root, with the sudo password of the node's profile. `None` if the profile has none.
+    pub(super) async fn run_as_root(
+        &self,
+        job: &Job,
+        script: String,
+        variables: &Variables,
+    ) -> Result<Option<Result<rscaler_ssh::CheckOutput, NotRoot>>, Option<Failure>> {
+        let Ok(Some(password)) = self.reader.targets.sudo_password(self.node) else { return Ok(None) };
+        let script = variables.before(script)?;
+        let connection = self.connection(job).await?;
+        let _turn = self.turn(job).await?;
+        let limits = CheckLimits { kept_bytes: OUTPUT_BYTES_MAX, output_bytes_max: FLOOD_BYTES_MAX };
+        Ok(Some(connection.run_check_as_root(script, password, job.timeout, limits).await))
+    }
+
     /// Lets the next reading of a counter try again what the node has refused.
     pub(super) fn end_pauses(&self, job: &Job) {
         let refusals = self.reader.pool.refusals();
@@ -210,20 +226,30 @@ impl<'a> Visit<'a> {
         has_secret: bool,
     ) -> Result<rscaler_ssh::CheckOutput, Option<Failure>> {
         let connection = self.connection(job).await?;
-        let Ok(Ok(_turn)) = timeout(job.timeout, self.permits.acquire()).await else {
-            let reason = format!("waited {:?} for other readings of this node", job.timeout);
-            return Err(Some(Failure::new(FailureKind::TimedOut, reason)));
-        };
+        let _turn = self.turn(job).await?;
         let limits = CheckLimits { kept_bytes, output_bytes_max: FLOOD_BYTES_MAX };
         let output = match has_secret {
             true => Box::pin(connection.run_secret_check(script, job.timeout, limits)).await,
             false => connection.run_check(script, job.timeout, limits).await,
         };
-        output.map_err(|error| match error {
-            Error::Timeout { .. } => Some(Failure::new(FailureKind::TimedOut, error.to_string())),
-            Error::Invalid(reason) => Some(misconfigured(reason)),
-            other => unreachable(&other),
-        })
+        output.map_err(not_run)
+    }
+
+    async fn turn(&self, job: &Job) -> Result<SemaphorePermit<'_>, Failure> {
+        let Ok(Ok(turn)) = timeout(job.timeout, self.permits.acquire()).await else {
+            let reason = format!("waited {:?} for other readings of this node", job.timeout);
+            return Err(Failure::new(FailureKind::TimedOut, reason));
+        };
+        Ok(turn)
+    }
+}
+
+/// The failure for a script without a result. `None` if the peer is shutting down.
+pub(super) fn not_run(error: Error) -> Option<Failure> {
+    match error {
+        Error::Timeout { .. } => Some(Failure::new(FailureKind::TimedOut, error.to_string())),
+        Error::Invalid(reason) => Some(misconfigured(reason)),
+        other => unreachable(&other),
     }
 }
 

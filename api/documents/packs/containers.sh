@@ -287,6 +287,7 @@ read_engines() {
         elif find_way; then
             read_engine
         else
+            [ -z "$needs_root" ] || echo '# NEEDS ROOT'
             unread "$obstacle"
         fi
     done

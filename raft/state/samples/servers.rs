@@ -91,29 +91,26 @@ pub(crate) fn has_left(state: &State, node: &Name, counter: &Name, server: &str)
     let Some((_, check)) = state.checks_of(node).find(|(of, _)| *of == counter) else { return false };
     let has_succeeded = check.failure.as_ref().is_none_or(|(kind, _)| kind.has_samples());
     let store = state.series();
-    let is_its_status = |id: &SeriesId| {
-        let key = store.key(*id).filter(|_| store.is_labelled(*id)).map(|it| it.parts());
-        key.is_some_and(|key| key.metric() == STATUS && label(key, "server") == Some(server))
-    };
-    let all = store.of_counter_on(counter.as_str(), node.as_str());
-    let own = Vec::from_iter(all.iter().copied().filter(is_its_status));
+    let mut own = of_metric(state, node.as_str(), counter, STATUS);
+    own.retain(|id| store.key(*id).is_some_and(|key| label(key.parts(), "server") == Some(server)));
     has_succeeded && !own.is_empty() && own.iter().all(|id| store.live_at(*id).is_none())
+}
+
+/// All series of a metric that a counter has stored at a place, also those that have ended.
+pub fn of_metric(state: &State, place: &str, counter: &Name, metric: &str) -> Vec<SeriesId> {
+    let store = state.series();
+    let mut all = store.of_counter_on(counter.as_str(), place);
+    all.retain(|id| store.is_labelled(*id) && store.key(*id).is_some_and(|it| it.parts().metric() == metric));
+    all
 }
 
 /// The series of a metric in the last reading that has succeeded.
 pub fn last_series(state: &State, node: &Name, counter: &Name, metric: &str) -> Vec<SeriesId> {
     let store = state.series();
-    let all = store.of_counter_on(counter.as_str(), node.as_str());
-    let of_metric = |metric: &str| {
-        let has_it =
-            |id| store.is_labelled(id) && store.key(id).is_some_and(|it| it.parts().metric() == metric);
-        Vec::from_iter(all.iter().copied().filter(|id| has_it(*id)))
-    };
-    let mut found = of_metric(metric);
-    let failed = of_metric("up").into_iter().find(|id| store.latest(*id).is_some_and(|(_, up)| up == 0.0));
-    match failed.filter(|_| found.iter().all(|id| store.live_at(*id).is_none())) {
-        None => found.retain(|id| store.live_at(*id).is_some()),
-        Some(up) => {
+    let mut found = of_metric(state, node.as_str(), counter, metric);
+    let ups = of_metric(state, node.as_str(), counter, "up");
+    match ups.into_iter().find(|id| store.latest(*id).is_some_and(|(_, up)| up == 0.0)) {
+        Some(up) if found.iter().all(|id| store.live_at(*id).is_none()) => {
             // The first of the failed readings has ended them all at once, unless a good reading had done that before.
             let ended = |id: SeriesId| store.latest(id).map(|(at, _)| at);
             let last = found.iter().copied().filter_map(ended).max();
@@ -121,6 +118,7 @@ pub fn last_series(state: &State, node: &Name, counter: &Name, metric: &str) -> 
             let last = last.filter(|at| !was_good(at));
             found.retain(|id| ended(*id) == last);
         }
+        _ => found.retain(|id| store.live_at(*id).is_some()),
     }
     found
 }

@@ -3,13 +3,14 @@
 //! Three things let a script follow a service from host to host. The line `# ABSENT` says that the host does not have it. Lines
 //! that begin with `# INCOMPLETE` say what could not be read. And the script gets back the series `service_info` that it has
 //! printed, so that it can tell a service that has stopped from one that was never there. The scripts of packs also report each of
-//! their [`servers`].
+//! their [`servers`], and may ask to be run again as root.
 
 use std::time::Instant;
 
 use rscaler_model::{FailureKind, Name, Timestamp};
 use rscaler_scrape::Format;
 use rscaler_series::SERIES_PER_NODE;
+use rscaler_ssh::exec::NotRoot;
 use rscaler_ssh::mask::Secrets;
 use rscaler_ssh::{CheckEnd, CheckOutput};
 use rscaler_state::State;
@@ -19,9 +20,11 @@ use super::servers::{self, Briefing, REASON_BYTES_MAX};
 use super::{Exposed, result};
 use crate::plan::{Check, Job};
 use crate::read_result::{Failure, ReadResult};
-use crate::ssh::{Visit, ended_in_time, quote, shown};
+use crate::ssh::{Visit, ended_in_time, not_run, quote, shown};
 
 const INCOMPLETE: &[u8] = b"# INCOMPLETE ";
+/// The line with which a script asks to be run again as root, if the profile has a sudo password.
+const NEEDS_ROOT: &str = "# NEEDS ROOT";
 /// How many reasons a check has.
 const REASONS_MAX: usize = 3;
 
@@ -37,8 +40,22 @@ pub(crate) async fn read(visit: &Visit<'_>, job: &Job, check: &Check, tick: Time
         if briefing.is_pack_ignored {
             return Ok((None, briefing));
         }
-        let ran = visit.run(job, script, &briefing.variables).await?;
-        Ok::<_, Option<Failure>>((Some(ran), briefing))
+        let may_become_root = briefing.is_stored && script.contains(NEEDS_ROOT);
+        let (mut output, next_try) = visit.run(job, script, &briefing.variables).await?;
+        let mut lines = output.stdout.split(|byte| *byte == b'\n');
+        if may_become_root && lines.any(|line| line == NEEDS_ROOT.as_bytes()) {
+            match visit.run_as_root(job, visit.script(check)?, &briefing.variables).await? {
+                Some(Ok(of_root)) => return Ok((Some((of_root, None)), briefing)),
+                Some(Err(NotRoot::Refused(why))) => {
+                    output.stdout = [INCOMPLETE, why.replace('\n', " ").as_bytes(), b"\n", &output.stdout]
+                        .concat()
+                        .into();
+                }
+                Some(Err(NotRoot::Failed(error))) => return Err(not_run(error)),
+                None => {}
+            }
+        }
+        Ok::<_, Option<Failure>>((Some((output, next_try)), briefing))
     };
     let ((output, next_try), briefing) = match run.await {
         Ok((Some(ran), briefing)) => (ran, briefing),
@@ -59,7 +76,7 @@ pub(crate) async fn read(visit: &Visit<'_>, job: &Job, check: &Check, tick: Time
     if has_succeeded && briefing.has_servers {
         found = servers::reported(&output.stdout, &mut secrets);
     }
-    let reasons = incomplete(&output.stdout, &found, &mut secrets).filter(|_| has_succeeded);
+    let reasons = if has_succeeded { incomplete(&output.stdout, &found, &mut secrets) } else { None };
     if has_succeeded && reasons.is_none() && rscaler_types::Check::is_absent_output(&output.stdout) {
         return Some(absent(shown));
     }

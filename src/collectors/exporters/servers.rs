@@ -39,6 +39,8 @@ pub(super) struct Briefing {
     pub(super) passwords: Vec<String>,
     /// Whether the script reports each of its servers.
     pub(super) has_servers: bool,
+    /// Whether it is the stored script, and not a trial of another one.
+    pub(super) is_stored: bool,
     /// Whether the host is to be left alone.
     pub(super) is_pack_ignored: bool,
 }
@@ -48,8 +50,10 @@ impl Briefing {
         let mut briefing = Briefing { has_servers: script.contains(NAMED), ..Briefing::default() };
         let named: Vec<NamedServer> = handle.read(|state| {
             let mut named = servers::named_for(state, node, &job.counter);
+            briefing.is_stored =
+                state.counter(&job.counter).is_some_and(|it| it.source == job.definition.source);
             // A trial of another script under the same name gets no passwords.
-            if state.counter(&job.counter).is_none_or(|stored| stored.source != job.definition.source) {
+            if !briefing.is_stored {
                 named.clear();
             }
             briefing.is_pack_ignored = servers::is_ignored(&named, None);
@@ -116,12 +120,7 @@ fn remembered(state: &State, counter: &Name, node: &Name, named: &[&NamedServer]
 /// A host that has moved to another cluster has new series, and the same servers. So its first readings get the memory that it had.
 fn before_move(state: &State, counter: &Name, node: &Name) -> Option<Vec<SeriesId>> {
     let store = state.series();
-    let memory = |counter: &Name, place: &str| {
-        let is_memory = |id: &SeriesId| {
-            store.is_labelled(*id) && store.key(*id).is_some_and(|it| it.parts().metric() == REMEMBERED)
-        };
-        Vec::from_iter(store.of_counter_on(counter.as_str(), place).iter().copied().filter(is_memory))
-    };
+    let memory = |counter: &Name, place: &str| servers::of_metric(state, place, counter, REMEMBERED);
     let created = state.object(Kind::Node, node)?.meta.created;
     let former = state.former_nodes_named(node).next_back().filter(|it| it.left >= created)?;
     if state.clock().wall.since(former.left) > MOVE_MEMORY || !memory(counter, node.as_str()).is_empty() {

@@ -13,7 +13,7 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use parking_lot::Mutex;
 use rscaler_mbeans::{Answer, Request};
-use rscaler_ssh::exec::{self, CommandEnd, NotRoot};
+use rscaler_ssh::exec::NotRoot;
 use rscaler_ssh::refusals::{NextTry, PAUSED};
 use rscaler_ssh::{CheckEnd, CheckLimits, Error, Pool, Secret, Urgency, shell_word};
 use rscaler_util::encodings::SshFailure;
@@ -26,6 +26,8 @@ use super::error::{Fault, FaultKind};
 
 /// Enough for the largest file in Base64, and for the stacks of some thousand threads.
 const OUTPUT_BYTES_MAX: usize = 8 << 20;
+const LIMITS: CheckLimits =
+    CheckLimits { kept_bytes: OUTPUT_BYTES_MAX, output_bytes_max: OUTPUT_BYTES_MAX as u64 };
 const KEY_BYTES_MAX: usize = 200;
 /// The exit code with which a script asks to be run again with the profile's sudo.
 const NEEDS_ROOT: i32 = 6;
@@ -126,8 +128,7 @@ impl Hsperfdata {
             self.last_pid.load(Ordering::Relaxed),
             shell_word(&attempts.paused())
         );
-        let limits = CheckLimits { kept_bytes: OUTPUT_BYTES_MAX, output_bytes_max: OUTPUT_BYTES_MAX as u64 };
-        let run = self.pool.run_check(&self.host.node, &self.host.endpoint, &script, limit, limits);
+        let run = self.pool.run_check(&self.host.node, &self.host.endpoint, &script, limit, LIMITS);
         let mut output = run.await.map_err(|error| ssh_fault(&error))?;
         if output.without_shell {
             return Err(Fault::new(FaultKind::Invalid, "the host has no POSIX shell"));
@@ -145,21 +146,10 @@ impl Hsperfdata {
         let SshHost { node, endpoint, .. } = &*self.host;
         let connection =
             self.pool.connection(node, endpoint, Urgency::Background).await.map_err(NotRoot::Failed)?;
-        let request = exec::Request {
-            timeout: limit,
-            output_bytes_max: OUTPUT_BYTES_MAX as u64,
-            patient_bytes: OUTPUT_BYTES_MAX as u64,
-            ..exec::Request::new(format!("last_pid={}\n{script}", self.last_pid.load(Ordering::Relaxed)))
-        };
-        let running = connection.prepare_unattended(request, password.clone()).await?.run();
-        let (finished, stdout, _) = running.collect(OUTPUT_BYTES_MAX).await.map_err(NotRoot::Failed)?;
-        let end = match finished.outcome {
-            CommandEnd::Exited(code) if finished.has_all_output => CheckEnd::Exited(code),
-            CommandEnd::Signalled(_) => CheckEnd::Exited(128),
-            CommandEnd::TooMuchOutput => CheckEnd::TooMuchOutput,
-            CommandEnd::Exited(_) | CommandEnd::TimedOut | CommandEnd::Cancelled => CheckEnd::TimedOut,
-        };
-        Ok(Ran { end, printed: String::from_utf8_lossy(&stdout).into_owned(), next_try: None })
+        let script = format!("last_pid={}\n{script}", self.last_pid.load(Ordering::Relaxed));
+        let output = connection.run_check_as_root(script, password.clone(), limit, LIMITS).await?;
+        let printed = String::from_utf8_lossy(&output.stdout).into_owned();
+        Ok(Ran { end: output.end, printed, next_try: None })
     }
 }
 

@@ -81,9 +81,10 @@ has_storage() {
     [ -d "$storage" ] || { [ -d "${storage%/*}" ] && [ ! -x "${storage%/*}" ]; }
 }
 
-# Sets $way to how the login reaches the engine. If there is none, it fails, and $obstacle says why.
+# Sets $way to how the login reaches the engine. If there is none, it fails, and $obstacle says why. $needs_root is set if root has one.
+# shellcheck disable=SC2034 # Only readings use $needs_root.
 find_way() {
-    way=self
+    way=self needs_root=''
     program=$(command -v "$kind") || { obstacle="install the command $kind" && return 1; }
     if [ "$kind" = docker ] && [ "$uid" = 0 ] && [ ! -S "$socket" ]; then obstacle="let it listen on $socket" && return 1; fi
     if [ "$uid" = "$login" ] || { [ "$engine" = docker ] && [ -w "$socket" ]; }; then
@@ -93,10 +94,11 @@ find_way() {
     elif [ "$uid" = 0 ] && can_sudo "8 $program --version" timeout 8 "$program" ps; then
         way=sudo
     else
+        needs_root=1
         case $engine in
-        docker) obstacle="the login may not use $socket. This grants as much as root, and holds after rscaler test-connection HOST. Run: sudo usermod -aG docker $(id -un)" ;;
-        podman) obstacle="they are root's. This rule of sudo grants as much as root: $(id -un) ALL=(root) NOPASSWD: $(command -v timeout) 8 $program *" ;;
-        *) obstacle="log in as $owner or as root, or run: rscaler services ignore HOST containers:$engine" ;;
+        docker) obstacle="the login may not use $socket. Set the SSH profile's sudo_password, or join a group. It grants as much as root, and holds after rscaler test-connection HOST. Run: sudo usermod -aG docker $(id -un)" ;;
+        podman) obstacle="they are root's. Set the SSH profile's sudo_password, or add this rule of sudo, which grants as much as root: $(id -un) ALL=(root) NOPASSWD: $(command -v timeout) 8 $program *" ;;
+        *) obstacle="set the SSH profile's sudo_password, log in as $owner or as root, or run: rscaler services ignore HOST containers:$engine" ;;
         esac
         return 1
     fi

@@ -55,6 +55,8 @@ impl Scene {
             json!({"kind": "jvm-profile", "name": "one", "transport": "hsperfdata", "process": process}),
             json!({"kind": "jvm-profile", "name": "two", "transport": "hsperfdata", "process": process}),
             json!({"kind": "counter", "name": "jvm", "type": "jvm", "interval": "1s", "timeout": "20s", "clusters": ["web"]}),
+            json!({"kind": "counter", "name": "who", "type": "ssh", "parse": "metrics", "interval": "1s", "timeout": "20s",
+                   "clusters": ["web"], "script": "echo \"user_id $(id -u)\"; echo '# NEEDS ROOT'"}),
             json!({"kind": "trigger", "name": "full", "clusters": ["web"], "expr": "never > 0", "steps": steps}),
             json!({"kind": "action", "name": "threads", "type": "jmx-invoke", "jvm": "one", "mbean": "rscaler:type=Threads",
                    "operation": "dump"}),
@@ -95,6 +97,7 @@ impl Scene {
 async fn full_sudo_with_a_password_needs_no_further_rule() {
     let Some(scene) = Scene::start("ALL=(ALL) ALL", OWN_PASSWORD).await else { return };
     Api::of_peer(&scene.plane, 0).until_found("count(jvm_threads_current) == 2").await;
+    Api::of_peer(&scene.plane, 0).until_found("user_id == 0").await;
     let threads = scene.plane.cli_ok(&["run", "--node", "web01", "--action", "threads"]);
     assert!(threads.contains("Shop.main"), "{threads}");
     let evidence = scene.evidence();
@@ -112,6 +115,7 @@ async fn full_sudo_with_a_password_needs_no_further_rule() {
 async fn a_wrong_password_is_tried_once_for_all_readings_and_evidence() {
     let Some(scene) = Scene::start("ALL=(ALL) ALL", "wrong").await else { return };
     scene.until_reading_says("sudo does not accept the password").await;
+    Api::of_peer(&scene.plane, 0).until_found("user_id > 0").await;
     let evidence = scene.evidence();
     assert!(evidence.contains("closed to the login"), "{evidence}");
     let attempts = until("sudo's log of the attempt", TIMEOUT, || async {

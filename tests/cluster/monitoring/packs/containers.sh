@@ -66,7 +66,7 @@ start cache "$idle" --label com.docker.compose.service=cache
 expect '' "$(of running web 1)" "$(of health_state web 1)" "$(of spec_memory_limit_bytes web 67108864)" "$(of running cache 1)" '!job|trial|^# (ABSENT|INCOMPLETE)'
 
 # A login without the right knows nothing, and forgets nothing.
-user=packs-ops expect '' "^container_engine_up.* NaN" '^# INCOMPLETE .*(usermod -aG docker|NOPASSWD)' "^service_info.*$engine/web" '!^container_(running|stopped)'
+user=packs-ops expect '' "^container_engine_up.* NaN" '^# NEEDS ROOT$' '^# INCOMPLETE .*(usermod -aG docker|NOPASSWD)' "^service_info.*$engine/web" '!^container_(running|stopped)'
 # The readings here have a longer time limit than the rule names.
 if [ "$engine" = docker ]; then follow_advice; else sed -n 's/ 8 / 50 /; s/.*as root: //p' <<<"$reading" >/etc/sudoers.d/rscaler; fi
 user=packs-ops expect '' "$(of running web 1)" '!^# INCOMPLETE'
