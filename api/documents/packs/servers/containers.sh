@@ -72,3 +72,19 @@ measure_contained() {
         split_address "$address" && measure
     fi
 }
+# Reports the servers in containers that were not read, unless each has one of the named addresses in the arguments. The login can't
+# see which container has published a port. So an address of this host that no other server has counts for one of them.
+list_contained() {
+    published='' left=$unread_contained
+    for address; do
+        if split_address "$address" && is_own "$host:$port"; then published="$published or $address" left=${left#*"$nl"}; fi
+    done
+    [ "$left" ] || return 0
+    is_optional=1
+    while read -r server reason; do
+        [ -z "$server" ] || unread "${published:+is not read, unless it is ${published# or }. It }$reason"
+    done <<END
+$unread_contained
+END
+    is_optional=
+}

@@ -6,7 +6,7 @@
 #   measure     reads $server; at $host and $port if $address is set
 #
 # With $only_look nothing is contacted. With $as_of only the series of release 0.3.0 are printed.
-running=' ' new_units=' ' count=0 entry='' is_optional='' is_contained=''
+running=' ' new_units=' ' count=0 entry='' is_optional='' is_contained='' unread_contained=''
 
 # An ignored server is missed again once it is no longer ignored.
 keep_in_mind() { repeat_memory && count=$((count + 1)); }
@@ -121,6 +121,7 @@ done <<END
 ${RSCALER_SERVERS-}
 END
 visit_addresses "$@"
+[ -z "$unread_contained" ] || list_contained "$@"
 
 while read -r known; do
     after "$label=\"" "$known" || continue

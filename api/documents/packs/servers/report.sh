@@ -8,7 +8,14 @@ report() {
 partial() { report partial "$1"; }
 down() { echo "${prefix}_up{$label=\"$server\"} 0" && report down "$1"; }
 # It runs, so it is not down, but nothing says that it works.
-unread() { echo "${prefix}_up{$label=\"$server\"} NaN" && report unreadable "$1"; }
+unread() {
+    if [ "$is_contained" ] && [ "$is_optional" ]; then
+        # It may be the server at a named address. main.sh decides that, once it has seen all.
+        state=found unread_contained="$unread_contained$server ${1%%"$nl"*}$nl"
+    else
+        echo "${prefix}_up{$label=\"$server\"} NaN" && report unreadable "$1"
+    fi
+}
 this_host=${RSCALER_NODE:-HOST}
 offer_grant() { grant=$(id -un); }
 # Prints the command that names the server $1, with the options $2.

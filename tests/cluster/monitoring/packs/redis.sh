@@ -120,6 +120,10 @@ soon redis-cli -h 10.9.0.2 PING
 contained=$(pgrep -P $!) id=$(sha256sum <<<cache | cut -c 1-64)
 in_cgroup "$contained" "/user.slice/user-1000.slice/libpod-$id.scope"
 expect '' "^# SERVER container/${id:0:12} found .*name its published port" '!INCOMPLETE' '!ABSENT'
+# Only a port of this host can be the published one.
+named 10.9.0.2:1 '' '' expect redis-down "^# SERVER container/${id:0:12} found"
+named 127.0.0.1:1 '' '' expect redis-down '!container/'
+reading=
 in_cgroup "$contained" "/machine.slice/libpod-$id.scope"
 expect '' "^redis_up.*container/${id:0:12}.* 1$" '!service_info'
 named container/cache '' '' expect '' 'INCOMPLETE .*may not list containers' '^redis_up.*container/cache.* NaN$'
