@@ -15,3 +15,7 @@ hidden=$(sql "SELECT host FROM mysql.user WHERE user = '$login' AND ('localhost'
 [ "${hidden:-localhost}" = localhost ] || { echo "a new account would lock out $login@$hidden: name a login with rscaler services add" >&2; exit 1; }
 [ "$(sql "SELECT count(*) FROM information_schema.plugins WHERE plugin_name = '$plugin'")" != 0 ] || sql "INSTALL PLUGIN $plugin SONAME 'auth_socket.so'"
 sql "CREATE USER IF NOT EXISTS '$login'@localhost IDENTIFIED WITH $plugin; GRANT $right ON *.* TO '$login'@localhost"
+# The account may be older, and have a password. That stays, because an application may use it.
+case $(sql "SHOW CREATE USER '$login'@localhost") in *"$plugin"*) exit ;; esac
+[ -s "$(getent passwd "$login" | cut -d : -f 6)/.my.cnf" ] ||
+    { echo "$login@localhost has the rights now, and needs its password: rscaler services add mysql $server --from HOST --user $login --password-secret SECRET" >&2; exit 1; }

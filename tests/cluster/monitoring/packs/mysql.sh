@@ -34,7 +34,11 @@ look
 sql mysqld "CREATE USER 'packs-ops'@'%' IDENTIFIED BY 'own'"
 if grant mysql; then false; fi
 mariadb -u packs-ops -pown -e 'DO 1'
-sql mysqld "DROP USER 'packs-ops'@'%'"
+# One with a password keeps it, so the grant can't let the login in, and says so.
+sql mysqld "RENAME USER 'packs-ops'@'%' TO 'packs-ops'@localhost"
+if grant mysql; then false; fi
+mariadb -u packs-ops -pown -e 'DO 1'
+sql mysqld "DROP USER 'packs-ops'@localhost"
 grant mysql
 expect '' '^mysql_up.* 1$' 'threads_connected' 'commands_total.*"select"' 'variables_max_connections.* 10$' '!INCOMPLETE'
 keeps aborted expect '' "$ends" "$begins" '!status_port'
