@@ -37,7 +37,8 @@ impl NamedServer {
         self.node.as_ref().is_none_or(|own| own == node)
     }
 
-    fn is_about_same(&self, other: &NamedServer) -> bool {
+    /// Whether both entries have the same pack, server and node.
+    pub fn is_about_same(&self, other: &NamedServer) -> bool {
         (&self.pack, &self.server, &self.node) == (&other.pack, &other.server, &other.node)
     }
 

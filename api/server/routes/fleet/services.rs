@@ -75,8 +75,10 @@ fn of_host(state: &State, name: &Name) -> Vec<ServiceStatus> {
     let mut all = Vec::new();
     let mut read_packs = BTreeSet::new();
     for (counter, definition) in state.counters_of(&node.cluster) {
-        let is_read = definition.is_read_on(node) && state.measures(definition, node);
-        let Some(pack) = servers::pack_of(state, counter).filter(|_| is_read) else { continue };
+        if !definition.is_read_on(node) || !state.measures(definition, node) {
+            continue;
+        }
+        let Some(pack) = servers::pack_of(state, counter) else { continue };
         read_packs.insert(pack);
         let check = state.checks_of(name).find(|(of, _)| *of == counter).map(|(_, check)| &**check);
         let named = servers::named_for(state, name, counter);
@@ -139,7 +141,7 @@ impl Reading<'_> {
         let mut all = self.judged();
         // A sample has the time at which its reading began.
         let is_absent = self.check.is_some_and(|it| Check::says_absent(self.definition, it));
-        let newest = newest_sample(state, self.counter, name).filter(|_| !is_absent);
+        let newest = if is_absent { None } else { newest_sample(state, self.counter, name) };
         let read_at = newest.or(self.check.map(|it| it.last));
         for service in &mut all {
             service.counter = Some(self.counter.clone());

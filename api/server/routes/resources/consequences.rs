@@ -93,10 +93,8 @@ pub(crate) fn unreleased(state: &State, kind: Kind, name: &Name) -> Option<Strin
 
 /// A document without the field `services` drops what `rscaler services` has written there.
 fn dropped_servers((before, after): (&Cluster, &Cluster)) -> Option<String> {
-    let is_same = |one: &NamedServer, other: &NamedServer| {
-        (&one.pack, &one.server, &one.node) == (&other.pack, &other.server, &other.node)
-    };
-    let dropped = before.services.iter().filter(|old| !after.services.iter().any(|new| is_same(old, new)));
+    let dropped =
+        before.services.iter().filter(|old| !after.services.iter().any(|new| old.is_about_same(new)));
     let name = |it: &NamedServer| match &it.server {
         Some(server) => format!("`{}:{server}`", it.pack),
         None => format!("`{}`", it.pack),

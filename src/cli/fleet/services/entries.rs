@@ -85,9 +85,12 @@ async fn cluster_of(client: &Client, host: &Name) -> Result<Name, Failure> {
 
 /// An entry outlasts its host.
 async fn cluster_with(client: &Client, entry: &NamedServer) -> Result<Option<Name>, Failure> {
+    if entry.node.is_none() {
+        return Ok(None);
+    }
     let clusters = client.list::<Resource<Cluster>>(Kind::Cluster, None, usize::MAX).await?;
     let has_it = |it: &Resource<Cluster>| it.spec.services.iter().any(|it| is_same(it, entry));
-    Ok(clusters.into_iter().find(has_it).map(|it| it.name).filter(|_| entry.node.is_some()))
+    Ok(clusters.into_iter().find(has_it).map(|it| it.name))
 }
 
 /// Edits the entries of a cluster, and loses no other person's edit. Also returns the time of the change.
@@ -177,7 +180,8 @@ pub(super) async fn ignore(client: &Client, args: &Entry) -> Done {
     let is_whole =
         |it: &&ServiceStatus| it.server.is_none() && !packs::with_servers().any(|of| of == it.pack);
     if entry.server.is_some() && entry.pack.as_str() != "containers" && own.first().is_some_and(is_whole) {
-        let (host, pack) = (&args.host, &entry.pack);
+        let host = &args.host;
+        let pack = &entry.pack;
         return Err(Failure::Failed(format!(
             "the pack `{pack}` reads a host as a whole: rscaler services ignore {host} {pack}"
         )));
@@ -193,8 +197,9 @@ pub(super) async fn ignore(client: &Client, args: &Entry) -> Done {
         // A host's own entry would replace the one for all hosts.
         let mut hosts = Vec::new();
         for own in entries.iter_mut().filter(|it| entry.node.is_none() && !it.ignore) {
-            if let Some(host) =
-                own.node.as_ref().filter(|_| own.pack == entry.pack && own.server == entry.server)
+            if let Some(host) = &own.node
+                && own.pack == entry.pack
+                && own.server == entry.server
             {
                 hosts.push(host.to_string());
                 own.ignore = true;
