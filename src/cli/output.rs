@@ -253,6 +253,16 @@ mod tests {
     use super::*;
 
     #[test]
+    fn colours_take_no_room_in_a_table() {
+        let with_role = |role: &str| {
+            let rows = [[role, "p1"], ["follower", "p2"]].map(|row| row.map(str::to_string).to_vec());
+            grid(vec!["ROLE".to_string(), "NAME".to_string()], rows.into_iter(), Some(80))
+        };
+        let painted = with_role("\x1b[36mleader\x1b[0m");
+        assert_eq!(painted.replace("\x1b[36m", "").replace("\x1b[0m", ""), with_role("leader"));
+    }
+
+    #[test]
     fn a_table_has_a_row_for_each_item() {
         let items = [json!({"name": "web01", "port": 22}), json!({"name": "db", "port": null})];
         let columns: &[Column<Value>] = &[("name", |i| field(i, "name")), ("port", |i| field(i, "port"))];
