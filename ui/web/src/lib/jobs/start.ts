@@ -52,8 +52,8 @@ export const NOTHING: Start = {
 const ON_ITS_HOST: unknown[] = ["node", "firing-node", "other-nodes"];
 const CHANGES_HOSTS = ["add-node", "deploy-node", "remove-node"];
 
-/** The form as it was filled in for an earlier run, but for its secrets. */
-export function startOf(run: Schemas["Run"], asked: Asked): Start {
+/** The form as it was filled in for an earlier run, but for its secrets. Hosts in `only` narrow it further. */
+export function startOf(run: Schemas["Run"], asked: Asked, only: readonly string[] = []): Start {
   const { cluster, node } = run;
   const started = startedWith(run);
   // A host that no step asks for has narrowed the run.
@@ -62,7 +62,7 @@ export function startOf(run: Schemas["Run"], asked: Asked): Start {
     values: typedValues(started.with),
     cluster: cluster ?? "",
     node: node ?? "",
-    only: names.filter((name) => !name.startsWith("!")).join(", "),
+    only: (only.length > 0 ? only : names.filter((name) => !name.startsWith("!"))).join(", "),
     labels: started.labels ?? "",
     without: names.flatMap((name) => (name.startsWith("!") ? name.slice(1) : [])).join(", "),
     ref: started.ref ?? "",

@@ -1,8 +1,24 @@
 import { expect, it } from "vitest";
-import { canRepeatFailed, changedActions, filledForm, lostText, repeatedTexts, riskTexts } from "./again";
+import {
+  canRepeatFailed,
+  changedActions,
+  filledForm,
+  lostText,
+  repeatedTexts,
+  riskTexts,
+  unfinishedHosts,
+} from "./again";
 import { requestOf, wantedFrom } from "./newRun";
 
-const STEP = { action: "release", type: "command", when: "succeeded", tasks: [1, 2, 3, 4], failed: 0, not_begun: 0 };
+const STEP = {
+  action: "release",
+  title: "release",
+  type: "command",
+  when: "succeeded",
+  tasks: [1, 2, 3, 4],
+  failed: 0,
+  not_begun: 0,
+};
 const run = (...steps: object[]) =>
   ({ state: "failed", created: "2026-01-02T12:00:00Z", steps: steps.map((step) => ({ ...STEP, ...step })) }) as never;
 
@@ -24,7 +40,7 @@ it("names the hosts on which each step is repeated", () => {
     state,
     node: `web${at}`,
   })) as never;
-  expect(repeatedTexts(run({ action: "fetch", state: "succeeded" }, { failed: 1 }), tasks, true)).toEqual([
+  expect(repeatedTexts(run({ title: "fetch", state: "succeeded" }, { failed: 1 }), tasks, true)).toEqual([
     "fetch is left out: it has succeeded",
     "release runs on 2 hosts: web1, web2",
   ]);
@@ -36,6 +52,7 @@ it("repeats a rollout on the hosts that are not done, also after a rollback", ()
   const stopped = Object.assign({ rollout }, run({ failed: 1 }, { when: "failed" }));
   expect(canRepeatFailed(stopped)).toBe(true);
   expect(repeatedTexts(stopped, [], true)[0]).toBe("release runs batch by batch on 2 hosts: web1, web2");
+  expect(unfinishedHosts(stopped, [{ node: "web1", state: "failed" }] as never)).toEqual(["web1", "web2"]);
 });
 
 it("fills the form with a command, unless the form would lose a part of it", () => {

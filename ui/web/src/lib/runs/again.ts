@@ -5,7 +5,7 @@ import { DELETED } from "../fleet/scaling";
 import { listText, plural } from "../graphs/value";
 import { parseSpan } from "../time";
 import { FIRST_FAILURE, sameHosts, type Wanted } from "./newRun";
-import { doneText, stepPlace } from "./runs";
+import { stepPlace } from "./runs";
 import { typedValues, whenText } from "./steps";
 import { WIDE } from "./target";
 
@@ -30,6 +30,18 @@ export function canRepeatFailed({ state, steps, rollout }: Run): boolean {
   const isRefused = steps.some((step, at) => CHANGES_HOSTS.has(step.type) || hasUndone(step, at));
   const hasSeveral = steps.flatMap(({ tasks }) => tasks).length > 1;
   return state !== "succeeded" && !isRefused && (Boolean(rollout) || (hasSeveral && steps.some(isUnfinished)));
+}
+
+/** Whether a job or an action has been changed since a run was created. */
+export function isOutdated({ created }: Run, { updated = "" }: { updated?: string }): boolean {
+  return Date.parse(updated) > Date.parse(created);
+}
+
+/** The hosts on which a run has failed, or has not begun. */
+export function unfinishedHosts({ rollout }: Run, tasks: readonly Schemas["Task"][]): string[] {
+  const ofTasks = tasks.flatMap(({ state, node }) => (state !== "succeeded" && node) || []);
+  const ofRollout = (rollout?.hosts ?? []).filter(({ state }) => state !== "done").map(({ node }) => node);
+  return [...new Set([...ofTasks, ...ofRollout, ...(rollout?.to_come ?? [])])];
 }
 
 const NAMED_MAX = 8;
@@ -62,7 +74,7 @@ export function repeatedTexts(run: Run, tasks: readonly Schemas["Task"][], isFai
     return state === "succeeded" ? "is left out: it has succeeded" : isPartial ? `runs on ${hostsText(hosts)}` : whole;
   };
   return steps.map((step, at) =>
-    [`${doneText(step)} ${placeOf(step, at)}`, whenText(step.when)].filter(Boolean).join(" · "),
+    [`${step.title} ${placeOf(step, at)}`, whenText(step.when)].filter(Boolean).join(" · "),
   );
 }
 
@@ -125,15 +137,9 @@ export function lostText(tasks: readonly Pick<Schemas["Task"], "state" | "node">
 }
 
 /** The names of a run's actions that have been changed since it was created. */
-export function changedActions(
-  { steps, created }: Run,
-  actions: readonly { name: string; updated?: string }[],
-): string[] {
+export function changedActions(run: Run, actions: readonly { name: string; updated?: string }[]): string[] {
   return actions
-    .filter(
-      ({ name, updated = "" }) =>
-        steps.some(({ action }) => action === name) && Date.parse(updated) > Date.parse(created),
-    )
+    .filter((stored) => run.steps.some(({ action }) => action === stored.name) && isOutdated(run, stored))
     .map(({ name }) => name);
 }
 

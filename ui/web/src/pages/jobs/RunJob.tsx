@@ -57,6 +57,8 @@ interface Props {
   job: Job;
   /** The run whose values the form begins with. */
   earlier?: Schemas["Run"];
+  /** If there are any, the form begins with these hosts in place of those of the earlier run. */
+  only?: string[];
   onCancel: () => void;
 }
 
@@ -71,11 +73,11 @@ export function StartForm(props: Props) {
   return <Form {...props} asked={askedBy(props.job, actions.data, projects.data)} />;
 }
 
-function Form({ job, asked, earlier, onCancel }: Props & { asked: Asked }) {
+function Form({ job, asked, earlier, only, onCancel }: Props & { asked: Asked }) {
   const navigate = useNavigate();
   const still = useStandstill();
   const [once] = useState(() => new Once());
-  const [start, setStart] = useState(earlier ? startOf(earlier, asked) : NOTHING);
+  const [start, setStart] = useState(earlier ? startOf(earlier, asked, only) : NOTHING);
   const body = requestFor(asked, start);
   const lack = lackOf(asked, start);
   const text = JSON.stringify(body);
@@ -131,6 +133,7 @@ function Form({ job, asked, earlier, onCancel }: Props & { asked: Asked }) {
             <StepList
               isPaced={isPaced(job)}
               steps={job.steps}
+              of={{ kind: "job", name: job.name }}
               cluster={job.cluster ?? (start.cluster || "the chosen cluster")}
             />
           </div>

@@ -14,9 +14,11 @@ import {
   canRepeatFailed,
   changedActions,
   filledForm,
+  isOutdated,
   lostText,
   repeatedTexts,
   riskTexts,
+  unfinishedHosts,
 } from "../../../lib/runs/again";
 import { typedSecrets } from "../../../lib/runs/steps";
 import { StartForm } from "../../jobs/RunJob";
@@ -57,6 +59,10 @@ export function RunAgain({ run, tasks }: { run: Run; tasks: Schemas["Task"][] | 
   const verbs = [...(canRepeatFailed(run) ? [FAILED] : []), job || wanted ? EDIT : ALL];
   const open = (verb: string) =>
     verb === EDIT && wanted ? void navigate("/run", { state: { wanted, warning: lost } }) : setAsked(verb);
+  // The API repeats no run of a job that has been changed since.
+  const needsForm = asked === EDIT || (asked === FAILED && job && isOutdated(run, job));
+  // A changed release is for all hosts, because new ones get it, too.
+  const only = asked === FAILED && !job?.release ? unfinishedHosts(run, tasks ?? []) : [];
   const notes = [
     ...(asked === FAILED ? [] : riskTexts(run)),
     ...(changed.length > 0 ? [`Changed since this run: ${listText(changed)}.`] : []),
@@ -76,17 +82,18 @@ export function RunAgain({ run, tasks }: { run: Run; tasks: Schemas["Task"][] | 
         </Button>
       ))}
       <Modal opened={asked !== null} onClose={close} title={asked} size="lg" closeOnClickOutside={false}>
-        {asked === EDIT && job ? (
+        {needsForm && job ? (
           <div className="stack">
             {lost && <Caution>{lost}</Caution>}
             <p className="quiet">
+              {asked === FAILED && "The job has been changed since this run. "}
               This starts the job with{" "}
               <Link className="link" to={jobPath(job.name)}>
                 the steps that it has now
               </Link>
               .
             </p>
-            <StartForm job={job} earlier={run} onCancel={close} />
+            <StartForm job={job} earlier={run} only={only} onCancel={close} />
           </div>
         ) : (
           asked && (
