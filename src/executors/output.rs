@@ -469,6 +469,8 @@ mod tests {
     }
 
     proptest! {
+        // A case has some megabytes.
+        #![proptest_config(ProptestConfig::with_cases(32))]
         #[test]
         #[ignore = "slow"]
         fn what_is_not_dropped_comes_out_in_order_and_the_rest_is_counted(
