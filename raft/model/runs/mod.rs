@@ -1,5 +1,6 @@
 //! Runs, their steps and their tasks.
 
+pub(super) mod host_run;
 pub(super) mod job_run;
 pub(super) mod needs;
 pub(crate) mod pace;
@@ -12,3 +13,4 @@ pub(super) mod summary;
 pub mod target_template;
 pub(super) mod task;
 pub(super) mod task_facts;
+pub(super) mod title;

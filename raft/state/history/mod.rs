@@ -5,6 +5,8 @@
 pub(super) mod events;
 #[cfg(test)]
 pub(super) mod golden;
+pub mod host_history;
+mod host_index;
 mod incident_events;
 pub(super) mod logged;
 mod new_fact;
@@ -17,6 +19,8 @@ mod tables;
 mod audit_test;
 #[cfg(test)]
 mod facts_test;
+#[cfg(test)]
+mod host_history_test;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -174,6 +178,7 @@ impl State {
     /// The reverse of [`State::keep_event`].
     fn release_event(&mut self, event: &Event) {
         self.history.incident_events.remove(event);
+        self.history.by_host.remove_event(event);
         let Retention { events, audit, audit_by_age, audit_details, .. } = &mut self.history.retention;
         let kept = if audit_by_age.remove(&event.id) { audit } else { events };
         kept.remove(&event.source(), event.id, event_bytes(event));
@@ -189,6 +194,7 @@ impl State {
         while let Some(run) = self.history.retention.half_forgotten.take().or_else(|| self.run_to_forget()) {
             for task in self.some_tasks_of(run, left) {
                 left = left.saturating_sub(1 + self.forget_output(task) + self.forget_files(task));
+                self.remove_from_host_history(task);
                 self.tasks.forget(task);
                 if left == 0 {
                     self.history.retention.half_forgotten = Some(run);
@@ -270,6 +276,7 @@ impl State {
 
     pub(super) fn keep_event(&mut self, event: &Event) {
         self.history.incident_events.add(event);
+        self.history.by_host.add_event(event);
         let Retention { events, audit, audit_by_age, .. } = &mut self.history.retention;
         let kept = if event.link.is_some() && audit_by_age.insert(event.id) { audit } else { events };
         kept.add(&event.source(), event.id, event_bytes(event));

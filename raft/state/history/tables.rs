@@ -3,6 +3,7 @@
 use rscaler_model::{Event, EventId};
 
 use super::Retention;
+use super::host_index::HostIndex;
 use super::incident_events::IncidentEvents;
 use crate::storage::prefix;
 use crate::storage::table::Table;
@@ -18,5 +19,6 @@ tables! {
         /// Finished runs, their output and events by owner, to decide what is deleted first.
         retention: Retention,
         incident_events: IncidentEvents,
+        by_host: HostIndex,
     }
 }

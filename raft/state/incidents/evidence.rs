@@ -4,8 +4,7 @@ use crate::State;
 use crate::tasks::shorten;
 use crate::triggers::firing::DETAIL_BYTES_MAX;
 use rscaler_model::{
-    ActionKind, Alert, CommandAction, EntryKind, IncidentEntry, Run, RunId, RunState, RunStep, StepState,
-    Task, Value, misleads,
+    Alert, EntryKind, IncidentEntry, Run, RunId, RunState, RunStep, StepState, Task, misleads,
 };
 
 /// How much an incident keeps of the output of one step. The run has all of it, for as long as it is in the history.
@@ -39,16 +38,6 @@ impl State {
             output: output.join("\n"),
             ..IncidentEntry::new(run.created, EntryKind::Evidence, shorten(&title, DETAIL_BYTES_MAX))
         }
-    }
-
-    /// The comment with which the script of a step begins.
-    pub(crate) fn heading_of(&self, step: &RunStep) -> Option<String> {
-        let ActionKind::Command(CommandAction { script: Value::Inline(script), .. }) =
-            &self.plan(&step.plan)?.kind
-        else {
-            return None;
-        };
-        Some(script.lines().next()?.strip_prefix("# ")?.replace(misleads, " "))
     }
 
     /// Called when a step has ended. `why` is the reason of one that has failed without a task.

@@ -293,6 +293,7 @@ impl State {
             self.globals.next_task += 1;
             let task = TaskId(self.globals.next_task);
             self.tasks.add(new_task(task, id, index, node, self.globals.clock.wall));
+            self.add_to_host_history(task);
             self.notify(Notice::Task(task));
         }
         self.globals_changed.set();

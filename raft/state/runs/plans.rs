@@ -11,7 +11,7 @@ use rscaler_command::Rejection;
 use rscaler_model::{
     Action, Approval, Arguments, JobCall, JobChoices, JobRun, Kind, Name, OnExecutorLoss, OnFailure,
     PastBatches, PlanId, Revision, Run, RunId, RunOwner, RunState, RunStep, Scope, ScriptOptions, Spec, Step,
-    StepApproval, StepPart, StepState, StepTasks, Target, When,
+    StepApproval, StepPart, StepState, StepTasks, Target, When, step_title,
 };
 
 /// How many steps use each plan. Derived from the runs.
@@ -413,12 +413,7 @@ impl State {
 
     /// What people call a step: the name of its action, or else what that does. `None` for a part that has no name.
     pub(crate) fn title_of(&self, step: &RunStep) -> Option<String> {
-        let heading = || step.is_evidence.then(|| self.heading_of(step)).flatten();
-        step.action
-            .as_ref()
-            .map(Name::to_string)
-            .or_else(heading)
-            .or_else(|| versioned::summary_of(self, step))
+        step.action.as_ref().map(Name::to_string).or_else(|| versioned::inline_title(self, step))
     }
 
     /// The action with this id, as a run's step carries it out.
@@ -427,7 +422,7 @@ impl State {
     }
 }
 
-/// What the action of a step does. `None` for a part of another step.
-pub(super) fn summary_of(state: &State, step: &RunStep) -> Option<String> {
-    if step.is_inner { None } else { state.plan(&step.plan).map(|action| action.summary()) }
+/// The title of a step that holds its action itself. `None` for a part of another step.
+pub(super) fn inline_title(state: &State, step: &RunStep) -> Option<String> {
+    if step.is_inner { None } else { state.plan(&step.plan).map(|action| step_title(None, action)) }
 }

@@ -6,11 +6,11 @@ use super::brakes::{self, Slots};
 use super::jobs::{narrowing, values};
 use super::plans::{self, Planned};
 use super::{by_hand, retries, targets};
-use crate::State;
+use crate::{State, host_history};
 use rscaler_command::{Rejection, StartJob};
 use rscaler_model::{
-    Action, Arguments, Job, LeftOut, MachineStage, Name, Parameter, Run, RunAlerts, RunId, RunStep, Target,
-    Trigger, ValidationErrors, check_job_values,
+    Action, Arguments, HostRun, Incident, Job, LeftOut, MachineStage, Name, Parameter, Run, RunAlerts, RunId,
+    RunStep, Target, Trigger, ValidationErrors, check_job_values,
 };
 
 crate::versioned_rules! {
@@ -34,7 +34,8 @@ crate::versioned_rules! {
     fn with_chosen_hosts(state: &State, job: &Job, start: &StartJob) -> StartJob
         = narrowing::with_chosen_hosts;
     fn selects_within(state: &State, job: &Job, cluster: Option<&Name>) -> bool = narrowing::selects_within;
-    fn summary_of(state: &State, step: &RunStep) -> Option<String> = plans::summary_of;
+    fn inline_title(state: &State, step: &RunStep) -> Option<String> = plans::inline_title;
+    fn runs_before(state: &State, incident: &Incident) -> Vec<HostRun> = host_history::runs_before;
     fn refused_risk(state: &State, run: &Run) -> Option<String> = retries::refused_risk;
     fn note_left_out(state: &mut State, id: RunId, nodes: Vec<LeftOut>) = targets::note_left_out;
     fn asks_for_test(state: &State, target: &Target, run: &Run) -> bool = targets::asks_for_test;

@@ -501,6 +501,7 @@ impl State {
         let tasks: Vec<Arc<Task>> = self.tasks.by_id.iter().map(|(_, task)| Arc::clone(task)).collect();
         for task in tasks {
             self.move_output(task.id, None);
+            self.add_to_host_history(task.id);
             if task.state.is_final() {
                 continue;
             }

@@ -4,7 +4,7 @@ pub(crate) mod old_form;
 
 use super::versioned::{Rules, TODAY};
 use crate::State;
-use rscaler_model::level;
+use rscaler_model::{ActionKind, CommandAction, RunStep, Value, level, misleads};
 
 pub(super) fn rules(level: u16) -> &'static Rules {
     match level {
@@ -17,8 +17,24 @@ pub(super) fn rules(level: u16) -> &'static Rules {
 }
 
 /// A job is not started if a parameter that one of its scripts reads is empty.
-const BEFORE_PARSED_SCRIPTS: Rules =
-    Rules { check_values: |_, job, with, results, errors| job.check_values(with, results, errors), ..TODAY };
+/// An incident keeps no earlier runs, and only evidence is called by its comment.
+const BEFORE_PARSED_SCRIPTS: Rules = Rules {
+    check_values: |_, job, with, results, errors| job.check_values(with, results, errors),
+    runs_before: |_, _| Vec::new(),
+    inline_title: heading_or_summary,
+    ..TODAY
+};
+
+fn heading_or_summary(state: &State, step: &RunStep) -> Option<String> {
+    let action = state.plan(&step.plan)?;
+    if step.is_evidence
+        && let ActionKind::Command(CommandAction { script: Value::Inline(script), .. }) = &action.kind
+        && let Some(heading) = script.lines().next().and_then(|line| line.strip_prefix("# "))
+    {
+        return Some(heading.replace(misleads, " "));
+    }
+    if step.is_inner { None } else { Some(action.summary()) }
+}
 
 const BEFORE_ROLLOUTS: Rules = Rules {
     // A script gets only the values that its action declares, and a result fills no parameter.
@@ -33,7 +49,7 @@ const BEFORE_ROLLOUTS: Rules = Rules {
     refused_risk: State::risk_of_mixed_results,
     refused_field: |_, action, _| action.idle_field_of_older_peers(),
     // Only a step with a stored action has a title.
-    summary_of: |_, _| None,
+    inline_title: |_, _| None,
     ..BEFORE_PARSED_SCRIPTS
 };
 

@@ -1,0 +1,25 @@
+//! What a run has done on one host.
+
+use serde::{Deserialize, Serialize};
+
+use crate::{RunId, RunState, Timestamp, stored};
+
+/// A run as a host's history tells it. Incidents keep a few, because runs are forgotten much sooner.
+#[stored(fields = 7)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct HostRun {
+    /// The run, which may have been deleted.
+    pub run: RunId,
+    /// When it reached the host.
+    pub at: Timestamp,
+    /// An actor such as `user/ada`, or `schedule/NAME`, `trigger/NAME`, `webhook/JOB` or `scaling/CLUSTER`.
+    pub by: String,
+    /// Its job with the first values, or the titles of its steps on the host.
+    pub title: String,
+    /// Whether it installs a release.
+    pub is_release: bool,
+    /// How it went on this host.
+    pub state: RunState,
+    /// Whether the run has failed, but not here.
+    pub has_failed_elsewhere: bool,
+}

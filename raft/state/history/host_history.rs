@@ -1,0 +1,286 @@
+//! What was done on a host, from the runs and events that are still kept. The API adds reboots, and folds repeats.
+//!
+//! `apply` calls [`runs_before`], so a change of what it returns is a change of a rule.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use rscaler_model::{
+    Argument, Cause, DAY, Event, HostRun, HostState, Incident, JobRun, Kind, Name, NodeSelector, RolloutHost,
+    Run, RunId, RunState, RunStep, StepPart, Target, Task, TaskId, TaskState, Timestamp, short_line,
+    step_title,
+};
+
+use super::subjects::only_cluster;
+use crate::State;
+use crate::task_facts::failed_hosts;
+
+/// An incident keeps so many runs, from among the last few of each person, schedule or trigger.
+const KEPT_RUNS: usize = 10;
+const KEPT_RUNS_OF_OWNER: usize = 5;
+/// A title names so many steps, or so many values of a job.
+const STEPS_NAMED: usize = 3;
+const VALUES_NAMED: usize = 2;
+const VALUE_CHARS_MAX: usize = 24;
+
+/// A run that has reached a host, or the hosts of a cluster.
+pub struct ReachedRun<'a> {
+    /// The whole run.
+    pub run: &'a Run,
+    /// When it got there.
+    pub at: Timestamp,
+    /// `None` for a cluster.
+    host: Option<&'a Name>,
+    /// Those that have begun there, oldest first. Never empty.
+    tasks: Vec<&'a Task>,
+}
+
+/// The runs that were at work on a host at `since` or later, newest first. The host need not exist any more.
+pub fn runs_on<'a>(state: &'a State, host: &'a Name, since: Timestamp) -> Vec<ReachedRun<'a>> {
+    last_runs_on(state, host, since, usize::MAX)
+}
+
+/// The same for the runs that were started for a cluster or one of its hosts.
+pub fn runs_in<'a>(state: &'a State, cluster: &Name, since: Timestamp) -> Vec<ReachedRun<'a>> {
+    let mut found = Vec::new();
+    for run in state.runs_before(None) {
+        if only_cluster(run) != Some(cluster) || has_ended_before(run, since) {
+            continue;
+        }
+        let acts_on_hosts =
+            |step: &&RunStep| state.plan(&step.plan).is_some_and(|it| it.kind.content().needs_node());
+        let firsts = run.steps.iter().filter(acts_on_hosts).filter_map(|step| step.all_tasks().next());
+        let tasks = firsts.filter_map(|id| state.task(id)).map(|task| &**task);
+        found.extend(ReachedRun::new(run, None, tasks.filter(|task| start_of(task).is_some()).collect()));
+    }
+    found
+}
+
+/// The edits of a host, a cluster or a trigger, and all that is recorded of a host's machine. Newest first.
+pub fn events_of<'a>(
+    state: &'a State,
+    kind: Kind,
+    name: &Name,
+) -> impl Iterator<Item = &'a Arc<Event>> + use<'a> {
+    state.history.by_host.events_of(kind, name).filter_map(|id| state.event(id))
+}
+
+/// The cluster that a host was in at that time, and its last labels there.
+pub fn membership<'a>(
+    state: &'a State,
+    host: &Name,
+    at: Timestamp,
+) -> Option<(&'a Name, &'a BTreeMap<String, String>)> {
+    if state.joined(host).is_some_and(|joined| joined <= at) {
+        return Some((&state.node(host)?.cluster, &state.object(Kind::Node, host)?.meta.labels));
+    }
+    let former = state.former_nodes_named(host).find(|it| (it.joined..=it.left).contains(&at))?;
+    Some((&former.cluster, &former.labels))
+}
+
+/// The runs that a new incident keeps, without repeats.
+pub(crate) fn runs_before(state: &State, incident: &Incident) -> Vec<HostRun> {
+    let Some(host) = &incident.alert.node else { return Vec::new() };
+    let mut kept: Vec<HostRun> = Vec::new();
+    for reached in last_runs_on(state, host, incident.began - DAY, KEPT_RUNS_OF_OWNER) {
+        let run = reached.describe(state);
+        if !kept.iter().any(|it| it.by == run.by && it.title == run.title && it.state == run.state) {
+            kept.push(run);
+        }
+        if kept.len() == KEPT_RUNS {
+            break;
+        }
+    }
+    kept
+}
+
+/// Looks only at the last `of_each` runs of each owner.
+fn last_runs_on<'a>(
+    state: &'a State,
+    host: &'a Name,
+    since: Timestamp,
+    of_each: usize,
+) -> Vec<ReachedRun<'a>> {
+    let index = &state.history.by_host;
+    let mut by_run: BTreeMap<RunId, Vec<&Task>> = BTreeMap::new();
+    for tasks in index.tasks_of(Some(host)).chain(index.tasks_of(None)) {
+        let mut runs = 0;
+        let mut previous = None;
+        for &(id, task) in tasks.iter().rev() {
+            runs += usize::from(previous.replace(id) != Some(id));
+            if runs > of_each {
+                break;
+            }
+            let Some(run) = state.run(id).filter(|run| !has_ended_before(run, since)) else { continue };
+            let Some(task) = state.task(task).filter(|task| start_of(task).is_some()) else { continue };
+            if task.node.is_some() || was_target(state, run, task, host) {
+                by_run.entry(id).or_default().push(task);
+            }
+        }
+    }
+    let reached =
+        by_run.into_iter().filter_map(|(id, tasks)| ReachedRun::new(state.run(id)?, Some(host), tasks));
+    let mut found: Vec<ReachedRun> = reached.collect();
+    found.sort_by_key(|it| Reverse((it.at, it.run.id)));
+    found
+}
+
+fn has_ended_before(run: &Run, since: Timestamp) -> bool {
+    run.finished.is_some_and(|finished| finished < since)
+}
+
+/// When a task first tried to act. `None` while it waits, and if it was cancelled before that.
+fn start_of(task: &Task) -> Option<Timestamp> {
+    let started = task.history.iter().find_map(|attempt| attempt.started).or(task.started);
+    if task.state == TaskState::Cancelled { started } else { started.or(task.finished) }
+}
+
+/// Whether a task for all hosts of its step has acted on this one. No list of them is stored, so the target decides.
+fn was_target(state: &State, run: &Run, task: &Task, host: &Name) -> bool {
+    let Some(step) = run.steps.get(task.step as usize) else { return false };
+    if run.rollout.is_some() && step.part != StepPart::Once {
+        return in_rollout(run, host).is_some_and(|it| it.changed.is_some());
+    }
+    if run.left_out.iter().any(|it| it.step == task.step && it.node == *host) {
+        return false;
+    }
+    let member = membership(state, host, task.created);
+    let is_chosen_by = |selector: &NodeSelector| {
+        member.is_some_and(|(cluster, labels)| {
+            selector.cluster.as_ref().is_none_or(|wanted| wanted == cluster)
+                && selector.labels.matches(labels)
+                && selector.name_filter()(host)
+        })
+    };
+    let is_in_cluster = member.is_some_and(|(cluster, _)| run.scope.cluster.as_ref() == Some(cluster));
+    let fits = match &step.target {
+        Target::Named(named) => named == host,
+        Target::Node | Target::FiringNode => run.scope.node.as_ref() == Some(host),
+        Target::These(hosts) => hosts.contains(host),
+        Target::Cluster => is_in_cluster,
+        Target::OtherNodes => is_in_cluster && run.scope.node.as_ref() != Some(host),
+        Target::Selected(selector) => is_chosen_by(selector),
+        Target::LastNode => is_in_cluster && member.and_then(|it| state.newest_node_of(it.0)) == Some(host),
+        Target::Script | Target::Nowhere | Target::Job => false,
+    };
+    match run.job.as_ref().filter(|job| job.choices.narrows()) {
+        Some(job) if step.target.is_many() && is_in_cluster => fits && is_chosen_by(&job.choices.hosts),
+        Some(job) => fits && !job.choices.hosts.excludes(host),
+        None => fits,
+    }
+}
+
+fn in_rollout<'a>(run: &'a Run, host: &Name) -> Option<&'a RolloutHost> {
+    run.rollout.as_ref()?.hosts.get(host)
+}
+
+impl<'a> ReachedRun<'a> {
+    fn new(run: &'a Run, host: Option<&'a Name>, mut tasks: Vec<&'a Task>) -> Option<ReachedRun<'a>> {
+        tasks.sort_by_key(|task| task.id);
+        let first = tasks.first()?;
+        // The first playbook of a rollout may have been that of another batch.
+        let at = match host.and_then(|host| in_rollout(run, host)?.changed) {
+            Some(changed) if first.node.is_none() => changed,
+            _ => start_of(first)?,
+        };
+        Some(ReachedRun { run, at, host, tasks })
+    }
+
+    /// Whoever may see this task may know of the run.
+    pub fn first_task(&self) -> TaskId {
+        self.tasks[0].id
+    }
+
+    /// What it has done there, and for whom.
+    pub fn describe(&self, state: &State) -> HostRun {
+        let state_here = self.host.map_or(self.run.state, |host| self.state_on(state, host));
+        let job = self.run.job.as_deref();
+        HostRun {
+            run: self.run.id,
+            at: self.at,
+            by: author_of(&self.run.cause),
+            title: job.map_or_else(|| self.titles_of_steps(state), title_of_job),
+            is_release: job.is_some_and(|job| {
+                !job.choices.check && state.job(&job.name).is_some_and(|job| job.is_release)
+            }),
+            state: state_here,
+            has_failed_elsewhere: self.run.state == RunState::Failed && state_here != RunState::Failed,
+        }
+    }
+
+    fn state_on(&self, state: &State, host: &Name) -> RunState {
+        let turn = in_rollout(self.run, host);
+        let mut is_cancelled = turn.is_some_and(|it| it.state == HostState::Unfinished);
+        for task in &self.tasks {
+            let is_evidence = self.run.steps.get(task.step as usize).is_some_and(|step| step.is_evidence);
+            // The rollout knows which of its playbooks were for this host.
+            if is_evidence || task.node.is_none() && turn.is_some() {
+                continue;
+            }
+            if has_failed_on(state, task, host) {
+                return RunState::Failed;
+            }
+            is_cancelled |= task.state == TaskState::Cancelled;
+        }
+        match turn {
+            Some(turn) if turn.has_failed => RunState::Failed,
+            Some(turn) if turn.state == HostState::Done => RunState::Succeeded,
+            _ if self.run.state == RunState::Running => RunState::Running,
+            _ if is_cancelled || self.run.state == RunState::Cancelled => RunState::Cancelled,
+            _ => RunState::Succeeded,
+        }
+    }
+
+    /// Evidence and the parts of other steps are named only if nothing else has run.
+    fn titles_of_steps(&self, state: &State) -> String {
+        let mut steps: Vec<&RunStep> =
+            self.tasks.iter().filter_map(|task| self.run.steps.get(task.step as usize)).collect();
+        let is_main = |step: &&RunStep| !step.is_evidence && !step.is_inner;
+        if steps.iter().any(is_main) {
+            steps.retain(is_main);
+        }
+        let mut titles: Vec<String> = steps
+            .iter()
+            .filter_map(|step| Some(step_title(step.action.as_ref(), state.plan(&step.plan)?)))
+            .collect();
+        titles.dedup();
+        if titles.len() > STEPS_NAMED {
+            titles.truncate(STEPS_NAMED);
+            titles.push("…".to_string());
+        }
+        titles.join(", ")
+    }
+}
+
+fn has_failed_on(state: &State, task: &Task, host: &Name) -> bool {
+    match task.state {
+        TaskState::Failed => failed_hosts(state, task).is_none_or(|failed| failed.nodes.contains(host)),
+        TaskState::TimedOut | TaskState::Lost => true,
+        _ => state.has_missed(task, host),
+    }
+}
+
+/// Such as `ship 1.4.2`. Secrets are left out.
+fn title_of_job(job: &JobRun) -> String {
+    let values = job.with.values().filter_map(|value| match value {
+        Argument::Text(text) if !text.is_empty() => Some(text),
+        _ => None,
+    });
+    let mut words = vec![job.name.to_string()];
+    words.extend(values.take(VALUES_NAMED).map(|text| short_line(text, VALUE_CHARS_MAX)));
+    if job.choices.check {
+        words.push("(check)".to_string());
+    }
+    words.join(" ")
+}
+
+fn author_of(cause: &Cause) -> String {
+    match cause {
+        Cause::Trigger { trigger, .. } => format!("trigger/{trigger}"),
+        Cause::Schedule { schedule, .. } => format!("schedule/{schedule}"),
+        Cause::Webhook { job, .. } => format!("webhook/{job}"),
+        Cause::Scaling { cluster, .. } => format!("scaling/{cluster}"),
+        other => other.origin().actor.to_string(),
+    }
+}

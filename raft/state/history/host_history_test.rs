@@ -1,0 +1,56 @@
+//! Which runs a host's history has, and which of them an incident keeps.
+#![allow(clippy::unwrap_used)]
+
+use super::host_history;
+use crate::testing::*;
+use rscaler_command::EndingResult;
+use rscaler_model::*;
+
+fn history(driver: &Driver, host: &str) -> Vec<(u64, RunState, bool)> {
+    let host = name(host);
+    let runs = host_history::runs_on(&driver.state, &host, Timestamp(0));
+    let described = runs.iter().map(|run| run.describe(&driver.state));
+    described.map(|it| (it.run.0, it.state, it.has_failed_elsewhere)).collect()
+}
+
+#[test]
+fn a_run_belongs_to_the_hosts_on_which_it_has_begun_also_after_a_restart() {
+    let mut driver = Driver::new();
+    driver.fleet(&["web01", "web02"]);
+    driver.run_on_web(command(|_| ()));
+    assert_eq!(history(&driver, "web01"), []);
+    driver.carry_out(1, EndingResult::Succeeded);
+    driver.carry_out(2, EndingResult::Failed);
+    driver.put("web03", node("web"));
+    for _ in 0..2 {
+        assert_eq!(history(&driver, "web01"), [(1, RunState::Succeeded, true)]);
+        assert_eq!(history(&driver, "web02"), [(1, RunState::Failed, false)]);
+        assert_eq!(history(&driver, "web03"), []);
+        driver.restart();
+    }
+}
+
+#[test]
+fn an_incident_keeps_the_runs_before_it_without_repeats() {
+    for (level, kept) in
+        [(level::FEATURE_LEVEL, vec![RunId(3), RunId(1)]), (level::HOST_HISTORY - 1, Vec::new())]
+    {
+        let mut driver = Driver::at_level(level, 1);
+        driver.fleet(&["web01"]);
+        let hot = trigger(|trigger| {
+            trigger.per = Per::Node;
+            trigger.steps = Vec::new();
+        });
+        driver.put("hot", hot);
+        for (task, result) in
+            (1..).zip([EndingResult::Failed, EndingResult::Succeeded, EndingResult::Succeeded])
+        {
+            driver.run_on_web(command(|_| ()));
+            driver.carry_out(task, result);
+        }
+        driver.pass(1000);
+        driver.push_instances(&[("web01", "/a", 9.0)]);
+        let runs = &driver.state.incident(1).unwrap().earlier_runs;
+        assert_eq!(Vec::from_iter(runs.iter().map(|it| it.run)), kept);
+    }
+}
