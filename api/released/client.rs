@@ -9,8 +9,8 @@ use serde_json::Value;
 use crate::convert::from_current;
 use crate::types::{
     Acknowledge, Check, ClusterScaling, CounterTrial, Event, Identity, Input, Login, LoginAnswer, Name,
-    NodeState, Peer, RenewalRequest, Run, ScalingTest, Settings, Suggestion, Task, TestScaling, TriggerState,
-    TryCounter, Usage,
+    NodeState, Peer, RenewalRequest, Run, ScalingTest, ScheduleState, Settings, Suggestion, Task,
+    TestScaling, TriggerState, TryCounter, Usage,
 };
 
 pub use rscaler_client::{
@@ -121,6 +121,10 @@ impl Client {
         Ok(from_current(&self.0.test_scaling(policy, request).await?))
     }
 
+    pub async fn schedule_state(&self, schedule: &str) -> Result<ScheduleState, Error> {
+        Ok(from_current(&self.0.schedule_state(schedule).await?))
+    }
+
     pub async fn trigger_state(&self, trigger: &str) -> Result<TriggerState, Error> {
         Ok(from_current(&self.0.trigger_state(trigger).await?))
     }
@@ -172,6 +176,10 @@ impl Client {
 
     pub async fn tasks(&self, filter: &TaskFilter, limit: usize) -> Result<Vec<Task>, Error> {
         Ok(self.0.tasks(filter, limit).await?.iter().map(from_current).collect())
+    }
+
+    pub async fn schedule_states(&self) -> Result<Vec<ScheduleState>, Error> {
+        Ok(self.0.schedule_states().await?.iter().map(from_current).collect())
     }
 
     pub async fn trigger_states(&self) -> Result<Vec<TriggerState>, Error> {

@@ -9,8 +9,8 @@ use super::objects::object_path;
 use super::segment;
 use crate::{Call, Client, Error, ITEMS_MAX};
 use rscaler_types::{
-    AcceptMissing, Check, ConnectionTest, Cordon, FollowState, HostKeys, HostTest, JvmTest, Kind, Mbean,
-    Name, NodeState, Suggestion,
+    AcceptMissing, Check, ConnectionTest, Cordon, FollowState, HostChange, HostKeys, HostTest, JvmTest, Kind,
+    Mbean, Name, NodeState, NodeSummary, Suggestion,
 };
 
 /// Which readings are searched for.
@@ -30,6 +30,11 @@ impl Client {
     /// The state of every node.
     pub async fn node_states(&self) -> Result<Vec<NodeState>, Error> {
         self.read_list(Call::get("/api/v1/node-states"), ITEMS_MAX).await
+    }
+
+    /// The table that sums up each node. `filter` has the parameters of the route.
+    pub async fn node_summary(&self, filter: &serde_json::Value) -> Result<NodeSummary, Error> {
+        self.fetch(Call::get("/api/v1/node-summary").filter(filter)?).await
     }
 
     /// Takes a node out of service.
@@ -126,6 +131,11 @@ impl Client {
 
 fn node_path(node: &str, rest: &str) -> String {
     format!("{}/{rest}", object_path(Kind::Node, node))
+}
+
+/// The newest entries of a host's history.
+pub async fn host_history(client: &Client, node: &Name, most: usize) -> Result<Vec<HostChange>, Error> {
+    client.read_list(Call::get(node_path(node.as_str(), "history")), most).await
 }
 
 /// Lets one counter of a host be read now, or all. It does not wait for the results.

@@ -9,10 +9,10 @@ use rscaler_raft::model::{self, CheckStatus, Clock, Timestamp};
 use rscaler_raft::state::{ClusterSize, State};
 use rscaler_types::{
     self as current, Acknowledgement, Approval, Argument, Arguments, Attempt, AuditLink, Cause, CheckFailure,
-    CheckOutput, Difference, EventType, Evidence, Forecast, LeftOut, MachineStage, MachineWait, Name,
-    OnFailure, PeerRole, Question, Renewal, ReplaceReason, RuleWant, RunState, ScalingDecision, Size, Span,
-    Standing, StepState, Target, TaskOutput, TaskState, TestedSize, Time, TriggerFiring, TriggerSubject,
-    UsedProject, When,
+    CheckOutput, Difference, EventType, Evidence, Forecast, LastRun, LeftOut, MachineStage, MachineWait,
+    Name, OnFailure, PeerRole, Question, Renewal, ReplaceReason, RuleWant, RunState, ScalingDecision, Size,
+    Span, Standing, StepState, Target, TaskOutput, TaskState, TestedSize, Time, TriggerFiring,
+    TriggerSubject, UsedProject, When,
 };
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -204,6 +204,16 @@ pub struct NodeState {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub plugin_alerts: Option<u32>,
     pub last_contact: Option<Time>,
+}
+
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct ScheduleState {
+    #[schema(value_type = String)]
+    pub name: Name,
+    pub enabled: bool,
+    pub times: Vec<Time>,
+    pub waiting: u32,
+    pub last_run: Option<LastRun>,
 }
 
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]

@@ -32,14 +32,13 @@ pub use rscaler_types::{
     PushCounter, Pushed, QueryCounter, QueryScope, Question, Redirect, Reduction, RemoteStore, Renewal,
     RenewalRequest, RenewalStep, ReplaceReason, Resource, ResourceRef, Retry, RetryOn, RetryRequest, Role,
     RolledUp, RuleWant, RunOutput, RunRequest, RunStarted, RunState, Sample, SampleQuery, SampleUsage,
-    SamplesAnswer, SamplesDeleted, SamplesPushed, ScalingDecision, SchedulePreview, ScheduleState,
-    ScheduleTimes, Seal, Secret, Selected, Selector, SeriesInfo, SeriesPoints, Size, SmtpSecurity, Span,
-    SshCounter, SshProfile, Stacking, Standing, Steadiness, StepState, Stream, SyncPolicy, SyncProjectAction,
-    Target, TaskFile, TaskInput, TaskOutput, TaskState, TerminalEnd, TerminalMessage, TerminalSession,
-    TerminalSize, TestAction, TestFiring, TestScaling, TestTrigger, TestedSize, Text, Time, TimeZones,
-    Transcript, TriedSample, TriggerFiring, TriggerSubject, TriggerTest, TryCounter, UniqueFields,
-    UsedProject, Via, WebhookAction, When, WindowPart, is_protected, read, read_order, sha256_hex,
-    show_arguments,
+    SamplesAnswer, SamplesDeleted, SamplesPushed, ScalingDecision, SchedulePreview, ScheduleTimes, Seal,
+    Secret, Selected, Selector, SeriesInfo, SeriesPoints, Size, SmtpSecurity, Span, SshCounter, SshProfile,
+    Stacking, Standing, Steadiness, StepState, Stream, SyncPolicy, SyncProjectAction, Target, TaskFile,
+    TaskInput, TaskOutput, TaskState, TerminalEnd, TerminalMessage, TerminalSession, TerminalSize,
+    TestAction, TestFiring, TestScaling, TestTrigger, TestedSize, Text, Time, TimeZones, Transcript,
+    TriedSample, TriggerFiring, TriggerSubject, TriggerTest, TryCounter, UniqueFields, UsedProject, Via,
+    WebhookAction, When, WindowPart, is_protected, read, read_order, sha256_hex, show_arguments,
 };
 
 pub use self::action::{
@@ -48,7 +47,7 @@ pub use self::action::{
 };
 pub use self::answers::{
     Check, ClusterScaling, CounterTrial, Event, GrafanaImport, Machine, NodeState, Peer, PluginAlert, Run,
-    RunStep, ScalingTest, Settings, Suggestion, Task, TriggerState, Usage, explain_scaling,
+    RunStep, ScalingTest, ScheduleState, Settings, Suggestion, Task, TriggerState, Usage, explain_scaling,
 };
 pub use self::counter::{Counter, CounterSource, LinuxCounter, RemoteWriteCounter, ScrapeCounter};
 pub use self::dashboard::{Dashboard, DashboardRow, DashboardVariable, Panel, SeriesStyle};

@@ -28,6 +28,8 @@ pub struct Mark {
     pub run: Option<u64>,
     /// The present state of that run.
     pub state: Option<RunState>,
+    /// The incident of a firing, if it has exactly one. It may have expired.
+    pub incident: Option<u64>,
 }
 
 impl Mark {
@@ -42,6 +44,7 @@ impl Mark {
             text: super::fact::describe(event, &rscaler_model::facts::of(event)).1,
             run: None,
             state: None,
+            incident: None,
         }
     }
 }

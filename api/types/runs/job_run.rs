@@ -101,6 +101,11 @@ pub struct PlannedStep {
     /// The name of its action; absent if the step holds its script, or has `verify` or `reboot`.
     #[schema(value_type = Option<String>)]
     pub action: Option<Name>,
+    /// What people call it: the name of its action, the comment with which its script begins, or a short first line. Peers
+    /// before 0.4.0 do not send it.
+    #[serde(default)]
+    #[schema(required = true)]
+    pub title: String,
     /// What the action does, in one line.
     pub summary: String,
     /// Where it runs. Absent if it needs no host, or if its script chooses.
@@ -174,12 +179,20 @@ pub struct JobState {
     pub open_runs: Vec<u64>,
     /// Its newest run, if that is still kept.
     pub last_run: Option<LastRun>,
+    /// The title of each of its steps. Peers before 0.4.0 do not send them.
+    #[serde(default)]
+    pub step_titles: Vec<String>,
 }
 
 impl JobState {
     /// Joins its parts.
-    pub fn new(name: Name, open_runs: Vec<u64>, last_run: Option<LastRun>) -> JobState {
-        JobState { name, open_runs, last_run }
+    pub fn new(
+        name: Name,
+        open_runs: Vec<u64>,
+        last_run: Option<LastRun>,
+        step_titles: Vec<String>,
+    ) -> JobState {
+        JobState { name, open_runs, last_run, step_titles }
     }
 }
 

@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use rscaler_model::Name;
+use rscaler_model::{Name, step_title};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -309,6 +309,11 @@ pub struct RunStep {
     /// The type of the action, such as `command`, `copy`, `verify` or `reboot`.
     #[serde(rename = "type")]
     pub kind: String,
+    /// What people call it: the name of its action, the comment with which its script begins, or a short first line. Peers
+    /// before 0.4.0 do not send it.
+    #[serde(default)]
+    #[schema(required = true)]
+    pub title: String,
     /// What the step does, in one line of at most 100 characters, such as `uptime -p` or the first line of the script.
     /// If there is more, it ends with `…`.
     pub summary: String,
@@ -434,6 +439,7 @@ impl Run {
         let step = |(step, action): (&rscaler_model::RunStep, &Option<Arc<rscaler_model::Action>>)| RunStep {
             action: step.action.clone(),
             kind: action.as_ref().map_or("", |action| action.kind.as_str()).to_string(),
+            title: action.as_ref().map_or_else(String::new, |it| step_title(step.action.as_ref(), it)),
             summary: action.as_ref().map_or_else(String::new, |action| action.summary()),
             details: None,
             stdin_bytes: None,

@@ -1,6 +1,6 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use rscaler_model::Name;
+use rscaler_model::{Name, step_title};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -22,6 +22,11 @@ pub struct Task {
     /// The type of the action, such as `command` or `copy`.
     #[serde(rename = "type")]
     pub kind: String,
+    /// What people call it: the name of its action, the comment with which its script begins, or a short first line. Peers
+    /// before 0.4.0 do not send it.
+    #[serde(default)]
+    #[schema(required = true)]
+    pub title: String,
     /// What the task does, in one line, such as `uptime -p` or the first line of the script. If there is more, it ends
     /// with `…`; the run has the complete text.
     pub summary: String,
@@ -289,6 +294,8 @@ impl Task {
             step: task.step,
             action: step.and_then(|step| step.action.clone()),
             kind: action.map_or("", |action| action.kind.as_str()).to_string(),
+            title: action
+                .map_or_else(String::new, |it| step_title(step.and_then(|it| it.action.as_ref()), it)),
             summary: action.map_or_else(String::new, rscaler_model::Action::summary),
             node: task.node.clone(),
             state: task.state.into(),

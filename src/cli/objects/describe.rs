@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use clap::Args;
 use rscaler_client::{CheckFilter, Client, Error, EventFilter, ITEMS_MAX, RunFilter, RunSearch, TaskFilter};
-use rscaler_types::{Event, Kind, Mark, Name, NodeState, Reference, Run, Standing, Time};
+use rscaler_types::{Event, HostChange, Kind, Mark, Name, NodeState, Reference, Run, Standing, Time};
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -23,6 +23,7 @@ use crate::runs::{ListedTask, RUN_COLUMNS, TASK_COLUMNS, with_peers};
 
 const RUNS_MAX: usize = 5;
 const EVENTS_MAX: usize = 10;
+const CHANGES_MAX: usize = 15;
 /// The most lines of a document, and of a part of the state, in the text for people.
 const LINES_MAX: usize = 60;
 const LINE_CHARS_MAX: usize = 200;
@@ -39,6 +40,9 @@ struct EventRow {
 
 const EVENT_COLUMNS: &[Column<EventRow>] =
     &[("age", |it| it.age.clone()), ("by", |it| cell(&it.by)), ("event", |it| cell(&it.message))];
+
+const CHANGE_COLUMNS: &[Column<HostChange>] =
+    &[("age", |it| ago(&it.at)), ("run", |it| cell(&it.run)), ("change", |it| cell(&it.text))];
 
 #[derive(Args, Debug)]
 pub struct DescribeArgs {
@@ -61,6 +65,7 @@ struct Description {
     used_by: Option<Vec<Reference>>,
     runs: Option<Vec<Run>>,
     tasks: Option<Vec<ListedTask>>,
+    history: Option<Vec<HostChange>>,
     events: Option<Vec<Event>>,
     firings: Option<Vec<Mark>>,
 }
@@ -107,6 +112,7 @@ async fn read(client: &Client, kind: Kind, name: &Name) -> Result<Description, F
         used_by: optional(client.references(kind, name).await)?,
         runs: optional(newest_runs(client, kind, name, RUNS_MAX).await)?.flatten(),
         tasks: optional(newest_tasks(client, kind, name).await)?.flatten(),
+        history: optional(history_of(client, kind, name).await)?.flatten(),
         events: optional(client.events(&about, EVENTS_MAX).await)?,
         firings: optional(newest_firings(client, kind, name).await)?.flatten(),
         object,
@@ -163,7 +169,14 @@ pub(crate) async fn newest_runs(
     client.search_runs_of_job((&filter, &search, job), most).await.map(Some)
 }
 
-/// The newest tasks of a host. Unlike its runs, they include the work that was started for its whole cluster.
+async fn history_of(client: &Client, kind: Kind, name: &Name) -> Result<Option<Vec<HostChange>>, Error> {
+    if kind != Kind::Node {
+        return Ok(None);
+    }
+    rscaler_client::host_history(client, name, CHANGES_MAX).await.map(Some)
+}
+
+/// The newest tasks of a host. People see them only if the peer is too old to have its history.
 async fn newest_tasks(client: &Client, kind: Kind, name: &Name) -> Result<Option<Vec<ListedTask>>, Error> {
     if kind != Kind::Node {
         return Ok(None);
@@ -278,7 +291,12 @@ fn text(kind: Kind, name: &Name, description: &Description) -> Result<String, Fa
         ("Alerts".to_string(), description.alerts.as_ref().map(|listed| table(listed, alerts::COLUMNS))),
         ("Used by".to_string(), description.used_by.as_deref().map(users)),
         ("Recent runs".to_string(), description.runs.as_ref().map(|runs| table(runs, RUN_COLUMNS))),
-        ("Recent tasks".to_string(), description.tasks.as_ref().map(|tasks| table(tasks, TASK_COLUMNS))),
+        match &description.history {
+            Some(history) => ("History".to_string(), Some(table(history, CHANGE_COLUMNS))),
+            None => {
+                ("Recent tasks".to_string(), description.tasks.as_ref().map(|it| table(it, TASK_COLUMNS)))
+            }
+        },
         ("Recent events".to_string(), event_rows(description).map(|rows| table(&rows, EVENT_COLUMNS))),
     ];
     let sections = sections.into_iter().filter_map(|(title, lines)| Some(section(&title, &lines?)));
@@ -303,8 +321,11 @@ fn event_rows(description: &Description) -> Option<Vec<EventRow>> {
         by: by.to_string(),
         message: output::text_or_message(text, message).to_string(),
     };
-    let events =
-        description.events.as_ref()?.iter().map(|it| row(it.id, &it.at, &it.actor, &it.text, &it.message));
+    // A host's history has its runs, and what people did.
+    let is_in_history =
+        |it: &Event| description.history.is_some() && (it.run.is_some() || it.audit.is_some());
+    let events = description.events.as_ref()?.iter().filter(|it| !is_in_history(it));
+    let events = events.map(|it| row(it.id, &it.at, &it.actor, &it.text, &it.message));
     let firings =
         description.firings.iter().flatten().map(|it| row(it.id, &it.at, "system", &it.text, &it.message));
     let mut rows: Vec<EventRow> = events.chain(firings).collect();

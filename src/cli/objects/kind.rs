@@ -125,10 +125,7 @@ pub(crate) fn columns(kind: Kind) -> &'static [Column<Value>] {
         Kind::Job => &[
             ("name", name),
             ("cluster", |i| field(i, "cluster")),
-            ("steps", |i| {
-                let steps = i["steps"].as_array().into_iter().flatten();
-                steps.map(step_title).collect::<Vec<_>>().join(" > ")
-            }),
+            ("steps", step_titles),
             ("open runs", |i| cell(&i["status"]["open_runs"])),
             ("last run", |i| cell(&i["status"]["last_run"]["id"])),
             ("state", |i| runs::state(&i["state"])),
@@ -244,12 +241,13 @@ fn releases(host: &Value) -> String {
     cell(&(!all.is_empty()).then(|| Vec::from_iter(all.iter().map(crate::fleet::cordon::release))))
 }
 
-/// The name of a step's action, or else what the step holds.
-fn step_title(step: &Value) -> String {
-    match ["script", "verify", "reboot"].into_iter().find(|kind| !step[*kind].is_null()) {
-        Some(kind) => kind.to_string(),
-        None => field(step, "action"),
-    }
+/// Peers before 0.4.0 send no titles.
+fn step_titles(job: &Value) -> String {
+    let titles: Vec<String> = match job["status"]["step_titles"].as_array().filter(|it| !it.is_empty()) {
+        Some(titles) => titles.iter().map(cell).collect(),
+        None => job["steps"].as_array().into_iter().flatten().map(|step| field(step, "action")).collect(),
+    };
+    titles.join(" > ")
 }
 
 fn newest_version(project: &Value) -> &Value {

@@ -34,7 +34,7 @@ impl Headings {
             None => {}
         }
         if run.steps.len() > 1 {
-            let what = super::summary(&first.action, &first.summary);
+            let what = super::title(&first.title, &first.action, &first.summary);
             lines.push(format!("step {} of {}{once}: {what}", first.step + 1, run.steps.len()));
         }
         Some(lines).filter(|lines| !lines.is_empty())

@@ -279,7 +279,7 @@ pub(crate) struct ListedTask {
 pub(crate) const TASK_COLUMNS: &[Column<ListedTask>] = &[
     ("task", |it| cell(&it.task.id)),
     ("run", |it| cell(&it.task.run)),
-    ("action", |it| summary(&it.task.action, &it.task.summary)),
+    ("action", |it| title(&it.task.title, &it.task.action, &it.task.summary)),
     ("host", |it| cell(&it.task.node)),
     ("state", |it| state(&it.task.state)),
     ("peer", |it| it.peer.clone()),
@@ -352,13 +352,17 @@ fn cause(cause: &Cause) -> String {
     }
 }
 
-/// The name of the action of a step or a task. A command that was given with the run has no name, and is shown itself.
-fn summary(action: &Option<Name>, summary: &str) -> String {
+/// The title of a step or a task. Peers before 0.4.0 send only its action and its summary.
+fn title(title: &str, action: &Option<Name>, summary: &str) -> String {
+    if !title.is_empty() {
+        return cell(title);
+    }
     action.as_ref().map_or_else(|| cell(summary), Name::to_string)
 }
 
 fn steps(run: &Run) -> String {
-    let steps: Vec<String> = run.steps.iter().map(|step| summary(&step.action, &step.summary)).collect();
+    let steps: Vec<String> =
+        run.steps.iter().map(|step| title(&step.title, &step.action, &step.summary)).collect();
     steps.join(" > ")
 }
 
@@ -586,7 +590,7 @@ pub(crate) async fn runs(client: &Client, format: Format, command: RunsCommand) 
             eprintln!(
                 "step {} of run {id}, {}, is {did}",
                 run.current + 1,
-                summary(&step.action, &step.summary)
+                title(&step.title, &step.action, &step.summary)
             );
             Ok(())
         }

@@ -12,7 +12,9 @@ pub(super) fn lines(plan: &JobPlan, request: &JobRequest) -> Vec<String> {
     let batched = widest_batch_step(plan).map_or(0, |step| step.count);
     for (step, index) in plan.steps.iter().zip(0..) {
         let summary = printable(&step.summary);
-        let what = step.action.as_ref().map_or(summary.clone(), |action| format!("{action} ({summary})"));
+        let title = super::title(&step.title, &step.action, &step.summary);
+        let is_first_line = step.action.is_none() && summary.starts_with(title.trim_end_matches('…'));
+        let what = if is_first_line { summary } else { format!("{title} ({summary})") };
         lines.push(format!("step {}{}: {what}", index + 1, turn(&plan.batch_steps, index)));
         let facts = match &step.problem {
             Some(why) if step.skipped && !request.check => vec![format!("is skipped: {why}")],

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use rscaler_model::{CheckStatus, CounterSource, FailureKind, Kind, Name};
+use rscaler_labels::is_stale;
+use rscaler_model::{CheckStatus, CounterSource, FailureKind, Kind, Name, Timestamp};
 use rscaler_state::State;
 
 use super::nodes::newest_sample;
@@ -16,6 +17,8 @@ use rscaler_types::{CheckFailure, List, NodeState, PluginAlert};
 
 /// Successful readings are reported at least this often.
 const REPORTED_WITHIN: Duration = Duration::from_secs(90);
+/// So many series of a counter tell when its readings have ended.
+const SERIES_LOOKED_AT: usize = 16;
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
@@ -83,12 +86,17 @@ pub(crate) fn stand(state: &State, name: Name) -> Option<NodeState> {
     // A query has results also while the node is silent.
     let heard = state.counters_of(&node.cluster).filter(|(_, counter)| !counter.is_read_on_clusters());
     let samples = heard.filter_map(|(counter, _)| newest_sample(state, counter, &name));
+    let mut last_contact = answered.chain(samples).max();
+    if refused.is_some() {
+        let read = state.checks_of(&name).filter_map(|(counter, _)| last_good_reading(state, counter, &name));
+        last_contact = last_contact.max(read.max());
+    }
     Some(NodeState {
         state: stands.to_string(),
         counters: checks.len() as u32,
         failing: failures.len() as u32,
         plugin_alerts: (!alerts.is_empty()).then_some(alerts.len() as u32),
-        last_contact: answered.chain(samples).max().map(Into::into),
+        last_contact: last_contact.map(Into::into),
         failure: refused.or(failures.first()).cloned().or(worst.filter(|_| stands == "failing")),
         stage: state.machine(&name).map(|machine| machine.stage.into()),
         out_of_service: super::service::absences(state, &name),
@@ -117,6 +125,20 @@ fn is_read(state: &State, name: &Name, checks: &[&CheckStatus]) -> bool {
     let is_resting = !checks.is_empty() && state.checks_of(name).all(is_absent);
     let shortest = if is_resting { shortest.max(Duration::from_secs(300)) } else { shortest };
     newest.is_some_and(|at| state.clock().wall.since(at) <= (shortest * 3).max(REPORTED_WITHIN))
+}
+
+/// When a counter with labels was last read, if its readings have failed since. The first failure has ended all its series
+/// but `up` and the like.
+fn last_good_reading(state: &State, counter: &Name, node: &Name) -> Option<Timestamp> {
+    let definition = state.counter(counter).filter(|it| it.is_labelled() && !it.is_read_on_clusters())?;
+    let store = state.series();
+    let all = store.of_counter_on(counter.as_str(), node.as_str());
+    let some = all.iter().step_by(all.len().div_ceil(SERIES_LOOKED_AT).max(1));
+    let ends = some.filter_map(|id| store.latest(*id).map(|(at, value)| (at, value, *id)));
+    let (ended, _, id) = ends.filter(|(_, value, _)| is_stale(*value)).max_by_key(|(at, ..)| *at)?;
+    // Only recent samples are at hand without a read from the disk.
+    let last = store.window(id, i64::MIN, ended).pop().map(|(at, _)| Timestamp(at));
+    Some(last.unwrap_or(Timestamp(ended) - definition.interval))
 }
 
 /// Whether the host answered, even if the reading failed.

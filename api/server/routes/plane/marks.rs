@@ -6,7 +6,7 @@ use rscaler_access::Access;
 use rscaler_model::{
     Argument, Event, EventId, EventKind, Evidence, FactType, Name, Run, cluster_of_place, facts,
 };
-use rscaler_state::State;
+use rscaler_state::{OldEvents, State};
 use rscaler_types::{List, Mark, MarkType, Problem};
 
 use super::events::newest_matches;
@@ -56,8 +56,17 @@ async fn list(request: Request) -> Answer {
             && mark_of(state, event, &scope).is_some_and(|mark| types.contains(&mark.kind))
     })
     .await?;
-    let marks: Vec<Mark> =
-        handle.read(|state| events.iter().filter_map(|event| mark_of(state, event, &scope)).collect());
+    let old_events = OldEvents::default();
+    let marks: Vec<Mark> = handle.read(|state| {
+        let with_incident = |event: &Event| {
+            let mut mark = mark_of(state, event, &scope)?;
+            if mark.kind == MarkType::Firing {
+                mark.incident = facts::of(&old_events.complete(state, event)).incident;
+            }
+            Some(mark)
+        };
+        events.iter().filter_map(|event| with_incident(event)).collect()
+    });
     reply::page(marks, limit, |mark| mark.id.to_string())
 }
 
@@ -111,7 +120,8 @@ impl Scope {
                 }
             };
         }
-        match evidence.first().and_then(|sample| cluster_of_place(&sample.series.node)) {
+        let recorded = event.fact.as_ref().and_then(|fact| fact.cluster.as_ref()).map(Name::as_str);
+        match recorded.or_else(|| cluster_of_place(&evidence.first()?.series.node)) {
             Some(own) => self.has_cluster(|cluster| cluster.as_str() == own),
             None => self.has_cluster(|cluster| state.trigger(trigger).is_some_and(|it| it.covers(cluster))),
         }

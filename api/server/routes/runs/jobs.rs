@@ -178,7 +178,8 @@ async fn list(request: Request) -> Answer {
             let run = last.get(name).and_then(|run| state.run(*run));
             let run =
                 run.map(|run| LastRun { id: run.id.0, state: run.state.into(), created: run.created.into() });
-            JobState::new(name.clone(), open_runs(state, name), run)
+            let titles = state.job(name).map(|job| super::step_titles(state, &job.steps));
+            JobState::new(name.clone(), open_runs(state, name), run, titles.unwrap_or_default())
         };
         let names = state.objects_of(Kind::Job).map(|(name, _)| name);
         let names = names.filter(|name| after.as_ref().is_none_or(|after| *name > after));
@@ -196,6 +197,7 @@ fn planned_step(preview: StepPreview) -> PlannedStep {
     let problem = preview.nodes.clone().err();
     let nodes = preview.nodes.unwrap_or_default();
     PlannedStep {
+        title: rscaler_model::step_title(step.action.as_ref(), &preview.action),
         summary: preview.action.summary(),
         target: target_of(&step.target),
         script_chooses: step.target == rscaler_model::Target::Script,

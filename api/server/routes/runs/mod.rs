@@ -20,7 +20,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rscaler_command::{Command, Rejection, RetryRun};
-use rscaler_model::{Name, PeerId, Right, RunId, Target, TaskId};
+use rscaler_model::{Name, PeerId, Right, RunId, Step, Target, TaskId, step_title};
 use rscaler_state::State;
 use utoipa::openapi::Required;
 
@@ -160,6 +160,12 @@ pub(super) fn is_about(run: &rscaler_model::Run, node: &Name) -> bool {
     let names =
         |step: &rscaler_model::RunStep| matches!(&step.target, Target::These(nodes) if nodes.contains(node));
     run.scope.node.as_ref() == Some(node) || run.steps.iter().any(names)
+}
+
+/// The titles of the steps of a job or a trigger.
+pub(super) fn step_titles(state: &State, steps: &[Step]) -> Vec<String> {
+    let title = |step: &Step| state.action_of_step(step).map(|action| step_title(step.named(), action));
+    steps.iter().map(|step| title(step).unwrap_or_else(|| step.action.to_string())).collect()
 }
 
 /// A run with the actions of its steps. Collected while the state is locked, converted afterwards.

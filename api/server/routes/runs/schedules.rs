@@ -151,6 +151,10 @@ impl ScheduleRows {
                     state: run.state.into(),
                     created: run.created.into(),
                 }),
+                step_titles: super::step_titles(
+                    state,
+                    state.steps_behind(&schedule.steps, schedule.job.as_ref()),
+                ),
             },
             times: schedule.times.clone(),
             after: progress.applied.max(state.clock().wall),

@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use crate::support::{ADMIN, Answer, Fixture, OPERATOR, TIMEOUT, VIEWER, name, serve, start, start_with};
 
 /// Reports the progress of a task, as the peer that runs it does.
-async fn report(fixture: &Fixture, task: u64, progress: Progress) {
+pub(crate) async fn report(fixture: &Fixture, task: u64, progress: Progress) {
     let id = TaskId(task);
     let (attempt, session) = fixture.handle.read(|state| {
         let task = state.task(id).unwrap();
@@ -31,7 +31,7 @@ async fn print(fixture: &Fixture, task: u64, stream: Written, text: &[u8]) {
     report(fixture, task, Progress::Output { chunks: vec![chunk], missed_bytes: 0 }).await;
 }
 
-async fn finish(fixture: &Fixture, task: u64, exit_code: i32) {
+pub(crate) async fn finish(fixture: &Fixture, task: u64, exit_code: i32) {
     let result = if exit_code == 0 { EndingResult::Succeeded } else { EndingResult::Failed };
     let ending = Ending { result, exit_code: Some(exit_code), reason: None, added_node: None, failure: None };
     report(fixture, task, Progress::Finished(ending)).await;

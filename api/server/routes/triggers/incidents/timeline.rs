@@ -1,15 +1,22 @@
-//! The timeline of an incident: its own entries, and the edits of the day before from the audit trail, which outlasts it.
+//! The timeline of an incident: its own entries, and the history of its host from the day before it to its end.
+
+use std::ops::Range;
 
 use rscaler_access::VIEW;
 use rscaler_access::caller::Caller;
-use rscaler_model::{DAY, EntryKind, Event, EventKind, Incident, Kind, RunState, Target};
+use rscaler_model::{DAY, EntryKind, Incident, Kind, RunState, Target, Timestamp};
 use rscaler_state::State;
 use rscaler_types::old_wording::{self, readable};
-use rscaler_types::{IncidentEntry, ResourceRef, Time};
+use rscaler_types::{HostChange, IncidentEntry, Problem, ResourceRef, Time};
 use rscaler_util::encodings::Undelivered;
 
-const EDITS_MAX: usize = 10;
-const EVENTS_SEARCHED: usize = 50_000;
+use crate::request::Request;
+use crate::routes::fleet::history::boots::{self, Boot};
+use crate::routes::fleet::history::changes::{History, Position};
+
+/// The most changes before the condition held, until it fired, and afterwards. Each period has its own share, so that later
+/// work never displaces the cause.
+const CHANGES_MAX: usize = 20;
 
 fn line(at: impl Into<Time>, kind: &str, text: String) -> IncidentEntry {
     IncidentEntry {
@@ -33,60 +40,94 @@ pub(super) fn readable_comparison(incident: &Incident, text: &str) -> Option<Str
     readable(text, old_wording::comparison)
 }
 
-/// What people have changed in its host, its cluster and its trigger, or run on its host, from the day before it to its end.
-fn edits(state: &State, caller: &Caller, incident: &Incident) -> Vec<IncidentEntry> {
-    let Incident { trigger, alert, .. } = incident;
-    let is_about_it = |event: &Event| match &event.kind {
-        EventKind::RunStarted(id) => state.run(*id).is_some_and(|run| {
-            let is_told = incident.entries.iter().any(|entry| entry.run == Some(*id));
-            let mut tasks =
-                run.steps.iter().flat_map(|step| step.all_tasks()).filter_map(|id| state.task(id));
-            !is_told && alert.node.is_some() && tasks.any(|task| task.node == alert.node)
-        }),
-        EventKind::TerminalOpened(node, _) => alert.node.as_ref() == Some(node),
-        other => match other.changed_object() {
-            Some((Kind::Node, name)) => alert.node.as_ref() == Some(name),
-            Some((Kind::Cluster, name)) => alert.cluster.as_ref() == Some(name),
-            Some((Kind::Trigger, name)) => trigger == name,
-            _ => false,
-        },
+/// From the day before the incident until just after its end.
+fn times_of(incident: &Incident) -> Range<Timestamp> {
+    incident.began - DAY..incident.end.map_or(Timestamp(i64::MAX), |(ended, _)| just_after(ended))
+}
+
+fn just_after(at: Timestamp) -> Timestamp {
+    Timestamp(at.0.saturating_add(1))
+}
+
+/// The reboots of its host, which are read without the lock of the state.
+pub(super) async fn boots_of(request: &Request, incident: &Incident) -> Result<Vec<Boot>, Problem> {
+    match &incident.alert.node {
+        Some(host) => boots::read(request, host, times_of(incident)).await,
+        None => Ok(Vec::new()),
+    }
+}
+
+/// The history of its host or cluster, with the edits of its trigger.
+fn history_of<'a>(
+    state: &'a State,
+    caller: &'a Caller,
+    incident: &'a Incident,
+    boots: &'a [Boot],
+) -> History<'a> {
+    let since = times_of(incident).start;
+    let mut history = match (&incident.alert.node, &incident.alert.cluster) {
+        (Some(host), _) => History::of_host(state, caller, host, since, boots),
+        (None, Some(cluster)) => History::of_cluster(state, caller, cluster, since),
+        (None, None) => History::empty(state, caller, since),
     };
-    let until_end =
-        state.events_before(None).skip_while(|event| incident.end.is_some_and(|(ended, _)| event.at > ended));
-    let in_time = until_end.take_while(|event| event.at >= incident.began - DAY).take(EVENTS_SEARCHED);
-    let own = in_time.filter(|event| {
-        event.origin.actor.is_client() && is_about_it(event) && caller.sees_event(state, event)
-    });
-    let events: Vec<_> = own.take(EDITS_MAX).collect();
-    let entry = |event: &Event| {
-        let run = if let EventKind::RunStarted(id) = event.kind { Some(id) } else { None };
-        let has_failed = run.and_then(|id| state.run(id)).is_some_and(|run| run.state == RunState::Failed);
-        let end = if has_failed { "; it failed" } else { "" };
-        let shown = rscaler_types::Event::from(event);
-        let text = format!("{}: {}{end}", shown.actor, shown.message);
-        IncidentEntry {
-            readable_text: (shown.text != shown.message)
-                .then(|| format!("{}: {}{end}", shown.actor, shown.text)),
-            run: run.map(|id| id.0),
-            run_state: has_failed.then(|| RunState::Failed.into()),
-            ..line(event.at, "edit", text)
+    history.add_edits(Kind::Trigger, &incident.trigger);
+    history.add_deleted_runs(&incident.earlier_runs);
+    history
+}
+
+/// Oldest first.
+fn changes_in(history: &History<'_>, incident: &Incident) -> Vec<IncidentEntry> {
+    let times = times_of(incident);
+    let bounds = [times.start, just_after(incident.began), just_after(incident.fired), times.end];
+    let mut entries = Vec::new();
+    for period in bounds.map(Position::first_at).windows(2) {
+        let page = history.page(period[0]..period[1], CHANGES_MAX);
+        if page.next.is_some()
+            && let Some(oldest) = page.changes.last()
+        {
+            entries.push(line(oldest.at, "note", "some changes before this are left out".to_string()));
         }
-    };
-    events.iter().rev().map(|event| entry(event)).collect()
+        entries.extend(page.changes.into_iter().rev().map(entry_of));
+    }
+    entries
+}
+
+fn entry_of(change: HostChange) -> IncidentEntry {
+    // Earlier releases have listed what people ran, as edits.
+    let author = change.by.as_deref().and_then(|by| by.split('/').next());
+    let is_by_person = matches!(author, Some("user" | "token" | "oidc"));
+    let kind = if change.kind == "run" && is_by_person { "edit" } else { &change.kind };
+    IncidentEntry { run: change.run, run_state: change.state, ..line(change.at, kind, change.text) }
 }
 
 pub(super) fn of(
     state: &State,
     caller: &Caller,
     incident: &Incident,
+    boots: &Result<Vec<Boot>, Problem>,
     unmeasured: Option<Time>,
     missing: Option<&str>,
 ) -> Vec<IncidentEntry> {
-    let mut all = edits(state, caller, incident);
+    let mut history = history_of(state, caller, incident, boots.as_deref().unwrap_or_default());
+    let mut entries = Vec::new();
+    for entry in &incident.entries {
+        let has_reached_it = entry.run.is_some_and(|run| history.remove_run(run));
+        // An incident stores the releases of its whole cluster, and one may have left out its host.
+        let is_elsewhere = entry.kind == EntryKind::Release
+            && incident.alert.node.is_some()
+            && entry.run.is_some_and(|run| state.run(run).is_some())
+            && !has_reached_it;
+        if !is_elsewhere {
+            entries.push(entry);
+        }
+    }
+    let mut all = changes_in(&history, incident);
+    if let Err(problem) = boots {
+        all.push(line(incident.began, "note", format!("reboots could not be read: {}", problem.detail)));
+    }
     if incident.began < incident.fired {
         all.push(line(incident.began, "began", "the condition began to hold".to_string()));
     }
-    let mut entries = Vec::from_iter(&incident.entries);
     let place = |kind| if kind == EntryKind::Evidence { (EntryKind::Fired, 1) } else { (kind, 0) };
     entries.sort_by_key(|entry| (entry.at, place(entry.kind)));
     all.extend(entries.into_iter().map(|entry| shown(state, caller, incident, entry)));

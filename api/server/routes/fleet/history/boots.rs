@@ -1,0 +1,194 @@
+//! Finds a host's reboots and changes of kernel in its stored samples.
+
+use std::ops::Range;
+use std::time::{Duration, Instant};
+
+use rscaler_labels::{Labels, Matcher, NAME};
+use rscaler_model::{DAY, Kind, Name, Timestamp, short_line};
+use rscaler_promql::{Samples, Storage, StorageError};
+use rscaler_types::Problem;
+
+use crate::blocking;
+use crate::request::Request;
+use crate::routes::prometheus::querier_for;
+
+const TIMEOUT: Duration = Duration::from_secs(10);
+/// Each kernel that the host has had is a series.
+const SERIES_MAX: usize = 1000;
+/// Only the newest so many reboots, and changes of kernel, are looked for.
+const CHANGES_MAX: usize = 500;
+const RELEASE_CHARS_MAX: usize = 64;
+/// The boot time wavers while the host's clock is adjusted.
+const WAVERING_SECONDS: f64 = 5.0;
+/// A sample has the time at which its reading was due, so it may be a little older than what it says.
+const READING_MS: i64 = 30_000;
+
+#[derive(PartialEq, Debug)]
+pub(crate) enum Boot {
+    Reboot(Timestamp),
+    Kernel { at: Timestamp, from: String, to: String },
+}
+
+#[derive(Clone, Copy)]
+struct Point {
+    at_ms: i64,
+    value: f64,
+}
+
+/// Those within `times`, and perhaps others. Only samples that the caller may see are read.
+pub(crate) async fn read(
+    request: &Request,
+    host: &Name,
+    times: Range<Timestamp>,
+) -> Result<Vec<Boot>, Problem> {
+    let deadline = Instant::now() + TIMEOUT;
+    let turn = request.ctx.queries().acquire(&request.caller()?.actor);
+    let turn = tokio::time::timeout_at(deadline.into(), turn).await;
+    let turn = turn.map_err(|_| Problem::unavailable("too many queries are waiting: try again"))??;
+    let (querier, _cancel) = querier_for(request, deadline)?;
+    let created = request.ctx.handle().read(|state| state.object(Kind::Node, host).map(|it| it.meta.created));
+    // A change shows only beside the sample before it, and a reboot only in a sample after it.
+    let margin = DAY.as_millis() as i64;
+    let times_ms =
+        times.start.0.saturating_sub(margin).max(0)..times.end.0.min(request.ctx.now().0).max(0) + margin;
+    let host = host.clone();
+    let done = blocking::spawn(move || {
+        let _turn = turn;
+        let series = HostSeries { storage: &querier, host: &host, created };
+        let mut boots = series.reboots(&times_ms)?;
+        boots.extend(series.kernels(&times_ms)?);
+        Ok(boots)
+    });
+    done.await.map_err(|error| Problem::internal(&error))?.map_err(|error: StorageError| match error {
+        StorageError::TooManySeries => {
+            Problem::unavailable("the host has too many series of its kernel or boot time")
+        }
+        StorageError::Failed(why) => Problem::unavailable(why),
+    })
+}
+
+struct HostSeries<'a> {
+    storage: &'a dyn Storage,
+    host: &'a Name,
+    /// When the present host got its name. Earlier samples are those of another machine.
+    created: Option<Timestamp>,
+}
+
+impl HostSeries<'_> {
+    fn reboots(&self, times_ms: &Range<i64>) -> Result<Vec<Boot>, StorageError> {
+        let series = self.read("node_boot_time_seconds", times_ms)?;
+        let mut points: Vec<Point> = series.into_iter().flat_map(|(_, points)| points).collect();
+        points.sort_by_key(|point| point.at_ms);
+        let mut boots = Vec::new();
+        let is_jump = |pair: &&[Point]| pair[1].value - pair[0].value > WAVERING_SECONDS;
+        for pair in points.windows(2).rev().filter(is_jump).take(CHANGES_MAX) {
+            if self.is_same_machine(pair[0].at_ms, pair[1].at_ms) {
+                let clock_lead_ms = self.clock_lead_ms(pair[1].at_ms)?;
+                boots.extend(reboot_between(pair[0], pair[1], clock_lead_ms).map(Boot::Reboot));
+            }
+        }
+        // The host may have been off for longer than is read.
+        if let (Some(first), Some(created)) = (points.first(), self.created)
+            && let Some(lead_ms) = self.clock_lead_ms(first.at_ms)?
+        {
+            let booted_ms = ((first.value * 1000.0) as i64).saturating_sub(lead_ms);
+            if (created.0.max(times_ms.start) + READING_MS..=first.at_ms).contains(&booted_ms) {
+                boots.push(Boot::Reboot(Timestamp(booted_ms)));
+            }
+        }
+        Ok(boots)
+    }
+
+    fn kernels(&self, times_ms: &Range<i64>) -> Result<Vec<Boot>, StorageError> {
+        let series = self.read("node_uname_info", times_ms)?;
+        let mut seen: Vec<(i64, &str)> = Vec::new();
+        for (labels, points) in &series {
+            let Some(release) = label(labels, "release") else { continue };
+            seen.extend(points.iter().map(|point| (point.at_ms, release)));
+        }
+        seen.sort_by_key(|(at_ms, _)| *at_ms);
+        let is_change =
+            |pair: &&[(i64, &str)]| pair[0].1 != pair[1].1 && self.is_same_machine(pair[0].0, pair[1].0);
+        let changes = seen.windows(2).rev().filter(is_change).take(CHANGES_MAX);
+        let boots = changes.map(|pair| Boot::Kernel {
+            at: Timestamp(pair[1].0),
+            from: short_line(pair[0].1, RELEASE_CHARS_MAX),
+            to: short_line(pair[1].1, RELEASE_CHARS_MAX),
+        });
+        Ok(boots.collect())
+    }
+
+    fn is_same_machine(&self, earlier_ms: i64, later_ms: i64) -> bool {
+        self.created.is_none_or(|created| !(earlier_ms + 1..=later_ms).contains(&created.0))
+    }
+
+    /// How far the host's clock was ahead of the control plane's.
+    fn clock_lead_ms(&self, at_ms: i64) -> Result<Option<i64>, StorageError> {
+        let series = self.read("node_time_seconds", &(at_ms..at_ms + 1))?;
+        let points = series.iter().flat_map(|(_, points)| points);
+        let nearest = points.min_by_key(|point| point.at_ms.abs_diff(at_ms));
+        Ok(nearest.map(|point| ((point.value * 1000.0) as i64).saturating_sub(point.at_ms)))
+    }
+
+    /// Exporters of other machines may be read through a host, so the host's own series come first.
+    fn read(&self, metric: &str, times_ms: &Range<i64>) -> Result<Vec<(Labels, Vec<Point>)>, StorageError> {
+        let matchers = [Matcher::equal(NAME, metric), Matcher::equal("node", self.host.as_str())];
+        let mut selected = self.storage.select(&matchers, times_ms.start, times_ms.end, SERIES_MAX)?;
+        let all = selected.labels().to_vec();
+        let is_own = |labels: &Labels| label(labels, "instance") == Some(self.host.as_str());
+        let has_own = all.iter().any(is_own);
+        let mut samples = Samples::default();
+        let mut series = Vec::new();
+        for (index, labels) in all.into_iter().enumerate() {
+            if is_own(&labels) || !has_own {
+                selected.read(index, &mut samples)?;
+                series.push((labels, points_of(&samples)));
+            }
+        }
+        Ok(series)
+    }
+}
+
+fn label<'a>(labels: &'a Labels, name: &str) -> Option<&'a str> {
+    labels.iter().find(|(own, _)| *own == name).map(|(_, value)| value)
+}
+
+/// The samples, and the two ends of each rollup. Rollups of earlier releases know no ends.
+fn points_of(samples: &Samples) -> Vec<Point> {
+    let rollups = samples.rollups.iter().filter(|rollup| !rollup.is_estimated);
+    let ends = rollups.flat_map(|it| [(it.first_ms, it.first), (it.last_ms, it.last)]);
+    let raw = samples.times.iter().copied().zip(samples.values.iter().copied());
+    ends.chain(raw)
+        .filter(|(_, value)| value.is_finite())
+        .map(|(at_ms, value)| Point { at_ms, value })
+        .collect()
+}
+
+/// When a host has booted, if its boot time has jumped from one sample to the next. A step of its clock moves the boot time
+/// too, but not to a time between the samples.
+fn reboot_between(before: Point, after: Point, clock_lead_ms: Option<i64>) -> Option<Timestamp> {
+    let booted_ms = ((after.value * 1000.0) as i64).saturating_sub(clock_lead_ms.unwrap_or(0));
+    if clock_lead_ms.is_some() && booted_ms < before.at_ms - READING_MS {
+        return None;
+    }
+    Some(Timestamp(booted_ms.clamp(before.at_ms, after.at_ms)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reboot_is_told_from_a_step_of_the_clock() {
+        let before = Point { at_ms: 9_000_000, value: 1000.0 };
+        for (case, boot_seconds, clock_lead_ms, expected) in [
+            ("a reboot", 9050.0, Some(0), Some(9_050_000)),
+            ("a reboot with a wrong clock", 5450.0, Some(-3_600_000), Some(9_050_000)),
+            ("a step of the clock", 4600.0, Some(3_600_000), None),
+            ("an agent that does not send its clock", 9050.0, None, Some(9_050_000)),
+        ] {
+            let after = Point { at_ms: 9_100_000, value: boot_seconds };
+            assert_eq!(reboot_between(before, after, clock_lead_ms), expected.map(Timestamp), "{case}");
+        }
+    }
+}

@@ -1,0 +1,255 @@
+//! Puts the runs, events and reboots of a host in one order, and reads pages of them.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::num::ParseIntError;
+use std::ops::Range;
+use std::str::FromStr;
+
+use rscaler_access::caller::Caller;
+use rscaler_access::redact_event;
+use rscaler_model::{Event, FactType, HostRun, Kind, Name, RunId, RunState, Timestamp, facts};
+use rscaler_state::State;
+use rscaler_state::host_history::{self, ReachedRun};
+use rscaler_types::{HostChange, ResourceRef};
+
+use super::boots::Boot;
+use super::fold::{Change, ChangeKind, Folded, Occurrence};
+
+/// The most runs and events that are described for one page, because the state is locked meanwhile.
+const DESCRIBED_MAX: usize = 10_000;
+
+/// A place in a history, and the cursor of a page.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) struct Position {
+    pub(super) at: Timestamp,
+    /// Tells apart what has happened in the same millisecond.
+    serial: u64,
+}
+
+impl Position {
+    /// Nothing of that time comes before it.
+    pub(crate) fn first_at(at: Timestamp) -> Position {
+        Position { at, serial: 0 }
+    }
+}
+
+impl fmt::Display for Position {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}.{}", self.at.0, self.serial)
+    }
+}
+
+impl FromStr for Position {
+    type Err = ParseIntError;
+
+    fn from_str(text: &str) -> Result<Position, ParseIntError> {
+        let (at, serial) = text.split_once('.').unwrap_or((text, ""));
+        Ok(Position { at: Timestamp(at.parse()?), serial: serial.parse()? })
+    }
+}
+
+enum Source<'a> {
+    Event(&'a Event),
+    Run(ReachedRun<'a>),
+    /// What an incident has kept of a run that was deleted.
+    DeletedRun(&'a HostRun),
+    Boot(&'a Boot),
+}
+
+impl Source<'_> {
+    fn position(&self) -> Position {
+        let (at, kind, id) = match self {
+            Source::Event(event) => (event.at, 0, event.id.0),
+            Source::Run(reached) => (reached.at, 1, reached.run.id.0),
+            Source::DeletedRun(run) => (run.at, 1, run.run.0),
+            Source::Boot(Boot::Reboot(at)) => (*at, 2, 0),
+            Source::Boot(Boot::Kernel { at, .. }) => (*at, 2, 1),
+        };
+        Position { at, serial: (kind << 60) + id }
+    }
+
+    fn run(&self) -> Option<RunId> {
+        match self {
+            Source::Run(reached) => Some(reached.run.id),
+            Source::DeletedRun(run) => Some(run.run),
+            Source::Event(_) | Source::Boot(_) => None,
+        }
+    }
+}
+
+/// What has happened at one place since some time.
+pub(crate) struct History<'a> {
+    state: &'a State,
+    caller: &'a Caller,
+    since: Timestamp,
+    sources: BTreeMap<Position, Source<'a>>,
+}
+
+/// Newest first.
+pub(crate) struct Page {
+    pub(crate) changes: Vec<HostChange>,
+    /// Set if earlier changes are left out.
+    pub(crate) next: Option<Position>,
+}
+
+impl<'a> History<'a> {
+    pub(crate) fn empty(state: &'a State, caller: &'a Caller, since: Timestamp) -> History<'a> {
+        History { state, caller, since, sources: BTreeMap::new() }
+    }
+
+    pub(crate) fn of_host(
+        state: &'a State,
+        caller: &'a Caller,
+        host: &'a Name,
+        since: Timestamp,
+        boots: &'a [Boot],
+    ) -> History<'a> {
+        let mut history = History::empty(state, caller, since);
+        history.add(host_history::runs_on(state, host, since).into_iter().map(Source::Run));
+        history.add(boots.iter().map(Source::Boot));
+        history.add_edits(Kind::Node, host);
+        let former = state.former_nodes_named(host).map(|former| &former.cluster);
+        for cluster in former.chain(state.node(host).map(|node| &node.cluster)) {
+            let was_member = |event: &&Event| {
+                host_history::membership(state, host, event.at).is_some_and(|(own, _)| own == cluster)
+            };
+            let edits = history.edits(Kind::Cluster, cluster).filter(was_member);
+            history.add(edits.map(Source::Event));
+        }
+        history
+    }
+
+    pub(crate) fn of_cluster(
+        state: &'a State,
+        caller: &'a Caller,
+        name: &Name,
+        since: Timestamp,
+    ) -> History<'a> {
+        let mut history = History::empty(state, caller, since);
+        history.add(host_history::runs_in(state, name, since).into_iter().map(Source::Run));
+        history.add_edits(Kind::Cluster, name);
+        history
+    }
+
+    pub(crate) fn add_edits(&mut self, kind: Kind, name: &Name) {
+        let edits = self.edits(kind, name);
+        self.add(edits.map(Source::Event));
+    }
+
+    /// Adds those of the runs that the state no longer has.
+    pub(crate) fn add_deleted_runs(&mut self, runs: &'a [HostRun]) {
+        let state = self.state;
+        self.add(runs.iter().filter(|it| state.run(it.run).is_none()).map(Source::DeletedRun));
+    }
+
+    /// Takes a run out of the history. Returns whether it was there.
+    pub(crate) fn remove_run(&mut self, run: RunId) -> bool {
+        let before = self.sources.len();
+        self.sources.retain(|_, source| source.run() != Some(run));
+        self.sources.len() < before
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.sources.is_empty()
+    }
+
+    /// The newest `limit` entries that the caller may see. Repeats count as one.
+    pub(crate) fn page(&self, within: Range<Position>, limit: usize) -> Page {
+        let mut folded = Folded::new(limit);
+        let mut last = None;
+        let sources = self.sources.range(..within.end).rev().take_while(|(at, _)| **at >= within.start);
+        for (described, (position, source)) in sources.enumerate() {
+            let fits = self.describe(source).is_none_or(|occurrence| folded.add(position.at, occurrence));
+            if !fits {
+                return Page { changes: folded.finish(), next: last };
+            }
+            last = Some(*position);
+            if described == DESCRIBED_MAX {
+                return Page { changes: folded.finish(), next: last };
+            }
+        }
+        Page { changes: folded.finish(), next: None }
+    }
+
+    fn add(&mut self, sources: impl Iterator<Item = Source<'a>>) {
+        self.sources.extend(sources.map(|source| (source.position(), source)));
+    }
+
+    fn edits(&self, kind: Kind, name: &Name) -> impl Iterator<Item = &'a Event> + use<'a> {
+        let since = self.since;
+        let events = host_history::events_of(self.state, kind, name).map(|event| &**event);
+        events.take_while(move |event| event.at >= since).filter(|event| is_edit(event))
+    }
+
+    /// `None` if the caller may not see it.
+    fn describe(&self, source: &Source<'_>) -> Option<Occurrence> {
+        let History { state, caller, .. } = *self;
+        match source {
+            Source::Event(event) => {
+                if !caller.sees_event(state, event) {
+                    return None;
+                }
+                let shown = rscaler_types::Event::from(&*redact_event(caller, state, event));
+                let by = event.origin.actor.is_client().then_some(shown.actor);
+                Some(Change { by, ..Change::new(ChangeKind::Edit, shown.text) }.into())
+            }
+            Source::Run(reached) => {
+                let task = reached.first_task();
+                if !caller.sees(state, &ResourceRef::Task(task)) {
+                    return None;
+                }
+                let run = caller.sees(state, &ResourceRef::Run(reached.run.id)).then_some(reached.run.id);
+                Some(Occurrence { change: change_of(reached.describe(state)), run, task: Some(task) })
+            }
+            Source::DeletedRun(run) => {
+                let mut change = change_of(HostRun::clone(run));
+                // The incident has kept the run before its end.
+                change.state.take_if(|state| *state == RunState::Running);
+                Some(Occurrence { change, run: Some(run.run), task: None })
+            }
+            Source::Boot(Boot::Reboot(_)) => {
+                Some(Change::new(ChangeKind::Reboot, "the host rebooted".to_string()).into())
+            }
+            Source::Boot(Boot::Kernel { from, to, .. }) => {
+                let title = format!("the kernel changed from `{from}` to `{to}`");
+                Some(Change::new(ChangeKind::Kernel, title).into())
+            }
+        }
+    }
+}
+
+fn change_of(run: HostRun) -> Change {
+    Change {
+        kind: if run.is_release { ChangeKind::Release } else { ChangeKind::Run },
+        by: Some(run.by),
+        title: run.title,
+        state: Some(run.state),
+        has_failed_elsewhere: run.has_failed_elsewhere,
+    }
+}
+
+/// Whether an event tells what was done, and not only what was observed.
+fn is_edit(event: &Event) -> bool {
+    use FactType::*;
+
+    event.kind.changed_object().is_some()
+        || matches!(
+            facts::of(event).kind,
+            HostKeySet
+                | HostKeyForgotten
+                | HostInService
+                | HostCordoned
+                | HostUncordoned
+                | HostProtected
+                | ReplacementRequested
+                | ReplacementStarted
+                | ReplacementCancelled
+                | MachineRenewing
+                | MachineInterrupted
+                | MachineMoved
+                | MachineGone
+                | MachineDeleted
+                | RemovalForced
+        )
+}
