@@ -23,6 +23,7 @@ mod rollups;
 pub mod scope;
 mod select;
 mod signs;
+pub mod summary;
 mod unstored;
 pub mod verification;
 
@@ -207,6 +208,10 @@ impl Storage for Querier {
             Selection::new(self, &bounds::in_both_spellings(matchers), from_ms, to_ms).of_latest(),
             series_max,
         )
+    }
+
+    fn raw_since_ms(&self) -> i64 {
+        self.handle.read(|state| state.series().raw_since())
     }
 }
 

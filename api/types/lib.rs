@@ -42,6 +42,7 @@ pub use monitoring::counter_trial::{CounterQuestion, CounterTrial, TriedSample, 
 pub use monitoring::delivery::DeliveryTrouble;
 pub use monitoring::found_service::{FoundService, FoundServices};
 pub use monitoring::hold::{FiringHold, Hold, HoldType};
+pub use monitoring::host_change::HostChange;
 pub use monitoring::incident::{Incident, IncidentEntry, IncidentState};
 pub use monitoring::jvm_check::{HostTest, JvmTest, JvmTestQuestion, PortFault};
 pub use monitoring::mbean::{
@@ -57,6 +58,10 @@ pub use monitoring::sample::{
 pub use monitoring::service_status::{ServiceGrant, ServiceState, ServiceStatus};
 pub use monitoring::stored_samples::{DeleteSamples, FormerNode, SampleUsage, SamplesDeleted};
 pub use monitoring::suggestion::Suggestion;
+pub use monitoring::summary::{
+    ColumnSet, IncidentCount, IncidentSummary, NodeSummary, SummaryCell, SummaryColumn, SummaryRow,
+};
+pub use monitoring::trigger_measure::{ConditionSince, MeasureLimit, TriggerMeasure};
 pub use monitoring::trigger_state::{
     Acknowledge, Acknowledgement, ExecuteTrigger, Standing, TestFiring, TestTrigger, TriggerFiring,
     TriggerState, TriggerSubject, TriggerTest,

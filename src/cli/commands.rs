@@ -22,7 +22,7 @@ pub enum FleetCommand {
     Describe(objects::describe::DescribeArgs),
     /// Wait until objects are in a state, or a run has ended
     Wait(objects::wait::WaitArgs),
-    /// Show the CPU, memory and disk usage of hosts
+    /// Show the usage of hosts, or their availability, filling disks, kernels or updates
     Top(objects::top::TopArgs),
     /// Send a request to the HTTP API
     Api(plane::api::ApiArgs),

@@ -45,6 +45,7 @@ pub(crate) fn chosen(collect: &[impl AsRef<str>]) -> impl Iterator<Item = &'stat
 static GROUPS: &[Group] = &[
     group("uname", system::uname, UNAME)
         .and("[ -r proc/sys/kernel/arch ] || { section proc/sys/kernel/arch; uname -m; }"),
+    group("os", system::os, "etc/os-release usr/lib/os-release"),
     group("time", system::time, "").and("section time; date +%s.%N"),
     group("timex", clock::parse, "").and(include_str!("clock.sh")),
     remembered("systemd"),
@@ -62,7 +63,6 @@ static GROUPS: &[Group] = &[
     group("meminfo", system::meminfo, "proc/meminfo"),
     group("vmstat", system::vmstat, "proc/vmstat"),
     group("entropy", system::entropy, "proc/sys/kernel/random/entropy_avail proc/sys/kernel/random/poolsize"),
-    group("os", system::os, "etc/os-release usr/lib/os-release"),
     group("processes", system::processes, "proc/sys/kernel/pid_max proc/sys/kernel/threads-max")
         .and(PROCESSES),
     group("netstat", network::netstat, "proc/net/netstat proc/net/snmp proc/net/snmp6"),

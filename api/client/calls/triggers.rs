@@ -3,8 +3,8 @@
 use super::objects::object_path;
 use crate::{Call, Client, Error, ITEMS_MAX};
 use rscaler_types::{
-    Acknowledge, Alert, DeliveryTrouble, ExecuteTrigger, Incident, Kind, RunStarted, TestAction, TestTrigger,
-    TriggerState, TriggerTest, Trouble,
+    Acknowledge, Alert, DeliveryTrouble, ExecuteTrigger, Incident, IncidentSummary, Kind, RunStarted,
+    TestAction, TestTrigger, TriggerState, TriggerTest, Trouble,
 };
 
 impl Client {
@@ -39,6 +39,11 @@ impl Client {
     /// The open incidents, worst first. `filter` has the parameters of the route.
     pub async fn incidents(&self, filter: &serde_json::Value) -> Result<Vec<Incident>, Error> {
         self.read_list(Call::get("/api/v1/incidents").filter(filter)?, ITEMS_MAX).await
+    }
+
+    /// How many incidents each trigger had. `filter` is as for [`Client::incidents`].
+    pub async fn incident_summary(&self, filter: &serde_json::Value) -> Result<IncidentSummary, Error> {
+        self.fetch(Call::get("/api/v1/incident-summary").filter(filter)?).await
     }
 
     /// An incident with its timeline.

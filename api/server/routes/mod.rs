@@ -13,11 +13,13 @@
 //! | `fleet/find_services` | `POST /api/v1/nodes/{name}/find-services` |
 //! | `fleet/services` | `GET /api/v1/services` |
 //! | `fleet/follow` | `GET /api/v1/clusters/{name}/follow`, `POST .../follow/accept` |
+//! | `fleet/history` | `GET /api/v1/nodes/{name}/history` |
 //! | `fleet/host_lists` | `POST /api/v1/host-lists/parse` |
 //! | `fleet/jvms` | `GET /api/v1/nodes/{name}/jvms/{jvm}/mbeans` |
 //! | `fleet/node_states` | `GET /api/v1/node-states` |
 //! | `fleet/nodes` | `GET PUT DELETE /api/v1/nodes/{name}/host-keys`, `GET /api/v1/nodes/{name}/checks`, `POST /api/v1/nodes/{name}/read-now`, `GET /api/v1/checks` |
 //! | `fleet/scaling` | `GET /api/v1/clusters/{name}/scaling`, `POST /api/v1/clusters/{name}/scale`, `/clusters/{name}/renew` |
+//! | `fleet/summary` | `GET /api/v1/node-summary` |
 //! | `packs` | `GET /api/v1/suggestions`, `GET /api/v1/pack-objects` |
 //! | `logins/login` | `POST /api/v1/login`, `/login/token`, `/logout`, `GET /whoami` |
 //! | `logins/oidc_login` | `GET /api/v1/login/providers`, `POST /api/v1/login/providers/{name}` |
@@ -53,7 +55,7 @@
 //! | `samples/stored_samples` | `GET /api/v1/former-nodes`, `/samples/usage`, `DELETE /api/v1/samples` |
 //! | `triggers` | `GET /api/v1/trigger-states`, `/triggers/{name}/state`, `POST .../execute`, `.../test` |
 //! | `triggers/deliveries` | `GET /api/v1/delivery-troubles` |
-//! | `triggers/incidents` | `GET /api/v1/incidents`, `/incidents/{id}`, `POST .../acknowledge`, `.../close` |
+//! | `triggers/incidents` | `GET /api/v1/incidents`, `/incident-summary`, `/incidents/{id}`, `POST .../acknowledge`, `.../close` |
 //!
 //! A handler is an `async fn` from a [`Request`](crate::request::Request) to an answer or a problem.
 
@@ -103,6 +105,8 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         files::puts::endpoints(),
         fleet::nodes::endpoints(),
         fleet::node_states::endpoints(),
+        fleet::summary::endpoints(),
+        fleet::history::endpoints(),
         fleet::connection_check::endpoints(),
         fleet::find_services::endpoints(),
         fleet::services::endpoints(),

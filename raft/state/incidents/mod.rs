@@ -67,6 +67,17 @@ fn key_of(incident: &Incident) -> (Name, Place, String) {
     (incident.trigger.clone(), Place::of_alert(&incident.alert), check)
 }
 
+/// Incidents that have ended before this time may have been deleted.
+pub fn incidents_kept_since(state: &State) -> Timestamp {
+    let by_age = state.clock().wall - DAY * KEPT_DAYS;
+    // Once the budget has deleted some, it stays nearly full until the rest are too old.
+    let is_full = state.incidents.by_id.bytes() > INCIDENTS_BYTES / 20 * 19;
+    match state.incidents.past.first() {
+        Some((oldest, _)) if is_full => by_age.max(*oldest),
+        _ => by_age,
+    }
+}
+
 impl State {
     /// The incident with this number, if it is still kept.
     pub fn incident(&self, id: u64) -> Option<&Arc<Incident>> {
@@ -152,7 +163,15 @@ impl State {
         self.open_incident(incident, alert)
     }
 
-    fn open_incident(&mut self, incident: Incident, alert: &Alert) -> u64 {
+    fn open_incident(&mut self, mut incident: Incident, alert: &Alert) -> u64 {
+        if let Some(criterion) = self.criterion_to_keep(&incident.trigger)
+            && self.has_room_for_entries()
+        {
+            incident.criterion = Some(criterion);
+        }
+        if self.has_room_for_entries() {
+            incident.earlier_runs = crate::runs::versioned::runs_before(self, &incident);
+        }
         let id = self.incidents.by_id.iter().next_back().map_or(1, |(last, _)| last + 1);
         let fired = incident.fired;
         self.incidents.current.insert(key_of(&incident), id);
@@ -183,6 +202,8 @@ impl State {
             entries,
             left_out: 0,
             is_of_check: false,
+            earlier_runs: Vec::new(),
+            criterion: None,
         }
     }
 

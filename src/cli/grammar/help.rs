@@ -96,7 +96,14 @@ pub const EXAMPLES: &[(&str, &[&str])] = &[
             "wait run/12",
         ],
     ),
-    ("top", &["top hosts", "top hosts --cluster web --sort -memory"]),
+    (
+        "top",
+        &[
+            "top hosts --cluster web --sort -memory",
+            "top --period last-month --csv",
+            "top --columns disks,system",
+        ],
+    ),
     ("api", &["api nodes --paginate --jq '.items[].name'", "api nodes/web01 -X PATCH -F port=2222"]),
     ("history", &["history", "history trigger/web-busy"]),
     ("apply", &["apply -f fleet.yaml --dry-run", "apply -f config/", "apply -f web.yaml --prune -l app=web"]),
@@ -160,7 +167,14 @@ pub const EXAMPLES: &[(&str, &[&str])] = &[
         ],
     ),
     ("packs", &["packs add", "packs add redis --cluster web", "packs update"]),
-    ("incidents", &["incidents --since 12h", "incidents show 41", "incidents ack 41 --note looking"]),
+    (
+        "incidents",
+        &[
+            "incidents --since 12h",
+            "incidents --by trigger --period last-month",
+            "incidents ack 41 --note looking",
+        ],
+    ),
     ("alerts", &["alerts", "alerts -l severity=critical --watch"]),
     ("events", &["events --object host/web01 --since 1d", "events --audit --by user/ada", "events --watch"]),
     ("query", &["query 'topk(5, node_load1)'", "query node_load1 --since 1h", "query load1 --cluster web"]),

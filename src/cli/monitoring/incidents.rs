@@ -1,16 +1,19 @@
 //! `incidents`: what is open, what has happened, and what people do about it.
 
+use std::time::Duration;
+
 use clap::{Args, Subcommand};
 use rscaler_client::Client;
-use rscaler_types::{Acknowledge, Expiry, Incident, IncidentState, Kind, Name};
+use rscaler_types::{Acknowledge, Incident, IncidentCount, IncidentState, IncidentSummary, Kind, Name, Span};
 use serde_json::json;
 
 use super::notifications::{self, MuteOptions};
 use crate::failure::{Done, Failure};
 use crate::list::{List, ListOptions};
 use crate::output::{self, Column, Format, ago, cell, coloured, moment, printable, shortened};
+use crate::period::Period;
 use crate::suggest::NameFilters;
-use crate::{complete, values};
+use crate::{complete, csv, values};
 
 const SUMMARY_SHOWN_MAX: usize = 100;
 
@@ -19,9 +22,17 @@ const SUMMARY_SHOWN_MAX: usize = 100;
 pub struct IncidentsArgs {
     #[command(subcommand)]
     command: Option<IncidentCommand>,
-    /// Also those that have ended since then: a duration such as 12h, or a time
-    #[arg(long, value_parser = values::past)]
-    since: Option<Expiry>,
+    #[command(flatten)]
+    period: Period,
+    /// Only incidents with each of these words in their trigger, host, cluster, summary, labels or note
+    #[arg(long, value_name = "WORDS")]
+    search: Option<String>,
+    /// Count the incidents of each trigger, the noisiest first. Without a period, those of the last 7 days
+    #[arg(long, value_parser = ["trigger"])]
+    by: Option<String>,
+    /// Print the table as CSV
+    #[arg(long, conflicts_with = "watch")]
+    csv: bool,
     /// Only incidents of this trigger
     #[arg(long, value_parser = values::name_of(Kind::Trigger), add = complete::names(Kind::Trigger))]
     trigger: Option<Name>,
@@ -84,6 +95,15 @@ const COLUMNS: &[Column<Incident>] = &[
     ("summary", |it| shortened(&summary(it), SUMMARY_SHOWN_MAX)),
 ];
 
+const COUNT_COLUMNS: &[Column<IncidentCount>] = &[
+    ("trigger", |it| cell(&it.trigger)),
+    ("incidents", |it| it.incidents.to_string()),
+    ("open", |it| it.open.to_string()),
+    ("hosts", |it| it.hosts.to_string()),
+    ("time", |it| Span(Duration::from_secs(it.seconds)).to_string()),
+    ("last", |it| moment(&it.last)),
+];
+
 fn state(incident: &Incident) -> String {
     if incident.state != IncidentState::Open {
         return cell(&incident.state);
@@ -130,24 +150,73 @@ pub(crate) async fn run(client: &Client, format: Format, args: IncidentsArgs) ->
 }
 
 async fn list(client: &Client, format: Format, args: IncidentsArgs) -> Done {
-    let from = args.since.map(|since| match since {
-        Expiry::At(at) => at.0.0.to_string(),
-        Expiry::After(span) => format!("-{span}"),
-    });
-    let filter = json!({"from": from, "trigger": args.trigger, "cluster": args.cluster, "node": args.node});
+    if args.csv {
+        csv::check_format(format)?;
+    }
+    let from = args.period.start().or(args.by.as_ref().map(|_| "-7d".to_string()));
+    let filter = json!({"from": from, "to": args.period.end(), "search": args.search, "trigger": args.trigger,
+        "cluster": args.cluster, "node": args.node});
     let names = NameFilters::new(client)
         .with(&[Kind::Trigger], args.trigger.as_ref())
         .with(&[Kind::Cluster], args.cluster.as_ref())
         .with(&[Kind::Node], args.node.as_ref());
+    // Peers before 0.4.0 can't tell.
+    if from.is_some()
+        && let Ok(IncidentSummary { kept_since: Some(since), .. }) = client.incident_summary(&filter).await
+    {
+        eprintln!("warning: incidents that ended before {} are no longer kept", moment(&since));
+    }
+    if args.by.is_some() {
+        let read =
+            async || Ok::<_, Failure>(names.checked(client.incident_summary(&filter).await?.triggers).await);
+        let list = List::new(COUNT_COLUMNS, |it| format!("trigger/{}", it.trigger));
+        if args.csv {
+            return print_counts_as_csv(&list.arrange(&args.options, read().await?)?, &args.options);
+        }
+        return list.print(format, &args.options, read).await.map(drop);
+    }
     let read = async || Ok::<_, Failure>(names.checked(client.incidents(&filter).await?).await);
+    let list = List::new(COLUMNS, |it| it.id.to_string());
+    if args.csv {
+        return print_csv(&list.arrange(&args.options, read().await?)?, &args.options);
+    }
     if format != Format::Table || !args.options.is_empty() {
-        return List::new(COLUMNS, |it| it.id.to_string()).print(format, &args.options, read).await.map(drop);
+        return list.print(format, &args.options, read).await.map(drop);
     }
     match &read().await?[..] {
         [] if from.is_some() => output::say("no incidents"),
         [] => output::say("no open incidents: `--since 12h` adds those that are over"),
         incidents => output::items(format, incidents, COLUMNS),
     }
+}
+
+fn print_csv(incidents: &[Incident], options: &ListOptions) -> Done {
+    let titles =
+        ["id", "state", "severity", "trigger", "host", "cluster", "began", "ended", "seconds", "summary"];
+    let row = |it: &Incident| {
+        vec![
+            json!(it.id),
+            json!(it.state),
+            json!(it.severity),
+            json!(it.trigger),
+            json!(it.node),
+            json!(it.cluster),
+            json!(it.began),
+            json!(it.ended),
+            json!(it.duration.0.as_secs()),
+            json!(summary(it)),
+        ]
+    };
+    csv::print_table(titles.map(String::from).into(), incidents.iter().map(row).collect(), options.header())
+}
+
+fn print_counts_as_csv(counts: &[IncidentCount], options: &ListOptions) -> Done {
+    let titles = ["trigger", "incidents", "open", "hosts", "seconds", "last"];
+    let row = |it: &IncidentCount| {
+        let count = json!(it);
+        titles.iter().map(|title| count[title].clone()).collect()
+    };
+    csv::print_table(titles.map(String::from).into(), counts.iter().map(row).collect(), options.header())
 }
 
 fn summary(incident: &Incident) -> String {
@@ -169,8 +238,7 @@ fn story(incident: &Incident) -> String {
     ];
     for entry in &incident.timeline {
         let at = moment(&entry.at);
-        let run =
-            entry.run.filter(|_| entry.kind != "edit").map(|run| format!(" (run {run})")).unwrap_or_default();
+        let run = entry.run.map(|run| format!(" (run {run})")).unwrap_or_default();
         lines.push(format!("{at}  {}{run}", cell(entry.readable_text.as_ref().unwrap_or(&entry.text))));
         let is_of_host = ["evidence", "repair"].contains(&entry.kind.as_str());
         let printed = match &entry.failure {

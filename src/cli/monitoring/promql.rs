@@ -3,17 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-use rscaler_client::Client;
+use rscaler_client::{Client, promql_graph};
 use rscaler_types::{Name, PromqlResult, PromqlSeries};
 
-use super::csv;
 use super::query::{draw, time};
+use crate::csv;
 use crate::failure::Done;
 use crate::output::{self, Format, cell, printable};
 
 /// The most series that are drawn.
 const GRAPHS_MAX: usize = 20;
-/// About how many steps a range has without `--step`. There are several for a column of a graph, so that it shows short peaks.
+/// About how many steps a range has without `--step`.
 const STEPS: i64 = 240;
 const NAME: &str = "__name__";
 
@@ -40,11 +40,22 @@ pub(super) async fn show(
     when: When,
     style: Style,
 ) -> Done {
+    let mut extremes = Vec::new();
     let answer = match when {
         When::At(at) => client.promql(expression, at).await?,
         When::During(range, step) => {
             let usual = (range.end().saturating_sub(*range.start()) / STEPS / 1000).max(1) * 1000;
-            client.promql_range(expression, range, step.unwrap_or(usual)).await?
+            if style == Style::Graph && format == Format::Table {
+                let graph = promql_graph(client, expression, range, step.unwrap_or(usual)).await?;
+                if let Some(seconds) = graph.resolution {
+                    let span = output::age(seconds.ceil() as i64);
+                    eprintln!("note: peaks and dips shorter than {span} may go further than shown");
+                }
+                extremes = graph.extremes;
+                graph.answer
+            } else {
+                client.promql_range(expression, range, step.unwrap_or(usual)).await?
+            }
         }
     };
     crate::objects::warn(&answer.warnings);
@@ -71,7 +82,9 @@ pub(super) async fn show(
         _ if !has_times => table(&all),
         Style::List => all.iter().try_for_each(|series| output::say(&list(series))),
         Style::Graph => {
-            all.iter().take(GRAPHS_MAX).try_for_each(|series| output::say(&graph(series)))?;
+            for (index, series) in all.iter().enumerate().take(GRAPHS_MAX) {
+                output::say(&graph(series, extremes.get(index).map_or(&[], Vec::as_slice)))?;
+            }
             if all.len() > GRAPHS_MAX {
                 eprintln!(
                     "these are {GRAPHS_MAX} of {} series: select fewer, or see all with --table or --csv",
@@ -96,7 +109,7 @@ fn series_of(result: PromqlResult) -> Vec<PromqlSeries> {
 }
 
 /// The names of all labels in alphabetical order, but that of the metric first.
-pub(super) fn label_names(all: &[PromqlSeries]) -> Vec<&str> {
+pub(crate) fn label_names(all: &[PromqlSeries]) -> Vec<&str> {
     let names: BTreeSet<&str> =
         all.iter().flat_map(|series| series.metric.keys()).map(String::as_str).collect();
     let mut names = Vec::from_iter(names);
@@ -105,7 +118,7 @@ pub(super) fn label_names(all: &[PromqlSeries]) -> Vec<&str> {
 }
 
 /// A time of the API in ms.
-pub(super) fn ms(seconds: f64) -> i64 {
+pub(crate) fn ms(seconds: f64) -> i64 {
     (seconds * 1000.0).round() as i64
 }
 
@@ -135,14 +148,17 @@ fn list(series: &PromqlSeries) -> String {
     title(series) + &lines.collect::<String>()
 }
 
-fn graph(series: &PromqlSeries) -> String {
-    let finite =
-        |(at, value): &(f64, String)| Some((ms(*at), value.parse().ok().filter(|it: &f64| it.is_finite())?));
-    let points: Vec<(i64, f64)> = series.values.iter().filter_map(finite).collect();
-    let values = || points.iter().map(|(_, value)| *value);
-    let range = (values().fold(f64::INFINITY, f64::min), values().fold(f64::NEG_INFINITY, f64::max));
+fn finite_point(seconds: f64, value: &str) -> Option<(i64, f64)> {
+    Some((ms(seconds), value.parse().ok().filter(|it: &f64| it.is_finite())?))
+}
+
+fn graph(series: &PromqlSeries, extremes: &[(f64, String, String)]) -> String {
+    let points: Vec<_> = series.values.iter().filter_map(|(at, value)| finite_point(*at, value)).collect();
+    let extremes =
+        extremes.iter().flat_map(|(at, min, max)| [finite_point(*at, min), finite_point(*at, max)]);
+    let extremes: Vec<_> = extremes.flatten().collect();
     // As with steps, the time of a value is not that of a sample, so no age is shown.
-    let drawn = draw(&title(series), &points, "", range, 0, 1);
+    let drawn = draw(&title(series), &points, &extremes, "", 0, 1);
     match series.values.len() - points.len() {
         0 => drawn,
         others => format!(
@@ -167,9 +183,15 @@ mod tests {
 
     #[test]
     fn values_that_are_not_finite_are_gaps_in_a_graph() {
-        let drawn = graph(&series(&["0", "7", "7", "NaN", "+Inf", "3.5"]));
+        let drawn = graph(&series(&["0", "7", "7", "NaN", "+Inf", "3.5"]), &[]);
         assert!(drawn.starts_with("up{job=\"a\\u{1b}[2A\"}\n  ▁██  ▅\n"), "{drawn}");
         assert!(drawn.contains("min 0  max 7  last 3.5\n  not drawn: 2 of 6 values"), "{drawn}");
-        assert!(graph(&series(&["NaN", "-Inf"])).contains("}\n  not drawn: 2 of 2 values"));
+        assert!(graph(&series(&["NaN", "-Inf"]), &[]).contains("}\n  not drawn: 2 of 2 values"));
+    }
+
+    #[test]
+    fn a_graph_shows_a_peak_between_its_steps() {
+        let drawn = graph(&series(&["1", "1", "1"]), &[(1.0, "1".to_string(), "40".to_string())]);
+        assert!(drawn.contains("  ▁█▁\n") && drawn.ends_with("min 1  max 40  last 1"), "{drawn}");
     }
 }

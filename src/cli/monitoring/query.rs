@@ -10,13 +10,12 @@ use rscaler_client::Client;
 use rscaler_types::{Agg, Expiry, Kind, Name, PromqlSeries, SampleQuery, SamplesAnswer, SeriesPoints, Span};
 use serde_json::Value;
 
-use super::csv;
 use super::promql::{self, Style, When};
-use crate::complete;
 use crate::failure::{Done, Failure};
 use crate::output;
 use crate::output::{Format, cell};
 use crate::values;
+use crate::{complete, csv};
 
 /// The width of a graph.
 const COLUMNS_MAX: usize = 60;
@@ -67,8 +66,8 @@ fn aggregation() -> impl TypedValueParser<Value = Agg> {
 }
 
 pub(crate) async fn query(client: &Client, format: Format, args: QueryArgs) -> Done {
-    if args.csv && format != Format::Table {
-        return Err(Failure::Usage("give --csv or --output, not both".to_string()));
+    if args.csv {
+        csv::check_format(format)?;
     }
     let now = jiff::Timestamp::now().as_millisecond();
     let range = args.since.map(|since| ms(since, now)..=args.until.map_or(now, |until| ms(until, now)));
@@ -143,7 +142,7 @@ async fn of_counter(client: &Client, format: Format, args: &QueryArgs, style: St
     }
     for series in &answer.series {
         output::say(&if graph {
-            draw(&title(series), &series.points, &series.unit, range(series, &extremes), now, step_ms)
+            draw(&title(series), &series.points, &points_in(&extremes, series), &series.unit, now, step_ms)
         } else {
             list(series)
         })?;
@@ -172,13 +171,11 @@ async fn samples(client: &Client, args: &QueryArgs, agg: Option<Agg>) -> Result<
     })
 }
 
-/// The least and the greatest value of a series, in its own points and in those that `others` have of the same series.
-fn range(series: &SeriesPoints, others: &[SeriesPoints]) -> (f64, f64) {
+/// The points that `others` have of the same series.
+fn points_in(others: &[SeriesPoints], series: &SeriesPoints) -> Vec<(i64, f64)> {
     let place = |of: &SeriesPoints| (of.node.clone(), of.jvm.clone(), of.instance.clone(), of.former.clone());
     let same = others.iter().filter(|other| place(other) == place(series));
-    let values = same.chain([series]).flat_map(|one| one.points.iter().map(|(_, value)| *value));
-    values
-        .fold((f64::INFINITY, f64::NEG_INFINITY), |(least, most), value| (least.min(value), most.max(value)))
+    same.flat_map(|one| one.points.iter().copied()).collect()
 }
 
 fn with_labels(series: &SeriesPoints) -> PromqlSeries {
@@ -233,18 +230,23 @@ fn list(series: &SeriesPoints) -> String {
 
 /// A graph of one row of bars, at most [`COLUMNS_MAX`] characters wide, with the range of its times and values. It also tells
 /// the age of the newest value at `now`, in ms; but not if there are steps, because the value of a step is made of
-/// samples from any moment of it.
+/// samples from any moment of it. `extremes` are values that the series had between its points.
 pub(super) fn draw(
     title: &str,
     points: &[(i64, f64)],
+    extremes: &[(i64, f64)],
     unit: &str,
-    (least, most): (f64, f64),
     now: i64,
     step_ms: i64,
 ) -> String {
-    let (Some((from, _)), Some((to, newest))) = (points.first(), points.last()) else {
+    let mut all = [points, extremes].concat();
+    all.sort_by_key(|(at, _)| *at);
+    let (Some((from, _)), Some(last @ (to, _))) = (all.first(), all.last()) else {
         return title.to_string();
     };
+    let (newest_at, newest) = points.last().unwrap_or(last);
+    let least = all.iter().map(|(_, value)| *value).fold(f64::INFINITY, f64::min);
+    let most = all.iter().map(|(_, value)| *value).fold(f64::NEG_INFINITY, f64::max);
     let span = (to - from).max(1) as f64;
     // There are no more columns than moments, so that an empty column is a gap in the samples.
     let mut pauses: Vec<i64> = points.windows(2).map(|pair| pair[1].0 - pair[0].0).collect();
@@ -252,14 +254,15 @@ pub(super) fn draw(
     let pause = pauses.get(pauses.len() / 2).copied().unwrap_or(1).max(1) as f64;
     let width = COLUMNS_MAX.min((span / pause).round() as usize + 1);
     let mut columns: Vec<Option<f64>> = vec![None; width];
-    for (at, value) in points {
+    for (at, value) in &all {
         let column = (((at - from) as f64 / span) * (width - 1) as f64).round() as usize;
         let place = &mut columns[column.min(width - 1)];
         *place = Some(place.map_or(*value, |other| other.max(*value)));
     }
     let bars: String =
         columns.iter().map(|value| value.map_or(' ', |value| bar(value, least, most))).collect();
-    let age = if step_ms > 0 { String::new() } else { format!(", {} ago", output::age((now - to) / 1000)) };
+    let age =
+        if step_ms > 0 { String::new() } else { format!(", {} ago", output::age((now - newest_at) / 1000)) };
     format!(
         "{title}\n  {bars}\n  {} … {}   min {}  max {}  last {}{age}",
         time(*from),
@@ -313,11 +316,11 @@ mod tests {
             points: vec![(0, 0.0), (1000, 7.0), (2000, 3.5)],
             former: None,
         };
-        let drawn = draw("", &series.points, "load", range(&series, &[]), 3_602_000, 0);
+        let drawn = draw("", &series.points, &[], "load", 3_602_000, 0);
         assert!(drawn.contains("  ▁█▅\n"), "{drawn}");
         let with_gap =
             SeriesPoints { points: vec![(0, 0.0), (1000, 7.0), (2000, 7.0), (5000, 3.5)], ..series };
-        let stepped = draw("", &with_gap.points, "load", range(&with_gap, &[]), 3_602_000, 1000);
+        let stepped = draw("", &with_gap.points, &[], "load", 3_602_000, 1000);
         assert!(stepped.contains("  ▁██  ▅\n") && stepped.ends_with("last 3.5 load"), "{stepped}");
         assert_eq!(
             [99.95, 0.00004, 1_234_567.8, 0.1 + 0.2].map(figure),

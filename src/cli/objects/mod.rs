@@ -15,6 +15,7 @@ pub(super) mod pack_updates;
 pub(super) mod projects;
 pub(super) mod selection;
 pub(super) mod sources;
+mod summary;
 pub(crate) mod top;
 pub(super) mod wait;
 

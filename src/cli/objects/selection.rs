@@ -5,6 +5,7 @@ use std::ffi::OsStr;
 use clap::builder::{PossibleValue, TypedValueParser};
 use clap::{Arg, Args, Command};
 use rscaler_client::{Client, Error, ITEMS_MAX};
+use rscaler_model::LabelSelector;
 use rscaler_types::{Kind, Name};
 use serde_json::Value;
 
@@ -143,6 +144,15 @@ pub(crate) struct Selection {
 impl Selection {
     pub(crate) fn is_empty(&self) -> bool {
         self.label.is_none() && self.cluster.is_none()
+    }
+
+    pub(crate) fn cluster(&self) -> Option<&Name> {
+        self.cluster.as_ref()
+    }
+
+    pub(crate) fn labels(&self) -> Result<LabelSelector, Failure> {
+        let labels = self.label.as_deref().unwrap_or_default();
+        labels.parse().map_err(|error| Failure::Usage(format!("--label: {error}")))
     }
 
     /// Why a list may not be what the person has meant.

@@ -1,19 +1,20 @@
-//! `top`: how busy and how full the hosts are now, and who uses a single one.
+//! `top`: how busy and how full the hosts are now, and who uses a single one. With `--columns`, a [summary] of each.
 
 use std::collections::{BTreeMap, HashMap};
 
 use clap::Args;
 use rscaler_client::Client;
 use rscaler_model::measures;
-use rscaler_types::{Kind, PromqlResult};
+use rscaler_types::{Kind, Name, PromqlResult};
 use serde_json::{Value, json};
 
-use super::live;
 use super::selection::{Selection, Subject, SubjectParser};
-use crate::complete;
+use super::{live, summary};
 use crate::failure::{Done, Failure};
 use crate::list::{List, ListOptions};
 use crate::output::{self, Column, Format, field};
+use crate::period::Period;
+use crate::{complete, csv};
 
 /// The fields of a row that are named measures.
 const USAGES: [&str; 3] = ["cpu", "memory", "disk"];
@@ -40,6 +41,15 @@ pub struct TopArgs {
     /// The names of the hosts. Default: all hosts, the busiest first. One host is shown with its programs, units and containers
     #[arg(value_name = "NAME", add = complete::names(Kind::Node))]
     names: Vec<String>,
+    /// Show these columns instead of the usage, the worst host first. A period alone shows the availability, which is otherwise
+    /// that of the last 30 days
+    #[arg(long, value_delimiter = ',', value_parser = ["availability", "disks", "system", "updates"])]
+    columns: Vec<String>,
+    #[command(flatten)]
+    period: Period,
+    /// Print the table as CSV
+    #[arg(long, conflicts_with = "watch")]
+    csv: bool,
     #[command(flatten)]
     selection: Selection,
     #[command(flatten)]
@@ -56,6 +66,12 @@ pub(crate) async fn top(client: &Client, format: Format, mut args: TopArgs) -> D
         return Err(Failure::Usage(
             "`top` is for hosts, as in `rscaler top hosts --cluster web`".to_string(),
         ));
+    }
+    if args.csv {
+        csv::check_format(format)?;
+    }
+    if !args.columns.is_empty() || args.period.start().is_some() {
+        return sum_up(client, format, args, &named).await;
     }
     for (kind, name) in &named {
         client.get::<Value>(*kind, name.as_str()).await?;
@@ -81,9 +97,11 @@ pub(crate) async fn top(client: &Client, format: Format, mut args: TopArgs) -> D
         }
         Ok(rows)
     };
-    let rows = List::new(COLUMNS, |it| format!("node/{}", field(it, "name")))
-        .print(format, &args.options, read)
-        .await?;
+    let list = List::new(COLUMNS, |it| format!("node/{}", field(it, "name")));
+    if args.csv {
+        return print_csv(&list.arrange(&args.options, read().await?)?, &args.options);
+    }
+    let rows = list.print(format, &args.options, read).await?;
     // Scripts that ask for no headers expect one line for each host.
     if let ([row], Format::Table, false) = (&rows[..], format, args.options.no_headers) {
         USERS.into_iter().try_for_each(|(list, kind)| print_users(kind, &row[list]))?;
@@ -92,6 +110,42 @@ pub(crate) async fn top(client: &Client, format: Format, mut args: TopArgs) -> D
         eprintln!("no counter of type `linux` has read these hosts lately: `rscaler checks` shows why");
     }
     Ok(())
+}
+
+fn print_csv(rows: &[Value], options: &ListOptions) -> Done {
+    let facts = ["name", "cluster", "state"];
+    let titles = facts.map(String::from).into_iter().chain(USAGES.map(|usage| format!("{usage} (percent)")));
+    let cells = |row: &Value| facts.iter().chain(&USAGES).map(|field| row[field].clone()).collect();
+    csv::print_table(titles.collect(), rows.iter().map(cells).collect(), options.header())
+}
+
+async fn sum_up(client: &Client, format: Format, args: TopArgs, named: &[(Kind, Name)]) -> Done {
+    let TopArgs { columns, period, selection, options, .. } = &args;
+    if options.watch {
+        return Err(Failure::Usage(
+            "--watch is only for the usage: leave out --columns and the period".to_string(),
+        ));
+    }
+    let columns = if columns.is_empty() { "availability".to_string() } else { columns.join(",") };
+    if period.start().is_some() && !columns.contains("availability") {
+        return Err(Failure::Usage(
+            "only `--columns availability` has a period: the other columns say what is known now".to_string(),
+        ));
+    }
+    let labels = selection.labels()?;
+    let filter = json!({"columns": columns, "from": period.start(), "to": period.end(), "cluster": selection.cluster()});
+    let mut table = client.node_summary(&filter).await?;
+    // A host or a cluster that was removed still has rows.
+    if table.rows.is_empty() {
+        selection.check(client).await?;
+    }
+    for (kind, name) in named.iter().filter(|(_, name)| table.rows.iter().all(|row| row.node != *name)) {
+        client.get::<Value>(*kind, name.as_str()).await?;
+    }
+    table.rows.retain(|row| labels.matches(&row.labels));
+    table.rows.retain(|row| named.is_empty() || named.iter().any(|(_, name)| row.node == *name));
+    summary::sort(&mut table, options.sort.as_deref())?;
+    if args.csv { summary::print_csv(&table, options) } else { summary::print(&table, format, options) }
 }
 
 /// The programs, units or containers of a host, the busiest first. Their `cpu_cores` are the processors that they keep busy.

@@ -6,6 +6,15 @@ use crate::support::{Answer, Fixture, OPERATOR, start, start_with};
 
 /// Sends one sample of the counter `queue`.
 pub(crate) async fn write(fixture: &Fixture, labels: &[(&str, &str)], value: f64) -> Answer {
+    let labels = [&[("__name__", "queue")], labels].concat();
+    write_series(fixture, &labels, &[(jiff::Timestamp::now().as_millisecond(), value)]).await
+}
+
+pub(crate) async fn write_series(
+    fixture: &Fixture,
+    labels: &[(&str, &str)],
+    samples: &[(i64, f64)],
+) -> Answer {
     let field = |number: u32, bytes: Vec<u8>| {
         let mut out = Vec::new();
         prost::encoding::bytes::encode(number, &bytes, &mut out);
@@ -13,11 +22,13 @@ pub(crate) async fn write(fixture: &Fixture, labels: &[(&str, &str)], value: f64
     };
     let label =
         |&(name, value): &(&str, &str)| field(1, [field(1, name.into()), field(2, value.into())].concat());
-    let mut sample = Vec::new();
-    prost::encoding::double::encode(1, &value, &mut sample);
-    prost::encoding::int64::encode(2, &jiff::Timestamp::now().as_millisecond(), &mut sample);
-    let labels = [("__name__", "queue")].iter().chain(labels).flat_map(label);
-    let series = field(1, labels.chain(field(2, sample)).collect());
+    let sample = |(time, value): &(i64, f64)| {
+        let mut sample = Vec::new();
+        prost::encoding::double::encode(1, value, &mut sample);
+        prost::encoding::int64::encode(2, time, &mut sample);
+        field(2, sample)
+    };
+    let series = field(1, labels.iter().flat_map(label).chain(samples.iter().flat_map(sample)).collect());
     let body = snap::raw::Encoder::new().compress_vec(&series).unwrap();
     let request = fixture.request(reqwest::Method::POST, "/prometheus/api/v1/write", OPERATOR);
     Answer::read(request.header("content-encoding", "snappy").body(body).send().await.unwrap()).await

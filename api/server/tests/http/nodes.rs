@@ -1,3 +1,5 @@
+mod summary;
+
 use rscaler_command::{CheckBatch, CheckReport, Command};
 use rscaler_model::{Actor, FailureKind, Timestamp};
 use serde_json::{Value, json};

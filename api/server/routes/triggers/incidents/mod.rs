@@ -1,5 +1,6 @@
 //! Incidents: the list, the story of one, and what people do with it.
 
+mod search;
 mod timeline;
 
 use std::cmp::Reverse;
@@ -13,15 +14,17 @@ use rscaler_model::{
     RunState, Timestamp,
 };
 use rscaler_state::{ActiveAlert, State, causes, holds};
-use rscaler_types::{Acknowledge, Incident, IncidentState, List, Problem};
+use rscaler_types::{Acknowledge, Incident, IncidentState, IncidentSummary, List, Problem};
 use utoipa::openapi::Required;
 
+use self::search::Search;
 use super::alerts;
+use super::measures::IncidentCriterion;
+use crate::blocking;
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use crate::routes::resources::cursor;
-use crate::routes::samples::moment;
 
 /// The most alerts that are shown with an incident.
 const ALERTS_MAX: usize = 100;
@@ -30,14 +33,13 @@ const VALUE_BYTES_MAX: usize = 240;
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
-        Endpoint::get("/api/v1/incidents", Access::VIEWER.somewhere(), "Lists incidents", list)
+        search::with_filters(Endpoint::get("/api/v1/incidents", Access::VIEWER.somewhere(), "Lists incidents", list))
             .describe("The open ones, worst first, and causes before their effects. With `from`, those that are over follow, newest first. They are kept for 90 days.")
             .pages()
-            .query("from", "Also those that have ended since this time: RFC 3339, ms since the Unix epoch, or relative to now, such as `-12h`.")
-            .query("trigger", "Only incidents of this trigger.")
-            .query("node", "Only incidents on this host.")
-            .query("cluster", "Only incidents of this cluster and its hosts.")
             .answers::<List<Incident>>(200, "One page of the list."),
+        search::with_filters(Endpoint::get("/api/v1/incident-summary", Access::VIEWER.somewhere(), "Counts incidents by trigger", search::count))
+            .describe("It counts all that `GET /api/v1/incidents` lists with the same filters.")
+            .answers::<IncidentSummary>(200, "The counts."),
         Endpoint::get("/api/v1/incidents/{id}", Access::VIEWER.somewhere(), "Shows an incident", one)
             .answers::<Incident>(200, "The incident, with its timeline and its alerts."),
         Endpoint::post("/api/v1/incidents/{id}/acknowledge", Access::OPERATOR.somewhere(), "Acknowledges an incident", acknowledge)
@@ -53,28 +55,12 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
 
 async fn list(request: Request) -> Answer {
     let mut query = request.query()?;
-    let from = moment(&mut query, "from", request.ctx.now().0)?.map(Timestamp);
-    let trigger = query.value::<Name>("trigger")?;
-    let node = query.value::<Name>("node")?;
-    let cluster = query.value::<Name>("cluster")?;
+    let search = Search::read(&mut query, request.ctx.now())?;
     let limit = query.limit()?;
     let before = cursor::<usize>(&mut query)?.unwrap_or(0);
     query.finish()?;
-    let caller = request.caller()?;
     let handle = request.ctx.handle();
-    let mut found: Vec<(u64, Arc<Stored>)> = handle.read(|state| {
-        let is =
-            |asked: &Option<Name>, own: Option<&Name>| asked.as_ref().is_none_or(|asked| Some(asked) == own);
-        let is_chosen = |(_, it): &(u64, &Arc<Stored>)| {
-            it.end.is_none_or(|(ended, _)| from.is_some_and(|from| ended >= from))
-                && is(&trigger, Some(&it.trigger))
-                && is(&node, it.alert.node.as_ref())
-                && is(&cluster, it.alert.cluster.as_ref())
-                && caller.has_for_alert(state, VIEW, &it.trigger, &it.alert)
-        };
-        let past = from.into_iter().flat_map(|from| state.incidents_ended_since(from));
-        state.current_incidents().chain(past).filter(is_chosen).map(|(id, it)| (id, Arc::clone(it))).collect()
-    });
+    let mut found = search.find(&request)?;
     let caused_by = handle.read(causes::of_incidents);
     found.sort_by_cached_key(|(id, it)| {
         let severity = it.alert.severity();
@@ -170,6 +156,8 @@ fn summary(state: &State, id: u64, stored: &Stored, firing: &[ActiveAlert]) -> I
         repair: repair.map(|it| it.outcome.unwrap_or(RunState::Running).into()),
         timeline: Vec::new(),
         alerts: Vec::new(),
+        measures: Vec::new(),
+        condition: None,
     }
 }
 
@@ -245,7 +233,8 @@ fn named(request: &Request, right: Right) -> Result<(u64, Arc<Stored>), Problem>
 async fn one(request: Request) -> Answer {
     let (id, stored) = named(&request, VIEW)?;
     let caller = request.caller()?;
-    let shown = request.ctx.handle().read(|state| {
+    let boots = timeline::boots_of(&request, &stored).await;
+    let mut shown = request.ctx.handle().read(|state| {
         let firing = firing_alerts(state, &stored.trigger, |node| *node == stored.alert.node);
         let firing: Vec<ActiveAlert> =
             firing.into_iter().filter(|(of, _)| *of == id).map(|(_, alert)| alert).collect();
@@ -253,9 +242,13 @@ async fn one(request: Request) -> Answer {
         shown.caused_by = causes::of_incidents(state).remove(&id);
         shown.alerts = alerts::show(state, &stored.trigger, &firing[..firing.len().min(ALERTS_MAX)]);
         shown.timeline =
-            timeline::of(state, caller, &stored, shown.unmeasured_since, shown.missing.as_deref());
+            timeline::of(state, caller, &stored, &boots, shown.unmeasured_since, shown.missing.as_deref());
         shown
     });
+    let criterion = request.ctx.handle().read(|state| IncidentCriterion::read(state, &stored));
+    shown.condition = criterion.since;
+    let measures = blocking::spawn(move || criterion.measures());
+    shown.measures = measures.await.map_err(|error| Problem::internal(&error))?;
     reply::ok(&shown)
 }
 

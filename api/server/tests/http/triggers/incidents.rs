@@ -73,6 +73,32 @@ async fn incidents_are_listed_worst_first_and_a_closed_one_only_with_a_time() {
 }
 
 #[tokio::test]
+async fn incidents_are_searched_and_counted_by_trigger() {
+    let fixture = firing().await;
+    fixture.post("/api/v1/incidents/3/acknowledge", json!({"note": "a Backup runs"})).await;
+    fixture.post("/api/v1/incidents/2/close", json!({})).await;
+    for (query, ids) in [
+        ("search=MILD+web01", json!([2])),
+        ("search=backup", json!([3])),
+        ("search=severity%3Dpage", json!([1])),
+        ("to=-30m", json!([])),
+    ] {
+        assert_eq!(json!(fixture.get(&format!("/api/v1/incidents?from=-1h&{query}")).await.each("id")), ids);
+    }
+    let counts = |summary: &Value| {
+        let fields = |it: &Value| json!([it["trigger"], it["incidents"], it["open"], it["hosts"]]);
+        summary["triggers"].as_array().unwrap().iter().map(fields).collect::<Value>()
+    };
+    let summary = fixture.get("/api/v1/incident-summary?from=-90d").await.json();
+    assert_eq!(counts(&summary), json!([["mild", 2, 1, 2], ["grave", 1, 1, 1]]));
+    assert!(summary["kept_since"].is_null());
+    assert!(fixture.get("/api/v1/incident-summary?from=-91d").await.json()["kept_since"].is_string());
+    let team = fixture.token("team", json!({"grants": [{"role": "viewer", "cluster": "db"}]})).await;
+    let own = fixture.send_as(&team, Method::GET, "incident-summary?from=-1h", Value::Null).await.json();
+    assert_eq!(counts(&own), json!([["grave", 1, 1, 1]]));
+}
+
+#[tokio::test]
 async fn metrics_count_open_incidents_and_hosts_out_of_service() {
     let fixture = firing().await;
     for path in ["incidents/1/close", "incidents/3/acknowledge", "nodes/web01/cordon", "nodes/web02/cordon"] {

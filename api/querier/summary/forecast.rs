@@ -1,0 +1,205 @@
+//! Estimates when a disk will be full. Pure.
+//!
+//! A line through all samples is fooled by a nightly backup that is deleted again, by a cleanup, and by a resize. So this compares
+//! the fullest moment of each day with that of the day before, and leaves out jumps that don't recur.
+
+use rscaler_labels::is_stale;
+use rscaler_promql::Samples;
+
+use super::{DAY_MS, HOUR_MS};
+
+/// How many days are looked at. What happens weekly occurs at least twice in them.
+pub(super) const DAYS: usize = 22;
+/// Two changes are the fewest that can tell a trend from a jump.
+pub(super) const DAYS_MIN: usize = 3;
+const WEEK: usize = 7;
+/// A change is a jump if it is so many times larger than the usual one.
+const JUMP: f64 = 3.0;
+
+/// A series by days. A day is 24 hours, and the first one ends now.
+#[derive(Clone)]
+pub(super) struct Days {
+    now_ms: i64,
+    /// The lowest value of each day; NaN if it has none.
+    lows: [f64; DAYS],
+    /// The last value of each day, with its time.
+    lasts: [Option<(i64, f64)>; DAYS],
+    first_ms: i64,
+}
+
+impl Days {
+    pub(super) fn until(now_ms: i64) -> Days {
+        Days { now_ms, lows: [f64::NAN; DAYS], lasts: [None; DAYS], first_ms: now_ms }
+    }
+
+    /// A mount point has several series if its device was renamed.
+    pub(super) fn add(&mut self, Samples { times, values, rollups }: &Samples) {
+        for rollup in rollups {
+            self.note(rollup.first_ms, rollup.min, (rollup.last_ms, rollup.last));
+        }
+        let mut end = times.len();
+        while end > 0 {
+            let day_begins = self.now_ms - (self.day_of(times[end - 1]) as i64 + 1) * DAY_MS;
+            let begin = times[..end].partition_point(|time| *time <= day_begins);
+            if let Some(last) = (begin..end).rfind(|at| !is_stale(values[*at])) {
+                let low =
+                    values[begin..end].iter().fold(values[last], |low, it| if *it < low { *it } else { low });
+                self.note(times[begin], low, (times[last], values[last]));
+            }
+            end = begin;
+        }
+    }
+
+    fn day_of(&self, time: i64) -> usize {
+        ((self.now_ms - time).max(0) / DAY_MS) as usize
+    }
+
+    fn note(&mut self, first_ms: i64, low: f64, last: (i64, f64)) {
+        self.first_ms = self.first_ms.min(first_ms);
+        let day = self.day_of(last.0);
+        if day < DAYS {
+            self.lows[day] = self.lows[day].min(low);
+            if self.lasts[day].is_none_or(|(time, _)| time < last.0) {
+                self.lasts[day] = Some(last);
+            }
+        }
+    }
+
+    /// By how much the low of each day is below that of the day before. The oldest day counts only if it is nearly whole.
+    fn losses(&self) -> Vec<Option<f64>> {
+        let whole_days = self.day_of(self.first_ms - 2 * HOUR_MS).min(DAYS);
+        let losses = self.lows[..whole_days].windows(2).map(|pair| pair[1] - pair[0]);
+        losses.map(|loss| loss.is_finite().then_some(loss)).collect()
+    }
+
+    /// Whether free space has jumped up, so that the size of the disk matters.
+    pub(super) fn may_be_resized(&self) -> bool {
+        let losses = self.losses();
+        losses.iter().flatten().filter(|loss| **loss < -JUMP * usual(&losses)).count() > 1
+    }
+
+    /// How far the value usually falls within a day, from where it stands at this time of day.
+    fn usual_dip(&self) -> f64 {
+        let dips = (0..WEEK).filter_map(|day| Some(self.lasts[day + 1]?.1 - self.lows[day]));
+        lower_median(dips.filter(|dip| dip.is_finite()).collect())
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(super) enum Forecast {
+    FullIn { days: f64 },
+    NotFilling,
+    TooLittleHistory,
+}
+
+/// `free` has the available bytes of a disk, and `size` its size if it [may be resized](Days::may_be_resized).
+pub(super) fn forecast(free: &Days, size: Option<&Days>) -> Forecast {
+    let Some((_, free_now)) = free.lasts[0] else { return Forecast::TooLittleHistory };
+    if free_now <= 0.0 {
+        return Forecast::FullIn { days: 0.0 };
+    }
+    let mut losses = free.losses();
+    if losses.iter().take(WEEK).flatten().count() < DAYS_MIN - 1 {
+        return Forecast::TooLittleHistory;
+    }
+    for (loss, of_size) in losses.iter_mut().zip(size.map(Days::losses).unwrap_or_default()) {
+        if loss.zip(of_size).is_some_and(|(loss, of_size)| loss < 0.0 && of_size < loss / 2.0) {
+            *loss = None;
+        }
+    }
+    let losses = without_single_jumps(&losses);
+    let week: Vec<f64> = losses.iter().take(WEEK).flatten().copied().collect();
+    let mean = week.iter().sum::<f64>() / week.len().max(1) as f64;
+    let pace = mean.max(new_pace(&losses));
+    if pace <= 0.0 {
+        return Forecast::NotFilling;
+    }
+    // The disk is full at its fullest moment, which comes before the trend gets there.
+    let dip = (free.usual_dip() - pace).max(0.0);
+    Forecast::FullIn { days: (free_now - dip).max(0.0) / pace }
+}
+
+/// Leaves out each jump for which no other day has one of at least half its size.
+fn without_single_jumps(losses: &[Option<f64>]) -> Vec<Option<f64>> {
+    let limit = JUMP * usual(losses);
+    let recurs = |jump: f64| losses.iter().flatten().filter(|other| **other / jump >= 0.5).count() > 1;
+    losses.iter().map(|loss| loss.filter(|loss| loss.abs() <= limit || recurs(*loss))).collect()
+}
+
+fn usual(losses: &[Option<f64>]) -> f64 {
+    lower_median(losses.iter().flatten().map(|loss| loss.abs()).collect())
+}
+
+/// What each of the last three days has lost beyond the same day a week earlier. A week's mean would be slow to show that.
+fn new_pace(losses: &[Option<f64>]) -> f64 {
+    let loss_of = |day: usize| losses.get(day).copied().flatten();
+    let beyond = (0..DAYS_MIN).map(|day| Some(loss_of(day)? - loss_of(day + WEEK)?.max(0.0)));
+    beyond.map(Option::unwrap_or_default).fold(f64::INFINITY, f64::min)
+}
+
+fn lower_median(mut values: Vec<f64>) -> f64 {
+    values.sort_by(f64::total_cmp);
+    values.get(values.len().saturating_sub(1) / 2).copied().unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NOW_MS: i64 = 100 * DAY_MS;
+
+    /// A sample every 10 minutes. `value` gets how many days ago that is.
+    fn days(history: f64, value: impl Fn(f64) -> f64) -> Days {
+        let times: Vec<i64> = (0..=(history * 144.0) as i64).rev().map(|at| NOW_MS - at * 600_000).collect();
+        let values = times.iter().map(|time| value((NOW_MS - time) as f64 / DAY_MS as f64)).collect();
+        let mut days = Days::until(NOW_MS);
+        days.add(&Samples { times, values, rollups: Vec::new() });
+        days
+    }
+
+    fn step(is_on: bool, size: f64) -> f64 {
+        if is_on { size } else { 0.0 }
+    }
+
+    fn outcome(free: &Days, size: Option<&Days>) -> String {
+        match forecast(free, size) {
+            Forecast::FullIn { days } if days < 365.0 => format!("{days:.0}"),
+            Forecast::TooLittleHistory => "unknown".to_string(),
+            _ => "never".to_string(),
+        }
+    }
+
+    #[test]
+    fn only_lasting_growth_fills_a_disk() {
+        fn backup(ago: f64) -> f64 {
+            step((0.3..0.4).contains(&ago.fract()), 50.0)
+        }
+        for (case, free, expected) in [
+            ("steady growth", days(30.0, |ago| 100.0 + 5.0 * ago), "20"),
+            ("three days of it", days(3.0, |ago| 100.0 + 5.0 * ago), "20"),
+            ("two days of it", days(2.0, |ago| 100.0 + 5.0 * ago), "unknown"),
+            ("no growth", days(30.0, |_| 100.0), "never"),
+            ("full", days(0.1, |_| 0.0), "0"),
+            ("a nightly backup", days(3.5, |ago| 100.0 - backup(ago)), "never"),
+            ("growth and a nightly backup", days(30.0, |ago| 100.0 + 5.0 * ago - backup(ago)), "11"),
+            ("logs rotated nightly", days(30.0, |ago| 50.0 + 40.0 * (ago + 0.01).fract()), "never"),
+            ("logs rotated weekly", days(30.0, |ago| 50.0 + 5.0 * ((ago + 0.5) % 7.0)), "never"),
+            ("a weekly archive", days(30.0, |ago| 100.0 + 35.0 * ((ago + 2.5) / 7.0).floor()), "20"),
+            ("one large copy", days(30.0, |ago| 100.0 + step(ago > 2.5, 400.0)), "never"),
+            ("enlarged days ago", days(14.0, |ago| 100.0 + 5.0 * ago - step(ago > 3.5, 90.0)), "20"),
+            ("enlarged an hour ago", days(14.0, |ago| 100.0 + 5.0 * ago - step(ago > 0.04, 90.0)), "20"),
+            ("growth for four days", days(30.0, |ago| 100.0 + 5.0 * ago.min(4.0)), "20"),
+            ("growth that has stopped", days(30.0, |ago| 100.0 + 5.0 * (ago - 9.0).max(0.0)), "never"),
+        ] {
+            assert_eq!(outcome(&free, None), expected, "{case}");
+        }
+    }
+
+    #[test]
+    fn a_disk_that_is_enlarged_again_and_again_still_fills() {
+        let size = |ago: f64| 1000.0 - step(ago > 2.5, 40.0) - step(ago > 9.5, 40.0);
+        let free = days(14.0, |ago| size(ago) - 900.0 + 5.0 * ago);
+        assert!(free.may_be_resized());
+        assert_eq!(outcome(&free, Some(&days(14.0, size))), "20");
+    }
+}

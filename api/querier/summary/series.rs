@@ -1,0 +1,106 @@
+//! Finds the series of hosts, and reads as few of their samples as will do.
+
+use std::collections::HashMap;
+use std::ops::{ControlFlow, RangeInclusive};
+
+use rscaler_labels::Labels;
+use rscaler_model::SeriesId;
+use rscaler_promql::{Samples, StorageError};
+use rscaler_series::{Error, plan_coarsest};
+
+use super::hosts::Host;
+use crate::read::Part;
+use crate::select::Selection;
+use crate::{Querier, rollups};
+
+const SERIES_MAX: usize = 500_000;
+/// How often a series is planned if its blocks are merged before they can be read.
+const PLANS_MAX: usize = 5;
+
+pub(super) struct Series {
+    pub(super) labels: Labels,
+    pub(super) part: Part,
+}
+
+/// The series of a selector, by their label `node`.
+pub(super) struct ByHost(HashMap<String, Vec<Series>>);
+
+impl ByHost {
+    /// Finds those that may have samples in `time`.
+    pub(super) fn select(
+        querier: &Querier,
+        selector: &str,
+        time: RangeInclusive<i64>,
+    ) -> Result<ByHost, StorageError> {
+        let matchers = rscaler_promql::parse_selector(selector).map_err(failed)?;
+        let mut all = HashMap::<String, Vec<Series>>::new();
+        let mut count = 0;
+        Selection::new(querier, &matchers, *time.start(), *time.end()).of_latest().visit_all(
+            &mut |found| {
+                let labels = Labels::new(found.labels());
+                let own = all.entry(labels.get("node").to_string()).or_default();
+                own.push(Series { labels, part: found.part() });
+                count += 1;
+                if count > SERIES_MAX {
+                    Err(StorageError::TooManySeries)
+                } else {
+                    Ok(ControlFlow::Continue(()))
+                }
+            },
+        )?;
+        Ok(ByHost(all))
+    }
+
+    /// A series without an owner may have the label `node`, too. It counts only if it also names the host's cluster.
+    pub(super) fn of<'a>(&'a self, host: &Host) -> Vec<&'a Series> {
+        let is_own = |series: &&Series| {
+            host.stays.iter().any(|it| it.cluster.as_str() == series.labels.get("cluster"))
+        };
+        self.0.get(host.name.as_str()).into_iter().flatten().filter(is_own).collect()
+    }
+}
+
+pub(super) fn failed(error: impl ToString) -> StorageError {
+    StorageError::Failed(error.to_string())
+}
+
+/// Reads one series after another into the same buffers.
+pub(super) struct Reader<'a> {
+    querier: &'a Querier,
+    scratch: Vec<u8>,
+    samples: Samples,
+}
+
+impl<'a> Reader<'a> {
+    pub(super) fn new(querier: &'a Querier) -> Reader<'a> {
+        Reader { querier, scratch: Vec::new(), samples: Samples::default() }
+    }
+
+    /// The rollups of up to `width_ms` where there are some, and the finest data elsewhere. Rollups may begin an hour too early.
+    pub(super) fn read(
+        &mut self,
+        id: SeriesId,
+        time: RangeInclusive<i64>,
+        width_ms: i64,
+    ) -> Result<&Samples, StorageError> {
+        let (from, to) = time.into_inner();
+        for _ in 0..PLANS_MAX {
+            let plan = self.querier.step(|state| plan_coarsest(state.series(), id, from, to, width_ms))?;
+            match rollups::read(&plan, &**self.querier.handle.blocks(), &mut self.scratch, &mut self.samples)
+            {
+                Ok(()) => return Ok(&self.samples),
+                Err(Error::Gone(_)) => {}
+                Err(error) => {
+                    tracing::error!(
+                        error = &error as &dyn std::error::Error,
+                        "could not read stored samples"
+                    );
+                    return Err(failed(
+                        "this peer can't read some stored samples: try again, or ask another peer",
+                    ));
+                }
+            }
+        }
+        Err(failed("the samples are being reorganised: try again"))
+    }
+}

@@ -1,0 +1,114 @@
+//! The table that sums up each host.
+
+use std::ops::Range;
+
+use reqwest::Method;
+use rscaler_model::Timestamp;
+use rscaler_types::Time;
+use serde_json::{Value, json};
+
+use crate::agents::write_series;
+use crate::support::{ADMIN, Fixture, start};
+
+const MINUTE: i64 = 60_000;
+const FLEET: &str = "[{kind: cluster, name: web}, {kind: cluster, name: db},
+    {kind: node, name: web01, cluster: web, hostname: 127.0.0.1}, {kind: node, name: web02, cluster: web, hostname: 127.0.0.2},
+    {kind: node, name: db01, cluster: db, hostname: 127.0.0.3}, {kind: counter, name: agents, type: remote-write}]";
+
+/// A fleet, and the present time.
+async fn fleet() -> (Fixture, i64) {
+    let fixture = start().await;
+    fixture.apply(FLEET).await;
+    (fixture, jiff::Timestamp::now().as_millisecond())
+}
+
+/// Sends a sample a minute. The minutes count from `zero`.
+async fn send(fixture: &Fixture, labels: &[(&str, &str)], zero: i64, parts: &[(Range<i64>, f64)]) {
+    let samples =
+        parts.iter().flat_map(|(minutes, value)| minutes.clone().map(|it| (zero + it * MINUTE, *value)));
+    let answer = write_series(fixture, labels, &Vec::from_iter(samples)).await;
+    assert_eq!(answer.status, 200, "{}", answer.text());
+}
+
+async fn rows(fixture: &Fixture, token: &str, query: &str) -> Vec<Value> {
+    let answer = fixture.send_as(token, Method::GET, &format!("node-summary?{query}"), Value::Null).await;
+    assert_eq!(answer.status, 200, "{}", answer.text());
+    answer.json()["rows"].as_array().unwrap().clone()
+}
+
+/// The name of each host, and the texts of these cells.
+fn texts(rows: &[Value], columns: &[&str]) -> Vec<String> {
+    let line = |row: &Value| {
+        let cells = columns.iter().map(|it| row["cells"][it]["text"].as_str().unwrap_or("-"));
+        format!("{}: {}", row["node"].as_str().unwrap(), Vec::from_iter(cells).join(", "))
+    };
+    rows.iter().map(line).collect()
+}
+
+#[tokio::test]
+async fn maintenance_and_unmeasured_time_are_neither_up_nor_down_and_removed_hosts_count() {
+    let (fixture, now) = fleet().await;
+    let zero = now - 200 * MINUTE;
+    let at = |minute: i64| Time(Timestamp(zero + minute * MINUTE));
+    let up = |node| [("__name__", "up"), ("job", "node"), ("node", node)];
+    send(&fixture, &up("web01"), zero, &[(0..40, 1.0), (40..60, 0.0), (60..100, 1.0), (110..120, 1.0)]).await;
+    send(&fixture, &up("web02"), zero, &[(90..120, 1.0)]).await;
+    send(&fixture, &[("__name__", "system_load1"), ("host", "db01")], zero, &[(0..60, 0.0)]).await;
+    for (name, window) in [
+        ("upgrade", json!({"node": "web01", "from": at(40), "to": at(50)})),
+        ("quiet", json!({"cluster": "web", "only": "messages", "from": at(0), "to": at(120)})),
+        ("one-disk", json!({"alert_labels": "mountpoint=/", "from": at(0), "to": at(120)})),
+    ] {
+        assert_eq!(fixture.put(&format!("/api/v1/maintenance-windows/{name}"), window).await.status, 201);
+    }
+    assert!(fixture.send(Method::DELETE, "/api/v1/nodes/web02", Value::Null).await.status < 300);
+
+    let period = format!("from={}&to={}", at(0).0.0, at(120).0.0);
+    let all = rows(&fixture, ADMIN, &period).await;
+    assert_eq!(
+        texts(&all, &["availability", "down", "maintenance", "unmeasured"]),
+        ["db01: 100.000%, 0, 0, 1h", "web01: 90.000%, 10m, 10m, 10m", "web02: 100.000%, 0, 0, 0"]
+    );
+    assert!(all[2]["removed"].is_string() && all[0]["cells"]["availability"]["note"].is_string());
+
+    let team = fixture.token("team", json!({"grants": [{"role": "viewer", "cluster": "db"}]})).await;
+    assert_eq!(texts(&rows(&fixture, &team, &period).await, &["down"]), ["db01: 0"]);
+    assert!(rows(&fixture, &team, "cluster=web&columns=availability,disks,system,updates").await.is_empty());
+    for wrong in ["columns=kernels", "from=now", "from=-1h&to=-2h"] {
+        assert_eq!(fixture.get(&format!("/api/v1/node-summary?{wrong}")).await.status, 400, "{wrong}");
+    }
+}
+
+#[tokio::test]
+async fn a_dead_host_keeps_its_last_facts() {
+    let (fixture, now) = fleet().await;
+    let zero = now - 600 * MINUTE;
+    let stale = f64::from_bits(0x7ff0_0000_0000_0002);
+    let kernel = |release| [("__name__", "node_uname_info"), ("node", "web01"), ("release", release)];
+    send(&fixture, &kernel("6.9.0"), zero, &[(0..10, 1.0), (10..11, stale)]).await;
+    send(&fixture, &kernel("6.1.0"), zero, &[(10..20, 1.0), (20..21, stale)]).await;
+    let memory = [("__name__", "node_memory_MemTotal_bytes"), ("node", "web01")];
+    send(&fixture, &memory, zero, &[(0..20, f64::from(1 << 30)), (20..21, stale)]).await;
+    let all = rows(&fixture, ADMIN, "columns=system&cluster=web").await;
+    assert_eq!(texts(&all, &["kernel", "ram"]), ["web01: 6.1.0, 1.0 GiB", "web02: , -"]);
+    assert!(all.iter().all(|row| row["cells"]["kernel"]["note"].is_string()));
+}
+
+#[tokio::test]
+async fn the_disk_that_is_full_first_is_named_and_too_short_a_history_is_unknown() {
+    let (fixture, now) = fleet().await;
+    for (node, mount_point, hours, free_now, hourly) in
+        [("web01", "/", 120, 100.0, 0.0), ("web01", "/var", 120, 480.0, 1.0), ("web02", "/", 5, 480.0, 1.0)]
+    {
+        let labels = |metric| [("__name__", metric), ("node", node), ("mountpoint", mount_point)];
+        let free =
+            (0..hours).rev().map(|ago| (now - 1000 - ago * 60 * MINUTE, free_now + ago as f64 * hourly));
+        write_series(&fixture, &labels("node_filesystem_avail_bytes"), &Vec::from_iter(free)).await;
+        write_series(&fixture, &labels("node_filesystem_free_bytes"), &[(now - 1000, free_now)]).await;
+        write_series(&fixture, &labels("node_filesystem_size_bytes"), &[(now - 1000, 1000.0)]).await;
+    }
+    assert_eq!(
+        texts(&rows(&fixture, ADMIN, "columns=disks").await, &["days-until-full", "mount-point", "used"]),
+        ["db01: unknown, -, -", "web01: 20, /var, 52%", "web02: unknown, /, 52%"]
+    );
+}
