@@ -1,8 +1,13 @@
 //! Incidents: the story of one trigger's firing on one host.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
-use crate::{Acknowledgement, Alert, Elapsed, Name, RunId, RunState, Timestamp, stored};
+use crate::{
+    Acknowledgement, Aggregate, Alert, ClusterSelector, Condition, Elapsed, Name, RunId, RunState, Timestamp,
+    stored,
+};
 
 /// One trigger's firing on one host, or else on a cluster or the control plane. It outlives its alerts and its runs.
 #[stored(fields = 10)]
@@ -31,7 +36,44 @@ pub struct Incident {
     /// Whether it is only about the check or site of its alert. All other alerts of a trigger at one place share an incident.
     #[since(crate::level::PLANS)]
     pub is_of_check: bool,
+    /// The last runs on its host in the day before it fired, newest first.
+    #[since(crate::level::HOST_HISTORY)]
+    pub earlier_runs: Vec<crate::HostRun>,
+    /// What its trigger was watching when it fired. `None` for a built-in trigger, and if there was no room for it.
+    #[since(crate::level::KEPT_CRITERIA)]
+    pub criterion: Option<Criterion>,
 }
+
+/// The parts of a trigger that decide what its graph shows. The API derives measure and limit from them, because `apply` reads
+/// no PromQL.
+#[stored(fields = 3)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Criterion {
+    /// When the trigger fires.
+    pub test: CriterionTest,
+    /// The clusters whose series it sees.
+    pub clusters: Vec<ClusterSelector>,
+    /// The units of the counters that `test` names, if they have one.
+    pub units: BTreeMap<Name, String>,
+}
+
+/// The two ways in which a trigger says when it fires.
+#[stored(variants = 2, fields = 2)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub enum CriterionTest {
+    /// PromQL.
+    Expression(String),
+    /// Thresholds on counters.
+    Thresholds {
+        /// 1 to 16.
+        when: Vec<Condition>,
+        /// How the series of the cluster are combined.
+        aggregate: Aggregate,
+    },
+}
+
+/// Thresholds are finite.
+impl Eq for CriterionTest {}
 
 /// Why an incident is over.
 #[stored(variants = 3)]

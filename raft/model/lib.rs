@@ -53,7 +53,7 @@ pub use former_node::FormerNode;
 use frozen::old_forms;
 pub use host_keys::{HostPath, RecordedKeys};
 pub use ids::{EventId, LogPosition, PeerId, RequestId, RunId, TaskId};
-pub use incident::{EntryKind, Incident, IncidentEnd, IncidentEntry, Paging};
+pub use incident::{Criterion, CriterionTest, EntryKind, Incident, IncidentEnd, IncidentEntry, Paging};
 pub use level::leveled::Leveled;
 pub use name::{InvalidName, Name};
 pub use notification::{Acknowledgement, Detail, Escalation, Named, Notification, Notify, Occasion, Status};
@@ -66,6 +66,7 @@ pub use references::References;
 pub use rights::{Grant, Place, Right, Rights, Role};
 pub use rscaler_series::{SeriesId, SeriesKey, cluster_of_place, cluster_place};
 pub use rscaler_stored::stored;
+pub use runs::host_run::HostRun;
 pub use runs::job_run::{JobChoices, JobRun, OwnTags, ReleaseSource, SourceKind};
 pub use runs::needs::{Need, Needs};
 pub use runs::pace::{HostCount, Pace, StepPart, StepRuns};
@@ -83,6 +84,7 @@ pub use runs::task::{
     Attempt, Executor, OutputChunk, OutputTotals, Question, Stream, Task, TaskFile, TaskState,
 };
 pub use runs::task_facts::{TaskCheckpoint, TaskFailure};
+pub use runs::title::{short_line, step_title};
 pub use scaling::balancers;
 pub use scaling::demand::Demand;
 pub use scaling::health;

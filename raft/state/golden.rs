@@ -176,7 +176,9 @@ fn rows_of_alerts() -> Vec<Entry> {
         until: Some(Elapsed(3)),
     };
     let inhibited = AlertRow { inhibition: Some(inhibition), ..told.clone() };
+    let after_run = rscaler_model::testing::alerts::incident_after_run();
     let [of_check, of_site] = rscaler_model::testing::alerts::incidents_of_checks();
+    let [of_expression, of_thresholds] = rscaler_model::testing::alerts::incidents_with_criteria();
     let progress = super::RuleProgress {
         version: (7, 2),
         first: Some(Timestamp(1)),
@@ -195,6 +197,9 @@ fn rows_of_alerts() -> Vec<Entry> {
         row("alert-inhibited", prefix::ALERTS, (name("hot"), Some(name("r6"))), inhibited),
         row("incident-of-check", prefix::INCIDENTS, 41_u64, of_check),
         row("incident-of-site", prefix::INCIDENTS, 41_u64, of_site),
+        row("incident-of-expression", prefix::INCIDENTS, 41_u64, of_expression),
+        row("incident-of-thresholds", prefix::INCIDENTS, 41_u64, of_thresholds),
+        row("incident-after-run", prefix::INCIDENTS, 41_u64, after_run),
         row("alerting-edited", prefix::ALERTING, name("hot"), edited),
         row("gathered", prefix::GATHERED, (name("hot"), "trigger approval".to_string()), gathered),
         row("result", prefix::RESULTS, (name("hot"), 5u64), Alert::clone(&alert)),

@@ -35,7 +35,7 @@ const TOPICS: &[Topic] = &[
     Topic { name: "objects", branches: 1, entries: 4, versioned_calls: 16, paths: &["state/objects/", "model/object/", "api/shell/"] },
     Topic { name: "peers", branches: 4, entries: 0, versioned_calls: 12, paths: &["state/peers/", "raft/handle/", "raft/replication/"] },
     Topic { name: "samples", branches: 2, entries: 0, versioned_calls: 13, paths: &["state/samples/", "/collectors/", "/querier/"] },
-    Topic { name: "triggers", branches: 4, entries: 1, versioned_calls: 22, paths: &["state/triggers/", "state/incidents/", "decide/watch/"] },
+    Topic { name: "triggers", branches: 4, entries: 1, versioned_calls: 24, paths: &["state/triggers/", "state/incidents/", "decide/watch/"] },
     Topic { name: "runs", branches: 1, entries: 0, versioned_calls: 20, paths: &["state/runs/"] },
     Topic { name: "tasks", branches: 7, entries: 7, versioned_calls: 2, paths: &["state/tasks/", "/executors/", "model/runs/", "raft/command/"] },
     Topic { name: "history", branches: 3, entries: 0, versioned_calls: 0, paths: &["state/history/", "/event_log/"] },

@@ -104,3 +104,7 @@ pub const FACTS: u16 = 12;
 pub const PLANS: u16 = 12;
 /// A cluster can name servers, with their addresses and secrets, and policies can follow the measures of an application.
 pub const SERVERS: u16 = 12;
+/// An incident keeps the last runs on its host, and its entries call steps by their short titles.
+pub const HOST_HISTORY: u16 = 12;
+/// An incident keeps what its trigger was watching when it fired.
+pub const KEPT_CRITERIA: u16 = 12;

@@ -108,6 +108,8 @@ pub fn incidents() -> Vec<Incident> {
         entries: kinds.map(entry).into(),
         left_out: 2,
         is_of_check: false,
+        earlier_runs: Vec::new(),
+        criterion: None,
     };
     [IncidentEnd::Recovered, IncidentEnd::Closed, IncidentEnd::Removed].map(incident).into()
 }
@@ -120,6 +122,30 @@ pub fn incidents_of_checks() -> [Incident; 2] {
         incident.alert.signal = Some(signal);
         incident
     })
+}
+
+/// One for each way in which a trigger says when it fires.
+pub fn incidents_with_criteria() -> [Incident; 2] {
+    let thresholds = CriterionTest::Thresholds { when: trigger().when().to_vec(), aggregate: Aggregate::Avg };
+    [CriterionTest::Expression(rule().expr), thresholds].map(|test| {
+        let clusters = vec![ClusterSelector::Named(name("web"))];
+        let units = [(name("load1"), "load".to_string())].into();
+        let criterion = Some(Criterion { test, clusters, units });
+        Incident { entries: Vec::new(), criterion, ..incidents().remove(0) }
+    })
+}
+
+pub fn incident_after_run() -> Incident {
+    let run = HostRun {
+        run: RunId(7),
+        at: Timestamp(1),
+        by: "user/ada".to_string(),
+        title: "ship".to_string(),
+        is_release: true,
+        state: RunState::Succeeded,
+        has_failed_elsewhere: true,
+    };
+    Incident { entries: Vec::new(), earlier_runs: vec![run], ..incidents().remove(0) }
 }
 
 /// For tests that change a trigger.

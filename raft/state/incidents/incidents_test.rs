@@ -327,6 +327,31 @@ fn by_expression() -> Driver {
 }
 
 #[test]
+fn an_incident_keeps_the_criterion_with_which_it_fired() {
+    let with_expr = |expr: &str| expression(|it| it.expression_mut().rule.expr = expr.to_string());
+    let long = format!("load1 > 123 # {}", "x".repeat(5000));
+    for (level, expr, is_kept) in [
+        (level::FEATURE_LEVEL, "load1 > 123", true),
+        (level::FEATURE_LEVEL, &long, false),
+        (level::KEPT_CRITERIA - 1, "load1 > 123", false),
+    ] {
+        let mut driver = at_level(level, with_expr(expr));
+        driver.evaluate("hot", &[("node=web01", 500.0)]);
+        driver.told(2);
+        driver.put("hot", with_expr("load1 > 456"));
+        driver.evaluate("hot", &[("node=web01", 500.0)]);
+        driver.try_delete(Kind::Trigger, "hot").unwrap();
+        driver.restart();
+        let expected = is_kept.then(|| Criterion {
+            test: CriterionTest::Expression(expr.to_string()),
+            clusters: vec![ClusterSelector::All],
+            units: [(name("load1"), "load".to_string())].into(),
+        });
+        assert_eq!(driver.state.incident(1).unwrap().criterion, expected, "{expr:.20} at {level}");
+    }
+}
+
+#[test]
 fn a_warning_that_becomes_critical_pages_again_only_once() {
     let mut driver = by_expression();
     let mut with_severity = |severity: &str| {

@@ -10,6 +10,7 @@ pub(super) mod alerts;
 mod brakes;
 pub(super) mod built_in;
 pub(super) mod cooldowns;
+pub(super) mod criteria;
 pub(super) mod due;
 pub(super) mod evaluations;
 mod evidence;

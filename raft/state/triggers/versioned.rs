@@ -6,11 +6,11 @@ use std::time::Duration;
 use super::built_in::TRIGGERS;
 use super::due::{self, DueRun};
 use super::windows::{self, OpenWindows, WindowTarget};
-use super::{evidence, firing, watches};
+use super::{criteria, evidence, firing, watches};
 use crate::{State, incidents};
 use rscaler_model::holds::TriggerHold;
 use rscaler_model::{
-    Alert, Conditions, CounterSource, Name, RunAlerts, RunId, SeriesId, Subject, Timestamp, Trigger,
+    Alert, Conditions, CounterSource, Criterion, Name, RunAlerts, RunId, SeriesId, Subject, Timestamp, Trigger,
     WindowPart,
 };
 
@@ -42,5 +42,6 @@ crate::versioned_rules! {
     fn answers_for_all(state: &State, counter: &Name) -> bool = watches::answers_for_all;
     fn built_in_trigger(state: &State, name: &Name) -> Option<&'static Trigger> = |_, name| TRIGGERS.get(name);
     fn is_reserved(state: &State, name: &Name) -> bool = |_, name| TRIGGERS.contains_key(name);
+    fn criterion_to_keep(state: &State, name: &Name) -> Option<Criterion> = criteria::unless_too_large;
     fn sweep(state: &mut State) = State::expire_repairs;
 }

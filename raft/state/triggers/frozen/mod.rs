@@ -18,8 +18,9 @@ pub(super) fn rules(level: u16) -> &'static Rules {
 }
 
 /// `apply` looks for troubles, and only the name distinguishes a window from a cordon or a drain.
-/// Nothing pauses the `for` of an expression.
+/// Nothing pauses the `for` of an expression, and an incident keeps nothing of its trigger.
 const BEFORE_PLANS: Rules = Rules {
+    criterion_to_keep: |_, _| None,
     paused_since: |_, _, _| None,
     hold_of_window: crate::holds::frozen::hold_of_window,
     sweep: |state| {

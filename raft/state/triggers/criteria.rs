@@ -1,0 +1,67 @@
+//! What a trigger watches, in the form that its incidents keep.
+
+use super::versioned;
+use crate::State;
+use rscaler_model::{ClusterSelector, Criterion, CriterionTest, Name, Trigger, TriggerSource};
+
+/// Each incident has its own copy, and one trigger may have thousands of incidents.
+const KEPT_BYTES_MAX: usize = 4 << 10;
+
+/// What a trigger watches now. It need not be stored. `None` for a built-in one, which has no expression.
+pub fn criterion_of(state: &State, trigger: &Trigger) -> Option<Criterion> {
+    let (test, counters) = match &trigger.source {
+        TriggerSource::Conditions(conditions) => {
+            let when = conditions.when.clone();
+            let counters = Vec::from_iter(when.iter().map(|it| it.counter.clone()));
+            (CriterionTest::Thresholds { when, aggregate: conditions.aggregate }, counters)
+        }
+        TriggerSource::Expression(expression) if expression.rule.expr.is_empty() => return None,
+        TriggerSource::Expression(expression) => {
+            let expr = &expression.rule.expr;
+            (CriterionTest::Expression(expr.clone()), names_in(expr).collect())
+        }
+    };
+    let units = counters.into_iter().filter_map(|name| {
+        let unit = &state.counter(&name)?.unit;
+        (!unit.is_empty()).then(|| (name, unit.clone()))
+    });
+    let clusters =
+        trigger.clusters().map(|it| it.cloned().map_or(ClusterSelector::All, ClusterSelector::Named));
+    Some(Criterion { test, clusters: clusters.collect(), units: units.collect() })
+}
+
+/// The words of an expression that could name a counter. A word too many only costs the bytes of a unit.
+fn names_in(expr: &str) -> impl Iterator<Item = Name> {
+    let words = expr.split(|it: char| !it.is_ascii_alphanumeric() && !matches!(it, '_' | '-' | '.'));
+    words.filter(|word| !word.is_empty()).filter_map(|word| Name::new(word).ok())
+}
+
+/// Today's rule for [`State::criterion_to_keep`].
+pub(super) fn unless_too_large(state: &State, trigger: &Name) -> Option<Criterion> {
+    let trigger = state.trigger(trigger)?;
+    if trigger.expression().is_some_and(|it| it.rule.expr.len() > KEPT_BYTES_MAX) {
+        return None;
+    }
+    criterion_of(state, trigger).filter(|criterion| bytes_of_texts(criterion) <= KEPT_BYTES_MAX)
+}
+
+fn bytes_of_texts(Criterion { test, clusters, units }: &Criterion) -> usize {
+    let of_test = match test {
+        CriterionTest::Expression(expr) => expr.len(),
+        CriterionTest::Thresholds { when, .. } => when
+            .iter()
+            .map(|it| it.counter.as_str().len() + it.instance.as_ref().map_or(0, String::len))
+            .sum(),
+    };
+    let of_clusters: usize =
+        clusters.iter().filter_map(ClusterSelector::name).map(|it| it.as_str().len()).sum();
+    let of_units: usize = units.iter().map(|(name, unit)| name.as_str().len() + unit.len()).sum();
+    of_test + of_clusters + of_units
+}
+
+impl State {
+    /// What a new incident keeps of its trigger.
+    pub(crate) fn criterion_to_keep(&self, trigger: &Name) -> Option<Criterion> {
+        versioned::criterion_to_keep(self, trigger)
+    }
+}
