@@ -13,6 +13,7 @@ script: |
 ---
 kind: trigger
 name: certificates-ending
+x-measures: Time until the certificate ends | s
 description: A certificate ends within 14 days, and is in the last quarter of its life. Those that renew themselves do so earlier.
 labels: {pack: certificates, suggestion: certificates-ending, severity: warning}
 clusters: ["*"]
@@ -31,6 +32,7 @@ annotations:
 ---
 kind: trigger
 name: certificates-ended
+x-measures: Time since the certificate ended | s
 description: A port shows a certificate that has ended.
 labels: {pack: certificates, suggestion: certificates-ended, severity: critical}
 clusters: ["*"]

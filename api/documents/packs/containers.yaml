@@ -13,6 +13,7 @@ script: |
 ---
 kind: trigger
 name: containers-stopped
+x-measures: The container has stopped | yes/no
 description: A container that should run has not been running for a minute.
 labels: {pack: containers, suggestion: containers-stopped, severity: critical}
 clusters: ["*"]
@@ -31,6 +32,7 @@ steps:
 ---
 kind: trigger
 name: containers-restarting
+x-measures: Recent exits of the container; Restarts of the container in 10 minutes
 description: A container that should run has ended three times within 10 minutes, and was started again.
 labels: {pack: containers, suggestion: containers-restarting, severity: critical}
 clusters: ["*"]
@@ -52,6 +54,7 @@ steps:
 ---
 kind: trigger
 name: containers-unhealthy
+x-measures: The container is healthy | yes/no
 description: The health check of a running container has called it unhealthy for a minute.
 labels: {pack: containers, suggestion: containers-unhealthy, severity: warning}
 clusters: ["*"]
@@ -72,6 +75,7 @@ steps:
 ---
 kind: trigger
 name: containers-memory
+x-measures: Killed for memory in the last 10 minutes | yes/no
 description: The kernel has killed a container, or a process in it, for want of memory.
 labels: {pack: containers, suggestion: containers-memory, severity: warning}
 clusters: ["*"]

@@ -15,6 +15,7 @@ script: |
 ---
 kind: trigger
 name: haproxy-down
+x-measures: HAProxy answers | yes/no
 description: A server of HAProxy has stopped, or has not answered for a minute.
 labels: {pack: haproxy, suggestion: haproxy-down, severity: critical}
 clusters: ["*"]
@@ -32,6 +33,7 @@ steps:
 ---
 kind: trigger
 name: haproxy-backend-down
+x-measures: The backend is down | yes/no
 description: A backend has had no server for a minute.
 labels: {pack: haproxy, suggestion: haproxy-backend-down, severity: critical}
 clusters: ["*"]
@@ -43,6 +45,7 @@ annotations:
 ---
 kind: trigger
 name: haproxy-server-down
+x-measures: The backend's server is down | yes/no
 description: A server has failed its health checks for 2 minutes, while its backend has others.
 labels: {pack: haproxy, suggestion: haproxy-server-down, severity: warning}
 clusters: ["*"]
@@ -58,6 +61,7 @@ annotations:
 ---
 kind: trigger
 name: haproxy-errors
+x-measures: Answers with the status 5xx | %
 description: More than 5 % of a backend's answers have had the status 5xx for 5 minutes.
 labels: {pack: haproxy, suggestion: haproxy-errors, severity: warning}
 clusters: ["*"]
@@ -72,6 +76,7 @@ annotations:
 ---
 kind: trigger
 name: haproxy-connections
+x-measures: Connections in use | %
 description: More than 90 % of maxconn has been in use for 5 minutes.
 labels: {pack: haproxy, suggestion: haproxy-connections, severity: warning}
 clusters: ["*"]

@@ -11,6 +11,7 @@ interval: 15s
 kind: trigger
 name: jvm-down
 x-title: JVM down
+x-measures: Answers when it is read | yes/no
 description: A JVM has not answered for 2 minutes.
 labels: {suggestion: jvm-down, severity: critical}
 clusters: ["*"]
@@ -24,6 +25,7 @@ annotations:
 kind: trigger
 name: jvm-heap
 x-title: Heap running out
+x-measures: Heap | %
 description: More than 90 % of a JVM's heap has been in use for 5 minutes.
 labels: {suggestion: jvm-heap, severity: warning}
 clusters: ["*"]
@@ -46,6 +48,7 @@ operation: dump
 kind: trigger
 name: jvm-gc
 x-title: JVM busy collecting garbage
+x-measures: Time in garbage collection | %
 description: A JVM has spent more than 20 % of its time in pauses for garbage collection, for 5 minutes.
 labels: {suggestion: jvm-gc, severity: warning}
 clusters: ["*"]
@@ -67,6 +70,7 @@ operation: dump
 kind: trigger
 name: jvm-deadlock
 x-title: Threads deadlocked
+x-measures: Deadlocked threads
 description: Threads of a JVM wait for each other. The incident shows them, and only a restart frees them. This needs JMX.
 labels: {suggestion: jvm-deadlock, severity: critical}
 clusters: ["*"]
@@ -88,6 +92,7 @@ operation: dump
 kind: trigger
 name: jvm-files
 x-title: JVM running out of files
+x-measures: Open files, of the process's limit | %
 description: A JVM has had more than 90 % of the files and sockets open that it may, for 5 minutes.
 labels: {suggestion: jvm-files, severity: warning}
 clusters: ["*"]

@@ -11,6 +11,7 @@ collect: [vmstat]
 kind: trigger
 name: host-down
 x-title: Host down
+x-measures: Answers over SSH | yes/no
 description: A host has not answered over SSH for 2 minutes.
 labels: {suggestion: host-down, severity: critical}
 clusters: ["*"]
@@ -23,6 +24,7 @@ annotations:
 kind: trigger
 name: disk-filling
 x-title: Disk filling
+x-measures: Disk space used | %
 description: A file system has been more than 90 % full for 5 minutes.
 labels: {suggestion: disk-filling, severity: warning}
 clusters: ["*"]
@@ -43,6 +45,7 @@ steps:
 kind: trigger
 name: memory
 x-title: Memory running out
+x-measures: Memory | %
 description: More than 90 % of a host's memory has been in use for 5 minutes.
 labels: {suggestion: memory, severity: warning}
 clusters: ["*"]
@@ -62,6 +65,7 @@ steps:
 kind: trigger
 name: disk-full
 x-title: Disk full
+x-measures: Disk space used | %
 description: A file system has been more than 98 % full for a minute.
 labels: {suggestion: disk-full, severity: critical}
 clusters: ["*"]
@@ -81,6 +85,7 @@ steps:
 kind: trigger
 name: disk-trend
 x-title: Disk full soon
+x-measures: Time until the disk is full | s; Disk space left | bytes
 description: At the pace of the last hour, a file system that is half full will be full within 6 hours.
 labels: {suggestion: disk-trend, severity: warning}
 clusters: ["*"]
@@ -101,6 +106,7 @@ steps:
 kind: trigger
 name: inodes
 x-title: Inodes running out
+x-measures: Inodes used | %
 description: More than 90 % of the inodes of a file system have been in use for 5 minutes. Without one, no file can be made.
 labels: {suggestion: inodes, severity: warning}
 clusters: ["*"]
@@ -115,6 +121,7 @@ annotations:
 kind: trigger
 name: read-only
 x-title: Disk read-only
+x-measures: The file system is read-only | yes/no
 description: A file system that could be written has become read-only. The kernel does that after errors of the disk.
 labels: {suggestion: read-only, severity: critical}
 clusters: ["*"]
@@ -130,6 +137,7 @@ annotations:
 kind: trigger
 name: dead-mount
 x-title: Mount not answering
+x-measures: The file system does not answer | yes/no
 description: A file system has not answered for 5 minutes. Programs that use it may hang.
 labels: {suggestion: dead-mount, severity: warning}
 clusters: ["*"]
@@ -144,6 +152,7 @@ annotations:
 kind: trigger
 name: oom-kill
 x-title: Process killed for memory
+x-measures: Processes killed for memory in 15 minutes
 x-needs: vmstat
 description: The kernel has killed a process for want of memory.
 labels: {suggestion: oom-kill, severity: warning}
@@ -162,6 +171,7 @@ steps:
 kind: trigger
 name: failed-unit
 x-title: Unit failed
+x-measures: The unit has failed | yes/no
 description: A unit of systemd has failed, and has not been restarted for 2 minutes.
 labels: {suggestion: failed-unit, severity: warning}
 clusters: ["*"]
@@ -180,6 +190,7 @@ steps:
 kind: trigger
 name: not-running
 x-title: Service not running
+x-measures: The unit is running | yes/no; Running processes
 description: One of the `units` or `processes` of the counter of type linux has not been running for 2 minutes.
 labels: {suggestion: not-running, severity: critical}
 clusters: ["*"]
@@ -199,6 +210,7 @@ steps:
 kind: trigger
 name: crash-loop
 x-title: Service keeps crashing
+x-measures: The service keeps restarting | yes/no
 description: systemd restarts a service again and again, so that it never counts as failed.
 labels: {suggestion: crash-loop, severity: warning}
 clusters: ["*"]
@@ -216,6 +228,7 @@ steps:
 kind: trigger
 name: failed-job
 x-title: Timer's job failed
+x-measures: The timer's job has failed | yes/no
 description: A service that a timer starts has failed, and has not succeeded since.
 labels: {suggestion: failed-job, severity: warning}
 clusters: ["*"]
@@ -233,6 +246,7 @@ steps:
 kind: trigger
 name: stopped-unit
 x-title: Enabled unit stopped
+x-measures: The enabled unit has stopped | yes/no
 description: 'An enabled service or timer has not been running for 5 minutes: it has exited, was stopped, or needs a unit that has failed.'
 labels: {suggestion: stopped-unit, severity: warning}
 clusters: ["*"]
@@ -251,6 +265,7 @@ steps:
 kind: trigger
 name: log-matches
 x-title: Matches in a log
+x-measures: Matching lines in 5 minutes
 description: One of the `logs` of the counter of type linux has had matching lines in the last 5 minutes.
 labels: {suggestion: log-matches, severity: warning}
 clusters: ["*"]
@@ -273,6 +288,7 @@ steps:
 kind: trigger
 name: clock
 x-title: Clock wrong
+x-measures: Error of the clock | s
 description: The clock of a host has differed from that of the control plane by more than 20 seconds for 10 minutes.
 labels: {suggestion: clock, severity: warning}
 clusters: ["*"]
@@ -285,6 +301,7 @@ annotations:
 kind: trigger
 name: reboot
 x-title: Host rebooted
+x-measures: Time since the boot | s
 description: A host that was known before has started within the last 10 minutes, and nobody had planned that.
 labels: {suggestion: reboot, severity: info}
 clusters: ["*"]
@@ -299,6 +316,7 @@ annotations:
 kind: trigger
 name: cpu
 x-title: CPU saturated
+x-measures: CPU over 2m | %
 description: The processors of a host have been more than 95 % busy for 30 minutes.
 labels: {suggestion: cpu, severity: warning}
 clusters: ["*"]
@@ -318,6 +336,7 @@ steps:
 kind: trigger
 name: open-files
 x-title: Open files running out
+x-measures: Open files, of the kernel's limit | %
 description: More than 90 % of the files that a host's kernel allows have been open for 5 minutes.
 labels: {suggestion: open-files, severity: warning}
 clusters: ["*"]
@@ -330,6 +349,7 @@ annotations:
 kind: trigger
 name: network-errors
 x-title: Network errors
+x-measures: Received packets with errors | %
 description: More than 1 % of the packets that a network device receives have had errors for 15 minutes.
 labels: {suggestion: network-errors, severity: warning}
 clusters: ["*"]

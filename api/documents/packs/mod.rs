@@ -1,10 +1,11 @@
 //! The packs: the documents that come with the program. Each pack is a YAML file that begins with its counter.
 //!
-//! Three kinds of lines in these files are not meant literally:
+//! Four kinds of lines in these files are not meant literally:
 //!
 //! - `#include FILE...` in a script stands for these [`SCRIPTS`].
 //! - An expression that begins with a named measure, such as `$cpu`, gets its formula.
 //! - `x-title` and `x-needs` describe a trigger that is offered by itself. They are no fields of it.
+//! - `x-measures: TITLE | UNIT; TITLE` heads the graphs of a trigger: one for each measure that its expression compares.
 //!
 //! [`follow`] keeps the objects that were made from these documents up to date.
 
@@ -47,6 +48,16 @@ pub struct Member {
     pub title: Option<String>,
     /// The group of metrics that the trigger needs, if that is not collected by default.
     pub needs: Option<String>,
+    /// One for each measure that the expression of a trigger compares.
+    pub measures: Vec<MeasureHeading>,
+}
+
+/// What the graph of a measure says about it.
+pub struct MeasureHeading {
+    /// A few words.
+    pub title: String,
+    /// Empty for a count.
+    pub unit: String,
 }
 
 macro_rules! pack {
@@ -191,7 +202,15 @@ impl Member {
         }
         let title = node.text_of("x-title").map(str::to_string);
         let needs = node.text_of("x-needs").map(str::to_string);
-        Member { document, title, needs }
+        let measures = node.text_of("x-measures").into_iter().flat_map(|line| line.split("; "));
+        Member { document, title, needs, measures: measures.map(MeasureHeading::of).collect() }
+    }
+}
+
+impl MeasureHeading {
+    fn of(text: &str) -> MeasureHeading {
+        let (title, unit) = text.split_once(" | ").unwrap_or((text, ""));
+        MeasureHeading { title: title.to_string(), unit: unit.to_string() }
     }
 }
 

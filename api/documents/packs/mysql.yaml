@@ -15,6 +15,7 @@ script: |
 ---
 kind: trigger
 name: mysql-down
+x-measures: MySQL answers | yes/no
 description: A server of MySQL has stopped, or has not answered for a minute.
 labels: {pack: mysql, suggestion: mysql-down, severity: critical}
 clusters: ["*"]
@@ -32,6 +33,7 @@ steps:
 ---
 kind: trigger
 name: mysql-connections
+x-measures: Connections in use | %
 description: More than 90 % of the connections have been in use for 5 minutes.
 labels: {pack: mysql, suggestion: mysql-connections, severity: warning}
 clusters: ["*"]
@@ -43,6 +45,7 @@ annotations:
 ---
 kind: trigger
 name: mysql-replica-stopped
+x-measures: Stopped channels of replication
 description: A replica has not received or applied changes for 2 minutes.
 labels: {pack: mysql, suggestion: mysql-replica-stopped, severity: critical}
 clusters: ["*"]
@@ -54,6 +57,7 @@ annotations:
 ---
 kind: trigger
 name: mysql-replica-lag
+x-measures: Lag of the replica | s
 description: A replica has been more than 5 minutes behind for 5 minutes, beyond its configured delay.
 labels: {pack: mysql, suggestion: mysql-replica-lag, severity: warning}
 clusters: ["*"]

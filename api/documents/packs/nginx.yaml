@@ -15,6 +15,7 @@ script: |
 ---
 kind: trigger
 name: nginx-down
+x-measures: nginx answers | yes/no
 description: A server of nginx has stopped, or has not answered for a minute.
 labels: {pack: nginx, suggestion: nginx-down, severity: critical}
 clusters: ["*"]
@@ -32,6 +33,7 @@ steps:
 ---
 kind: trigger
 name: nginx-drops
+x-measures: Connections dropped in 5 minutes
 description: nginx has dropped connections in the last 5 minutes, usually for want of worker_connections.
 labels: {pack: nginx, suggestion: nginx-drops, severity: warning}
 clusters: ["*"]

@@ -15,6 +15,7 @@ script: |
 ---
 kind: trigger
 name: postgresql-down
+x-measures: PostgreSQL answers | yes/no
 description: A server of PostgreSQL has stopped, or has not answered for a minute.
 labels: {pack: postgresql, suggestion: postgresql-down, severity: critical}
 clusters: ["*"]
@@ -32,6 +33,7 @@ steps:
 ---
 kind: trigger
 name: postgresql-connections
+x-measures: Connections in use | %
 description: More than 90 % of the connections have been in use for 5 minutes.
 labels: {pack: postgresql, suggestion: postgresql-connections, severity: warning}
 clusters: ["*"]
@@ -45,6 +47,7 @@ annotations:
 ---
 kind: trigger
 name: postgresql-replica-lag
+x-measures: Lag of the replica | s
 description: A replica has been more than 5 minutes behind, or cut off, for 5 minutes.
 labels: {pack: postgresql, suggestion: postgresql-replica-lag, severity: warning}
 clusters: ["*"]
@@ -56,6 +59,7 @@ annotations:
 ---
 kind: trigger
 name: postgresql-unused-slot
+x-measures: WAL kept for unused slots | bytes
 description: A replication slot that nobody reads keeps more than 1 GiB of WAL, and will fill the disk.
 labels: {pack: postgresql, suggestion: postgresql-unused-slot, severity: warning}
 clusters: ["*"]
@@ -67,6 +71,7 @@ annotations:
 ---
 kind: trigger
 name: postgresql-archiving
+x-measures: Failures to archive WAL in 5 minutes
 description: The archiving of WAL has kept failing for 15 minutes. Backups have a gap, and the WAL will fill the disk.
 labels: {pack: postgresql, suggestion: postgresql-archiving, severity: warning}
 clusters: ["*"]
@@ -78,6 +83,7 @@ annotations:
 ---
 kind: trigger
 name: postgresql-long-transaction
+x-measures: Age of the oldest transaction | s
 description: A transaction has been open for an hour. Meanwhile, vacuum can't remove old rows.
 labels: {pack: postgresql, suggestion: postgresql-long-transaction, severity: warning}
 clusters: ["*"]
@@ -89,6 +95,7 @@ annotations:
 ---
 kind: trigger
 name: postgresql-wraparound
+x-measures: Transaction IDs used | %
 description: A database has used half of its transaction IDs since it was last frozen. At the end, PostgreSQL refuses writes.
 labels: {pack: postgresql, suggestion: postgresql-wraparound, severity: critical}
 clusters: ["*"]

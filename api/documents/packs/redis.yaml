@@ -15,6 +15,7 @@ script: |
 ---
 kind: trigger
 name: redis-down
+x-measures: Redis answers | yes/no
 description: A server of Redis has stopped, or has not answered for a minute.
 labels: {pack: redis, suggestion: redis-down, severity: critical}
 clusters: ["*"]
@@ -32,6 +33,7 @@ steps:
 ---
 kind: trigger
 name: redis-memory
+x-measures: Memory in use, of maxmemory | %
 description: A server has used more than 90 % of maxmemory for 5 minutes, and has no keys that it may evict. At the end, it refuses writes.
 labels: {pack: redis, suggestion: redis-memory, severity: warning}
 clusters: ["*"]
@@ -48,6 +50,7 @@ annotations:
 ---
 kind: trigger
 name: redis-connections
+x-measures: Connections in use | %
 description: More than 90 % of the connections have been in use for 5 minutes.
 labels: {pack: redis, suggestion: redis-connections, severity: warning}
 clusters: ["*"]
@@ -59,6 +62,7 @@ annotations:
 ---
 kind: trigger
 name: redis-save-fails
+x-measures: The last write to disk has succeeded | yes/no
 description: The last snapshot or the last write to the AOF has failed. By default, Redis then refuses writes.
 labels: {pack: redis, suggestion: redis-save-fails, severity: critical}
 clusters: ["*"]
@@ -70,6 +74,7 @@ annotations:
 ---
 kind: trigger
 name: redis-replica-cut-off
+x-measures: The replica is cut off | yes/no
 description: A replica has had no link to its primary for 5 minutes.
 labels: {pack: redis, suggestion: redis-replica-cut-off, severity: warning}
 clusters: ["*"]

@@ -15,6 +15,7 @@ script: |
 ---
 kind: trigger
 name: spring-boot-down
+x-measures: The application answers | yes/no
 description: A Spring Boot application has stopped, or has not answered for a minute.
 labels: {pack: spring-boot, suggestion: spring-boot-down, severity: critical}
 clusters: ["*"]
@@ -32,6 +33,7 @@ steps:
 ---
 kind: trigger
 name: spring-boot-errors
+x-measures: Answers with the status 5xx | %
 description: More than 5 % of an application's answers have had the status 5xx for 5 minutes.
 labels: {pack: spring-boot, suggestion: spring-boot-errors, severity: warning}
 clusters: ["*"]
@@ -46,6 +48,7 @@ annotations:
 ---
 kind: trigger
 name: spring-boot-latency
+x-measures: Mean time of a request | s
 description: An application's requests have taken more than a second on average for 5 minutes.
 labels: {pack: spring-boot, suggestion: spring-boot-latency, severity: warning}
 clusters: ["*"]
@@ -60,6 +63,7 @@ annotations:
 ---
 kind: trigger
 name: spring-boot-pool
+x-measures: The pool's connections in use or awaited | %
 description: More than 90 % of a pool's connections have been in use or waited for, for 5 minutes.
 labels: {pack: spring-boot, suggestion: spring-boot-pool, severity: warning}
 clusters: ["*"]

@@ -13,6 +13,7 @@ script: |
 ---
 kind: trigger
 name: updates-security
+x-measures: Pending security updates
 description: Security updates have been pending for two days.
 labels: {pack: updates, suggestion: updates-security, severity: warning}
 clusters: ["*"]
@@ -32,6 +33,7 @@ steps:
 ---
 kind: trigger
 name: updates-reboot
+x-measures: A reboot is needed | yes/no
 description: A host has needed a reboot for a day.
 labels: {pack: updates, suggestion: updates-reboot, severity: info}
 clusters: ["*"]
@@ -50,6 +52,7 @@ steps:
 ---
 kind: trigger
 name: updates-unknown
+x-measures: Age of the lists of packages | s
 description: The lists of packages have not changed for 14 days, so newer updates are not known.
 labels: {pack: updates, suggestion: updates-unknown, severity: warning}
 clusters: ["*"]

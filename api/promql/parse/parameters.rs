@@ -1,6 +1,7 @@
 //! Puts values into the matchers of a query. A value stays text: it can neither end its string, nor act as a pattern.
 
 use super::tokens::{self, Kind};
+use crate::outline::quoted;
 use crate::{Result, bad};
 
 /// The query with `$name` and `${name}` replaced in its matchers. `value_of` returns `None` for a name that is no parameter.
@@ -44,10 +45,6 @@ fn split_name(text: &str) -> (&str, &str) {
     let braced = text.strip_prefix('{').and_then(|inner| inner.split_once('}'));
     let end = text.find(|c: char| !c.is_ascii_alphanumeric() && c != '_');
     braced.unwrap_or_else(|| text.split_at(end.unwrap_or(text.len())))
-}
-
-fn quoted(text: &str) -> String {
-    format!("\"{}\"", text.replace('\\', r"\\").replace('"', "\\\"").replace('\n', r"\n"))
 }
 
 #[cfg(test)]

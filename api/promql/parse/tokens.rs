@@ -5,7 +5,7 @@ use promql_parser::util::unquote_string;
 use crate::{Error, Result, bad, parse_duration_ms};
 
 /// Room for patterns with the names of some thousand hosts, as Grafana makes them.
-const BYTES_MAX: usize = 128 << 10;
+pub(crate) const BYTES_MAX: usize = 128 << 10;
 const TOKENS_MAX: usize = 10_000;
 /// The parser, the evaluator and `Drop` all recurse over the tree. This depth fits a stack of 2 MiB without optimisation.
 pub(crate) const DEPTH_MAX: usize = 200;

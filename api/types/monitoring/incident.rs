@@ -6,7 +6,7 @@ use rscaler_model::Name;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::{Acknowledgement, Alert, Hold, RunState, Span, Time};
+use crate::{Acknowledgement, Alert, ConditionSince, Hold, RunState, Span, Time, TriggerMeasure};
 
 /// One trigger's firing on one host, or else on a cluster or the control plane.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
@@ -70,6 +70,12 @@ pub struct Incident {
     /// Its alerts that still fire, at most 100. Empty in a list.
     #[serde(default)]
     pub alerts: Vec<Alert>,
+    /// What its trigger measured when it fired, with the limits. Empty in a list.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub measures: Vec<TriggerMeasure>,
+    /// Whether its trigger still has the condition with which it fired. Not in a list, and not for a built-in trigger.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub condition: Option<ConditionSince>,
     /// `summary` as the page shows it, if that differs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub readable_summary: Option<String>,
@@ -99,8 +105,8 @@ pub enum IncidentState {
 pub struct IncidentEntry {
     /// When it happened.
     pub at: Time,
-    /// `release`, `edit`, `began`, `fired`, `evidence`, `repair`, `message`, `unmeasured`, `acknowledged`, `recovered`, `closed`, `removed`, or
-    /// `note`. Later releases may add types.
+    /// `release`, `edit`, `run`, `reboot`, `kernel`, `began`, `fired`, `evidence`, `repair`, `message`, `unmeasured`, `acknowledged`, `recovered`, `closed`, `removed`, or
+    /// `note`. What a person has run is an `edit`. Later releases may add types.
     #[serde(rename = "type")]
     pub kind: String,
     /// One line for people.

@@ -10,15 +10,33 @@ const FOR_CONDITIONS: [&str; 9] =
 /// It has two readings of a counter with an interval of up to a minute.
 const WINDOW_OF_CONDITIONS: &str = "2m";
 
-/// Replaces each `$name` of a measure by its formula, for all hosts and with mean rates over `window`.
-pub fn expand(text: &str, window: &str) -> String {
-    expand_for(text, window, "")
+/// The head of a measure that has a title.
+pub struct Titled {
+    /// Without the `$`.
+    pub name: &'static str,
+    /// For people.
+    pub title: &'static str,
+    /// Such as `%`.
+    pub unit: &'static str,
 }
 
-fn expand_for(text: &str, window: &str, matchers: &str) -> String {
+/// The measures that have a title.
+pub fn titled() -> impl Iterator<Item = Titled> {
+    CATALOGUE.lines().filter(|line| !line.starts_with(['#', ' '])).filter_map(|head| {
+        let mut fields = head.split('|').map(str::trim);
+        Some(Titled { name: fields.next()?, title: fields.next()?, unit: fields.next()? })
+    })
+}
+
+/// Replaces each `$name` of a measure by its formula, for all hosts and with mean rates over `window`.
+pub fn expand(text: &str, window: &str) -> String {
+    expand_for(CATALOGUE, text, window, "")
+}
+
+fn expand_for(catalogue: &str, text: &str, window: &str, matchers: &str) -> String {
     let mut text = text.to_string();
     // A formula names only earlier measures.
-    for paragraph in CATALOGUE.rsplit("\n\n") {
+    for paragraph in catalogue.rsplit("\n\n") {
         let mut lines = paragraph.lines().filter(|line| !line.starts_with('#'));
         let Some(name) = lines.next().and_then(|head| head.split(' ').next()) else { continue };
         let formula = Vec::from_iter(lines).join("\n").replace("$__rate_interval", window);
@@ -50,7 +68,7 @@ pub fn in_condition(condition: &str) -> String {
             matchers = after[1..end].trim().trim_end_matches(',');
             rest = &after[end + 1..];
         }
-        plain.extend(["(", &expand_for(word, WINDOW_OF_CONDITIONS, matchers), ")"]);
+        plain.extend(["(", &expand_for(CATALOGUE, word, WINDOW_OF_CONDITIONS, matchers), ")"]);
     }
     plain + rest
 }
@@ -82,7 +100,16 @@ fn find_in_code(text: &str, wanted: char) -> Option<usize> {
 /// The latest value of a measure on each host; that of its highest part, if it has several. A rate is that between the last two
 /// readings within `window`.
 pub fn latest(name: &str, window: &str) -> String {
-    expand(&format!("max by (node) (${name})"), window).replace("rate(", "irate(")
+    latest_in(CATALOGUE, name, window)
+}
+
+/// Like [`latest`], for scaling. The CPU is a share of the time that all processors have counted.
+pub(crate) fn latest_for_scaling(name: &str, window: &str) -> String {
+    latest_in(&CATALOGUE.replace("$elapsed", "$counted"), name, window)
+}
+
+fn latest_in(catalogue: &str, name: &str, window: &str) -> String {
+    expand_for(catalogue, &format!("max by (node) (${name})"), window, "").replace("rate(", "irate(")
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@ mod computed_past;
 pub(super) mod deliveries;
 mod expression_past;
 pub(super) mod incidents;
+mod measures;
 pub(super) mod replay;
 mod tested;
 
@@ -56,6 +57,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             )
             .body_as::<tested::TestRequest>(&["application/json"], Required::False)
             .answers::<TriggerTest>(200, "The firings, oldest first."),
+        measures::endpoint(),
     ]
 }
 
@@ -162,6 +164,7 @@ struct TriggerRows {
     acknowledged: Option<Acknowledgement>,
     problem: Option<String>,
     is_per_series: bool,
+    step_titles: Vec<String>,
 }
 
 impl TriggerRows {
@@ -186,7 +189,9 @@ impl TriggerRows {
         let problem = problem_of(state, name)
             .map(|why| if sees_all { why } else { "its expression may miss alerts".to_string() });
         let is_per_series = state.trigger(name).is_some_and(|it| it.per == Per::Series);
-        Some(TriggerRows { report, runs, holds, notified, acknowledged, problem, is_per_series })
+        let steps = state.trigger(name).map(|it| state.steps_behind(&it.steps, it.job.as_ref()));
+        let step_titles = super::runs::step_titles(state, steps.unwrap_or_default());
+        Some(TriggerRows { report, runs, holds, notified, acknowledged, problem, is_per_series, step_titles })
     }
 }
 
@@ -240,10 +245,9 @@ fn own_part(state: &State, caller: &Caller, name: &Name, mut report: TriggerRepo
     report
 }
 
-fn show(
-    trigger: Name,
-    TriggerRows { report, runs, holds, notified, acknowledged, problem, is_per_series }: TriggerRows,
-) -> TriggerState {
+fn show(trigger: Name, rows: TriggerRows) -> TriggerState {
+    let TriggerRows { report, runs, holds, notified, acknowledged, problem, is_per_series, step_titles } =
+        rows;
     let firing =
         |(report, run): (rscaler_model::AlarmReport, Option<Arc<rscaler_model::Run>>)| TriggerFiring {
             // With `per: series`, an alarm that has recovered no longer knows its node.
@@ -278,6 +282,7 @@ fn show(
         notified,
         acknowledged,
         problem,
+        step_titles,
     }
 }
 

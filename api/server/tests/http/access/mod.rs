@@ -136,6 +136,7 @@ async fn only_reading_is_for_viewers_and_configuration_for_admins() {
                     "/api/v1/login/token",
                     "/api/v1/schedules/preview",
                     "/api/v1/triggers/{name}/test",
+                    "/api/v1/trigger-measures",
                     "/api/v1/scaling-policies/{name}/test",
                     "/api/v1/scaling-preview",
                 ]

@@ -2,5 +2,7 @@
 
 mod built_in;
 mod holds;
+mod host_history;
 mod incidents;
 mod marks;
+mod measures;
