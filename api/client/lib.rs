@@ -38,9 +38,12 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 pub use calls::services::{find_services, list_services};
-pub use calls::{CheckFilter, EventFilter, RunFilter, RunSearch, TaskFilter, read_now, search_runs_by_cause};
+pub use calls::{
+    CheckFilter, EventFilter, RunFilter, RunSearch, TaskFilter, host_history, read_now, search_runs_by_cause,
+};
 #[allow(deprecated)]
 pub use calls::{Listing, Written};
+pub use calls::{PromqlGraph, promql_graph};
 pub use fingerprint::{fingerprint_text, parse_fingerprint};
 #[cfg(any(test, feature = "fuzz"))]
 pub use stream::fuzz_events;

@@ -46,10 +46,28 @@ impl Default for Options {
     }
 }
 
+impl Options {
+    /// Whether the evaluation was cancelled, or its time is up.
+    pub(crate) fn is_over(&self) -> bool {
+        self.check().is_err()
+    }
+
+    fn check(&self) -> Result<()> {
+        if self.cancelled.as_ref().is_some_and(|flag| flag.load(Ordering::Relaxed)) {
+            Err(Error::Cancelled)
+        } else if self.deadline.is_some_and(|deadline| Instant::now() >= deadline) {
+            Err(Error::Timeout)
+        } else {
+            Ok(())
+        }
+    }
+}
+
 pub(crate) struct Budget {
     pub options: Options,
     bytes: Cell<usize>,
     samples: Cell<u64>,
+    computed: Cell<u64>,
     work: Cell<usize>,
 }
 
@@ -61,7 +79,13 @@ pub(crate) struct Held<'a> {
 
 impl Budget {
     pub(crate) fn new(options: &Options) -> Budget {
-        Budget { options: options.clone(), bytes: Cell::new(0), samples: Cell::new(0), work: Cell::new(0) }
+        Budget {
+            options: options.clone(),
+            bytes: Cell::new(0),
+            samples: Cell::new(0),
+            computed: Cell::new(0),
+            work: Cell::new(0),
+        }
     }
 
     /// Counts work on so many values, and now and then checks whether to go on.
@@ -73,13 +97,18 @@ impl Budget {
 
     pub(crate) fn check(&self) -> Result<()> {
         self.work.set(0);
-        if self.options.cancelled.as_ref().is_some_and(|flag| flag.load(Ordering::Relaxed)) {
-            Err(Error::Cancelled)
-        } else if self.options.deadline.is_some_and(|deadline| Instant::now() >= deadline) {
-            Err(Error::Timeout)
-        } else {
-            Ok(())
-        }
+        self.options.check()
+    }
+
+    /// Counts work that grows with the number of steps.
+    #[inline]
+    pub(crate) fn compute(&self, values: usize) -> Result<()> {
+        self.computed.set(self.computed.get() + values as u64);
+        self.work(values + 16)
+    }
+
+    pub(crate) fn values_computed(&self) -> u64 {
+        self.computed.get()
     }
 
     /// Counts the samples of one series from the store.

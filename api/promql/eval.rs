@@ -9,9 +9,11 @@ use rscaler_labels::{Labels, NAME};
 use crate::budget::Budget;
 use crate::column::{ABSENT, Column, Grid, Groups, Kept, Series, Sink, Table, is_present, same_labels};
 use crate::expr::{Grouping, NewValue, Operation, Order, Scalar, Vector};
+use crate::graph::bounded::Cells;
+use crate::graph::intervals::Survey;
 use crate::math::{beyond_quantiles, clamp, combine};
 use crate::rollups::Caveat;
-use crate::{Error, Result, Storage, format_value};
+use crate::{Answer, Error, Result, Storage, Value, format_value};
 
 /// The most warnings of an answer, and the most infos.
 const NOTES_MAX: usize = 10;
@@ -26,6 +28,10 @@ pub(crate) struct Evaluator<'a> {
     pub infos: Notes,
     /// See [`crate::Answer::partial`].
     pub partial: OnceCell<String>,
+    /// Takes note of the series that are read.
+    pub survey: Option<&'a Survey>,
+    /// If there are any, columns have bounds for these cells instead of numbers.
+    pub cells: Option<Cells>,
 }
 
 /// Different remarks on an answer.
@@ -42,6 +48,31 @@ impl Notes {
 }
 
 impl<'a> Evaluator<'a> {
+    pub(crate) fn new(storage: &'a dyn Storage, budget: &'a Budget, start_ms: i64, end_ms: i64) -> Self {
+        Evaluator {
+            storage,
+            budget,
+            start_ms,
+            end_ms,
+            warnings: Notes::default(),
+            infos: Notes::default(),
+            partial: OnceCell::new(),
+            survey: None,
+            cells: None,
+        }
+    }
+
+    /// A result with the remarks on it.
+    pub(crate) fn answer(&self, value: Value) -> Answer {
+        Answer {
+            value,
+            warnings: self.warnings.0.take(),
+            partial: self.partial.get().cloned(),
+            infos: self.infos.0.take(),
+            samples_read: self.budget.samples_read(),
+        }
+    }
+
     pub(crate) fn warn_of(&self, caveat: &Caveat) {
         if caveat.loses_samples() {
             self.partial.get_or_init(|| caveat.in_words());
@@ -84,9 +115,14 @@ impl<'a> Evaluator<'a> {
     /// Passes on each series that has a value at some step.
     pub(crate) fn vector(&self, vector: &Vector, grid: Grid, sink: Sink) -> Result<()> {
         let sink: Sink = &mut |series| {
-            self.budget.work(grid.len + 16)?;
+            self.budget.compute(grid.len)?;
             if series.values.iter().any(|value| is_present(*value)) { sink(series) } else { Ok(()) }
         };
+        if let Some(cells) = self.cells
+            && let Some(result) = self.bounded(vector, cells, sink)
+        {
+            return result;
+        }
         match vector {
             Vector::Selector(selector) => self.latest(selector, grid, |_, value| value, false, sink),
             Vector::SampleTimes(selector) => {
@@ -127,7 +163,7 @@ impl<'a> Evaluator<'a> {
         Ok(table)
     }
 
-    fn single(&self, labels: &Labels, values: Result<Column>, sink: Sink) -> Result<()> {
+    pub(crate) fn single(&self, labels: &Labels, values: Result<Column>, sink: Sink) -> Result<()> {
         sink(Series { labels, drops_name: false, values: &mut values? })
     }
 

@@ -5,6 +5,7 @@ use rscaler_labels::{Labels, NAME};
 use crate::column::{ABSENT, Column, Grid, Groups, Kept, Series, Sink, is_present};
 use crate::eval::Evaluator;
 use crate::expr::{Grouping, Join, SetOp, Vector};
+use crate::graph::bounded;
 use crate::math::combine;
 use crate::{Error, Result};
 
@@ -82,7 +83,11 @@ impl<'a> Evaluator<'a> {
                 if !matched.mark(&values) {
                     return Err(Error::Execution(format!("multiple matches for labels: {why}")));
                 }
-                join.operation.apply(&mut values, &partner.values);
+                if self.cells.is_some() {
+                    bounded::operate(join.operation, &mut values, &partner.values);
+                } else {
+                    join.operation.apply(&mut values, &partner.values);
+                }
                 if join.operation.is_filter && join.operation.is_mirrored {
                     // A comparison yields its left value, whichever side gives the labels.
                     combine(&mut values, &partner.values, |_, left| left);

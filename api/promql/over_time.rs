@@ -184,7 +184,7 @@ impl Windows<'_> {
         function: impl Fn(usize, &[i64], &[f64]) -> f64,
     ) -> Result<()> {
         self.slide(needed, out, |step, window| {
-            self.budget.work(window.len())?;
+            self.budget.compute(window.len())?;
             Ok(function(step, &self.samples.times[window.clone()], &self.samples.values[window]))
         })
     }

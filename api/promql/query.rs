@@ -6,19 +6,19 @@ use rscaler_labels::{Labels, Matcher};
 
 use crate::budget::{Budget, Held};
 use crate::column::{Grid, OVERHEAD_BYTES, is_present};
-use crate::eval::{Evaluator, Notes};
+use crate::eval::Evaluator;
 use crate::expr::{Expr, Range, Selector, Shift, TIME_MS_MAX, Vector};
 use crate::parse::prepare;
 use crate::text::DURATION_MS_MAX;
 use crate::{Options, Result, Samples, Storage, Verdict, bad};
 
 /// The most steps of a range query after its first, as in Prometheus.
-const STEPS_MAX: i64 = 11_000;
+pub(crate) const STEPS_MAX: i64 = 11_000;
 
 /// A parsed query. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Query {
-    expr: Arc<Expr>,
+    pub(crate) expr: Arc<Expr>,
 }
 
 /// What an instant query yields.
@@ -170,28 +170,31 @@ impl Query {
             );
         }
         let grid = Grid { start_ms, step_ms, len: steps as usize + 1 };
-        answer(storage, start_ms, end_ms, options, |evaluator| {
-            let mut matrix = Matrix::new(evaluator.budget);
-            match &*self.expr {
-                Expr::Scalar(scalar) => {
-                    matrix.add_column(Labels::default(), &evaluator.scalar(scalar, grid)?, grid)?
-                }
-                Expr::Vector(vector) => {
-                    evaluator
-                        .table(vector, grid)?
-                        .drain()
-                        .try_for_each(|(labels, it)| matrix.add_column(labels, &it, grid))?;
-                }
-                other => {
-                    let name = other.type_name();
-                    return bad(format!(
-                        "invalid expression type {name:?} for range query, must be Scalar or instant Vector"
-                    ));
-                }
-            }
-            Ok(matrix.sorted())
-        })
+        answer(storage, start_ms, end_ms, options, |evaluator| matrix(evaluator, &self.expr, grid))
     }
+}
+
+/// The values of an expression at each step.
+pub(crate) fn matrix(evaluator: &Evaluator, expr: &Expr, grid: Grid) -> Result<Value> {
+    let mut matrix = Matrix::new(evaluator.budget);
+    match expr {
+        Expr::Scalar(scalar) => {
+            matrix.add_column(Labels::default(), &evaluator.scalar(scalar, grid)?, grid)?
+        }
+        Expr::Vector(vector) => {
+            evaluator
+                .table(vector, grid)?
+                .drain()
+                .try_for_each(|(labels, it)| matrix.add_column(labels, &it, grid))?;
+        }
+        other => {
+            let name = other.type_name();
+            return bad(format!(
+                "invalid expression type {name:?} for range query, must be Scalar or instant Vector"
+            ));
+        }
+    }
+    Ok(matrix.sorted())
 }
 
 /// The matchers of a selector such as `up{job="linux"}`.
@@ -205,7 +208,7 @@ pub fn parse_selector(text: &str) -> Result<Vec<Matcher>> {
     }
 }
 
-fn check_times(start_ms: i64, end_ms: i64) -> Result<()> {
+pub(crate) fn check_times(start_ms: i64, end_ms: i64) -> Result<()> {
     if end_ms < start_ms {
         bad("end timestamp must not be before start time")
     } else if start_ms < -TIME_MS_MAX || end_ms > TIME_MS_MAX {
@@ -227,23 +230,9 @@ fn answer(
     }
     let budget = Budget::new(options);
     budget.check()?;
-    let evaluator = Evaluator {
-        storage,
-        budget: &budget,
-        start_ms,
-        end_ms,
-        warnings: Notes::default(),
-        infos: Notes::default(),
-        partial: std::cell::OnceCell::new(),
-    };
+    let evaluator = Evaluator::new(storage, &budget, start_ms, end_ms);
     let value = evaluate(&evaluator)?;
-    Ok(Answer {
-        value,
-        warnings: evaluator.warnings.0.take(),
-        partial: evaluator.partial.get().cloned(),
-        infos: evaluator.infos.0.take(),
-        samples_read: budget.samples_read(),
-    })
+    Ok(evaluator.answer(value))
 }
 
 /// The samples of a range vector themselves.

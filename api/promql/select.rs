@@ -118,7 +118,7 @@ impl Evaluator<'_> {
     }
 
     /// `reader` also gets the longer lookback of each series.
-    fn stored<'s>(
+    pub(crate) fn stored<'s>(
         &self,
         select: impl FnOnce(usize) -> std::result::Result<Box<dyn SeriesSet + 's>, StorageError>,
         rollup_ms: i64,
@@ -147,6 +147,9 @@ impl Evaluator<'_> {
                 samples.times.len() * BYTES_PER_SAMPLE + samples.rollups.len() * size_of::<Rollup>(),
             )?;
             if count > 0 {
+                if let Some(survey) = self.survey {
+                    survey.note(&samples);
+                }
                 reader(&set.labels()[index], &mut samples, set.longer_lookback_ms(index))?;
             }
         }

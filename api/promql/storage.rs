@@ -30,6 +30,11 @@ pub trait Storage {
     ) -> Result<Box<dyn SeriesSet + '_>, StorageError> {
         self.select(matchers, from_ms, to_ms, series_max)
     }
+
+    /// Before this time, only rollups are left.
+    fn raw_since_ms(&self) -> i64 {
+        i64::MIN
+    }
 }
 
 /// Selected series. Their samples are read one series at a time, so that a query never holds all of them.

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rscaler_labels::{Labels, Matcher, NAME, STALE};
-use rscaler_promql::{Answer, Options, Query, SeriesSet, Storage, StorageError, Value};
+use rscaler_promql::{Answer, GraphQuery, Options, Query, SeriesSet, Storage, StorageError, Value};
 use rscaler_series::labelled::{write_set, write_target};
 use rscaler_series::{At, BlockId, KeyRef, Retention, Rules, SeriesId, SeriesStore};
 
@@ -105,6 +105,10 @@ impl Storage for Store {
             self.series.iter().filter(|(it, _)| matchers.iter().all(|one| one.matches(it.get(one.name()))));
         let (labels, ids) = matching.cloned().unzip();
         Ok(Box::new(Selected { store: self, labels, ids, range: (from, to), rollup_ms: 0 }))
+    }
+
+    fn raw_since_ms(&self) -> i64 {
+        self.store.raw_since()
     }
 }
 
@@ -279,5 +283,64 @@ fn rollups_of_earlier_releases_answer_too() {
     store.keep(DAY, 30 * DAY);
     for (query, expected) in queries.iter().zip(&expected) {
         assert!(error(query, &store.points(query), expected) < 0.03, "{query}");
+    }
+}
+
+#[test]
+fn a_graph_shows_the_peaks_that_rollups_hold_and_invents_none() {
+    /// `high` for one minute in the middle of a rollup, from this many samples after the start of an hour.
+    fn spike(usual: f64, high: f64, after: i64) -> impl FnMut(i64) -> Option<f64> {
+        let from = 30 * HOUR / INTERVAL + after;
+        move |number| Some(if (from..from + 4).contains(&number) { high } else { usual })
+    }
+    let mut store = generated();
+    store.add("queue", "a", spike(1.0, 40.0, 24));
+    store.add("queue", "b", spike(1.0, 30.0, 32));
+    store.add("free", "a", spike(60.0, 2.0, 24));
+    store.add("avail", "a", spike(60.0, 2.0, 24));
+    store.add("size", "a", |_| Some(100.0));
+    // A host that dies at its peak.
+    for (name, usual, last) in [("used", 40.0, 98.0), ("total", 100.0, 100.0)] {
+        let end = 30 * HOUR / INTERVAL + 28;
+        store.add(name, "a", |number| match end - number {
+            ..0 => None,
+            0 => Some(STALE),
+            1..4 => Some(last),
+            _ => Some(usual),
+        });
+    }
+    let disk = "100 / (1 + avail / (size - free) >= 0)";
+    for (raw_ms, five_minutes_ms, width_ms) in
+        [(DAY, 2 * DAY, None), (HOUR, 2 * DAY, Some(5 * MINUTE)), (HOUR, HOUR, Some(HOUR))]
+    {
+        store.keep(raw_ms, five_minutes_ms);
+        for (text, min, max, is_exact) in [
+            ("queue", 1.0, 40.0, true),
+            ("free", 2.0, 60.0, true),
+            ("max by (le) (100 * (1 - (free + clamp_min(cache, 0) or free) / size))", 40.0, 98.0, true),
+            ("100 * used / total", 40.0, 98.0, true),
+            ("sum(queue)", 2.0, 41.0, false),
+            ("queue{le='a'} / queue{le='a'}", 1.0, 1.0, false),
+            // Nothing tells that `avail` and `free` had their dips at the same time.
+            (disk, 40.0, if width_ms.is_none() { 98.0 } else { 95.0 }, false),
+        ] {
+            let query = GraphQuery {
+                text,
+                start_ms: START + HOUR,
+                end_ms: END,
+                step_ms: 30 * MINUTE,
+                series_max: 10,
+                has_extremes: true,
+            };
+            let graph = query.evaluate(&store, &Options::default()).unwrap();
+            let Value::Matrix(series) = &graph.answer.value else { panic!("{text}") };
+            let extremes = graph.extremes[0].iter().flat_map(|it| [it.min, it.max]);
+            let all: Vec<_> = series[0].1.values.iter().copied().chain(extremes).collect();
+            let found = [f64::min, f64::max].map(|pick| all.iter().copied().reduce(pick).unwrap().round());
+            assert_eq!(found, [min, max], "{text}, {width_ms:?}");
+            if width_ms.is_some() {
+                assert_eq!(graph.resolution_ms, if is_exact { None } else { width_ms }, "{text}");
+            }
+        }
     }
 }

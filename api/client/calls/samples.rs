@@ -3,6 +3,7 @@
 use std::ops::RangeInclusive;
 
 use reqwest::Method;
+use serde::Deserialize;
 use serde_json::json;
 
 use super::objects::object_path;
@@ -89,6 +90,36 @@ impl Client {
     /// Writes samples of counters of type `push`.
     pub async fn push_samples(&self, samples: &Pushed) -> Result<SamplesPushed, Error> {
         self.fetch(Call::post("/api/v1/samples").json(samples)?).await
+    }
+}
+
+/// The answer to a range query, with what happened between its steps. Times are in seconds.
+#[derive(Clone, PartialEq, Debug, Deserialize)]
+pub struct PromqlGraph {
+    /// The values at the steps.
+    #[serde(flatten)]
+    pub answer: PromqlAnswer,
+    /// For each series: the end of a step, and the lowest and the highest value within it.
+    pub extremes: Vec<Vec<(f64, String, String)>>,
+    /// If the extremes may not be exact: a shorter peak may have gone further.
+    pub resolution: Option<f64>,
+}
+
+/// Like [`Client::promql_range`], with the extremes between the steps. A peer of an earlier release gives none.
+pub async fn promql_graph(
+    client: &Client,
+    query: &str,
+    range_ms: RangeInclusive<i64>,
+    step_ms: i64,
+) -> Result<PromqlGraph, Error> {
+    let [start, end, step] = [*range_ms.start(), *range_ms.end(), step_ms].map(seconds);
+    let asked = json!({"query": query, "start": start, "end": end, "step": step});
+    match client.fetch(Call::get("/prometheus/api/v1/query_graph").filter(&asked)?).await {
+        Err(error) if error.status() == Some(404) => {
+            let answer = client.promql_range(query, range_ms, step_ms).await?;
+            Ok(PromqlGraph { answer, extremes: Vec::new(), resolution: Some(step_ms as f64 / 1000.0) })
+        }
+        result => result,
     }
 }
 

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use rscaler_labels::Labels;
-use rscaler_promql::{Answer, Value, format_value};
+use rscaler_promql::{Answer, Graph, Value, format_value};
 use rscaler_types::Problem;
 
 /// The largest answer.
@@ -11,6 +11,46 @@ const BYTES_MAX: usize = 64 << 20;
 const TRUNCATED: &str = "results truncated due to limit";
 
 pub(super) fn answer(answer: Answer, limit: usize) -> Result<String, Problem> {
+    Ok(open_answer(answer, limit)? + "}")
+}
+
+/// An answer with further fields. `extremes` has a list for each series, in their order.
+pub(super) fn graph(mut graph: Graph, limit: usize) -> Result<String, Problem> {
+    if graph.is_truncated {
+        graph.answer.warnings.push(TRUNCATED.to_string());
+    }
+    let mut out = open_answer(graph.answer, limit)?;
+    let spans = [
+        ("step", Some(graph.step_ms)),
+        ("window", graph.window_ms),
+        ("interval", graph.window_ms.and(Some(graph.interval_ms))),
+        ("resolution", graph.resolution_ms),
+    ];
+    for (name, ms) in spans {
+        if let Some(ms) = ms {
+            let _ = write!(out, r#","{name}":"#);
+            time(ms, &mut out);
+        }
+    }
+    out += r#","extremes":"#;
+    array(graph.extremes.iter(), usize::MAX, &mut out, |of_series, out| {
+        // The outer array finds out, too, if the answer is too large.
+        let _ = array(of_series.iter(), usize::MAX, out, |extremes, out| {
+            out.push('[');
+            time(extremes.time_ms, out);
+            for value in [extremes.min, extremes.max] {
+                *out += ",\"";
+                format_value(value, out);
+                out.push('"');
+            }
+            out.push(']');
+        });
+    })?;
+    Ok(out + "}")
+}
+
+/// An answer without its closing brace.
+fn open_answer(answer: Answer, limit: usize) -> Result<String, Problem> {
     let Answer { value, mut warnings, infos, .. } = answer;
     let mut out = String::from(r#"{"status":"success","data":{"resultType":"#);
     let mut is_truncated = false;
@@ -57,7 +97,7 @@ pub(super) fn answer(answer: Answer, limit: usize) -> Result<String, Problem> {
         let _ = write!(out, r#","{name}":"#);
         array(texts.iter().map(String::as_str), usize::MAX, &mut out, text)?;
     }
-    Ok(out + "}")
+    Ok(out)
 }
 
 pub(super) fn list<T>(

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use rscaler_labels::{Labels, Matcher, NAME};
 use rscaler_model::{Kind, Name, Timestamp};
-use rscaler_promql::{Error, Query, Storage, StorageError};
+use rscaler_promql::{Error, GraphQuery, Query, Storage, StorageError};
 use rscaler_querier::{Owner, Querier};
 use serde_json::json;
 use warp::http::StatusCode;
@@ -44,7 +44,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     let time =
         ("time", "The time of the evaluation: RFC 3339, or seconds since the Unix epoch. Default: now.");
     let step = ("step", "The time between two evaluations: a duration such as `1m`, or seconds.");
-    let all: [(&str, &str, Parameters<'_>, Handler); 10] = [
+    let all: [(&str, &str, Parameters<'_>, Handler); 11] = [
         ("query", "Evaluates a PromQL expression at one time", &[expression, time, timeout], |it| {
             Box::pin(instant(it))
         }),
@@ -53,6 +53,12 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             "Evaluates a PromQL expression at each step of a time range",
             &[expression, start, end, step, timeout],
             |it| Box::pin(range(it)),
+        ),
+        (
+            "query_graph",
+            "Evaluates a PromQL expression for a graph: fills in `$__rate_interval`, and adds the extremes between the steps",
+            &[expression, start, end, step, ("extremes", "`false` leaves out the extremes."), timeout],
+            |it| Box::pin(graph(it)),
         ),
         ("series", "Lists the labels of series", &[selector, start, end], |it| Box::pin(series(it))),
         ("labels", "Lists the names of labels", &[selector, start, end], |it| {
@@ -113,6 +119,41 @@ async fn instant(mut request: Request) -> Answer {
 
 async fn range(mut request: Request) -> Answer {
     let form = Form::of(&mut request).await?;
+    let Steps { start, end, step } = steps_of(&form)?;
+    evaluate(&request, form, move |query, querier, options| query.range(querier, start, end, step, options))
+        .await
+}
+
+/// This route is ours. Prometheus has none like it.
+async fn graph(mut request: Request) -> Answer {
+    let form = Form::of(&mut request).await?;
+    let steps = steps_of(&form)?;
+    let has_extremes = form.text("extremes").unwrap_or("true").parse();
+    let has_extremes = has_extremes.map_err(|_| form::invalid("extremes", "give `true` or `false`"))?;
+    with_querier(&request, form, move |querier, form| {
+        let query = GraphQuery {
+            text: form.text("query").unwrap_or_default(),
+            start_ms: steps.start,
+            end_ms: steps.end,
+            step_ms: steps.step,
+            series_max: form.limit()?,
+            has_extremes,
+        };
+        let mut graph = query.evaluate(querier, &querier.options()).map_err(problem)?;
+        graph.answer.warnings.extend(gone_samples(querier));
+        json::graph(graph, query.series_max)
+    })
+    .await
+}
+
+/// The times of a range query, in ms.
+struct Steps {
+    start: i64,
+    end: i64,
+    step: i64,
+}
+
+fn steps_of(form: &Form) -> Result<Steps, Problem> {
     let needed = |key, value: Option<i64>| value.ok_or_else(|| form::invalid(key, "it is needed"));
     let start = needed("start", form.time("start")?)?;
     let end = needed("end", form.time("end")?)?;
@@ -123,8 +164,13 @@ async fn range(mut request: Request) -> Answer {
     if (end - start) / step > STEPS_MAX {
         return Err(Problem::malformed("a series can have at most 11,000 points: choose a longer `step`"));
     }
-    evaluate(&request, form, move |query, querier, options| query.range(querier, start, end, step, options))
-        .await
+    Ok(Steps { start, end, step })
+}
+
+/// A warning if a query has asked for samples that are no longer kept.
+fn gone_samples(querier: &Querier) -> Option<String> {
+    let (kept, setting) = querier.missed_before()?;
+    Some(format!("samples before {} are gone: see `{setting}`", Time(Timestamp(kept))))
 }
 
 async fn evaluate(
@@ -141,9 +187,7 @@ async fn evaluate(
         let mut options = querier.options();
         options.lookback_ms = lookback_ms.unwrap_or(options.lookback_ms);
         let mut answer = run(&query, querier, &options).map_err(problem)?;
-        answer.warnings.extend(querier.missed_before().map(|(kept, setting)| {
-            format!("samples before {} are gone: see `{setting}`", Time(Timestamp(kept)))
-        }));
+        answer.warnings.extend(gone_samples(querier));
         json::answer(answer, limit)
     })
     .await

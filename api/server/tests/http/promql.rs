@@ -31,7 +31,7 @@ fn field(number: u32, bytes: impl Into<Vec<u8>>) -> Vec<u8> {
 }
 
 /// A series that is written as `NAME a=b c=d`.
-fn series(text: &str, samples: &[(i64, f64)]) -> Vec<u8> {
+pub(crate) fn series(text: &str, samples: &[(i64, f64)]) -> Vec<u8> {
     let pairs = text.split(' ').map(|pair| pair.split_once('=').unwrap_or(("__name__", pair)));
     let labels = pairs.flat_map(|(name, value)| field(1, [field(1, name), field(2, value)].concat()));
     let sample = |(at, value): &(i64, f64)| {
@@ -43,7 +43,7 @@ fn series(text: &str, samples: &[(i64, f64)]) -> Vec<u8> {
     field(1, labels.chain(samples.iter().flat_map(sample)).collect::<Vec<u8>>())
 }
 
-async fn write(fixture: &Fixture, token: &str, parts: impl IntoIterator<Item = Vec<u8>>) -> Value {
+pub(crate) async fn write(fixture: &Fixture, token: &str, parts: impl IntoIterator<Item = Vec<u8>>) -> Value {
     send(fixture, token, parts).await.json()
 }
 
@@ -235,6 +235,26 @@ async fn more_series_than_one_step_looks_at_are_all_found() {
     assert_eq!((listed["data"].as_array().unwrap().len(), listed["warnings"].is_array()), (3, true));
     let deleted = fixture.send_as(ADMIN, Method::DELETE, "samples?counter=agents&dry_run", Value::Null).await;
     assert_eq!(deleted.json()["series"], 6500);
+}
+
+#[tokio::test]
+async fn a_graph_has_the_peaks_that_a_range_query_skips() {
+    let (fixture, now) = fleet().await;
+    let end = now - now % 600_000;
+    let samples =
+        Vec::from_iter((0..=10).map(|n| (end - (10 - n) * 60_000, if n == 3 { 40.0 } else { 1.0 })));
+    write(&fixture, OPERATOR, [series("depth instance=far", &samples)]).await;
+    let times = [end - 600_000, end].map(|ms| (ms / 1000).to_string());
+    let text = "last_over_time(depth[$__rate_interval])";
+    let form = [("query", text), ("start", &times[0]), ("end", &times[1]), ("step", "10m")];
+    let graph = ask(&fixture, VIEWER, "query_graph", &form).await.json();
+    assert_eq!(graph["data"]["result"][0]["values"], json!([[end / 1000 - 600, "1"], [end / 1000, "1"]]));
+    assert_eq!(graph["extremes"], json!([[[end / 1000, "1", "40"]]]));
+    assert_eq!(
+        (&graph["step"], &graph["window"], &graph["resolution"]),
+        (&json!(600), &json!(660), &Value::Null)
+    );
+    assert_eq!(ask(&fixture, VIEWER, "query_range", &form).await.status, 400);
 }
 
 #[tokio::test]

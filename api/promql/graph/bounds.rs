@@ -1,0 +1,239 @@
+//! Arithmetic on what is known of a series during a stretch of time.
+//!
+//! The extremes of two series need not have been at the same time, so `max(a) / min(b)` may never have occurred. But when `a` had its
+//! peak, `b` was within its limits. So `max(a) / max(b)` was reached, and that is exact if `b` did not change.
+
+use crate::column::{ABSENT, is_present};
+use crate::expr::Operation;
+use crate::math::Op;
+
+/// How many values of a column make one [`Bounds`].
+pub(super) const LANES: usize = 5;
+
+/// The numbers from `low` to `high`.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(super) struct Interval {
+    pub low: f64,
+    pub high: f64,
+}
+
+impl Interval {
+    pub(super) const EMPTY: Interval = Interval { low: f64::INFINITY, high: f64::NEG_INFINITY };
+    const ALL: Interval = Interval { low: f64::NEG_INFINITY, high: f64::INFINITY };
+
+    pub(super) fn point(value: f64) -> Interval {
+        Interval { low: value, high: value }
+    }
+
+    /// The smallest interval around both. NaN adds nothing.
+    pub(super) fn hull(self, other: Interval) -> Interval {
+        Interval { low: self.low.min(other.low), high: self.high.max(other.high) }
+    }
+
+    pub(super) fn greater(self, other: Interval) -> Interval {
+        Interval { low: self.low.max(other.low), high: self.high.max(other.high) }
+    }
+
+    pub(super) fn lesser(self, other: Interval) -> Interval {
+        Interval { low: self.low.min(other.low), high: self.high.min(other.high) }
+    }
+
+    pub(super) fn plus(self, other: Interval) -> Interval {
+        self.apply(Op::Add, other)
+    }
+
+    /// All that the operator can make of one number from each.
+    pub(super) fn apply(self, op: Op, other: Interval) -> Interval {
+        let are_points = self.low == self.high && other.low == other.high;
+        match op {
+            _ if are_points => {}
+            Op::Div if other.low <= 0.0 && other.high >= 0.0 => return Interval::ALL,
+            Op::Mod | Op::Pow | Op::Atan2 => return Interval::ALL,
+            Op::Equal | Op::NotEqual if self.low <= other.high && other.low <= self.high => {
+                return Interval { low: 0.0, high: 1.0 };
+            }
+            _ => {}
+        }
+        let mut result = Interval::EMPTY;
+        for left in [self.low, self.high] {
+            for right in [other.low, other.high] {
+                let corner = op.of(left, right);
+                if corner.is_nan() {
+                    return Interval::ALL;
+                }
+                result = result.hull(Interval::point(corner));
+            }
+        }
+        result
+    }
+}
+
+/// When a series had a value during a stretch of time.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(super) enum Presence {
+    Always,
+    /// For a part of it. Series that are read together come and go together, and have the same hash of these times.
+    Partly(u32),
+    /// Perhaps never.
+    Unknown,
+}
+
+impl Presence {
+    /// Whether this series had a value whenever the other had one.
+    pub(super) fn covers(self, other: Presence) -> bool {
+        self == Presence::Always || self == other && self != Presence::Unknown
+    }
+
+    fn both(self, other: Presence) -> Presence {
+        if self.covers(other) {
+            other
+        } else if other.covers(self) {
+            self
+        } else {
+            Presence::Unknown
+        }
+    }
+
+    pub(super) fn either(self, other: Presence) -> Presence {
+        if self.covers(other) {
+            self
+        } else if other.covers(self) {
+            other
+        } else {
+            Presence::Unknown
+        }
+    }
+}
+
+/// What is known of a series during a stretch of time.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(super) struct Bounds {
+    /// It had no value outside of these.
+    pub limits: Interval,
+    /// It had a value of at most `reached.low`, and one of at least `reached.high`.
+    pub reached: Interval,
+    pub presence: Presence,
+}
+
+impl Bounds {
+    /// A series that may have had any value, or none.
+    pub(super) const UNKNOWN: Bounds =
+        Bounds { limits: Interval::ALL, reached: Interval::EMPTY, presence: Presence::Unknown };
+
+    pub(super) fn constant(value: f64) -> Bounds {
+        if value.is_nan() {
+            return Bounds::UNKNOWN;
+        }
+        Bounds { limits: Interval::point(value), reached: Interval::point(value), presence: Presence::Always }
+    }
+
+    /// `None` if the series had no value.
+    pub(super) fn read(lanes: &[f64]) -> Option<Bounds> {
+        is_present(lanes[0]).then(|| Bounds {
+            limits: Interval { low: lanes[0], high: lanes[1] },
+            reached: Interval { low: lanes[2], high: lanes[3] },
+            presence: match lanes[4] {
+                f64::INFINITY => Presence::Always,
+                hash @ 0.0.. => Presence::Partly(hash as u32),
+                _ => Presence::Unknown,
+            },
+        })
+    }
+
+    pub(super) fn write(bounds: Option<Bounds>, lanes: &mut [f64]) {
+        let Some(Bounds { limits, reached, presence }) = bounds else { return lanes.fill(ABSENT) };
+        let presence = match presence {
+            Presence::Always => f64::INFINITY,
+            Presence::Partly(hash) => f64::from(hash),
+            Presence::Unknown => -1.0,
+        };
+        lanes.copy_from_slice(&[limits.low, limits.high, reached.low, reached.high, presence]);
+    }
+
+    /// Whether the series is sure to have had a value at some time.
+    pub(super) fn has_occurred(self) -> bool {
+        self.presence != Presence::Unknown || self.reached != Interval::EMPTY
+    }
+
+    /// `function` of two series, at the times when both have a value. The dip and the peak of each meet all that the other may have been.
+    pub(super) fn combine(self, other: Bounds, function: impl Fn(Interval, Interval) -> Interval) -> Bounds {
+        let mut reached = Interval::EMPTY;
+        if other.presence.covers(self.presence) {
+            reached = self.reached_by(|own| function(own, other.limits));
+        }
+        if self.presence.covers(other.presence) {
+            reached = reached.hull(other.reached_by(|its| function(self.limits, its)));
+        }
+        Bounds {
+            limits: function(self.limits, other.limits),
+            reached,
+            presence: self.presence.both(other.presence),
+        }
+    }
+
+    /// The same for an aggregation, in which a series without a value counts as `neutral`.
+    pub(super) fn merge(
+        self,
+        other: Bounds,
+        neutral: f64,
+        function: fn(Interval, Interval) -> Interval,
+    ) -> Bounds {
+        let own_limits = self.limits_beside(other, neutral);
+        let other_limits = other.limits_beside(self, neutral);
+        let by_own = self.reached_by(|own| function(own, other_limits));
+        let by_other = other.reached_by(|its| function(own_limits, its));
+        Bounds {
+            limits: function(own_limits, other_limits),
+            reached: by_own.hull(by_other),
+            presence: self.presence.either(other.presence),
+        }
+    }
+
+    /// The result of an operator. `None` if a comparison filters out all values.
+    pub(super) fn operate(self, operation: Operation, other: Bounds) -> Option<Bounds> {
+        let apply = |own: Interval, other: Interval| {
+            if operation.is_mirrored {
+                other.apply(operation.op, own)
+            } else {
+                own.apply(operation.op, other)
+            }
+        };
+        if !operation.is_filter {
+            return Some(self.combine(other, apply));
+        }
+        let passes = apply(self.limits, other.limits);
+        if passes.high == 0.0 {
+            return None;
+        }
+        if !other.presence.covers(self.presence) {
+            return Some(Bounds { limits: self.limits, ..Bounds::UNKNOWN });
+        }
+        if passes.low == 1.0 {
+            return Some(self);
+        }
+        let reached =
+            self.reached_by(|own| if apply(own, other.limits).low == 1.0 { own } else { Interval::ALL });
+        Some(Bounds { reached, presence: Presence::Unknown, ..self })
+    }
+
+    /// What the series may have added to an aggregation while the other had a value.
+    fn limits_beside(self, other: Bounds, neutral: f64) -> Interval {
+        if self.presence.covers(other.presence) {
+            self.limits
+        } else {
+            self.limits.hull(Interval::point(neutral))
+        }
+    }
+
+    /// What a function of the series has surely reached at its dip and at its peak.
+    fn reached_by(self, function: impl Fn(Interval) -> Interval) -> Interval {
+        if !self.has_occurred() {
+            return Interval::EMPTY;
+        }
+        let dip = Interval { low: self.limits.low, high: self.reached.low.min(self.limits.high) };
+        let peak = Interval { low: self.reached.high.max(self.limits.low), high: self.limits.high };
+        let [at_dip, at_peak] = [dip, peak].map(function);
+        // A value within an interval is at most its high end, and at least its low end.
+        Interval { low: at_dip.high.min(at_peak.high), high: at_dip.low.max(at_peak.low) }
+    }
+}

@@ -1,0 +1,192 @@
+//! A query as a graph needs it: points at round times, windows that fit the series, and the extremes between the points.
+//!
+//! `variables` fills in the windows, for which `intervals` measures how often samples come. `extremes` then looks between the points.
+
+pub(crate) mod bounded;
+mod bounds;
+mod extremes;
+#[cfg(test)]
+mod graph_test;
+pub(crate) mod intervals;
+mod lines;
+mod variables;
+
+use std::time::Instant;
+
+use self::extremes::Search;
+use self::intervals::{Probe, Survey, USUAL_INTERVAL_MS};
+use self::lines::Lines;
+use self::variables::Template;
+use crate::budget::Budget;
+use crate::column::Grid;
+use crate::eval::Evaluator;
+use crate::query::{STEPS_MAX, check_times, matrix};
+use crate::{Answer, Options, Result, Storage, bad};
+
+/// The most points of all series together. Their extremes take 64 MB.
+const POINTS_MAX: usize = 4_000_000;
+
+/// What a graph shows. Times are in ms since the Unix epoch.
+#[derive(Clone, Copy, Debug)]
+pub struct GraphQuery<'a> {
+    /// PromQL, which may have `$__rate_interval`, `$__interval` and `$__interval_ms`.
+    pub text: &'a str,
+    /// If it equals the end, the answer is that of an instant query.
+    pub start_ms: i64,
+    /// The time of the last point.
+    pub end_ms: i64,
+    /// The shortest time between two points. Up to 15 s, it grows to the interval of the samples.
+    pub step_ms: i64,
+    /// The most series of a range.
+    pub series_max: usize,
+    /// Whether to look for the extremes between the points.
+    pub has_extremes: bool,
+}
+
+/// The result of a [`GraphQuery`].
+#[derive(Clone, PartialEq, Debug)]
+pub struct Graph {
+    /// The points. A series that had values only between them has none.
+    pub answer: Answer,
+    /// For each series of the answer, the steps in which it had other values than that of its point.
+    pub extremes: Vec<Vec<Extremes>>,
+    /// Whether there were more series than the answer has.
+    pub is_truncated: bool,
+    /// The time between two points.
+    pub step_ms: i64,
+    /// What `$__rate_interval` was, if the query has it.
+    pub window_ms: Option<i64>,
+    /// The interval of the slowest series that the window had to fit.
+    pub interval_ms: i64,
+    /// If the extremes may not be exact: a peak or a dip that is shorter than this may have gone further.
+    pub resolution_ms: Option<i64>,
+}
+
+/// The values that a series is known to have reached after one point and up to the next.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub struct Extremes {
+    /// The time of the later point.
+    pub time_ms: i64,
+    /// The series was this low, or lower.
+    pub min: f64,
+    /// The series was this high, or higher.
+    pub max: f64,
+}
+
+impl GraphQuery<'_> {
+    /// Evaluates the query. Extremes that exceed a limit only make [`Graph::resolution_ms`] coarser.
+    ///
+    /// # Errors
+    /// As for [`crate::Query::range`].
+    pub fn evaluate(&self, storage: &dyn Storage, options: &Options) -> Result<Graph> {
+        check_times(self.start_ms, self.end_ms)?;
+        if self.step_ms < 1 || (self.end_ms - self.start_ms) / self.step_ms > STEPS_MAX {
+            return bad("the step must be positive, and a series can have at most 11,000 points");
+        }
+        let template = Template::new(self.text);
+        let probe = Probe { storage, options, start_ms: self.start_ms, end_ms: self.end_ms };
+        let interval_ms = probe.slowest_ms(&template.windowed()?);
+        if self.start_ms == self.end_ms {
+            // A single value must not become the mean of hours because somebody has zoomed out.
+            let window_ms = rate_window_ms(self.step_ms.min(USUAL_INTERVAL_MS), interval_ms);
+            let answer = template.query(self.step_ms, window_ms)?.instant(storage, self.end_ms, options)?;
+            return Ok(Graph {
+                answer,
+                extremes: Vec::new(),
+                is_truncated: false,
+                step_ms: self.step_ms,
+                window_ms: template.has_rate_window().then_some(window_ms),
+                interval_ms,
+                resolution_ms: None,
+            });
+        }
+        let mut step_ms = self.step_ms;
+        if step_ms < USUAL_INTERVAL_MS {
+            // More points than samples would draw stairs.
+            step_ms = step_ms.max(probe.slowest_ms(&template.inputs()?).min(USUAL_INTERVAL_MS));
+        }
+        GraphQuery { step_ms, ..*self }.range(&template, interval_ms, storage, options)
+    }
+
+    fn range(
+        &self,
+        template: &Template,
+        interval_ms: i64,
+        storage: &dyn Storage,
+        options: &Options,
+    ) -> Result<Graph> {
+        let began = Instant::now();
+        let window_ms = rate_window_ms(self.step_ms, interval_ms);
+        let query = template.query(self.step_ms, window_ms)?;
+        let grids = self.grids();
+        let times: Vec<_> = grids.iter().flat_map(|grid| (0..grid.len).map(|step| grid.time(step))).collect();
+        let series_max = self.series_max.min(POINTS_MAX / times.len());
+        let mut lines = Lines::new(times, series_max);
+        let budget = Budget::new(options);
+        let survey = Survey::default();
+        let evaluator = Evaluator {
+            survey: Some(&survey),
+            ..Evaluator::new(storage, &budget, self.start_ms, self.end_ms)
+        };
+        let mut series_read = 0;
+        for grid in grids {
+            lines.add_points(matrix(&evaluator, &query.expr, grid)?);
+            series_read = series_read.max(survey.series.take());
+        }
+        let mut resolution_ms = None;
+        if self.has_extremes {
+            let search = Search {
+                graph: self,
+                template,
+                interval_ms,
+                storage,
+                options: extremes::options_after(began, options),
+                survey: &survey,
+                series_read,
+                samples_read: budget.samples_read(),
+                work_per_step: budget.values_computed().div_ceil(lines.points() as u64),
+            };
+            resolution_ms = search.run(&query, &mut lines);
+        }
+        let is_truncated = lines.is_truncated;
+        let (value, extremes) = lines.finish();
+        Ok(Graph {
+            answer: evaluator.answer(value),
+            extremes,
+            is_truncated,
+            step_ms: self.step_ms,
+            window_ms: template.has_rate_window().then_some(window_ms),
+            interval_ms,
+            resolution_ms,
+        })
+    }
+
+    /// A time that the steps meet. Long steps lie on round times, or else each refresh would draw another line.
+    fn origin_ms(&self) -> i64 {
+        if self.step_ms > USUAL_INTERVAL_MS { 0 } else { self.end_ms }
+    }
+
+    /// The steps, and then the end if it is none of them.
+    fn grids(&self) -> Vec<Grid> {
+        let steps = grid_within(self.start_ms, self.end_ms, self.step_ms, self.origin_ms());
+        let mut grids = Vec::from_iter(steps);
+        if steps.is_none_or(|steps| steps.end_ms() < self.end_ms) {
+            grids.push(Grid { start_ms: self.end_ms, step_ms: 1, len: 1 });
+        }
+        grids
+    }
+}
+
+/// `$__rate_interval`. It leaves out no sample between two steps, and survives a failed reading.
+fn rate_window_ms(step_ms: i64, interval_ms: i64) -> i64 {
+    (step_ms + interval_ms).max(4 * interval_ms)
+}
+
+/// The times in `from_ms..=to_ms` that are whole steps away from `origin_ms`.
+fn grid_within(from_ms: i64, to_ms: i64, step_ms: i64, origin_ms: i64) -> Option<Grid> {
+    let start_ms = from_ms + (origin_ms - from_ms).rem_euclid(step_ms);
+    if start_ms > to_ms {
+        return None;
+    }
+    Some(Grid { start_ms, step_ms, len: ((to_ms - start_ms) / step_ms) as usize + 1 })
+}
