@@ -90,14 +90,15 @@ impl HostMeasure {
         static FORMULAS: LazyLock<[String; HostMeasure::ALL.len()]> = LazyLock::new(|| {
             HostMeasure::ALL.map(|measure| {
                 let name = match measure {
-                    HostMeasure::Cpu => "busy",
                     HostMeasure::Requests => "requests_or_idle",
                     HostMeasure::Errors => "errors_or_idle",
                     HostMeasure::Latency => "latency_or_idle",
-                    HostMeasure::Memory | HostMeasure::Load | HostMeasure::Pool => measure.as_str(),
+                    HostMeasure::Cpu | HostMeasure::Memory | HostMeasure::Load | HostMeasure::Pool => {
+                        measure.as_str()
+                    }
                 };
                 // The window fits any interval of the counter.
-                measures::latest(name, "5m")
+                measures::latest_for_scaling(name, "5m")
             })
         });
         &FORMULAS[self as usize]
