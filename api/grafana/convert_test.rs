@@ -105,6 +105,61 @@ fn what_would_change_a_result_is_listed() {
 }
 
 #[test]
+fn an_option_is_named_unless_it_is_converted_or_has_its_default_or_changes_only_the_look() {
+    let with = |kind: &str, options: Value| json!({"type": kind, "options": options});
+    let custom =
+        |custom: Value| json!({"type": "timeseries", "fieldConfig": {"defaults": {"custom": custom}}});
+    let overridden = |kind: &str, id: &str, value: Value| json!({"type": kind, "fieldConfig": {"overrides": [by_name("a", id, value)]}});
+    for (source, expected) in [
+        (with("stat", json!({"showPercentChange": true})), "the option `showPercentChange`"),
+        (with("stat", json!({"showPercentChange": false, "wideLayout": false, "textMode": "name"})), ""),
+        (with("stat", json!({"textMode": "none"})), "the option `textMode: none`"),
+        (with("stat", json!({"ofNextYear": {"a": 1, "b": [2]}})), "the option `ofNextYear`"),
+        (with("stat", json!({"ofNextYear": {"mode": "off", "list": []}})), ""),
+        (with("table", json!({"showHeader": false})), "the option `showHeader: false`"),
+        (with("table", json!({"footer": {"show": true, "reducer": ["sum"]}})), "the option `footer.show`"),
+        (with("table", json!({"showHeader": true, "footer": {"show": false, "reducer": ["sum"]}})), ""),
+        (
+            with("timeseries", json!({"legend": {"limit": 5, "placement": "right"}})),
+            "the option `legend.limit`",
+        ),
+        (custom(json!({"spanNulls": true, "lineWidth": 3})), "the option `spanNulls`"),
+        (custom(json!({"transform": "negative-Y"})), "the option `transform`"),
+        (custom(json!({"scaleDistribution": {"type": "log", "log": 2}, "stacking": {"group": "A"}})), ""),
+        (overridden("timeseries", "custom.transform", json!("negative-Y")), ""),
+        (
+            overridden("timeseries", "custom.transform", json!("constant")),
+            "the override `transform: constant`",
+        ),
+        (
+            overridden("timeseries", "custom.hideFrom", json!({"legend": true})),
+            "the override `hideFrom.legend`",
+        ),
+        (
+            overridden("table", "custom.cellOptions", json!({"type": "sparkline"})),
+            "the override `cellOptions.type: sparkline`",
+        ),
+        (
+            json!({"type": "graph", "nullPointMode": "null as zero"}),
+            "the option `nullPointMode: null as zero`",
+        ),
+        (json!({"type": "timeseries", "nullPointMode": "null as zero"}), ""),
+        (json!({"type": "graph", "yaxes": [{}, {"label": "Bytes"}]}), "the option `yaxes.label`"),
+        (json!({"type": "stat", "targets": [{"expr": "up", "exemplar": true}]}), "the option `exemplar`"),
+        (
+            json!({"type": "table", "transformations": [{"id": "joinByField", "options": {"mode": "inner"}}]}),
+            "the option `mode: inner`",
+        ),
+    ] {
+        assert_eq!(panel(source.clone()).1.trim_end(), expected, "{source}");
+    }
+    let list = json!([{"type": "custom", "name": "v", "query": "a", "sort": 2}]);
+    let import = convert(&json!({"panels": [], "timezone": "utc", "templating": {"list": list}})).unwrap();
+    let told = Vec::from_iter(import.left_out.iter().map(|note| format!("{}: {}", note.place, note.what)));
+    assert_eq!(told, ["variable `v`: the option `sort`", "the dashboard: the option `timezone: utc`"]);
+}
+
+#[test]
 fn variables_keep_their_choices_but_not_the_hosts_of_their_author() {
     let list = json!([
         {"type": "datasource", "name": "ds"},

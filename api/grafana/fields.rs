@@ -7,32 +7,19 @@ use crate::json::{list, number, text};
 use crate::notes::Notes;
 use crate::units;
 
-/// Properties that change neither what is shown nor what it means, without `custom.`.
-const COSMETIC: &str = "fillOpacity fillBelowTo lineWidth lineInterpolation gradientMode showPoints pointSize spanNulls \
-    insertNulls barAlignment barWidthFactor axisLabel axisWidth axisSoftMin axisSoftMax axisCenteredZero axisColorMode \
-    axisBorderShow axisGridShow fieldMinMax width minWidth align filterable inspect wrapText description";
-/// Properties that are converted.
-const KNOWN: &str = "unit decimals min max thresholds mappings color displayName hidden hideFrom transform lineStyle \
-    stacking axisPlacement cellOptions displayMode drawStyle";
-
 /// Sets the properties of an override in `fields`, which has the shape of a panel's `fieldConfig.defaults`.
 pub(crate) fn apply(fields: &mut Value, properties: &Value, notes: &mut Notes) {
-    if !fields.is_object() {
-        *fields = serde_json::json!({});
-    }
-    if !fields["custom"].is_object() {
-        fields["custom"] = serde_json::json!({});
-    }
     for property in list(properties) {
         let id = text(&property["id"]);
-        let name = id.trim_start_matches("custom.");
-        let is_in = |names: &str| names.split(' ').any(|it| it == name);
-        match name {
-            _ if is_in(KNOWN) && id != name => fields["custom"][name] = property["value"].clone(),
-            _ if is_in(KNOWN) => fields[name] = property["value"].clone(),
-            "links" => notes.add_if(!list(&property["value"]).is_empty(), "links"),
-            _ => notes.add_if(!is_in(COSMETIC), format!("the override `{name}`")),
+        notes.add_if(id == "links" && !list(&property["value"]).is_empty(), "links");
+        let mut place = &mut *fields;
+        for name in id.splitn(3, '.') {
+            if !place.is_object() {
+                *place = serde_json::json!({});
+            }
+            place = &mut place[name];
         }
+        *place = property["value"].clone();
     }
 }
 
@@ -136,7 +123,8 @@ pub(crate) fn mappings(fields: &Value, notes: &mut Notes) -> Vec<ValueMapping> {
             "range" => {
                 all.push(mapping(number(&options["from"]), number(&options["to"]), &options["result"]))
             }
-            "special" => {}
+            // See `no_data`.
+            "special" if matches!(text(&options["match"]), "null" | "null+nan") => {}
             // Before Grafana 8, the type was a number.
             "" if source["type"] == 2 => {
                 all.push(mapping(number(&source["from"]), number(&source["to"]), source))

@@ -6,13 +6,22 @@ use crate::heatmap;
 use crate::json::{list, number, text};
 use crate::notes::Notes;
 
+/// The type of a panel. Before Grafana 7, the old table had the name of today's.
+pub(crate) fn kind(panel: &Value) -> &str {
+    match text(&panel["type"]) {
+        "table" if panel["styles"].is_array() && panel["fieldConfig"]["overrides"][0].is_null() => {
+            "table-old"
+        }
+        other => other,
+    }
+}
+
 /// `None` if it is of another type.
 pub(crate) fn upgrade(old: &Value, notes: &mut Notes) -> Option<Value> {
-    let changed = match text(&old["type"]) {
+    let changed = match kind(old) {
         "graph" => graph(old, notes),
         "singlestat" | "grafana-singlestat-panel" => singlestat(old, notes),
         "table-old" => table(old),
-        "table" if old["styles"].is_array() && old["fieldConfig"]["overrides"][0].is_null() => table(old),
         "heatmap" => heatmap::as_graph(old, notes),
         "grafana-piechart-panel" => pie(old),
         _ if old["options"]["fieldOptions"].is_object() && old["options"]["reduceOptions"].is_null() => {
@@ -161,6 +170,7 @@ fn field_options(old: &Value) -> Value {
             "reduceOptions": {"calcs": given["calcs"]},
             "colorMode": old["options"]["colorMode"],
             "graphMode": old["options"]["graphMode"],
+            "textMode": old["options"]["textMode"],
         },
         "fieldConfig": {"defaults": defaults, "overrides": overrides},
     })

@@ -9,6 +9,7 @@ mod heatmap;
 mod json;
 mod legacy;
 mod notes;
+mod options;
 mod panel;
 mod ports;
 mod queries;
@@ -60,6 +61,7 @@ pub fn convert(
     let is_own = |annotation: &Value| annotation["builtIn"].is_null();
     notes.add_if(list(&source["annotations"]["list"]).iter().any(is_own), "annotations");
     notes.add_if(!list(&source["links"]).is_empty(), "links");
+    options::note_unknown("dashboard", "", source, &mut notes);
     let mut dashboard = Dashboard {
         title: text(&source["title"]).to_string(),
         cluster: None,

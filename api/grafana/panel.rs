@@ -9,7 +9,7 @@ use serde_json::Value;
 use crate::json::{list, number, text};
 use crate::notes::Notes;
 use crate::queries::{self, Target};
-use crate::{fields, legacy, styles, table, units};
+use crate::{fields, legacy, options, styles, table, units};
 
 /// The mean of so few seconds is meant as the present value.
 const PRESENT_SECS: u64 = 300;
@@ -21,7 +21,11 @@ pub(crate) fn convert(source: &Value, notes: &mut Notes) -> Panel {
     let description = text(&source["description"]).to_string();
     notes.enter_panel(&title);
     let upgraded = legacy::upgrade(source, notes);
-    let panel = content(upgraded.as_ref().unwrap_or(source), notes).unwrap_or_else(|why| {
+    let converted = content(upgraded.as_ref().unwrap_or(source), notes);
+    if converted.is_ok() {
+        options::note_unknown_of_panel(legacy::kind(source), source, notes);
+    }
+    let panel = converted.unwrap_or_else(|why| {
         notes.add(format!("the whole panel: {why}"));
         Panel { kind: PanelType::Text, text: format!("Not imported: {why}."), ..Panel::default() }
     });
@@ -184,6 +188,9 @@ fn set_value_options(source: &Value, panel: &mut Panel, notes: &mut Notes) {
     let name = text(&calculations[0]);
     notes.add_if(reduction(name).is_none(), format!("the calculation `{name}`: the last value is shown"));
     notes.add_if(list(calculations).len() > 1, "further calculations: only the first is shown");
+    let shows_each_point = source["options"]["reduceOptions"]["values"] == true;
+    let has_points = !list(&source["targets"]).iter().all(|target| target["instant"] == true);
+    notes.add_if(shows_each_point && has_points, "all values of a series: one value stands for each series");
     panel.reduce = reduction(name).filter(|it| *it != Reduction::Last);
     set_mappings(source, panel, notes);
 }

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use crate::json::{list, text};
 use crate::notes::Notes;
-use crate::variables;
+use crate::{options, variables};
 
 /// Four readings of a counter with the usual interval. An `increase` over less may have no result.
 const USUAL_STEP: Span = Span::secs(60);
@@ -51,6 +51,7 @@ pub(crate) fn convert(source: &Value, notes: &mut Notes) -> Result<Vec<Target>, 
         } else {
             let expr = with_decimal_bounds(&with_rate_interval(expr));
             variables::note_unknown(&expr, notes);
+            options::note_unknown("query", "", target, notes);
             notes.add_if(
                 target["format"] == "heatmap",
                 "the format `heatmap`: each bucket includes the lower ones",
@@ -104,13 +105,16 @@ fn with_decimal_bounds(expr: &str) -> String {
 /// The minimum step, if results depend on it: those over `$__interval`, and sums of points.
 pub(crate) fn step(source: &Value, targets: &[Target], sums_points: bool, notes: &mut Notes) -> Option<Span> {
     let has_window = targets.iter().any(|it| it.query.expr.contains("$__interval"));
-    if !has_window && !sums_points {
-        return None;
-    }
     let intervals = list(&source["targets"]).iter().chain([source]).map(|it| text(&it["interval"]));
     let written =
         intervals.map(|it| it.trim_start_matches('>')).find(|it| !it.is_empty()).unwrap_or_default();
     let given = written.parse().ok().filter(|Span(step)| (1..=STEP_SECS_MAX).contains(&step.as_secs()));
+    if !has_window && !sums_points {
+        // A shorter one only tells Grafana how often samples come, which peers measure.
+        let is_long = given.is_some_and(|step| step > USUAL_STEP);
+        notes.add_if(is_long, format!("the minimum step `{written}`: the step follows the time range"));
+        return None;
+    }
     notes.add_if(
         given.is_none() && !written.is_empty(),
         format!("the minimum step `{written}`: the step follows the time range"),

@@ -89,6 +89,7 @@ pub(crate) fn convert(source: &Value, targets: &mut Vec<Target>, panel: &mut Pan
     }
     let sort = &source["options"]["sortBy"][0];
     table.sort_by(text(&sort["displayName"]), &sort["desc"]);
+    notes.add_if(list(&source["options"]["sortBy"]).len() > 1, "the order by further columns");
     for expr in table.exprs.split_off(targets.len()) {
         let query = PanelQuery { expr, ..PanelQuery::default() };
         targets.push(Target { query, id: String::new(), is_table: true, value_name: String::new() });

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use crate::json::{list, pattern, text};
 use crate::notes::Notes;
-use crate::queries;
+use crate::{options, queries};
 
 /// Longer queries are refused anyway.
 pub(crate) const QUERY_BYTES_MAX: usize = 128 << 10;
@@ -116,6 +116,7 @@ fn variable(source: &Value, inputs: &[Value], notes: &mut Notes) -> Option<Dashb
             return None;
         }
     }
+    options::note_unknown("variable", "", source, notes);
     let chosen = chosen.into_iter().filter(|value| !value.is_empty()).map(String::from);
     variable.default = chosen.take(if variable.multi { usize::MAX } else { 1 }).collect();
     Some(variable)

@@ -1,0 +1,171 @@
+//! Names the options that the conversion does not know.
+//!
+//! Grafana gets new options with each version. So `options.txt` lists those that need no note, and any other is named if it is set.
+
+use std::collections::{HashMap, HashSet};
+use std::sync::LazyLock;
+
+use serde_json::Value;
+
+use crate::json::{list, text};
+use crate::notes::Notes;
+
+/// No known option is deeper, or has a longer name.
+const DEPTH_MAX: usize = 8;
+const NAME_CHARS_MAX: usize = 60;
+
+/// A panel keeps the options of the types that it had before, and Grafana ignores them.
+const OF_OTHER_TYPES: &str = "other types";
+
+static RULES: LazyLock<Rules> = LazyLock::new(|| Rules::parse(include_str!("options.txt")));
+
+/// `what` is a section of `options.txt`, such as `variable`. `kind` chooses its more special rules.
+pub(crate) fn note_unknown(what: &str, kind: &str, source: &Value, notes: &mut Notes) {
+    let special = format!("{what} {kind}");
+    let shared = match what {
+        "panel" => OF_OTHER_TYPES,
+        "defaults" | "override" => "field",
+        _ => what,
+    };
+    let noun = if what == "override" { "override" } else { "option" };
+    Search { sections: [&special, what, shared], noun, notes }.visit("", source, None, 0);
+}
+
+/// The options of a panel, of its fields and of its transformations. `kind` is its type in Grafana.
+pub(crate) fn note_unknown_of_panel(kind: &str, source: &Value, notes: &mut Notes) {
+    for transformation in list(&source["transformations"]).iter().filter(|it| it["disabled"] != true) {
+        note_unknown("transformation", text(&transformation["id"]), transformation, notes);
+    }
+    // Other types have become something else, which has its own note.
+    if !RULES.sections.contains_key(format!("panel {kind}").as_str()) {
+        return;
+    }
+    note_unknown("panel", kind, source, notes);
+    if matches!(kind, "graph" | "singlestat" | "grafana-singlestat-panel" | "table-old" | "text") {
+        return;
+    }
+    note_unknown("defaults", kind, &source["fieldConfig"]["defaults"], notes);
+    // One with `__systemRef` is a saved click on the legend.
+    for one in list(&source["fieldConfig"]["overrides"]).iter().filter(|it| it["__systemRef"].is_null()) {
+        for property in list(&one["properties"]) {
+            let option = Value::from_iter([(text(&property["id"]), property["value"].clone())]);
+            note_unknown("override", kind, &option, notes);
+        }
+    }
+}
+
+/// Which values of an option need no note.
+#[derive(Clone, Copy)]
+enum Quiet {
+    All,
+    /// These, with spaces between them.
+    Only(&'static str),
+    /// The option is not listed, so its default is taken to be off.
+    Off,
+}
+
+impl Quiet {
+    fn has(self, value: &Value) -> bool {
+        let written = value.as_str().map_or_else(|| value.to_string(), String::from);
+        match self {
+            _ if value.is_null() || written.is_empty() => true,
+            Quiet::All => true,
+            Quiet::Only(values) => values.split_whitespace().any(|it| it == written),
+            Quiet::Off => matches!(written.as_str(), "false" | "0" | "auto" | "none" | "off"),
+        }
+    }
+}
+
+#[derive(Default)]
+struct Rules {
+    /// The paths of each section.
+    sections: HashMap<&'static str, HashMap<&'static str, Quiet>>,
+    /// The paths that have listed ones below them.
+    groups: HashSet<&'static str>,
+}
+
+impl Rules {
+    fn parse(file: &'static str) -> Rules {
+        let mut rules = Rules::default();
+        let mut sections = "";
+        for line in file.lines().filter(|line| !line.starts_with('#')) {
+            if line.starts_with('[') {
+                sections = line.trim_matches(['[', ']']);
+                continue;
+            }
+            let (paths, quiet) = match line.split_once(" =") {
+                Some((path, values)) => (path, Quiet::Only(values)),
+                None => (line, Quiet::All),
+            };
+            for path in paths.split_whitespace() {
+                sections.split(", ").for_each(|section| rules.add(section, path, quiet));
+            }
+        }
+        rules
+    }
+
+    fn add(&mut self, section: &'static str, path: &'static str, quiet: Quiet) {
+        self.sections.entry(section).or_default().insert(path, quiet);
+        if section.starts_with("panel ") {
+            self.sections.entry(OF_OTHER_TYPES).or_default().insert(path, Quiet::All);
+        }
+        self.groups.extend(path.match_indices('.').map(|(dot, _)| &path[..dot]));
+    }
+}
+
+/// The rule for an option and all below it.
+#[derive(Clone, Copy)]
+struct Rule<'a> {
+    path: &'a str,
+    quiet: Quiet,
+}
+
+struct Search<'a> {
+    /// The first that lists a path decides.
+    sections: [&'a str; 3],
+    noun: &'a str,
+    notes: &'a mut Notes,
+}
+
+impl Search<'_> {
+    fn visit(&mut self, path: &str, value: &Value, inherited: Option<Rule>, depth: usize) {
+        let listed = self.sections.iter().find_map(|section| RULES.sections.get(*section)?.get(path));
+        let is_group = path.is_empty() || RULES.groups.contains(path);
+        let unlisted = Rule { path, quiet: Quiet::Off };
+        let rule = match (listed, inherited) {
+            (Some(quiet), _) => Some(Rule { path, quiet: *quiet }),
+            (None, None) if !is_group => Some(unlisted),
+            (None, _) => inherited,
+        };
+        match value {
+            _ if !is_group && matches!(rule, Some(Rule { quiet: Quiet::All, .. })) => {}
+            Value::Array(items) if depth < DEPTH_MAX => {
+                items.iter().for_each(|item| self.visit(path, item, rule, depth + 1));
+            }
+            Value::Object(fields) if depth < DEPTH_MAX => {
+                // Grafana's own page has left `$$hashKey` in many files.
+                for (name, field) in fields.iter().filter(|(name, _)| *name != "$$hashKey") {
+                    let name: String = name.chars().take(NAME_CHARS_MAX).collect();
+                    let below = if path.is_empty() { name } else { format!("{path}.{name}") };
+                    self.visit(&below, field, rule, depth + 1);
+                }
+            }
+            _ => self.check(rule.unwrap_or(unlisted), value),
+        }
+    }
+
+    fn check(&mut self, rule: Rule, value: &Value) {
+        if rule.quiet.has(value) {
+            return;
+        }
+        let name = rule.path.trim_start_matches("options.").trim_start_matches("custom.");
+        // Some other values of a choice are converted, so the note says which one is not.
+        let is_choice = matches!(rule.quiet, Quiet::Only(values) if !values.is_empty());
+        let noun = self.noun;
+        match value {
+            Value::String(choice) if is_choice => self.notes.add(format!("the {noun} `{name}: {choice}`")),
+            Value::Bool(false) => self.notes.add(format!("the {noun} `{name}: false`")),
+            _ => self.notes.add(format!("the {noun} `{name}`")),
+        }
+    }
+}
