@@ -1,44 +1,36 @@
 import { beforeEach, expect, it, vi } from "vitest";
 
 const { api } = await import("./client");
-const { client, objects } = await import("./queries");
-const { graphQuery, instantQuery, resolvedQuery } = await import("./promql");
+const { client } = await import("./queries");
+const { graphQuery, instantQuery, rateInterval } = await import("./promql");
 
-const INTERVALS = { shop: "10s", site: "1h", stock: "5m" };
-const JOBS: Record<string, string[]> = { sold_total: ["shop"], 'packages{a="}"}': ["stock"], pushed_total: ["agent"] };
-let asked: (string | null)[] = [];
+/** In seconds. */
+const INTERVALS: Record<string, number> = { fast: 1, slow: 10 };
+let asked: Record<string, string>[] = [];
 
 beforeEach(() => {
   asked = [];
   client.clear();
-  const counters = Object.entries(INTERVALS).map(([name, interval]) => ({ name, type: "scrape", interval }));
-  client.setQueryDefaults(objects("counter").queryKey, { staleTime: Number.POSITIVE_INFINITY });
-  client.setQueryData(objects("counter").queryKey, counters as never);
-  const post = async (path: string, { body }: { body: URLSearchParams }) => {
-    if (path.endsWith("label/job/values")) {
-      return { data: { data: body.getAll("match[]").flatMap((one) => JOBS[one] ?? []) } };
-    }
-    asked.push(body.get("query"));
-    return { data: { data: { resultType: "matrix", result: [] } } };
+  const post = async (_path: string, { body }: { body: URLSearchParams }) => {
+    const fields = Object.fromEntries(body);
+    asked.push(fields);
+    const interval = INTERVALS[fields["query"] ?? ""];
+    const result = interval ? [{ metric: {}, values: [[1, "1"]] }] : [];
+    const step = Math.max(Number(fields["step"]), interval ?? 15);
+    return { data: { data: { resultType: "matrix", result }, step, interval, extremes: [[[1, "0", "40"]]] } };
   };
   vi.spyOn(api, "POST").mockImplementation(post as never);
 });
 
-it("keeps an hourly probe out of the window of another counter's rate", async () => {
-  await client.fetchQuery(instantQuery("sum(rate(sold_total[$__rate_interval]))"));
-  expect(asked).toEqual(["sum(rate(sold_total[40s]))"]);
+it("reads all queries of a graph at the step of the slowest that has series", async () => {
+  const graph = await client.fetchQuery(graphQuery(["fast", "slow", "none"], { range: { from: "-5m", to: "now" } }));
+  expect(asked.map(({ query, step }) => `${query} ${step}`)).toEqual(["fast 1", "slow 1", "none 1", "fast 10"]);
+  expect([graph.step, graph.present[0]?.series[0]?.extremes]).toEqual([10_000, [[1000, 0, 40]]]);
+  expect(client.getQueryData(rateInterval("slow").queryKey)).toBe(10_000);
 });
 
-it("gives each query of a graph the window of its own series, and its trigger too", async () => {
-  const slow = 'rate(packages{a="}"}[$__rate_interval])';
-  const exprs = ["rate(sold_total[$__rate_interval])", slow, "rate(pushed_total[$__rate_interval])", "up"];
-  const { windows } = await client.fetchQuery(graphQuery(exprs, {}));
-  expect(asked).toEqual(["rate(sold_total[40s])", 'rate(packages{a="}"}[1200s])', "rate(pushed_total[60s])", "up"]);
-  expect(windows).toEqual([40_000, 1_200_000, 60_000]);
-  expect(resolvedQuery(slow)).toBe('rate(packages{a="}"}[1200s])');
-});
-
-it("does not widen the window of a single value with the range", async () => {
-  await client.fetchQuery(instantQuery("rate(sold_total[$__rate_interval])", { range: { from: "-30d", to: "now" } }));
-  expect(asked).toEqual(["rate(sold_total[40s])"]);
+it("leaves the window of a rate to the peer, and asks for a single value at the end of the range", async () => {
+  const expr = "rate(a[$__rate_interval]) / increase(a[$__range])";
+  await client.fetchQuery(instantQuery(expr, { range: { from: "-1h", to: "now" } }));
+  expect(asked).toMatchObject([{ query: expr.replace("$__range", "3600s"), start: asked[0]?.["end"] }]);
 });

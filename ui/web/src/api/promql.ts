@@ -1,23 +1,13 @@
 /** Reads PromQL. The keys of results begin with `samples`, so that "Read again" finds them. */
 
-import { queryOptions } from "@tanstack/react-query";
+import { queryOptions, skipToken } from "@tanstack/react-query";
 import { DEFAULT_RANGE, type Range, resolve } from "../lib/graphs/range";
-import { type Answer, continued, type Result, resultOf } from "../lib/promql/answer";
+import { type Answer, type Result, resultOf } from "../lib/promql/answer";
 import type { Outcome } from "../lib/promql/lines";
-import {
-  alertIntervalOf,
-  hasRateInterval,
-  intervalOf,
-  ratedIn,
-  rateIntervalOf,
-  rateWindow,
-  type Timing,
-  timingOf,
-  withTimes,
-} from "../lib/promql/timing";
+import { stepIn, withRange } from "../lib/promql/timing";
 import { takingTurns } from "../lib/promql/turns";
 import { ApiError, api } from "./client";
-import { client, objects } from "./queries";
+import { client } from "./queries";
 
 export type { Result, Series } from "../lib/promql/answer";
 
@@ -56,90 +46,55 @@ export interface Wanted {
   /** In ms. By default it follows from the range. */
   step?: number | undefined;
   limit?: number | undefined;
+  /** Whether a range has the extremes between its points. By default it has. */
+  hasExtremes?: boolean | undefined;
 }
 
-interface Times extends Timing {
+/** A range, and the step between its points, in ms. */
+interface Times {
   from: number;
   to: number;
-  /** For each expression with `$__rate_interval`, how often its series are read. */
-  rated: { expr: string; interval: number }[];
-  /** What `$__rate_interval` is in these expressions, in ms. */
-  windows: number[];
+  step: number;
 }
 
-/** The counters that the series of these selectors come from. */
-function jobsOf(match: string[], range: Range) {
-  return { ...labelValues("job", { match, range }), staleTime: 60_000, retry: false };
+/** How often the slowest series in the rates of an expression has samples, in ms. It is known once the expression was read. */
+export function rateInterval(expr: string) {
+  return queryOptions<number>({ queryKey: ["interval", expr], queryFn: skipToken });
 }
 
-function filled(expr: string, times: Times): string {
-  return withTimes(expr, { ...times, ...times.rated.find((one) => one.expr === expr) });
+/** Evaluates an expression from `start` to `end`. Only `$__range` follows the `times`. */
+async function read(
+  expr: string,
+  times: Times,
+  {
+    start = times.from,
+    end = times.to,
+    ...fields
+  }: { start?: number; end?: number; limit: number; extremes?: boolean },
+  signal: AbortSignal,
+): Promise<Result> {
+  const query = withRange(expr, times.to - times.from);
+  const span = { start: start / 1000, end: end / 1000, step: times.step / 1000 };
+  const result = resultOf(await ask<Answer>("query_graph", { query, ...span, ...fields }, signal));
+  client.setQueryData(rateInterval(expr).queryKey, result.interval);
+  return result;
 }
 
-async function timesOf(
-  exprs: readonly string[],
-  { range = DEFAULT_RANGE, step }: Wanted,
-  isInstant: boolean,
-): Promise<Times> {
-  const counters = await client.fetchQuery(objects("counter")).catch(() => []);
-  const { from, to } = resolve(range, Date.now());
-  const timing = { ...timingOf(to - from, intervalOf(exprs, counters)), ...(step ? { step } : {}), isInstant };
-  const rated = await Promise.all(
-    exprs.filter(hasRateInterval).map(async (expr) => {
-      const match = ratedIn(expr, counters);
-      // If a selector is wrong, the query itself says so.
-      const jobs = match.length > 0 ? await client.fetchQuery(jobsOf(match, range)).catch(() => []) : [];
-      return { expr, interval: rateIntervalOf(expr, counters, jobs) };
-    }),
-  );
-  return { ...timing, from, to, rated, windows: rated.map(({ interval }) => rateWindow({ ...timing, interval })) };
-}
-
-/** An expression without variables for times, for a place that has no graph, such as a trigger. */
-export function resolvedQuery(expr: string, range: Range = DEFAULT_RANGE): string {
-  const { from, to } = resolve(range, Date.now());
-  const counters = client.getQueryData(objects("counter").queryKey) ?? [];
-  const jobs = client.getQueryData(jobsOf(ratedIn(expr, counters), range).queryKey);
-  const interval = alertIntervalOf(expr, counters, jobs);
-  // The window of a rate must not depend on how far somebody had zoomed out.
-  return withTimes(expr, { length: to - from, step: interval, interval });
-}
-
-async function readInstant(expr: string, times: Times, limit: number, signal: AbortSignal): Promise<Result> {
-  return resultOf(await ask<Answer>("query", { query: filled(expr, times), time: times.to / 1000, limit }, signal));
-}
-
-/**
- * Longer steps skip samples. They lie on round times, or else each refresh would draw other peaks, and the newest point is read
- * by itself.
- */
-const SHORT_STEP_MS = 15_000;
-
-async function readRange(expr: string, times: Times, limit: number, signal: AbortSignal, ago = 0): Promise<Result> {
-  const { from, to, step } = times;
-  const last = step > SHORT_STEP_MS ? to - (to % step) : to;
-  const first = last - Math.floor(Math.max(0, last - from) / step) * step;
-  const span = { start: (first - ago) / 1000, end: (to - ago) / 1000, step: step / 1000 };
-  const result = resultOf(await ask<Answer>("query_range", { query: filled(expr, times), ...span, limit }, signal));
-  // In an instant query `start()` would be another time.
-  return last === to || expr.includes("start()")
-    ? result
-    : continued(result, await readInstant(expr, { ...times, to: to - ago }, limit, signal), limit);
-}
-
-function reading<T>(
+function reading<T extends { step?: number | undefined }>(
   kind: string,
   exprs: string[],
-  wanted: Wanted,
-  read: (times: Times, signal: AbortSignal) => Promise<T>,
+  { refresh = false, ...wanted }: Wanted,
+  readAt: (times: Times, signal: AbortSignal) => Promise<T>,
 ) {
-  const { refresh = false, range, step, limit } = wanted;
   const what = JSON.stringify([kind, exprs]);
+  const { range, step, limit, hasExtremes } = wanted;
   return queryOptions({
-    queryKey: ["samples", what, { range, step, limit }],
+    queryKey: ["samples", what, { range, step, limit, hasExtremes }],
     queryFn: async ({ signal }): Promise<T & Times> => {
-      const times = await timesOf(exprs, wanted, kind === "instant");
-      return { ...times, ...(await read(times, signal)) };
+      const { from, to } = resolve(range ?? DEFAULT_RANGE, Date.now());
+      const times = { from, to, step: step || stepIn(to - from) };
+      const found = await readAt(times, signal);
+      return { ...found, from, to, step: found.step ?? times.step };
     },
     refetchInterval: refresh,
     // The old result is shown until that of a new range is read, but never that of other expressions.
@@ -147,35 +102,54 @@ function reading<T>(
   });
 }
 
-/** The values at the end of the range. */
+/** The values at the end of the range. Their rates have short windows, however long the range is. */
 export function instantQuery(expr: string, wanted: Wanted = {}) {
   const { limit = ITEMS_MAX } = wanted;
-  return reading("instant", [expr], wanted, (times, signal) => readInstant(expr, times, limit, signal));
+  return reading("instant", [expr], wanted, (times, signal) => read(expr, times, { start: times.to, limit }, signal));
+}
+
+/** The same values, with the windows that a graph of this step has. */
+export function pointQuery(expr: string, wanted: Wanted) {
+  const fields = { limit: wanted.limit ?? ITEMS_MAX, extremes: false };
+  return reading("point", [expr], wanted, (times, signal) =>
+    read(expr, times, { ...fields, start: times.to - 1 }, signal),
+  );
 }
 
 export function rangeQuery(expr: string, wanted: Wanted = {}) {
-  const { limit = SERIES_MAX } = wanted;
-  return reading("range", [expr], wanted, (times, signal) => readRange(expr, times, limit, signal));
+  const { limit = SERIES_MAX, hasExtremes: extremes = true } = wanted;
+  return reading("range", [expr], wanted, (times, signal) => read(expr, times, { limit, extremes }, signal));
+}
+
+const NOTHING: Outcome = { series: [], isCut: false, warnings: [] };
+
+/** One wrong query leaves the others on the graph. */
+async function outcomeOf(expr: string, times: Times, ago: number, signal: AbortSignal): Promise<Outcome> {
+  try {
+    const fields = { start: times.from - ago, end: times.to - ago, limit: SERIES_MAX };
+    return expr.trim() ? await read(expr, times, fields, signal) : NOTHING;
+  } catch (error) {
+    if (error instanceof ApiError && [400, 422].includes(error.status)) {
+      return { ...NOTHING, error: error.message };
+    }
+    throw error;
+  }
 }
 
 /** The queries of a graph, all at the same times so that they can be stacked, and perhaps also `ago` ms earlier. */
 export function graphQuery(exprs: string[], wanted: Wanted, ago = 0) {
-  return reading(`graph ${ago}`, exprs, wanted, async (times, signal) => {
-    const read = async (expr: string, earlier: number): Promise<Outcome> => {
-      const nothing = { series: [], isCut: false, warnings: [] };
-      try {
-        return expr.trim() ? await readRange(expr, times, SERIES_MAX, signal, earlier) : nothing;
-      } catch (error) {
-        // One wrong query leaves the others on the graph.
-        if (error instanceof ApiError && [400, 422].includes(error.status)) {
-          return { ...nothing, error: error.message };
-        }
-        throw error;
-      }
-    };
-    const present = await Promise.all(exprs.map((expr) => read(expr, 0)));
-    const past = ago ? await Promise.all(exprs.map((expr, at) => read(present[at]?.error ? "" : expr, ago))) : [];
-    return { present, past, ago };
+  return reading(`graph ${ago}`, exprs, wanted, async (asked, signal) => {
+    const first = await Promise.all(exprs.map((expr) => outcomeOf(expr, asked, 0, signal)));
+    // The peer lengthens the step of a query with slow series, and the others must follow.
+    const stepOf = (one: Outcome | undefined) => (one?.series.length ? one.step : undefined);
+    const step = Math.max(asked.step, ...first.flatMap((one) => stepOf(one) ?? []));
+    const times = { ...asked, step };
+    const present = await Promise.all(
+      first.map((one, at) => ((stepOf(one) ?? step) < step ? outcomeOf(exprs[at] ?? "", times, 0, signal) : one)),
+    );
+    const earlier = ago ? exprs.map((expr, at) => (present[at]?.error ? "" : expr)) : [];
+    const past = await Promise.all(earlier.map((expr) => outcomeOf(expr, times, ago, signal)));
+    return { present, past, ago, step, windows: present.flatMap((one) => one.window ?? []) };
   });
 }
 

@@ -38,6 +38,16 @@ export function CursorTip({
   if (at === undefined || rows.length === 0) {
     return null;
   }
+  const reachedText = (row: number) => {
+    const reached = data.extremes?.[row]?.[cursor.index];
+    return (
+      reached && (
+        <span className="quiet">
+          ({lineText(graph, row, reached.min, zone)} to {lineText(graph, row, reached.max, zone)})
+        </span>
+      )
+    );
+  };
   return createPortal(
     <div className="card cursor-tip num" role="tooltip" ref={place}>
       <p className="quiet">{momentText(at * 1000, zone)}</p>
@@ -46,6 +56,7 @@ export function CursorTip({
           <Swatch stroke={strokes[row]} />
           <span className="cut">{labels[row]}</span>
           <span className="push">{lineText(graph, row, value, zone)}</span>
+          {reachedText(row)}
         </p>
       ))}
       {more > 0 && <p className="quiet">and {more} more</p>}

@@ -1,13 +1,15 @@
 import { ActionIcon, Button, Menu } from "@mantine/core";
+import { useQueries } from "@tanstack/react-query";
 import { lazy, type ReactNode, Suspense, useState } from "react";
 import { Link } from "react-router";
-import { resolvedQuery } from "../../api/promql";
+import { rateInterval } from "../../api/promql";
 import { useMay } from "../../api/rights";
 import type { Panel } from "../../lib/dashboards/types";
-import type { Range } from "../../lib/graphs/range";
+import { type Range, resolve } from "../../lib/graphs/range";
 import type { Stack } from "../../lib/graphs/stack";
 import { explorePath, type Query } from "../../lib/promql/address";
 import { letterOf } from "../../lib/promql/names";
+import { forTrigger } from "../../lib/promql/timing";
 import { alertPath } from "../../lib/triggers/alertPath";
 import { Icon } from "../Icon";
 
@@ -22,6 +24,8 @@ interface Props {
   cluster?: string | null | undefined;
   /** A new trigger watches this counter instead of the query. */
   counter?: string | undefined;
+  /** How often the series of the queries have samples, in ms. By default the peer has told that with their results. */
+  interval?: number | undefined;
   /** What is added to a dashboard. By default a graph of the queries. */
   panel?: Panel | undefined;
 }
@@ -108,11 +112,14 @@ function AlertItems({ alerts }: { alerts: { name: string; to: string }[] }) {
   ));
 }
 
-function useActions({ title, queries, unit, range, stack, cluster, counter, panel }: Props) {
+function useActions({ title, queries, unit, range, stack, cluster, counter, interval, panel }: Props) {
   const mayChange = useMay("admin", cluster ? { cluster } : "somewhere");
   const [isAdding, setAdding] = useState(false);
+  const intervals = useQueries({ queries: queries.map(({ expr }) => rateInterval(expr)) });
+  const times = resolve(range, Date.now());
   const alerts = queries.flatMap(({ expr, legend }, at) => {
-    const to = alertPath(counter ? { counter, cluster } : { query: resolvedQuery(expr, range), unit, cluster });
+    const query = forTrigger(expr, times.to - times.from, interval ?? intervals[at]?.data);
+    const to = alertPath(counter ? { counter, cluster } : { query, unit, cluster });
     const words = legend?.replace(/\{\{[^{}]*\}\}/g, "").trim();
     const name = words ? `“${words}”` : `${letterOf(at)}: ${expr}`;
     return expr.trim() ? [{ name, to }] : [];

@@ -36,10 +36,14 @@ export function Legend({
     const some = namedRows(data.values, labels.length, data.times.length - 1, SERIES_MAX);
     const lasts = data.values.map((line) => valueBefore(line, data.times.length - 1));
     const named = [...new Set([...bold, ...(graph.fires ? nearestFirst(some, lasts, graph.fires) : some)])];
+    const reached = data.values.map((line, row) => [
+      reduced(line, "min", data.extremes?.[row]),
+      reduced(line, "max", data.extremes?.[row]),
+    ]);
     if (legend === "non-zero") {
-      return withoutZeros(named, data.values);
+      return withoutZeros(named, reached);
     }
-    return hasStatistics ? zerosLast(named, data.values) : named;
+    return hasStatistics ? zerosLast(named, reached) : named;
   }, [labels, data, strokes, hasStatistics, legend, graph.fires]);
   const widths = useMemo(
     () => data.values.map((line, row) => roomFor(line, axisOfRow[row]?.unit ?? "", strokes[row]?.decimals ?? decimals)),
@@ -47,7 +51,7 @@ export function Legend({
   );
   // biome-ignore lint/correctness/useExhaustiveDependencies: callers make equal lists anew at each render
   const figures = useMemo(
-    () => data.values.map((line) => wanted.map((how) => reduced(line, how))),
+    () => data.values.map((line, row) => wanted.map((how) => reduced(line, how, data.extremes?.[row]))),
     [data, wanted.join()],
   );
   const layoutWith = (columns: readonly unknown[]) => {

@@ -1,4 +1,6 @@
 import type uPlot from "uplot";
+import type { Stroke } from "../../lib/graphs/colours";
+import type { Aligned } from "../../lib/graphs/series";
 import { clockText, momentText, type Zone } from "../../lib/time";
 import type { Threshold } from "../../lib/triggers/triggers";
 
@@ -56,6 +58,40 @@ export function drawBands(plot: uPlot, bands: Band[]): void {
     ctx.fill(edge);
   }
   drawLabels(plot, bands);
+  ctx.restore();
+}
+
+/** A single step must not be too narrow to see. */
+const EXTREMES_WIDTH_MIN_PX = 2;
+
+/** Shades the values that each line has reached between its points. */
+export function drawExtremes(plot: uPlot, extremes: Aligned["extremes"] = [], strokes: readonly Stroke[]): void {
+  const { ctx, bbox } = plot;
+  const places = Array.from(plot.data[0], (time) => plot.valToPos(time, "x", true));
+  const widths = places.map((x, at) => {
+    const room = Math.min(x - (places[at - 1] ?? -Infinity), (places[at + 1] ?? Infinity) - x);
+    return Math.max(EXTREMES_WIDTH_MIN_PX * devicePixelRatio, Number.isFinite(room) ? room : 0);
+  });
+  ctx.save();
+  ctx.beginPath();
+  ctx.rect(bbox.left, bbox.top, bbox.width, bbox.height);
+  ctx.clip();
+  ctx.globalAlpha = 0.4;
+  for (const [row, line] of extremes.entries()) {
+    const scale = plot.series[row + 1]?.scale ?? "y";
+    // A logarithmic axis has no place for 0.
+    const heightOf = (value: number) => plot.valToPos(Math.max(value, plot.scales[scale]?.min ?? value), scale, true);
+    const area = new Path2D();
+    for (const [at, one] of line.entries()) {
+      const width = widths[at] ?? 0;
+      if (one) {
+        const top = heightOf(one.max);
+        area.rect((places[at] ?? 0) - width / 2, top, width, Math.max(heightOf(one.min) - top, devicePixelRatio));
+      }
+    }
+    ctx.fillStyle = strokes[row]?.colour ?? css("--quiet");
+    ctx.fill(area);
+  }
   ctx.restore();
 }
 

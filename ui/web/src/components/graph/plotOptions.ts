@@ -5,7 +5,7 @@ import { isFlatLayer } from "../../lib/graphs/stack";
 import type { Cursor } from "../../lib/graphs/tooltip";
 import { axisSteps, axisTexts, valueText } from "../../lib/graphs/value";
 import type { Zone } from "../../lib/time";
-import { axisTime, css, drawBands, drawThresholds } from "./drawing";
+import { axisTime, css, drawBands, drawExtremes, drawThresholds } from "./drawing";
 import type { Drawn, GraphProps } from "./props";
 
 /** What a plot is made for: if any of this changes, a new plot is needed. */
@@ -61,6 +61,7 @@ export function plotOptions(look: PlotLook, latest: () => Drawn, events: PlotEve
     series: [{}, ...look.labels.map((label, index) => line(label, index, look, latest))],
     hooks: {
       drawClear: [(self) => drawBands(self, latest().bands ?? [])],
+      drawAxes: [(self) => drawExtremes(self, latest().placed.extremes, latest().strokes)],
       draw: [
         (self) => {
           drawThresholds(self, latest().thresholds ?? []);
@@ -75,10 +76,19 @@ export function plotOptions(look: PlotLook, latest: () => Drawn, events: PlotEve
   };
 }
 
+/** The lowest and the highest value on a scale. uPlot knows only those of the points. */
+function reach({ placed, axisOfRow }: Drawn, scale: string, ofPoints: (number | null)[], floor = -Infinity) {
+  const lines = placed.extremes?.filter((_, row) => axisOfRow[row]?.scale === scale) ?? [];
+  const ofExtremes = lines.flat().flatMap((one) => (one ? [one.min, one.max] : []));
+  const all = [...ofPoints, ...ofExtremes].filter((value): value is number => value !== null && value > floor);
+  return all.length > 0 ? [all.reduce((a, b) => Math.min(a, b)), all.reduce((a, b) => Math.max(a, b))] : [];
+}
+
 function valueScale(index: number, latest: () => Drawn): uPlot.Scale {
   return {
-    range: (_self, low, high) => {
+    range: (_self, lowest, highest, scale) => {
       const { axes, strokes, stack, thresholds = [] } = latest();
+      const [low = null, high = null] = reach(latest(), scale, [lowest, highest]);
       if (index > 0) {
         // An axis whose lines are all hidden has no labels.
         return low === null ? [null, null] : valueRange(low, high, [], axes[index]);
@@ -95,7 +105,10 @@ function logScale(latest: () => Drawn): uPlot.Scale {
     distr: 3,
     // 0 has no logarithm, so it is drawn at the lower end.
     clamp: (_self, _value, bottom) => bottom,
-    range: (_self, low, high) => logRange(low, high, latest().axes[0]),
+    range: (_self, lowest, highest, scale) => {
+      const [low = null, high = null] = reach(latest(), scale, [lowest, highest], 0);
+      return logRange(low, high, latest().axes[0]);
+    },
   };
 }
 

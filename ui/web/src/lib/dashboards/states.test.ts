@@ -18,3 +18,9 @@ it("makes one state of all values between two thresholds, if there are many", ()
   const { strips } = stripsOf({ times, values: [times] }, { thresholds });
   expect(strips[0]?.map(({ text }) => text)).toEqual(["0 to 14", "15 to 19"]);
 });
+
+it("shows a state that came and went between two points", () => {
+  const data = { times: [0, 10], values: [[1, 1]], extremes: [[undefined, { min: 0, max: 1 }]] };
+  const { strips } = stripsOf(data, {});
+  expect(strips[0]?.map(({ text, from }) => `${text} ${from}`)).toEqual(["1 0", "0 5000", "1 10000"]);
+});

@@ -35,21 +35,35 @@ function statesOf(values: number[], format: Format): Map<number, State> {
   );
 }
 
-/** The stretches of each line, and all states that occur. A point lasts until the next one, and a gap has no state. */
-export function stripsOf({ times, values }: Aligned, format: Format): { strips: Stretch[][]; states: State[] } {
-  const occurring = [...new Set(values.flat())].filter((one) => typeof one === "number").sort((a, b) => a - b);
+/**
+ * The stretches of each line, and all states that occur. A point lasts until the next one, and a gap has no state.
+ * States that came and went between two points share that time with the first of them.
+ */
+export function stripsOf(
+  { times, values, extremes = [] }: Aligned,
+  format: Format,
+): { strips: Stretch[][]; states: State[] } {
+  const between = extremes.flat().flatMap((one) => (one ? [one.min, one.max] : []));
+  const occurring = [...new Set([...values.flat(), ...between])]
+    .filter((one) => typeof one === "number")
+    .sort((a, b) => a - b);
   const states = statesOf(occurring, format);
   const lastStep = (times.at(-1) ?? 0) - (times.at(-2) ?? (times.at(-1) ?? 0) - 15);
-  const strips = values.map((line) => {
+  const strips = values.map((line, row) => {
     const strip: Stretch[] = [];
     for (const [at, time] of times.entries()) {
-      const state = states.get(line[at] ?? Number.NaN);
-      const last = strip.at(-1);
-      const to = (times[at + 1] ?? time + lastStep) * 1000;
-      if (state && last?.text === state.text && last.to === time * 1000) {
-        last.to = to;
-      } else if (state) {
-        strip.push({ ...state, from: time * 1000, to });
+      const reached = extremes[row]?.[at + 1];
+      const passed = [reached?.min, reached?.max].filter((one) => one !== line[at + 1]);
+      const some = [...new Set([line[at], ...passed])].flatMap((value) => states.get(value ?? Number.NaN) ?? []);
+      const length = (times[at + 1] ?? time + lastStep) - time;
+      const timeOf = (part: number) => Math.round((time + (length * part) / some.length) * 1000);
+      for (const [part, state] of some.entries()) {
+        const last = strip.at(-1);
+        if (last?.text === state.text && last.to === timeOf(part)) {
+          last.to = timeOf(part + 1);
+        } else {
+          strip.push({ ...state, from: timeOf(part), to: timeOf(part + 1) });
+        }
       }
     }
     return strip;

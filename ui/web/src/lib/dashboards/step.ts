@@ -1,5 +1,5 @@
 import { type Range, resolve } from "../graphs/range";
-import { timingOf } from "../promql/timing";
+import { stepIn } from "../promql/timing";
 import { parseSpan } from "../time";
 import type { Panel } from "./types";
 
@@ -7,5 +7,5 @@ import type { Panel } from "./types";
 export function stepOf({ step }: Panel, range: Range): number | undefined {
   const least = parseSpan(step ?? "");
   const { from, to } = resolve(range, Date.now());
-  return least ? Math.max(least, timingOf(to - from, least).step) : undefined;
+  return least ? Math.max(least, stepIn(to - from)) : undefined;
 }

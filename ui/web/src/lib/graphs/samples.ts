@@ -1,4 +1,4 @@
-import type { Point } from "./series";
+import { type Extremes, type Line, type Point, type SeriesName, seriesKey } from "./series";
 
 /** Samples usually arrive within this time, in ms. */
 const LATE_MS = 5000;
@@ -13,6 +13,24 @@ export function finishedSteps<P extends readonly (number | undefined)[]>(
 ): P[] {
   const over = now - step - Math.min(interval, LATE_MS);
   return points.filter(([begin = 0]) => begin <= over);
+}
+
+type Sampled = SeriesName & { points: number[][] };
+
+/** Gives each series the minimum and the maximum of those steps in which they differ. */
+export function withExtremes<T extends Sampled>(series: T[], lows: Sampled[], highs: Sampled[]) {
+  const lowsOf = new Map(lows.map((one) => [seriesKey(one), one.points as Point[]]));
+  const highsOf = new Map(highs.map((one) => [seriesKey(one), one.points as Point[]]));
+  return series.map((one) => {
+    const low = new Map(lowsOf.get(seriesKey(one)));
+    const all = (highsOf.get(seriesKey(one)) ?? []).map<Extremes>(([at, max]) => [at, low.get(at) ?? max, max]);
+    return { ...one, extremes: all.filter(([, min, max]) => min < max) };
+  });
+}
+
+/** The extremes of a result of PromQL, for a counter's graph. There, a step has the time of its beginning instead of its end. */
+export function atBeginnings(extremes: Line["extremes"], step: number): Extremes[] {
+  return (extremes ?? []).map(([time, min, max]) => [Math.ceil(time / step - 1) * step, min, max]);
 }
 
 /** The aggregates of each step that a summary needs. An average alone would hide the extremes. */

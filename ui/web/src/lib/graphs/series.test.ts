@@ -114,9 +114,10 @@ it("finds the value under the cursor of a line that has no sample just there", (
 });
 
 it("draws small pictures, with gaps", () => {
-  expect(sparkline([], [0, 10], 10, 10)).toBe("");
+  expect(sparkline({ points: [] }, [0, 10], 10, 10)).toBe("");
   const points: Point[] = [0, 10, 20, 80, 90].map((time) => [time, time / 90]);
-  expect(sparkline(points, [0, 100], 100, 10)).toBe("M0.0,9.0L10.0,8.1L20.0,7.2M80.0,1.9L90.0,1.0");
+  expect(sparkline({ points }, [0, 100], 100, 10)).toBe("M0.0,9.0L10.0,8.1L20.0,7.2M80.0,1.9L90.0,1.0");
+  expect(sparkline({ points: [[0, 0]], extremes: [[10, 0, 8]] }, [0, 100], 100, 10)).toBe("M0.0,9.0M10.0,9.0L10.0,1.0");
 });
 
 it("writes CSV that a spreadsheet takes for text", () => {

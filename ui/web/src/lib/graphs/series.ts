@@ -2,10 +2,19 @@
 
 export type Point = [number, number];
 
+/** The lowest and the highest value in the step that the point of this time stands for. */
+export type Extremes = [time: number, min: number, max: number];
+
+export interface MinMax {
+  min: number;
+  max: number;
+}
+
 export interface Line {
   key: string;
   label: string;
   points: Point[];
+  extremes?: Extremes[] | undefined;
   /** The host whose colour it has. */
   host?: string | undefined;
   /** Whether that host has left. */
@@ -19,6 +28,8 @@ export interface Aligned {
   times: number[];
   /** The values of each line: `null` in a gap, `undefined` if the line only has no sample at that very time. */
   values: (number | null | undefined)[][];
+  /** For each line, what it reached in the steps in which it had other values than that of its point. */
+  extremes?: (MinMax | undefined)[][] | undefined;
 }
 
 /** A line gets a gap if there is no sample for more than this many intervals of its counter. */
@@ -57,7 +68,10 @@ export function align(lines: readonly Line[], { interval, step: usual, rolledUp 
   );
   const axis = new Set(longest.map(([time]) => time));
   const ordered = axis.size;
-  for (const { points, step = usual } of lines) {
+  for (const { points, extremes = [], step = usual } of lines) {
+    for (const [time] of extremes) {
+      axis.add(time);
+    }
     let before = Number.POSITIVE_INFINITY;
     for (const [at, [time]] of points.entries()) {
       if (isGap(before, time, step)) {
@@ -96,7 +110,17 @@ export function align(lines: readonly Line[], { interval, step: usual, rolledUp 
     }
     return row;
   });
-  return { times: times.map((time) => time / 1000), values };
+  return { times: times.map((time) => time / 1000), values, extremes: alignedExtremes(lines, times) };
+}
+
+function alignedExtremes(lines: readonly Line[], times: readonly number[]): Aligned["extremes"] {
+  if (!lines.some((line) => line.extremes?.length)) {
+    return undefined;
+  }
+  return lines.map(({ extremes = [] }) => {
+    const byTime = new Map(extremes.map(([time, min, max]) => [time, { min, max }]));
+    return times.map((time) => byTime.get(time));
+  });
 }
 
 export interface SeriesName {
@@ -145,7 +169,10 @@ const ORDER = new Intl.Collator("en", { numeric: true });
  * The series of an answer as lines, in the order that people expect: `web2` before `web10`, and former nodes last. A series without
  * a node is named after the `cluster`.
  */
-export function linesOf(series: readonly (SeriesName & { points: unknown })[], cluster?: string): Line[] {
+export function linesOf(
+  series: readonly (SeriesName & { points: unknown; extremes?: Extremes[] })[],
+  cluster?: string,
+): Line[] {
   const ordered = [...series].sort(
     (a, b) => Number(Boolean(a.former)) - Number(Boolean(b.former)) || ORDER.compare(seriesKey(a), seriesKey(b)),
   );
@@ -159,7 +186,13 @@ export function linesOf(series: readonly (SeriesName & { points: unknown })[], c
     ...(one.former ? { isFormer: true } : {}),
     // The schema knows only lists of numbers, not pairs.
     points: one.points as Point[],
+    extremes: one.extremes,
   }));
+}
+
+/** All values that a line is known to have had. */
+export function valuesOf({ points, extremes = [] }: Pick<Line, "points" | "extremes">): number[] {
+  return [...points.map(([, value]) => value), ...extremes.flatMap(([, min, max]) => [min, max])];
 }
 
 /** The `max` lines with the highest peaks, in their order. With the `sign` -1, those with the lowest. */
@@ -167,7 +200,7 @@ export function highest(lines: readonly Line[], max: number, sign = 1): readonly
   if (lines.length <= max) {
     return lines;
   }
-  const peaks = lines.map((line) => ({ line, peak: Math.max(...line.points.map(([, value]) => sign * value)) }));
+  const peaks = lines.map((line) => ({ line, peak: Math.max(...valuesOf(line).map((value) => sign * value)) }));
   const kept = new Set(
     peaks
       .sort((a, b) => b.peak - a.peak)
@@ -238,28 +271,33 @@ export function lonePoints(row: readonly (number | null | undefined)[]): number[
   return isAlone ? [...lone, last] : lone;
 }
 
-/** An SVG path through points, for a picture of `width` × `height` that shows the time between `from` and `to`. */
+/** An SVG path through points, for a picture of `width` × `height` that shows the time between `from` and `to`. Extremes are upright strokes. */
 export function sparkline(
-  points: readonly Point[],
+  line: Pick<Line, "points" | "extremes">,
   [from, to]: [number, number],
   width: number,
   height: number,
   max = Number.NEGATIVE_INFINITY,
 ): string {
+  const { points, extremes = [] } = line;
   const pauses = points.slice(1).map((point, at) => point[0] - (points[at]?.[0] ?? 0));
   const usual = pauses.sort((a, b) => a - b)[Math.floor(pauses.length / 2)] ?? 0;
-  let low = Math.min(0, ...points.map((point) => point[1]));
-  const high = Math.max(max, ...points.map((point) => point[1]));
+  let low = Math.min(0, ...valuesOf(line));
+  const high = Math.max(max, ...valuesOf(line));
   if (high === low) {
     low -= 1;
   }
-  const place = ([time, value]: Point, index: number) => {
-    const before = points[index - 1]?.[0] ?? Number.NEGATIVE_INFINITY;
+  const place = (time: number, value: number) => {
     const x = ((time - from) / (to - from)) * width;
     const y = height - ((value - low) / (high - low)) * (height - 2) - 1;
-    return `${time - before > 3 * usual ? "M" : "L"}${x.toFixed(1)},${y.toFixed(1)}`;
+    return `${x.toFixed(1)},${y.toFixed(1)}`;
   };
-  return points.map(place).join("");
+  const path = points.map(([time, value], index) => {
+    const before = points[index - 1]?.[0] ?? Number.NEGATIVE_INFINITY;
+    return `${time - before > 3 * usual ? "M" : "L"}${place(time, value)}`;
+  });
+  const strokes = extremes.map(([time, min, top]) => `M${place(time, min)}L${place(time, top)}`);
+  return [...path, ...strokes].join("");
 }
 
 /** Where a spreadsheet may begin a formula. Depending on its language it splits at `;` or at tabs, and then ignores our quotes. */
@@ -282,8 +320,13 @@ export function csv(
 export const REDUCTIONS = { last: "Last", first: "First", min: "Min", max: "Max", mean: "Mean", sum: "Sum" };
 export type Reduction = keyof typeof REDUCTIONS;
 
-/** One value for all points of a line. Gaps don't count. */
-export function reduced(all: readonly (number | null | undefined)[], how?: Reduction | null): number | null {
+/** One value for all points of a line. Gaps don't count. Its minimum and maximum may lie between the points, in `extremes`. */
+export function reduced(
+  points: readonly (number | null | undefined)[],
+  how?: Reduction | null,
+  extremes: readonly (MinMax | undefined)[] = [],
+): number | null {
+  const all = how === "min" || how === "max" ? [...points, ...extremes.map((one) => one?.[how])] : points;
   const values = all.filter((value): value is number => typeof value === "number" && !Number.isNaN(value));
   if (values.length === 0) {
     return null;

@@ -38,3 +38,13 @@ it("tells which layers are too thin to have an outline", () => {
   ];
   expect([0, 1, 2].map((row) => isFlatLayer({ values, layers }, row))).toEqual([false, true, false]);
 });
+
+it("does not add peaks that may have been at different times, and mirrors them with their line", () => {
+  const extremes = [[{ min: 1, max: 40 }], [{ min: 2, max: 30 }]];
+  const data = { times: [0], values: [[5], [3]], extremes };
+  const of = (stack: "normal" | "percent" | null, isNegative = false) =>
+    placed(data, Array(2).fill({ colour: "", isNegative }), stack, () => false).extremes;
+  expect(of("normal")).toEqual([[{ min: 1, max: 40 }], [{ min: 8, max: 31 }]]);
+  expect(of(null, true)?.[0]).toEqual([{ min: -40, max: -1 }]);
+  expect(of("percent")).toEqual([[], []]);
+});

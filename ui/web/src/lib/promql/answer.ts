@@ -1,13 +1,25 @@
-import type { Point } from "../graphs/series";
-import { fullName } from "./names";
+import type { Extremes, Point } from "../graphs/series";
 import type { Labels } from "./quote";
 
 export interface Series {
   labels: Labels;
   points: Point[];
+  /** For the steps in which it had other values than that of its point. */
+  extremes?: Extremes[] | undefined;
 }
 
-export interface Result {
+/** How the peer has evaluated a query. */
+interface Spans {
+  step?: number | undefined;
+  /** What `$__rate_interval` was, and the interval of the slowest series that it had to fit. */
+  window?: number | undefined;
+  interval?: number | undefined;
+  /** If the extremes may not be exact: a shorter peak may have gone further. */
+  resolution?: number | undefined;
+}
+
+/** Its spans are in ms. */
+export interface Result extends Spans {
   series: Series[];
   /** Whether there are more series than were asked for. */
   isCut: boolean;
@@ -16,12 +28,13 @@ export interface Result {
 
 type Sample = [seconds: number, value: string];
 
-/** What Prometheus's API answers to a query. */
-export interface Answer {
+/** What the route `query_graph` answers. Its spans are in seconds. */
+export interface Answer extends Spans {
   data:
     | { resultType: "scalar" | "string"; result: Sample }
     | { resultType: "vector" | "matrix"; result: { metric: Labels; value?: Sample; values?: Sample[] }[] };
   warnings?: string[];
+  extremes?: [seconds: number, min: string, max: string][][];
 }
 
 const CUT = "results truncated due to limit";
@@ -44,16 +57,20 @@ function seriesOf(data: Answer["data"]): Series[] {
   }
 }
 
-export function resultOf({ data, warnings = [] }: Answer): Result {
-  return { series: seriesOf(data), isCut: warnings.includes(CUT), warnings: warnings.filter((one) => one !== CUT) };
+function msOf(seconds: number | undefined): number | undefined {
+  return seconds && Math.round(seconds * 1000);
 }
 
-/** A result that goes on with the points of a later one, in at most `limit` series. */
-export function continued(first: Result, later: Result, limit: number): Result {
-  const all = new Map(first.series.map((one) => [fullName(one.labels), one]));
-  for (const { labels, points } of later.series) {
-    const key = fullName(labels);
-    all.set(key, { labels, points: [...(all.get(key)?.points ?? []), ...points] });
-  }
-  return { ...first, series: [...all.values()].slice(0, limit), isCut: first.isCut || later.isCut || all.size > limit };
+export function resultOf({ data, warnings = [], extremes = [], step, window, interval, resolution }: Answer): Result {
+  const extremesOf = (row: number) =>
+    extremes[row]?.map<Extremes>(([seconds, min, max]) => [Math.round(seconds * 1000), Number(min), Number(max)]);
+  return {
+    series: seriesOf(data).map((one, row) => ({ ...one, extremes: extremesOf(row) })),
+    isCut: warnings.includes(CUT),
+    warnings: warnings.filter((one) => one !== CUT),
+    step: msOf(step),
+    window: msOf(window),
+    interval: msOf(interval),
+    resolution: msOf(resolution),
+  };
 }

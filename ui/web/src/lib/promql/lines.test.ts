@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
 import { namedColour } from "../graphs/colours";
-import { continued, resultOf } from "./answer";
+import { type Extremes, type Point, reduced } from "../graphs/series";
+import { resultOf } from "./answer";
 import { BLANK, MEASURES, queryOf } from "./builder";
 import { queryLines, remarksOf } from "./lines";
 import type { Labels } from "./quote";
@@ -75,9 +76,13 @@ it("says once that old samples are gone, however many queries have met that", ()
   expect(remarksOf({ ...now, present })).toEqual({ errors: [], notes: [], retention: [gone(2)] });
 });
 
-it("adds the newest point, and new series up to the limit", () => {
-  const { series, isCut } = continued(result([host("a")]), result(["a", "b", "c"].map(host), ["2"], 101), 2);
-  expect([series.map((one) => one.points.length), isCut]).toEqual([[2, 1], true]);
+it("keeps the extremes of each line, also where it has no point, and says if they are not exact", () => {
+  const series = [{ labels: {}, points: [[100_000, 1]] as Point[], extremes: [[101_000, 0, 40]] as Extremes[] }];
+  const outcomes = { ...now, present: [{ ...result([]), series, resolution: 300_000 }] };
+  const { values, extremes } = queryLines([{ expr: "a" }], outcomes).data;
+  const figures = (["min", "max", "mean"] as const).map((how) => reduced(values[0] ?? [], how, extremes?.[0]));
+  expect(figures).toEqual([0, 40, 1]);
+  expect(remarksOf(outcomes).retention).toEqual(["Peaks and dips shorter than 5 min may go further than shown."]);
 });
 
 it("styles the lines of one query, and tells lines with the same legend apart", () => {

@@ -2,7 +2,7 @@
 
 import type { Style as SeriesStyle } from "../dashboards/types";
 import { namedColour, type Stroke, strokesOf } from "../graphs/colours";
-import { align, type Point } from "../graphs/series";
+import { align, type Extremes, type Point } from "../graphs/series";
 import { spanText } from "../time";
 import type { Query } from "./address";
 import type { Result } from "./answer";
@@ -55,9 +55,12 @@ const ORDER = new Intl.Collator("en", { numeric: true });
 function paired(queries: readonly Query[], { present, past, ago }: Outcomes) {
   const pointsOf = (outcome: Outcome | undefined, shift: number) =>
     new Map(
-      outcome?.series.map(({ labels, points }) => [
+      outcome?.series.map(({ labels, points, extremes }) => [
         fullName(labels),
-        points.filter(([, value]) => Number.isFinite(value)).map<Point>(([at, value]) => [at + shift, value]),
+        {
+          points: points.filter(([, value]) => Number.isFinite(value)).map<Point>(([at, value]) => [at + shift, value]),
+          extremes: extremes?.map<Extremes>(([at, min, max]) => [at + shift, min, max]),
+        },
       ]),
     );
   const written = queries.filter((one) => one.expr.trim());
@@ -115,8 +118,8 @@ export function queryLines(queries: readonly Query[], outcomes: Outcomes, styles
       axis: { unit: style.unit, isRight: style.right_axis, min: style.min, max: style.max },
       decimals: style.decimals,
     };
-    const line = (label: string, points: Point[] | undefined, more?: Partial<Stroke>) =>
-      points ? [{ key: label, label, points, node, source: { index, labels }, stroke: { ...stroke, ...more } }] : [];
+    const line = (label: string, course: typeof now, more?: Partial<Stroke>) =>
+      course ? [{ key: label, label, ...course, node, source: { index, labels }, stroke: { ...stroke, ...more } }] : [];
     return [
       ...line(names[at] ?? "", now),
       ...line(`${names[at]}, ${spanText(outcomes.ago)} ago`, before, { dash: [2, 3], isPast: true }),
@@ -143,6 +146,18 @@ export function onceEach(warnings: readonly string[]): string[] {
   return [...new Map(warnings.map((text) => [text.replace(/[\d.]+/g, ""), text])).values()];
 }
 
+/** Nobody expects a graph of many hosts to show every second. */
+export const NOTED_RESOLUTION_MIN_MS = 60_000;
+
+/** How short a peak must be to go further than these results show, in ms. It is 0 if their extremes are exact. */
+export function resolutionOf(results: readonly (Result | undefined)[]): number {
+  return Math.max(0, ...results.map((one) => one?.resolution ?? 0));
+}
+
+export function resolutionText(resolution: number): string {
+  return `Peaks and dips shorter than ${spanText(resolution)} may go further than shown.`;
+}
+
 /** What is missing from a graph, and why. */
 export function remarksOf({ present, past, ago }: Outcomes, styles: readonly SeriesStyle[] = []) {
   const each = (texts: (one: Outcome) => (string | false | undefined)[]) =>
@@ -162,6 +177,8 @@ export function remarksOf({ present, past, ago }: Outcomes, styles: readonly Ser
       pattern && !regexOf(pattern) ? [`The browser can't read the pattern ${pattern}.`] : [],
     ),
   ];
-  const retention = onceEach([...present, ...past].flatMap((one) => one.warnings.filter(isOfRetention)));
+  const gone = onceEach([...present, ...past].flatMap((one) => one.warnings.filter(isOfRetention)));
+  const resolution = resolutionOf([...present, ...past]);
+  const retention = resolution >= NOTED_RESOLUTION_MIN_MS ? [...gone, resolutionText(resolution)] : gone;
   return { retention, errors: [...new Set(each((one) => [one.error]))], notes: [...new Set(notes)] };
 }

@@ -61,7 +61,7 @@ export function SizeGraph({ scaling, policy }: { scaling: Scaling; policy: Schem
                 unit=""
                 isCount
                 thresholds={limitsOf(scaling)}
-                marks={marksOf(scalings, null, undefined)}
+                marks={marksOf(scalings)}
                 {...moves}
               />
             </div>
@@ -95,7 +95,14 @@ function limitsOf({ min, max }: Scaling) {
 
 /** How many hosts the cluster had and should have had, and what the first rule of its policy measured. */
 function useHistory({ cluster }: Scaling, rule: Measuring | undefined, view: ReturnType<typeof useView>) {
-  const wanted = { counter: null, cluster, range: view.range, interval: RECORDED_EVERY, points: POINTS };
+  const wanted = {
+    counter: null,
+    cluster,
+    range: view.range,
+    interval: RECORDED_EVERY,
+    points: POINTS,
+    hasExtremes: true,
+  };
   const query = useQuery(samples(wanted, refreshOf(view)));
   const { data } = query;
   const lines = useMemo(() => {

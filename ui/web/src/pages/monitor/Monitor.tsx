@@ -21,6 +21,7 @@ import { movedTo, placePage } from "../../lib/navigation/moved";
 import type { Query } from "../../lib/promql/address";
 import { likelyTitle, likelyUnit } from "../../lib/promql/builder";
 import { exploredIn } from "../../lib/promql/explored";
+import { resolutionOf } from "../../lib/promql/lines";
 import { counterQuery, type Fleet, type Focus } from "../../lib/promql/ofCounter";
 import { parseSpan, spanText } from "../../lib/time";
 import { Examples } from "./Examples";
@@ -166,7 +167,16 @@ function OfCounter({ focus, queries, view }: { focus: Focus; queries: Query[]; v
       </div>
       <HostCauses {...place} />
       <GraphCard counter={counter} context={context} big />
-      <Tables {...movesOf(view)} {...graph.shown} name={name} queries={queries} unit={graph.unit} focus={focus}>
+      <Tables
+        {...movesOf(view)}
+        {...graph.shown}
+        name={name}
+        queries={queries}
+        unit={graph.unit}
+        focus={focus}
+        step={graph.data?.step}
+        isRolledUp={Boolean(graph.data?.rolledUp.length)}
+      >
         <CounterSummary counter={counter} context={context} graph={graph} />
       </Tables>
     </>
@@ -186,6 +196,7 @@ function OfQueries({ queries, ago, focus, view, ...look }: Drawing & { focus: Fo
   const read = useQueryLines({ ...moves, queries, ago });
   const { labels, data: aligned } = read.lines;
   const hiding = useHiddenInAddress(labels);
+  const outcomes = [...(read.query.data?.present ?? []), ...(read.query.data?.past ?? [])];
   return (
     <>
       <div className="card graph">
@@ -207,14 +218,10 @@ function OfQueries({ queries, ago, focus, view, ...look }: Drawing & { focus: Fo
         focus={focus}
         labels={labels}
         aligned={aligned}
+        step={read.query.data?.step}
+        isCut={outcomes.some((one) => one.isCut)}
       >
-        <PointsSummary
-          queries={queries}
-          lines={read.lines}
-          unit={look.unit}
-          range={view.range}
-          refresh={moves.refresh}
-        />
+        <PointsSummary lines={read.lines} resolution={resolutionOf(outcomes)} unit={look.unit} range={view.range} />
       </Tables>
     </>
   );

@@ -56,8 +56,8 @@ export function SampleTable({
       </div>
       {(first > 0 || all.length > COLUMNS_MAX) && (
         <p className="quiet small">
-          The newest {rows.length} of {times.length}
-          {all.length > COLUMNS_MAX && `, of the first ${COLUMNS_MAX} series`}; the CSV has all.
+          The newest {rows.length} of the graph's {times.length} points
+          {all.length > COLUMNS_MAX && `, of the first ${COLUMNS_MAX} series`}.
         </p>
       )}
     </>

@@ -7,7 +7,7 @@ const ROWS_MAX = 200;
 const TITLES = { last: "Last", avg: "Average", min: "Min", max: "Max" };
 
 type Figure = keyof typeof TITLES;
-type Row = { label: string; host?: string | undefined } & Partial<Record<Figure, number>>;
+type Row = { label: string; host?: string | undefined } & Partial<Record<Figure, number | undefined>>;
 
 interface Props<T> {
   label: string;

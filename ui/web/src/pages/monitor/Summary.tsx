@@ -1,16 +1,14 @@
-import { useQueries, useQuery } from "@tanstack/react-query";
+import { useQuery } from "@tanstack/react-query";
 import type { Schemas } from "../../api/client";
-import { instantQuery } from "../../api/promql";
 import { newest, summaries } from "../../api/queries";
 import type { useGraph } from "../../components/graph/useGraph";
 import type { Context } from "../../components/graph/view";
 import { WhyNot } from "../../components/graph/WhyNot";
 import { When } from "../../components/parts";
 import { isRelative, type Range } from "../../lib/graphs/range";
-import { lastSample, summaryOf } from "../../lib/graphs/samples";
-import type { Query } from "../../lib/promql/address";
-import { extremeQueries, extremesIn } from "../../lib/promql/extremes";
-import type { queryLines } from "../../lib/promql/lines";
+import { lastSample } from "../../lib/graphs/samples";
+import { type Reduction, reduced } from "../../lib/graphs/series";
+import { type queryLines, resolutionText } from "../../lib/promql/lines";
 import { SeriesTable } from "./SeriesTable";
 
 /** Minimum, maximum, average and last value of each series. They come from all samples, while the graph may show averages. */
@@ -51,51 +49,37 @@ export function CounterSummary({
   );
 }
 
-/** A long range has many samples, and the drawn points bring the newest ones anyway. */
-const EXTREMES_REFRESH_MS = 60_000;
-
-/** The same figures for the lines of queries. They come from the drawn points, except the extremes of plain selectors. */
+/** The same figures for the lines of queries. `resolution` says how exact their extremes are. */
 export function PointsSummary({
-  queries,
   lines,
-  refresh,
+  resolution,
   ...view
 }: {
-  queries: Query[];
   lines: ReturnType<typeof queryLines>;
+  resolution: number;
   unit: string;
   range: Range;
-  refresh: number | false;
 }) {
-  const asked = queries.map(({ expr }) => extremeQueries(expr));
-  const exprs = [...new Set(asked.flat())];
-  const wanted = { range: view.range, refresh: refresh && Math.max(refresh, EXTREMES_REFRESH_MS) };
-  const answers = useQueries({ queries: exprs.map((expr) => instantQuery(expr, wanted)) });
-  const resultOf = (expr: string) => {
-    const answer = answers[exprs.indexOf(expr)];
-    return answer?.data && !answer.isPlaceholderData ? [answer.data] : [];
-  };
-  const extremesOf = asked.map((some) => extremesIn(some.flatMap(resultOf)));
   const rows = lines.labels.map((label, row) => {
-    const values = lines.data.values[row]?.filter((value) => typeof value === "number") ?? [];
-    const source = lines.strokes[row]?.isPast ? undefined : lines.sources[row];
-    const extremes = (source && extremesOf[source.index]?.(source.labels)) ?? [];
-    const all = [...values, ...extremes];
-    const figures = values.length > 0 ? summaryOf([values, values, values, [values.length], values]) : {};
-    const isExact = extremes.length === 2;
-    const exact = isExact && { min: Math.min(...all), max: Math.max(...all) };
-    return { label, host: lines.hosts[row], ...figures, ...exact, isExact };
+    const figure = (how: Reduction) =>
+      reduced(lines.data.values[row] ?? [], how, lines.data.extremes?.[row]) ?? undefined;
+    return {
+      label,
+      host: lines.hosts[row],
+      last: figure("last"),
+      avg: figure("mean"),
+      min: figure("min"),
+      max: figure("max"),
+    };
   });
-  const note = rows.every((row) => row.isExact)
-    ? "Min and Max come from all samples, and the average from the drawn points."
-    : rows.some((row) => row.isExact)
-      ? "Min and Max of a plain metric come from all samples. The other figures come from the drawn points, and miss peaks between them."
-      : "These figures come from the drawn points, and miss peaks between them. A shorter range shows more.";
   return (
     rows.length > 0 && (
       <>
         <SeriesTable label="Summary of the points" rows={rows} {...view} />
-        <p className="quiet small">{note}</p>
+        <p className="quiet small">
+          Min and Max include the values between the drawn points, and the average does not.{" "}
+          {resolution > 0 && resolutionText(resolution)}
+        </p>
       </>
     )
   );

@@ -8,8 +8,8 @@ import { CheckList } from "../../components/hosts/CheckList";
 import { Icon } from "../../components/Icon";
 import { download, Loaded, Section } from "../../components/parts";
 import { Tabs } from "../../components/Tabs";
+import { type Coverage, csvText, graphCsv, type Points } from "../../lib/graphs/graphCsv";
 import type { Range } from "../../lib/graphs/range";
-import { type Aligned, csv } from "../../lib/graphs/series";
 import { countText } from "../../lib/graphs/value";
 import type { Query } from "../../lib/promql/address";
 import { fullName, letterOf } from "../../lib/promql/names";
@@ -30,12 +30,7 @@ interface View {
   refresh: number | false;
 }
 
-interface Points {
-  labels: string[];
-  aligned: Aligned;
-}
-
-interface Props extends View, Points {
+interface Props extends View, Points, Coverage {
   name: string;
   queries: Query[];
   focus: Focus | null;
@@ -46,7 +41,8 @@ interface Props extends View, Points {
 }
 
 /** The numbers behind the graph. */
-export function Tables({ name, queries, focus, labels, aligned, whole, children, unit, range, refresh }: Props) {
+export function Tables(props: Props) {
+  const { name, queries, focus, labels, aligned, whole, children, unit, range, refresh } = props;
   const { params, change } = useQueryString();
   const tabs = TABS.filter(({ key }) => key !== "outputs" || (focus && focus.counter.type !== "query"));
   const tab = tabs.find(({ key }) => key === params.get("show"))?.key ?? "summary";
@@ -64,11 +60,12 @@ export function Tables({ name, queries, focus, labels, aligned, whole, children,
           flex="none"
           leftSection={<Icon name="download" size={14} />}
           disabled={labels.length === 0}
-          onClick={() => downloadCsv(name, whole?.() ?? { labels, aligned })}
+          onClick={() => download(`${name}.csv`, graphCsv(whole?.() ?? { labels, aligned }), "text/csv")}
         >
           CSV
         </Button>
       </div>
+      {labels.length > 0 && <p className="quiet small">{csvText(aligned, props)}</p>}
       {tab === "summary" && children}
       {tab === "samples" && labels.length > 0 && (
         <SampleTable name={name} unit={unit} labels={labels} aligned={aligned} />
@@ -80,14 +77,6 @@ export function Tables({ name, queries, focus, labels, aligned, whole, children,
       {tab === "outputs" && focus && <LastReadings {...focus} />}
     </>
   );
-}
-
-function downloadCsv(name: string, { labels, aligned }: Points): void {
-  const rows = aligned.times.map((time, index) => [
-    new Date(time * 1000).toISOString(),
-    ...aligned.values.map((row) => row[index]),
-  ]);
-  download(`${name}.csv`, csv(["time", ...labels], rows), "text/csv");
 }
 
 /** How the last reading of a counter went on each host, and what its script printed. */

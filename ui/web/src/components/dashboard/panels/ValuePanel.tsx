@@ -4,8 +4,9 @@ import { usePrefs } from "../../../app/prefs";
 import { styled } from "../../../lib/dashboards/readings";
 import { stepOf } from "../../../lib/dashboards/step";
 import { refreshOf } from "../../../lib/graphs/range";
-import { type Point, reduced, sparkline } from "../../../lib/graphs/series";
+import { reduced, sparkline } from "../../../lib/graphs/series";
 import { countText } from "../../../lib/graphs/value";
+import { NOTED_RESOLUTION_MIN_MS, resolutionOf, resolutionText } from "../../../lib/promql/lines";
 import { fullName, plainNames } from "../../../lib/promql/names";
 import { isFlattening, windowsText } from "../../../lib/promql/timing";
 import { Trouble, Wait } from "../../parts";
@@ -26,21 +27,22 @@ export function ValuePanel({ panel, view, enabled }: PanelProps) {
   const isPresent = (panel.reduce ?? "last") === "last";
   const limit = panel.type !== "table" ? FIGURES_MAX : isPresent ? TABLE_SERIES_MAX : REDUCED_SERIES_MAX;
   const wanted = { range: view.range, refresh: refreshOf(view), step: stepOf(panel, view.range), limit };
+  const hasTrend = panel.type === "number" && panel.draw === "lines";
+  const hasExtremes = hasTrend || panel.reduce === "min" || panel.reduce === "max";
   const results = useQueries({
     queries: queries.map(({ expr, instant }) => ({
-      ...(isPresent || instant ? instantQuery : rangeQuery)(expr, wanted),
+      ...(isPresent || instant ? instantQuery(expr, wanted) : rangeQuery(expr, { ...wanted, hasExtremes })),
       enabled,
     })),
   });
-  const hasTrend = panel.type === "number" && panel.draw === "lines";
   const trends = useQueries({
-    queries: hasTrend ? queries.map(({ expr }) => ({ ...rangeQuery(expr, wanted), enabled })) : [],
+    queries: hasTrend ? queries.map(({ expr }) => ({ ...rangeQuery(expr, { ...wanted, hasExtremes }), enabled })) : [],
   });
   const trendOf = (query: number, labels: Record<string, string>) => {
     const { series = [], from = 0, to = 0 } = trends[query]?.data ?? {};
-    const points = series.find((one) => fullName(one.labels) === fullName(labels))?.points as Point[] | undefined;
-    const finite = points?.filter(([, value]) => Number.isFinite(value));
-    return finite && sparkline(finite, [from, to], 100, 20);
+    const line = series.find((one) => fullName(one.labels) === fullName(labels));
+    const points = line?.points.filter(([, value]) => Number.isFinite(value));
+    return points && sparkline({ ...line, points }, [from, to], 100, 20);
   };
   const failed = results.find((one) => one.error);
   if (failed) {
@@ -54,7 +56,7 @@ export function ValuePanel({ panel, view, enabled }: PanelProps) {
   );
   const names = plainNames(series);
   const readings = styled(
-    series.map(({ query, labels, points }, index) => ({
+    series.map(({ query, labels, points, extremes }, index) => ({
       query,
       labels,
       name: names[index] ?? "",
@@ -62,6 +64,7 @@ export function ValuePanel({ panel, view, enabled }: PanelProps) {
       value: reduced(
         points.map(([, value]) => value),
         panel.reduce,
+        extremes?.map(([, min, max]) => ({ min, max })),
       ),
     })),
     panel,
@@ -71,10 +74,15 @@ export function ValuePanel({ panel, view, enabled }: PanelProps) {
   }
   const Figures =
     panel.type === "table" ? ValueTable : panel.type === "bars" ? Bars : panel.type === "gauge" ? Gauges : Numbers;
-  const windows = results.flatMap(({ data }) => data?.windows.filter((one) => isFlattening(one, data.step)) ?? []);
+  const windows = results.flatMap(({ data }) =>
+    data?.window && isFlattening(data.window, data.step) ? [data.window] : [],
+  );
+  const resolution =
+    panel.reduce === "min" || panel.reduce === "max" ? resolutionOf(results.map((one) => one.data)) : 0;
+  const remark = resolution >= NOTED_RESOLUTION_MIN_MS ? resolutionText(resolution) : windowsText(windows);
   const note = results.some((one) => one.data?.isCut)
     ? `Only the first ${countText(limit)} series of a query are read.`
-    : (results.flatMap((one) => one.data?.warnings ?? [])[0] ?? windowsText(windows));
+    : (results.flatMap((one) => one.data?.warnings ?? [])[0] ?? remark);
   return (
     <>
       <div className="board-scroll" tabIndex={readings.length > 1 ? 0 : undefined}>
