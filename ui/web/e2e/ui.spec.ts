@@ -250,7 +250,8 @@ test("a host is found by its words, and shows its health, graphs, runs and outpu
   await expect(page.locator("main h2").first()).toHaveText("Last readings");
   await expect(page.getByRole("table", { name: "Last readings" })).toContainText("is no number");
   await visit(page, "/hosts/web01?view=runs");
-  await expect(page.locator("main h2").first()).toHaveText("Runs");
+  await expect(page.locator("main h2").first()).toHaveText("History");
+  await expect(page.getByRole("table", { name: "History of web01" })).toBeVisible();
   await accessible(page);
   await visit(page, "/hosts/web01");
   await page.getByRole("link", { name: "load", exact: true }).click();

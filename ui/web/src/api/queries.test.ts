@@ -40,14 +40,14 @@ it("leaves no hole in a list of several pages after its first page has moved on"
 });
 
 it("stops at the time that it reads since, though a page has nothing that is wanted", async () => {
-  const { client, tasksSince } = await import("./queries");
+  const { client, runsSince } = await import("./queries");
   const asked: string[] = [];
   vi.stubGlobal("fetch", async (path: string) => {
     asked.push(path);
     return Response.json(path.includes("?") ? { items: [], next: "70" } : { id: 70, created: new Date(0) });
   });
-  expect(await client.fetchQuery(tasksSince({ node: "web01" }, 600_000))).toEqual([]);
-  expect(asked).toEqual(["/api/v1/tasks?limit=200&node=web01", "/api/v1/tasks/70"]);
+  expect(await client.fetchQuery(runsSince({ node: "web01" }, 600_000))).toEqual([]);
+  expect(asked).toEqual(["/api/v1/runs?limit=200&node=web01", "/api/v1/runs/70"]);
 });
 
 it("reads a trigger's events again only when its state changes, and those of before never", async () => {

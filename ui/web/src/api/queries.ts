@@ -1,8 +1,8 @@
 import { infiniteQueryOptions, QueryClient, queryOptions } from "@tanstack/react-query";
 import type { Schema } from "../lib/forms/schema";
 import { type Range, resolve, stepFor } from "../lib/graphs/range";
-import { finishedSteps, SUMMED, type Summary, summaryOf } from "../lib/graphs/samples";
-import { type Point, seriesKey } from "../lib/graphs/series";
+import { finishedSteps, SUMMED, type Summary, summaryOf, withExtremes } from "../lib/graphs/samples";
+import { type Extremes, type Point, seriesKey } from "../lib/graphs/series";
 import { apiSpan } from "../lib/time";
 import { ApiError, all, api, must, type Schemas, send } from "./client";
 import { type Document, KINDS, type Kind, type Objects } from "./kinds";
@@ -231,25 +231,16 @@ async function isSince(since: number, path: string, signal: AbortSignal): Promis
 
 /** All runs since a time, the newest first. */
 export function runsSince(filter: Record<string, string>, from: number) {
-  return listSince<Schemas["Run"]>("run", filter, from);
-}
-
-/** All tasks since a time, the newest first. */
-export function tasksSince(filter: Record<string, string>, from: number) {
-  return listSince<Schemas["Task"]>("task", filter, from);
-}
-
-function listSince<T extends { created: string }>(kind: "run" | "task", filter: Record<string, string>, from: number) {
   // Rounded down to 5 minutes, so that the key does not change with every second.
   const since = Math.floor(from / 300_000) * 300_000;
   return queryOptions({
-    queryKey: [kind, "list", "since", filter, since],
+    queryKey: ["run", "list", "since", filter, since],
     queryFn: async ({ signal }) => {
-      const path = `/api/v1/${kind}s`;
-      const found: T[] = [];
+      const path = "/api/v1/runs";
+      const found: Schemas["Run"][] = [];
       let cursor: string | undefined;
       do {
-        const { items, next } = await page<T>(path, filter, LISTED_PAGE, cursor, signal);
+        const { items, next } = await page<Schemas["Run"]>(path, filter, LISTED_PAGE, cursor, signal);
         const within = items.filter((one) => Date.parse(one.created) >= since);
         found.push(...within);
         cursor = within.length === items.length ? (next ?? undefined) : undefined;
@@ -316,10 +307,12 @@ export interface SamplesWanted {
   points?: number;
   /** Whether to ask for steps even if there are few samples. */
   stepped?: boolean;
+  /** Whether averages come with the lowest and the highest sample of their steps. */
+  hasExtremes?: boolean;
 }
 
 export interface Samples {
-  series: Schemas["SeriesPoints"][];
+  series: (Schemas["SeriesPoints"] & { extremes?: Extremes[] })[];
   from: number;
   to: number;
   /** Length of a step in ms; `null` if the points are single samples. */
@@ -379,13 +372,23 @@ async function readOnce(wanted: SamplesWanted, from: number, to: number, points:
   if (step !== null) {
     query.set("step", apiSpan(step));
   }
-  // Needed without a step, too: of old samples only averages and extremes are stored.
-  query.set("agg", wanted.agg ?? "avg");
   if (wanted.across) {
     query.set("across", wanted.across);
   }
-  const path = `/api/v1/${place}/${what}/samples?${query}`;
-  const { series, rolled_up } = await send<Schemas["SamplesAnswer"]>("GET", path, undefined, {}, signal);
+  // Needed without a step, too: of old samples only averages and extremes are stored.
+  const read = (agg: string) =>
+    send<Schemas["SamplesAnswer"]>(
+      "GET",
+      `/api/v1/${place}/${what}/samples?${query}&agg=${encodeURIComponent(agg)}`,
+      undefined,
+      {},
+      signal,
+    );
+  const { series, rolled_up } = await read(wanted.agg ?? "avg");
+  if (wanted.hasExtremes && (step !== null || rolled_up?.length)) {
+    const [lows, highs] = await Promise.all([read("min"), read("max")]);
+    return { series: withExtremes(series, lows.series, highs.series), from, to, step, rolledUp: rolled_up ?? [] };
+  }
   if (wanted.across && step !== null) {
     for (const one of series) {
       one.points = finishedSteps(one.points, { now: to, step, interval: wanted.interval });
@@ -422,7 +425,7 @@ export function summaries(wanted: SamplesWanted, refresh: number | false) {
     queryKey: ["samples", "summaries", wanted],
     queryFn: async ({ signal }) => {
       const read = async (agg: string) => {
-        const { series } = await readSamples({ ...wanted, agg, stepped: true }, signal);
+        const { series } = await readSamples({ ...wanted, agg, stepped: true, hasExtremes: false }, signal);
         return new Map(series.map((one) => [seriesKey(one), one.points.map((point) => point[1] as number)]));
       };
       const values = await Promise.all(SUMMED.map(read));

@@ -26,7 +26,7 @@ it.each([
   ["/tasks", "/runs"],
   ["/tasks?action=tidy", "/runs?action=tidy"],
   ["/tasks?run=7&node=web01", "/runs/7?view=tasks&node=web01"],
-  ["/tasks?node=web01&state=lost", "/hosts/web01?view=tasks&state=lost"],
+  ["/tasks?node=web01&state=lost", "/hosts/web01?view=history&state=lost"],
   ["/tasks?peer=2", "/peers?view=tasks&peer=2"],
   ["/dashboards/built-in/host?var-cluster=web&var-node=web01&from=-6h", "/hosts/web01?from=-6h"],
   ["/dashboards/built-in/cluster?var-cluster=web", "/clusters/web"],

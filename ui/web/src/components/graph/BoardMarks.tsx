@@ -1,9 +1,11 @@
 import { useQuery } from "@tanstack/react-query";
 import { type ReactNode, useCallback, useEffect, useMemo, useRef, useState } from "react";
-import { MARKS_MAX, marks } from "../../api/marks";
+import { ApiError } from "../../api/client";
+import { hostHistoryIn } from "../../api/history";
+import { hostsReadBy, marks } from "../../api/marks";
 import type { Dashboard } from "../../lib/dashboards/types";
 import { markScope } from "../../lib/graphs/markScope";
-import { MARK_TYPES, type MarkType, markFrom } from "../../lib/graphs/marks";
+import { MARK_TYPES, type MarkType, markFrom, marksOfHistory } from "../../lib/graphs/marks";
 import { fitting, refreshOf, resolve } from "../../lib/graphs/range";
 import { onceEach } from "../../lib/promql/lines";
 import type { Board } from "../dashboard/useBoard";
@@ -34,20 +36,17 @@ export function BoardMarks({ dashboard, board, marked, children }: Props) {
   const setReport = useCallback((id: string, one: Report | null) => setByGraph((all) => ({ ...all, [id]: one })), []);
   const reports = Object.values(byGraph).filter((one) => one !== null);
   useFit(reports, board.view);
-  const drawn = reports.flatMap(({ places }) => places);
-  const scope = markScope(board.variables, board.cluster, drawn);
-  const { data, error } = useQuery({
-    ...marks({ ...scope, type: shown.join() }, range),
-    enabled: hasGraph && scope !== null && shown.length > 0,
-    refetchInterval: refreshOf(board.view),
-  });
-  const shared = useMemo(() => {
-    const all = data?.items.map(markFrom) ?? [];
-    return { marksOn: (title: string) => (title === (marked ?? title) ? all : []), setReport };
-  }, [data, marked, setReport]);
+  const summed = useQuery(hostsReadBy([...new Set(reports.flatMap((one) => one.summed))].sort(), range)).data ?? [];
+  const drawn = [...reports.flatMap(({ places }) => places), ...summed.map((node) => ({ node }))];
+  const scope = hasGraph ? markScope(board.variables, board.cluster, drawn) : null;
+  const { all, isCut, error } = useMarks(scope, shown, board.view);
+  const shared = useMemo(
+    () => ({ marksOn: (title: string) => (title === (marked ?? title) ? all : []), setReport }),
+    [all, marked, setReport],
+  );
   const notes = [
     ...onceEach(reports.flatMap((one) => one.notes)),
-    ...(data?.next ? [`Only the newest ${MARKS_MAX} marks are shown. Zoom in, or hide a type.`] : []),
+    ...(isCut ? ["Only the newest marks are shown. Zoom in, or hide a type."] : []),
     ...(error ? [`The marks could not be read: ${error.message}`] : []),
   ];
   return (
@@ -62,7 +61,7 @@ export function BoardMarks({ dashboard, board, marked, children }: Props) {
             ))}
           </div>
           <fieldset className="mark-types push" aria-label="Marks on the graphs">
-            {TYPES.map((type) => (
+            {TYPES.filter((type) => type !== "change" || scope?.host).map((type) => (
               <button
                 key={type}
                 type="button"
@@ -80,6 +79,35 @@ export function BoardMarks({ dashboard, board, marked, children }: Props) {
       <BoardContext value={shared}>{children}</BoardContext>
     </div>
   );
+}
+
+/** A single host has its releases and other changes from its history, which knows whether they have reached it. */
+function useMarks(scope: ReturnType<typeof markScope>, shown: MarkType[], view: Board["view"]) {
+  const host = scope?.host;
+  const hasReleases = shown.includes("release");
+  const hasChanges = shown.includes("change");
+  const type = shown.filter((one) => one !== "change" && !(host && one === "release")).join();
+  const events = useQuery({
+    ...marks({ cluster: scope?.cluster, node: scope?.node, type }, view.range),
+    enabled: scope !== null && type !== "",
+    refetchInterval: refreshOf(view),
+  });
+  const history = useQuery({
+    ...hostHistoryIn(host ?? "", view.range),
+    enabled: Boolean(host) && (hasReleases || hasChanges),
+    refetchInterval: refreshOf(view),
+  });
+  const all = useMemo(() => {
+    const changes = history.data?.items.filter((one) => (one.type === "release" ? hasReleases : hasChanges));
+    return [...(events.data?.items.map(markFrom) ?? []), ...marksOfHistory(host ?? "", changes ?? [])];
+  }, [events.data, history.data, host, hasReleases, hasChanges]);
+  // The label `node` of an agent's series need not name a host.
+  const isUnknown = history.error instanceof ApiError && history.error.status === 404;
+  return {
+    all,
+    isCut: Boolean(events.data?.next ?? history.data?.next),
+    error: events.error ?? (isUnknown ? null : history.error),
+  };
 }
 
 /** Shortens the usual range once, if the samples of all graphs in sight have only just begun. */

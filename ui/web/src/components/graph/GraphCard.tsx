@@ -1,11 +1,10 @@
 import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
 import { SERIES_MAX } from "../../api/promql";
-import { marksOf } from "../../lib/graphs/marks";
 import { type Range, resolve } from "../../lib/graphs/range";
 import { countText } from "../../lib/graphs/value";
 import { type CounterPlace, counterQuery } from "../../lib/promql/ofCounter";
-import { spanText } from "../../lib/time";
+import { parseSpan, spanText } from "../../lib/time";
 import { InSight } from "../InSight";
 import { Trouble, Wait } from "../parts";
 import { Graph } from "./Graph";
@@ -68,7 +67,7 @@ function Card({ counter, context, big = false, seen }: Props & { seen: boolean }
           thresholds={context.agg === "rate" ? [] : thresholds}
           bands={bands}
           // The page of a host has its marks above its first graph.
-          marks={big || (isWatched && !context.node) ? marksOf(context.runs, context.node, context.tasks) : []}
+          marks={big || (isWatched && !context.node) ? context.marks : []}
           {...(isEmpty ? { nothing: NO_SAMPLES } : {})}
           {...movesOf(context)}
         />
@@ -92,6 +91,7 @@ export function actionsOf(counter: Schemas["Counter"], context: CounterPlace & {
     unit,
     range,
     cluster,
+    interval: parseSpan(counter.interval ?? "") ?? undefined,
     counter: agg === "rate" || node || context.jvm ? undefined : counter.name,
   };
 }

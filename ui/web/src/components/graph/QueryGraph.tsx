@@ -44,12 +44,12 @@ export function useQueryLines({ queries, range, refresh, ago, step, styles, enab
     () => queryLines(queries, data ?? { present: [], past: [], ago: 0, step: 0 }, styles),
     [data, JSON.stringify([queries, styles])],
   );
-  return { query, lines, ...(data ? remarksOf(data, styles) : { errors: [], notes: [], retention: [] }) };
+  return { exprs, query, lines, ...(data ? remarksOf(data, styles) : { errors: [], notes: [], retention: [] }) };
 }
 
 /** For a page that needs the lines for more than the graph. */
 export function QueryPlot({
-  read: { query, lines, errors, notes, retention },
+  read: { exprs, query, lines, errors, notes, retention },
   unit,
   render = (graph) => <Graph {...graph} />,
   ...look
@@ -62,6 +62,7 @@ export function QueryPlot({
       ...(cluster && { cluster }),
       ...(node && { node }),
     })),
+    summed: lines.sources.some(({ labels }) => !labels["node"]) ? exprs : [],
     first: data && first ? (fitting(first, data.from, data.to) ? first : 0) : data || error ? null : undefined,
   });
   if (!data) {

@@ -7,6 +7,8 @@ export interface Report {
   notes: string[];
   /** The clusters and hosts of its series. */
   places: Record<string, string>[];
+  /** Its expressions, if some of its series name no host. */
+  summed: string[];
   /** When its samples begin, in ms: 0 if they fill the graph, and `null` if there are none. It is missing while they are read. */
   first?: number | null | undefined;
 }

@@ -2,10 +2,11 @@ import { skipToken, useQuery } from "@tanstack/react-query";
 import { useRef } from "react";
 import { useLocation } from "react-router";
 import type { Schemas } from "../../api/client";
-import { client, objects, runsSince, tasksSince } from "../../api/queries";
+import { hostHistoryIn } from "../../api/history";
+import { client, objects, runsSince } from "../../api/queries";
 import { useNow, usePrefs } from "../../app/prefs";
+import { type Mark, marksOf, marksOfHistory } from "../../lib/graphs/marks";
 import { absolute, DEFAULT_RANGE, pan, type Range, rangeIn, refreshOf, resolve } from "../../lib/graphs/range";
-import { isAbout } from "../../lib/runs/runs";
 import { countersOf } from "../../lib/triggers/triggers";
 import { useQueryString } from "../hooks/useQueryString";
 
@@ -63,9 +64,8 @@ export interface Context extends Place {
   refresh: number | false;
   agg: string;
   triggers: Schemas["Trigger"][];
-  runs: Schemas["Run"][];
-  /** The tasks of these runs on the node, if there is one; `undefined` until they are read. */
-  tasks: Schemas["Task"][] | undefined;
+  /** The history of the host, or else the runs in the cluster. */
+  marks: Mark[];
   /** The page of a single counter, for the same place and time. */
   toCounter: (name: string) => string;
   change: (changes: Record<string, string | null>) => void;
@@ -88,31 +88,36 @@ export function byWeight(counters: readonly Schemas["Counter"][], context: Conte
   return [...counters].sort((a, b) => weight(b) - weight(a));
 }
 
+function useMarks(view: ReturnType<typeof useView>, { cluster, node }: Place): Mark[] {
+  const { from } = resolve(view.range, useNow(30_000));
+  const history = useQuery({
+    ...hostHistoryIn(node ?? "", view.range),
+    enabled: Boolean(node),
+    refetchInterval: refreshOf(view),
+  }).data;
+  const nodes = useQuery({ ...objects("node"), enabled: !node }).data ?? [];
+  const runs = useQuery({ ...runsSince({ cluster }, from), enabled: !node && cluster !== "" }).data ?? [];
+  if (node) {
+    return marksOfHistory(node, history?.items ?? []);
+  }
+  const own = new Set(nodes.filter((one) => one.cluster === cluster).map((one) => one.name));
+  return marksOf(runs.filter((run) => Date.parse(run.created) >= from && (!run.node || own.has(run.node))));
+}
+
 /** What all graphs of a page share: the place, the time, and the triggers and runs that are drawn on them. */
 export function useGraphContext(view: ReturnType<typeof useView>, place: Place): Context {
   const { params, range, change, zoom, unzoom } = view;
-  const { cluster } = place;
   const triggers = useQuery(objects("trigger")).data ?? [];
-  const nodes = useQuery({ ...objects("node"), enabled: !place.node }).data ?? [];
-  const { from } = resolve(range, useNow(30_000));
-  const recent = useQuery({ ...runsSince({ cluster }, from), enabled: cluster !== "" }).data ?? [];
-  const own = new Set(
-    place.node ? [place.node] : nodes.filter((one) => one.cluster === cluster).map((one) => one.name),
-  );
-  const runs = recent.filter((run) => Date.parse(run.created) >= from && (!run.node || own.has(run.node)));
+  const marks = useMarks(view, place);
   // A rate makes sense only for the total for which it was chosen.
   const isRateLeft = params.get("agg") === "rate" && !params.get("counter");
-  const node = place.node ?? "";
-  const isMarked = node !== "" && runs.some((run) => isAbout(run, node));
-  const tasks = useQuery({ ...tasksSince({ node }, from), enabled: isMarked }).data;
   return {
     ...place,
     range,
     agg: isRateLeft ? "avg" : (params.get("agg") ?? "avg"),
     refresh: refreshOf(view),
     triggers,
-    runs,
-    tasks,
+    marks,
     toCounter: (name) => {
       const search = new URLSearchParams(params);
       for (const key of ["view", "only", "hide", "q", "legend", "compare", "stack", "unit"]) {

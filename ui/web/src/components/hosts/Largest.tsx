@@ -1,16 +1,24 @@
 import { useQuery } from "@tanstack/react-query";
 import { type CSSProperties, use } from "react";
-import { instantQuery } from "../../api/promql";
+import { instantQuery, pointQuery } from "../../api/promql";
 import { objects } from "../../api/queries";
-import { type Consumer, largestOf, largestQuery, type Resource } from "../../lib/dashboards/builtIn/largest";
+import {
+  type Consumer,
+  largestOf,
+  largestQuery,
+  lastReadingQuery,
+  type Resource,
+} from "../../lib/dashboards/builtIn/largest";
 import { isReadOn } from "../../lib/fleet/fleet";
 import { absolute, refreshOf, resolve } from "../../lib/graphs/range";
 import { valueText } from "../../lib/graphs/value";
-import { intervalOf, rateWindow, timingOf, USUAL_INTERVAL_MS, withTimes } from "../../lib/promql/timing";
+import { stepIn } from "../../lib/promql/timing";
 import { spanText } from "../../lib/time";
 import type { View } from "../dashboard/useBoard";
 import { MomentContext } from "../graph/boardContext";
 import { Trouble, Wait, When } from "../parts";
+
+const MEMORY_AGE_MAX_MS = 60_000;
 
 interface Props {
   resource: Resource;
@@ -32,19 +40,32 @@ export function Largest({ resource, node, cluster, view, fired }: Props) {
   // In a long range, a point of the CPU graph is the mean of minutes or hours, and its list must explain that point.
   const isOfPoint = isCpu && at !== null && at !== fired;
   // For memory the window only says how old a reading may be, and a few late ones must not empty the list.
-  const interval = Math.max(intervalOf([expr], readers ?? []), isCpu ? 0 : USUAL_INTERVAL_MS);
-  const timing = timingOf(isOfPoint ? to - from : 0, interval);
+  const step = isCpu ? stepIn(isOfPoint ? to - from : 0) : MEMORY_AGE_MAX_MS;
   const wanted = at === null ? { range: view.range, refresh: refreshOf(view) } : { range: absolute(at - 1000, at) };
-  const { data, error } = useQuery({ ...instantQuery(withTimes(expr, timing), wanted), enabled: Boolean(counters) });
+  const asked = useQuery(pointQuery(expr, { ...wanted, step }));
+  // Unless somebody has chosen the time, a host that has died shows what it did last.
+  const isSilent = (at === null || at === fired) && asked.data !== undefined && largestOf(asked.data.series) === null;
+  const lastRead = useQuery({ ...instantQuery(lastReadingQuery(node), wanted), enabled: isSilent });
+  const last = isSilent ? Math.round(1000 * (lastRead.data?.series[0]?.points[0]?.[1] ?? 0)) : 0;
+  const before = useQuery({
+    ...pointQuery(expr, { range: absolute(last - 1000, last), step }),
+    enabled: last > 0,
+  });
+  const { data, error } = last > 0 ? before : asked;
   const found = data && largestOf(data.series);
   return (
     <section className="card largest" aria-label={`Largest by ${resource}`}>
       <header className="row quiet small">
         {data && (
           <span>
-            {isCpu ? `Of all processors, ${spanText(rateWindow(timing))} up to ` : "At "}
+            {isCpu ? `Of all processors, ${spanText(data.window ?? 0)} up to ` : "At "}
             <When at={data.to} as="moment" />
             {data.to === fired && ", when it fired"}
+            {last > 0 && (
+              <>
+                , its last reading, <When at={last} />
+              </>
+            )}
           </span>
         )}
         {view.params.has("at") ? (

@@ -34,7 +34,7 @@ export function Plan({ job, plan, isCheck }: { job: Job; plan: Schemas["JobPlan"
           // biome-ignore lint/suspicious/noArrayIndexKey: steps are known by their place
           <li key={index}>
             {steps.length > 1 && <span className="quiet num">{index + 1}. </span>}
-            {step.action ?? step.summary}
+            <span title={step.summary}>{step.title}</span>
             <span className="quiet">
               {step.skipped
                 ? ` · skipped, because ${isCheck ? "it is not a playbook" : "all its hosts are left out"}`

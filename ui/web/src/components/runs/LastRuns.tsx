@@ -8,16 +8,16 @@ import { RunTable } from "./RunTable";
 
 const RUNS = 50;
 
-type Owner = "node" | "cluster" | "schedule" | "action" | "job" | "trigger";
+type Owner = "cluster" | "schedule" | "action" | "job" | "trigger";
 
 export function lastRuns(of: Owner, name: string, limit = RUNS) {
   return runs({ [of]: name }, limit);
 }
 
-/** The last runs on a host or a cluster, or those of a schedule, an action, a job or a trigger. */
+/** The last runs on a cluster, or those of a schedule, an action, a job or a trigger. */
 export function LastRuns({ of, name, limit }: { of: Owner; name: string; limit?: number | undefined }) {
   const query = useQuery(lastRuns(of, name, limit));
-  const isPlace = of === "node" || of === "cluster";
+  const isPlace = of === "cluster";
   const isOfMessages = query.data?.items.some(isMessage);
   const all = `/runs?${of}=${encodeURIComponent(name)}${isOfMessages && of === "action" ? `&cause=${MESSAGES}` : ""}`;
   return (

@@ -3,18 +3,23 @@ import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
 import { objects } from "../../api/queries";
 import { actionPath } from "../../lib/runs/actions";
-import { optionsOf, SCRIPT_CHOOSES, stepLine, targetText } from "../../lib/runs/steps";
+import { firstLine, optionsOf, SCRIPT_CHOOSES, targetText } from "../../lib/runs/steps";
 import { choosesHosts } from "../../lib/schedules/form";
+import { type StepOwner, useStepTitles } from "./useStepTitles";
 
 interface Props {
   steps: Schemas["Step"][];
+  of: StepOwner;
+  /** How many steps of their owner come before these. */
+  skipped?: number | undefined;
   cluster: string | null | undefined;
   /** Whether they are those of a job that goes host by host. */
   isPaced?: boolean;
 }
 
 /** The steps of a job, a trigger or a schedule, one on each line. */
-export function StepList({ steps, cluster, isPaced }: Props) {
+export function StepList({ steps, of, skipped = 0, cluster, isPaced }: Props) {
+  const titles = useStepTitles(of).slice(skipped);
   const actions = useQuery(objects("action")).data;
   return steps.map((step, index) => (
     // biome-ignore lint/suspicious/noArrayIndexKey: steps are known by their place
@@ -25,7 +30,7 @@ export function StepList({ steps, cluster, isPaced }: Props) {
           {step.action}
         </Link>
       ) : (
-        <code>{stepLine(step)}</code>
+        <code>{titles[index] ?? firstLine(step)}</code>
       )}
       <span className="quiet">
         {step.target && ` on ${targetText(step.target, cluster)}`}

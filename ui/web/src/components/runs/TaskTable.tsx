@@ -3,7 +3,7 @@ import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
 import { pages } from "../../api/queries";
 import { taskState } from "../../lib/runs/questions";
-import { doneText, hostText } from "../../lib/runs/runs";
+import { hostText } from "../../lib/runs/runs";
 import { useFilter } from "../hooks/useQueryString";
 import { Pick } from "../Pick";
 import { Badge, Empty, Loaded, When } from "../parts";
@@ -15,8 +15,8 @@ type Task = Schemas["Task"];
 
 const STATES = ["queued", "assigned", "running", "succeeded", "failed", "timed-out", "lost", "cancelled"];
 
-/** The tasks of a run, a host or a peer. The address can narrow them further. */
-export function TaskTable(own: { run?: string; node?: string }) {
+/** The tasks of a run or a peer. The address can narrow them further. */
+export function TaskTable(own: { run?: string }) {
   const { filter, set } = useFilter(["state", "node", "peer", "action"], true);
   const query = useInfiniteQuery(pages<Task>("task", { ...filter, ...own }));
   return (
@@ -37,7 +37,7 @@ export function TaskTable(own: { run?: string; node?: string }) {
 }
 
 const COLUMNS: Column<Task>[] = [
-  { title: "Task", cell: (task) => <Link to={`/tasks/${task.id}`}>{doneText(task)}</Link> },
+  { title: "Task", cell: (task) => <Link to={`/tasks/${task.id}`}>{task.title}</Link> },
   { title: "State", tight: true, cell: (task) => <Badge state={taskState(task)} /> },
   { title: "Host", cell: hostText },
   { title: "Run", cell: ({ run }) => <Link to={`/runs/${run}`}>#{run}</Link> },

@@ -7,6 +7,7 @@ import { isPaced } from "../../lib/jobs/pace";
 import { jobPath } from "../../lib/navigation/paths";
 import { valuesOf } from "../../lib/runs/steps";
 import { StepList } from "./StepList";
+import type { StepOwner } from "./useStepTitles";
 
 function useJob({ job }: Work): Job | undefined {
   return useQuery({ ...objects("job"), enabled: Boolean(job) }).data?.find(({ name }) => name === job);
@@ -17,8 +18,16 @@ export function useSteps(work: Work): Schemas["Step"][] {
   return useJob(work)?.steps ?? work.steps ?? [];
 }
 
+interface Props {
+  work: Work;
+  of: StepOwner;
+  /** How many steps of its owner `work` lacks at its beginning. */
+  skipped?: number;
+  cluster: string | null | undefined;
+}
+
 /** What a trigger or a schedule runs: its job with the values for it, if it has one, and the steps. */
-export function WorkList({ work, cluster }: { work: Work; cluster: string | null | undefined }) {
+export function WorkList({ work, of, skipped, cluster }: Props) {
   const job = useJob(work);
   return (
     <>
@@ -33,6 +42,8 @@ export function WorkList({ work, cluster }: { work: Work; cluster: string | null
       )}
       <StepList
         steps={job?.steps ?? work.steps ?? []}
+        of={of}
+        skipped={skipped}
         cluster={job?.cluster ?? cluster}
         isPaced={job && isPaced(job)}
       />

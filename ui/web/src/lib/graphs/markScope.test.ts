@@ -25,10 +25,10 @@ it("limits marks to the hosts and clusters that the variables name", () => {
 
 it("otherwise limits them to the clusters or hosts of the series that are drawn", () => {
   const none = { states: [], bindings: new Map(), lookups: [] };
-  const scopes = [[], [{}, { cluster: "db", node: "a" }], [{ node: "b" }, { node: "a" }]].map((drawn) =>
-    markScope(none, undefined, drawn as Record<string, string>[]),
-  );
-  expect(scopes).toEqual([null, { cluster: "db" }, { node: "a,b" }]);
+  const drawn = [[], [{}], [{ cluster: "db" }], [{}, { cluster: "db", node: "a" }], [{ node: "b" }, { node: "a" }]];
+  const scopes = drawn.map((places) => markScope(none, undefined, places as Record<string, string>[]));
+  expect(scopes).toEqual([null, null, { cluster: "db" }, { node: "a", host: "a" }, { node: "a,b" }]);
+  expect(markScope(none, "db", [{ node: "b" }, { node: "a" }])).toEqual({ cluster: "db", node: "a,b" });
 });
 
 it("asks for no marks while the host is not known", () => {

@@ -5,8 +5,8 @@ import type { Labels } from "../promql/quote";
 const NAMES_MAX = 100;
 
 /**
- * The clusters and hosts whose marks a dashboard shows: the values of its variables for these labels, or else its own `cluster`.
- * Without any of these, the series that are `drawn` tell. It is `null` until that is known.
+ * The clusters and hosts whose marks a dashboard shows: the chosen ones, or else those of the series that are `drawn`. It is `null`
+ * while none is known. `host` is set if the dashboard shows only that one.
  */
 export function markScope({ states, bindings }: Resolved, cluster: string | undefined, drawn: readonly Labels[]) {
   const nameFor = (label: string) =>
@@ -22,10 +22,14 @@ export function markScope({ states, bindings }: Resolved, cluster: string | unde
     // The `instance` of an exporter has its port.
     return isAll ? undefined : listed(values.map((value) => value.replace(/:\d+$/, "")));
   };
-  const scope = { cluster: chosen(clusterVariable) ?? cluster, node: chosen(hostVariable) };
-  if (scope.cluster || scope.node) {
-    return scope;
+  const seen = (label: string) => [...new Set(drawn.flatMap((one) => one[label] ?? []))].sort();
+  const node = chosen(hostVariable) ?? listed(seen("node"));
+  const own = chosen(clusterVariable) ?? cluster;
+  if (!own && !node && seen("node").length + seen("cluster").length === 0) {
+    return null;
   }
-  const seen = (label: string) => listed([...new Set(drawn.flatMap((one) => one[label] ?? []))].sort());
-  return drawn.length === 0 ? null : seen("cluster") ? { cluster: seen("cluster") } : { node: seen("node") };
+  // The value of `instance` may be an address.
+  const hosts = nameFor("node") && chosen(hostVariable) ? node?.split(",") : seen("node");
+  const host = hosts?.length === 1 ? hosts[0] : undefined;
+  return { cluster: own ?? (node ? undefined : listed(seen("cluster"))), node, host };
 }

@@ -1,32 +1,20 @@
 import { expect, it } from "vitest";
-import type { Schemas } from "../../api/client";
-import { groupMarks, type Mark, markFrom, marksOf } from "./marks";
+import { groupMarks, type Mark, markFrom, marksOfHistory } from "./marks";
 
-it("marks runs on a node by how they went there, and not in the colours of firings or releases", () => {
-  const run = (id: number, more: object) =>
-    ({
-      id,
-      state: "failed",
-      created: "1970-01-01T00:00:01Z",
-      steps: [{ summary: "uptime" }],
-      cause: {},
-      ...more,
-    }) as never;
-  const runs = [run(1, { node: "web01" }), run(2, { node: "web02" }), run(3, { cluster: "web" })];
-  const tasks = [
-    { run: 3, state: "succeeded" },
-    { run: 1, state: "failed" },
-  ] as Schemas["Task"][];
-  const marks = marksOf(runs, "web01", tasks);
-  expect(marks.map(({ to, tone }) => [to, tone])).toEqual([
-    ["/runs/1", "pending"],
-    ["/runs/3", "recovering"],
+it("marks the history of a host, and repeats at their first and last time", () => {
+  const [first, at] = ["1970-01-01T00:00:01Z", "1970-01-01T00:00:02Z"];
+  const marks = marksOfHistory("web01", [
+    { at, first, count: 9, type: "run", title: "tidy", text: "schedule/s ran `tidy`", state: "failed", run: 7 },
+    { at, first: at, count: 1, type: "reboot", title: "", text: "the host rebooted" },
   ]);
-  expect(marks[1]?.title).toContain("failed; succeeded on web01");
-  expect(marksOf(runs, null, undefined)).toHaveLength(3);
+  expect(marks.map(({ at, to, tone }) => [at, to, tone])).toEqual([
+    [2000, "/runs/7", "pending"],
+    [1000, "/hosts/web01?view=history", "pending"],
+    [2000, "/hosts/web01?view=history", "recovering"],
+  ]);
 });
 
-it("leads from a mark to its trigger, run or cluster, and does not show a failed release as a good one", () => {
+it("leads from a mark to its incident, trigger, run or cluster, and does not show a failed release as a good one", () => {
   const base = { id: 1, at: "1970-01-01T00:00:01Z", name: "web", message: "release of `ship`" };
   const marks = [
     markFrom({ ...base, type: "firing" }),
@@ -34,6 +22,7 @@ it("leads from a mark to its trigger, run or cluster, and does not show a failed
     markFrom({ ...base, type: "release", run: 8, state: "failed" }),
     markFrom({ ...base, type: "scaling" }),
     markFrom({ ...base, type: "release", run: 9, state: "running" }),
+    markFrom({ ...base, type: "firing", incident: 4 }),
   ];
   expect(marks.map(({ to, tone }) => [to, tone])).toEqual([
     [expect.stringMatching(/^\/triggers\/web\?from=-?\d+&to=\d+$/), "firing"],
@@ -41,6 +30,7 @@ it("leads from a mark to its trigger, run or cluster, and does not show a failed
     ["/runs/8", "pending"],
     ["/clusters/web?view=scaling", "busy"],
     ["/runs/9", "idle"],
+    ["/incidents/4", "firing"],
   ]);
   expect(marks[2]?.title).toBe("Release of ship: failed");
 });

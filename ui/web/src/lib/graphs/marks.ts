@@ -1,12 +1,12 @@
 import type { Schemas } from "../../api/client";
-import { scalingPath } from "../navigation/paths";
-import { causeText, isAbout, placeText, stateOn, stepText } from "../runs/runs";
+import { changePath, hostPath, incidentPath, scalingPath } from "../navigation/paths";
+import { causeText, placeText, stepText } from "../runs/runs";
 import type { Tone } from "../tone";
 import { around, searchOf } from "./range";
 
-/** A run, a firing or a change of a cluster's size, marked above a graph at its time. */
+/** A run, a firing, a reboot or the like, marked above a graph at its time. */
 export interface Mark {
-  id: number;
+  id: number | string;
   at: number;
   /** The page that tells more. */
   to: string;
@@ -14,34 +14,43 @@ export interface Mark {
   tone: Tone;
 }
 
-/** A mark for each run. If `node` is given, only for runs on that node, in the colour of how they went there. */
-export function marksOf(
-  runs: readonly Schemas["Run"][],
-  node: string | null,
-  tasks: readonly Schemas["Task"][] | undefined,
-): Mark[] {
-  return runs
-    .filter((run) => !node || isAbout(run, node))
-    .map((run) => {
-      const state = node ? stateOn(run, tasks) : run.state;
-      const there = state === run.state ? "" : `; ${state} on ${node}`;
-      return {
-        id: run.id,
-        at: Date.parse(run.created),
-        to: `/runs/${run.id}`,
-        title: `Run ${run.id}: ${stepText(run)} on ${placeText(run)}, ${causeText(run)}, ${run.state}${there}`,
-        tone: toneOfRun(state, run.cause.type),
-      };
-    });
+export function marksOf(runs: readonly Schemas["Run"][]): Mark[] {
+  return runs.map((run) => ({
+    id: run.id,
+    at: Date.parse(run.created),
+    to: `/runs/${run.id}`,
+    title: `Run ${run.id}: ${stepText(run)} on ${placeText(run)}, ${causeText(run)}, ${run.state}`,
+    tone: toneOfRun(run.state, run.cause.type),
+  }));
 }
 
-export type MarkType = Schemas["MarkType"];
+export function historyPath(node: string): string {
+  return `${hostPath(node)}?view=history`;
+}
+
+/** A mark for each entry of a host's history. Repeats have one at their first time, too. */
+export function marksOfHistory(node: string, changes: readonly Schemas["HostChange"][]): Mark[] {
+  return changes.flatMap((change) => {
+    const { at, first, type, text, state } = change;
+    return [...new Set([at, first])].map((time) => ({
+      id: `${time} ${text}`,
+      at: Date.parse(time),
+      to: (time === at && changePath(change)) || historyPath(node),
+      title: text.replaceAll("`", ""),
+      tone: state ? toneOfRun(state, type) : MARK_TYPES.change.tone,
+    }));
+  });
+}
+
+/** Only the graphs of a single host have marks of the type `change`: all of its history but the releases. */
+export type MarkType = Schemas["MarkType"] | "change";
 
 /** What a dashboard marks. */
 export const MARK_TYPES: Record<MarkType, { text: string; tone: Tone }> = {
   firing: { text: "Firings", tone: "firing" },
   release: { text: "Releases", tone: "ok" },
   scaling: { text: "Scaling", tone: "busy" },
+  change: { text: "Changes", tone: "recovering" },
 };
 
 /** Each colour has one meaning on all graphs: red is a firing, green a release, and blue scaling. */
@@ -52,11 +61,13 @@ export function toneOfRun(state: string, what: string): Tone {
   return ["failed", "timed-out", "lost", "cancelled"].includes(state) ? "pending" : "idle";
 }
 
-export function markFrom({ id, at, type, name, message, text, run, state }: Schemas["Mark"]): Mark {
+export function markFrom({ id, at, type, name, message, text, run, state, incident }: Schemas["Mark"]): Mark {
   const sentence = (text || message).replaceAll("`", "");
   const time = Date.parse(at);
   const pages = {
-    firing: `/triggers/${encodeURIComponent(name)}?${searchOf(around(time, time, Date.now()))}`,
+    firing: incident
+      ? incidentPath(incident)
+      : `/triggers/${encodeURIComponent(name)}?${searchOf(around(time, time, Date.now()))}`,
     release: `/runs/${run}`,
     scaling: scalingPath(name),
   };

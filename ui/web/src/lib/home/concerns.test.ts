@@ -7,7 +7,7 @@ const NOW = Date.parse("2026-01-02T12:00:00Z");
 const at = (minutes: number) => new Date(NOW - minutes * 60_000).toISOString();
 
 function run(id: number, state: string, command: string, minutes: number, more: object = {}): Schemas["Run"] {
-  const steps = [{ summary: command, nodes: [] }];
+  const steps = [{ title: command, summary: command, nodes: [] }];
   return { id, state, created: at(minutes), node: "web01", steps, cause: { type: "person" }, ...more } as never;
 }
 
@@ -144,7 +144,7 @@ it("tells of an action that fails on many hosts once, and which trigger started 
 it("does not take another command that begins alike, or ran elsewhere, for the one that failed", () => {
   const shortened = [run(2, "succeeded", "set -x; cd /srv …", 1), run(1, "failed", "set -x; cd /srv …", 2)];
   expect(texts({ runs: shortened })).toEqual(["Run 1 failed: set -x; cd /srv … on web01"]);
-  const on = (nodes: string[]) => ({ node: null, steps: [{ summary: "tidy", nodes }] });
+  const on = (nodes: string[]) => ({ node: null, steps: [{ title: "tidy", summary: "tidy", nodes }] });
   const elsewhere = [
     run(2, "succeeded", "", 1, on(["a", "b", "c", "e"])),
     run(1, "failed", "", 2, on(["a", "b", "c", "d"])),
@@ -189,7 +189,7 @@ it("tells of peers only where they are ill", () => {
 
 it("tells of a run that waits for an answer once, however many hosts ask", () => {
   const asks = (id: number, of: number, node: string, text: string) =>
-    ({ id, run: of, node, action: "deploy", state: "running", question: { text } }) as never;
+    ({ id, run: of, node, title: "deploy", state: "running", question: { text } }) as never;
   const asking = [
     asks(9, 4, "web02", "Which version?"),
     asks(8, 4, "web01", "Which version?"),
@@ -213,7 +213,7 @@ it("lists a renewal only while it is paused", () => {
 });
 
 it("lists runs that need approval or are paused", () => {
-  const steps = [{ action: "release", state: "needs-approval", target: { labels: "role=db" } }];
+  const steps = [{ title: "release", state: "needs-approval", target: { labels: "role=db" } }];
   const held = [run(2, "running", "", 1, { steps }), run(1, "running", "uptime", 2, { paused: true })];
   expect(texts({ held })).toEqual([
     "Run 2 needs-approval: would run release on hosts with role=db",

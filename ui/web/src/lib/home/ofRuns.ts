@@ -5,7 +5,6 @@ import { listText, plural } from "../graphs/value";
 import { type AskingTask, NEEDS_ANSWER } from "../runs/questions";
 import {
   awaited,
-  doneText,
   identityOf,
   jobText,
   NEEDS_APPROVAL,
@@ -88,7 +87,7 @@ export function ofQuestions(asking: readonly AskingTask[]): Concern[] {
       // The page of a large run shows the output of some tasks only.
       to: `/tasks/${first.id}`,
       state: NEEDS_ANSWER,
-      cause: `${doneText(first)}${places.length > 0 ? ` on ${listText(places)}` : ""} asks: ${first.question.text}`,
+      cause: `${first.title}${places.length > 0 ? ` on ${listText(places)}` : ""} asks: ${first.question.text}`,
       since: null,
       act: "See question",
     };
@@ -103,7 +102,7 @@ export function ofHeld(run: Run): Concern {
     to: `/runs/${run.id}`,
     state: step ? NEEDS_APPROVAL : "paused",
     cause: step
-      ? `would run ${doneText(step)} on ${stepPlace(step, run)}`
+      ? `would run ${step.title} on ${stepPlace(step, run)}`
       : `${stepText(run)} on ${placeText(run)} waits until somebody resumes it`,
     since: null,
     act: step ? "Review" : "Open",

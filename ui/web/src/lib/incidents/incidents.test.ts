@@ -44,8 +44,8 @@ it("folds the oldest edits, but no release", () => {
     const timeline = types.map((type, at) => ({ at: "2026-01-02T01:00:00Z", type, text: String(at), output: "" }));
     return oldEdits(anIncident({ timeline })).map(({ text }) => text);
   };
-  expect(folded(["edit", "edit", "edit"])).toEqual([]);
-  expect(folded(["edit", "release", "edit", "edit", "edit"])).toEqual(["0", "2"]);
+  expect(folded(Array(6).fill("edit"))).toEqual([]);
+  expect(folded(["edit", "release", "reboot", ...Array(5).fill("run")])).toEqual(["0", "2"]);
 });
 
 it("marks repairs and releases on the graph, but no messages", () => {

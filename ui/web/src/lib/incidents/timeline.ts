@@ -1,7 +1,7 @@
 /** What has happened in an incident, for its list and its graph. */
 
 import type { Schemas } from "../../api/client";
-import { type Mark, toneOfRun } from "../graphs/marks";
+import { historyPath, MARK_TYPES, type Mark, toneOfRun } from "../graphs/marks";
 import { type Tone, toneOf } from "../tone";
 import type { Past } from "../triggers/triggers";
 import type { Incident } from "./incidents";
@@ -24,12 +24,14 @@ export function toneOfEntry({ type, run_state }: Entry): Tone {
   return run_state ? toneOf(run_state) : (TONES[type] ?? "idle");
 }
 
-/** So many of the edits before an incident are always shown. */
-const EDITS_SHOWN = 2;
+/** The entries that come from the history of its host. */
+const CHANGES = ["edit", "run", "reboot", "kernel"];
+/** So many of the changes before an incident are always shown. */
+const EDITS_SHOWN = 5;
 
-/** The oldest edits before an incident, if they are so many that they would push its own story out of sight. */
+/** The oldest changes before an incident, if they are so many that they would push its own story out of sight. */
 export function oldEdits({ timeline = [], began }: Incident): Entry[] {
-  const earlier = timeline.filter(({ type, at }) => type === "edit" && Date.parse(at) < Date.parse(began));
+  const earlier = timeline.filter(({ type, at }) => CHANGES.includes(type) && Date.parse(at) < Date.parse(began));
   return earlier.length > EDITS_SHOWN + 1 ? earlier.slice(0, -EDITS_SHOWN) : [];
 }
 
@@ -42,14 +44,16 @@ export function repairName(incident: Incident): string | undefined {
   return lastRepair(incident)?.name ?? undefined;
 }
 
-/** Its repairs, and the releases and other runs before it. */
-export function marksOfIncident({ timeline = [] }: Incident): Mark[] {
-  return timeline.flatMap(({ at, type, text, readable_text, run, run_state }) => {
-    if (typeof run !== "number" || type === "message" || type === "evidence") {
-      return [];
+/** Its repairs, and the runs and reboots on its host. */
+export function marksOfIncident({ timeline = [], node }: Incident): Mark[] {
+  return timeline.flatMap((entry, id): Mark[] => {
+    const { at, type, run, run_state } = entry;
+    const mark = { id, at: Date.parse(at), title: entryText(entry).replaceAll("`", "") };
+    if (type === "reboot" && node) {
+      return [{ ...mark, to: historyPath(node), tone: MARK_TYPES.change.tone }];
     }
-    const title = (readable_text ?? text).replaceAll("`", "");
-    return { id: run, at: Date.parse(at), to: `/runs/${run}`, title, tone: toneOfRun(run_state ?? "", type) };
+    const isMarked = typeof run === "number" && type !== "message" && type !== "evidence";
+    return isMarked ? [{ ...mark, to: `/runs/${run}`, tone: toneOfRun(run_state ?? "", type) }] : [];
   });
 }
 

@@ -2,7 +2,7 @@
 
 import type { Schemas } from "../../api/client";
 import { listText, plural } from "../graphs/value";
-import { stepLine, valuesOf } from "../runs/steps";
+import { firstLine, valuesOf } from "../runs/steps";
 
 export type Job = Schemas["Job"];
 
@@ -16,14 +16,14 @@ export const JOB_OVERLAP = {
   allow: "the new run begins at once",
 };
 
-/** The names of what is run: of the job, or of the steps. */
-export function workOf({ job, steps = [] }: Work): string[] {
-  return job ? [`job ${job}`] : steps.map(stepLine);
+/** The names of what is run: of the job, or of the steps. `titles` are those in the state of `work`. */
+export function workOf({ job, steps = [] }: Work, titles?: readonly string[]): string[] {
+  return job ? [`job ${job}`] : steps.map((step, at) => titles?.[at] ?? firstLine(step));
 }
 
 /** The same for a trigger, without the steps that only collect evidence. */
-export function repairsOf(work: Work): string[] {
-  return workOf({ ...work, steps: work.steps?.filter(({ evidence }) => !evidence) });
+export function repairsOf(work: Work, titles?: readonly string[]): string[] {
+  return workOf(work, titles).filter((_, at) => !work.steps?.[at]?.evidence);
 }
 
 /** The request that has started the run of a job. */

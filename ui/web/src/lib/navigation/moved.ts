@@ -41,7 +41,7 @@ function tasksPage(params: URLSearchParams): string {
   }
   const node = take(params, "node");
   if (node) {
-    return `${hostPath(node)}?view=tasks`;
+    return `${hostPath(node)}?view=history`;
   }
   return params.has("peer") || params.has("state") ? "/peers?view=tasks" : "/runs";
 }

@@ -66,3 +66,8 @@ export function projectPath(project: string): string {
 export function historyPath(kind: string, object: string): string {
   return `/events?object=${kind}&name=${name(object)}`;
 }
+
+/** The run or task of an entry in a host's history, if it has one. */
+export function changePath({ run, task }: { run?: number | null; task?: number | null }): string | undefined {
+  return run ? `/runs/${run}` : task ? `/tasks/${task}` : undefined;
+}

@@ -9,13 +9,11 @@ import {
   failuresText,
   firingRange,
   hostText,
-  isAbout,
   placeText,
   reasonsOf,
   reasonText,
   rollbackText,
   shortfallTexts,
-  stateOn,
   stepPlace,
   stepText,
   tasksOf,
@@ -57,14 +55,9 @@ it("says which tasks of which Fabric script were run", () => {
   });
 });
 
-it("tells a run by its commands and actions", () => {
-  const steps = [{ action: "tidy", summary: "rm -r /tmp/x" }, { summary: "uptime -p" }];
+it("tells a run by the titles of its steps", () => {
+  const steps = [{ title: "tidy" }, { title: "uptime -p" }];
   expect(stepText({ steps } as unknown as Schemas["Run"])).toBe("tidy, uptime -p");
-});
-
-it("names a terminal as what it is, whatever was done in it", () => {
-  const opened = (summary: string) => ({ steps: [{ type: "terminal", summary }] }) as unknown as Schemas["Run"];
-  expect([opened("terminal"), opened("uptime -p")].map(stepText)).toEqual(["terminal", "terminal: uptime -p"]);
 });
 
 it("says what a playbook and a manifest are given", () => {
@@ -87,28 +80,10 @@ it("tells where a run acts, though it was started on several nodes", () => {
   expect(placeText(on([], { cluster: "web" }))).toBe("web");
   const several = on(["a", "b", "c", "d"], { cluster: "web" });
   expect(placeText(several)).toBe("a, b, c and 1 more");
-  expect([isAbout(several, "d"), isAbout(several, "e"), isAbout(on([], {}), "e")]).toEqual([true, false, true]);
 });
 
-it("tells how a run went on one node, whatever happened on others", () => {
-  const run = { id: 7, state: "failed", steps: [] } as unknown as Schemas["Run"];
-  const task = (of: number, state: string) => ({ run: of, state }) as Schemas["Task"];
-  expect(stateOn(run, [task(7, "succeeded"), task(8, "failed")])).toBe("succeeded");
-  expect(stateOn(run, [task(7, "succeeded"), task(7, "timed-out")])).toBe("timed-out");
-  expect(stateOn(run, [])).toBe("not begun");
-  expect(stateOn(run, [task(8, "failed"), task(6, "failed")])).toBe("not begun");
-});
-
-it("does not say that a playbook, whose task is for all hosts, has not begun on one of them", () => {
-  const run = { id: 7, state: "succeeded", steps: [{ type: "ansible" }] } as unknown as Schemas["Run"];
-  expect(stateOn(run, [])).toBe("succeeded");
+it("says that the task of a playbook is for all hosts", () => {
   expect(hostText({ type: "ansible" })).toBe("all hosts");
-});
-
-it("does not say that a run has not begun on a node whose tasks are not read", () => {
-  const run = { id: 7, state: "succeeded", steps: [] } as unknown as Schemas["Run"];
-  expect(stateOn(run, undefined)).toBe("succeeded");
-  expect(stateOn(run, [{ run: 8, state: "failed" } as Schemas["Task"]])).toBe("succeeded");
 });
 
 it("tells who asked, and from where", () => {

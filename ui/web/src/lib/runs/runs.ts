@@ -8,11 +8,6 @@ import { SCRIPT_CHOOSES, targetText } from "./steps";
 
 type Run = Schemas["Run"];
 
-/** What a step or a task does: the name of its action, or its command. */
-export function doneText(step: Pick<Schemas["RunStep"], "action" | "summary" | "readable_summary">): string {
-  return step.action ?? step.readable_summary ?? step.summary;
-}
-
 const SCALING_VERBS: Record<string, string> = { "deploy-node": "Add", "remove-node": "Remove" };
 
 /** What a run does: its job, its first steps, or what they are for if it scales a cluster. */
@@ -24,8 +19,7 @@ export function stepText(run: Run): string {
   if (verb) {
     return `${verb} ${run.node ? `host ${run.node}` : "a host"}`;
   }
-  const text = run.job ?? listText(run.steps.map(doneText));
-  return isTerminal(run) && text !== "terminal" ? `terminal: ${text}` : text;
+  return run.job ?? listText(run.steps.map(({ title }) => title));
 }
 
 const VALUE_MAX = 24;
@@ -92,27 +86,6 @@ export function identityOf({ cluster, node, steps }: Run): string | null {
     step.nodes,
   ]);
   return isWhole ? JSON.stringify([cluster, node, parts]) : null;
-}
-
-/** The states of tasks, the worst first. */
-const TASKS_WORST_FIRST = ["failed", "timed-out", "lost", "running", "assigned", "queued", "cancelled", "succeeded"];
-
-/**
- * The state of a run on one node, from the tasks of that node, the newest first. If they are not read yet, or the run is older
- * than all of them, it is the state of the whole run.
- */
-export function stateOn(run: Run, tasks: readonly Schemas["Task"][] | undefined): string {
-  const own = tasks?.filter((task) => task.run === run.id) ?? [];
-  const isForAll = run.steps.some(({ type }) => FOR_ALL_HOSTS.has(type));
-  const isKnown = tasks !== undefined && !isForAll && run.id >= (tasks.at(-1)?.run ?? 0);
-  const state = TASKS_WORST_FIRST.find((state) => own.some((task) => task.state === state));
-  return state ?? (isKnown ? "not begun" : run.state);
-}
-
-/** Whether a run acts on a node: on that one, on several that include it, or on its whole cluster. */
-export function isAbout(run: Run, node: string): boolean {
-  const named = run.steps[0]?.nodes ?? [];
-  return run.node ? run.node === node : named.length === 0 || named.includes(node);
 }
 
 /** Why a run was started, in words. */

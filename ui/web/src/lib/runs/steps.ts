@@ -60,20 +60,9 @@ export function textOf(text: Schemas["Text"]): string {
   return typeof text === "string" ? text : "file" in text ? `{file: ${text.file}}` : `{secret: ${text.secret}}`;
 }
 
-const LINE_MAX = 60;
-
-/** What a step of a document does, in one line. */
-export function stepLine({ action, script, verify, reboot, evidence }: Partial<Schemas["Step"]>): string {
-  if (action || reboot) {
-    return action || (reboot === true ? "reboot" : "reboot if required");
-  }
-  const all = (verify ? `check ${verify}` : textOf(script ?? "")).split("\n").map((line) => line.trim());
-  // The first command of a long script for evidence says less than its title.
-  if (evidence && all[0]?.startsWith("# ")) {
-    return all[0].slice(2, 2 + LINE_MAX);
-  }
-  const [first = "", ...others] = all.filter((line) => line !== "" && !line.startsWith("#"));
-  return first.length > LINE_MAX || others.length > 0 ? `${first.slice(0, LINE_MAX)}…` : first;
+/** The first line of a step as it is written. For drafts, and until the peer's title is read. */
+export function firstLine({ action, script, verify, reboot }: Partial<Schemas["Step"]>): string {
+  return action || (reboot ? "reboot" : ((verify || textOf(script ?? "")).trim().split("\n")[0] ?? ""));
 }
 
 /** After which results a step runs; `null` for the usual case. */

@@ -10,7 +10,7 @@ import { FIRINGS_TOLD, type Trigger } from "./triggers";
 type Host = Labelled & { cluster: string };
 
 function actionsOf(triggers: readonly Trigger[]): string[] {
-  return [...new Set(triggers.flatMap(repairsOf))];
+  return [...new Set(triggers.flatMap((trigger) => repairsOf(trigger)))];
 }
 
 /** The actions that triggers don't run while these windows last. */
@@ -46,7 +46,7 @@ export function releasedBy(window: Window, { triggers, states, windows, hosts }:
       .filter((hold) => hold.window === window.name || isMutedBy([window], hold.node))
       .filter(({ node }) => !isMutedBy(others, node))
       .map(({ node }) => node ?? (cluster ? `cluster ${cluster}` : "its clusters"));
-    const actions = actionsOf([trigger]);
+    const actions = [...new Set(repairsOf(trigger, state?.step_titles))];
     // The state lists only the newest firings.
     const more = (state?.firings.length ?? 0) >= FIRINGS_TOLD ? " at least" : "";
     return places.length > 0 && actions.length > 0

@@ -3,7 +3,8 @@ import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
 import { instantQuery } from "../../api/promql";
 import type { View } from "../../components/dashboard/useBoard";
-import { searchOf } from "../../lib/graphs/range";
+import { When } from "../../components/parts";
+import { absolute, searchOf } from "../../lib/graphs/range";
 import { plural, valueText } from "../../lib/graphs/value";
 import { clusterPath } from "../../lib/navigation/paths";
 import { formulaOf, NAMED } from "../../lib/promql/measures";
@@ -25,9 +26,18 @@ function factsQuery(node: string): string {
     .join(" or ");
 }
 
-/** What a host is, in one line. A fact that is not read at present is left out. */
-export function Facts({ node, view }: { node: Schemas["Node"]; view: View }) {
-  const { data, isError } = useQuery(instantQuery(factsQuery(node.name), { refresh: 30_000 }));
+interface Props {
+  node: Schemas["Node"];
+  stand: Schemas["NodeState"] | undefined;
+  view: View;
+}
+
+/** What a host is, in one line. If it is silent, this is its last reading. */
+export function Facts({ node, stand, view }: Props) {
+  const isSilent = stand?.state === "unreachable" || stand?.state === "not-read";
+  const last = isSilent && stand.last_contact ? Date.parse(stand.last_contact) : undefined;
+  const wanted = last ? { range: absolute(last - 1000, last) } : { refresh: 30_000 };
+  const { data, isError } = useQuery(instantQuery(factsQuery(node.name), wanted));
   const find = (fact: string) => (isError ? undefined : data?.series.find(({ labels }) => labels["fact"] === fact));
   const [processors, memory, uptime] = ["processors", "memory", "uptime"].map((fact) => find(fact)?.points[0]?.[1]);
   const kernel = find("kernel")?.labels;
@@ -36,7 +46,7 @@ export function Facts({ node, view }: { node: Schemas["Node"]; view: View }) {
     find("os")?.labels["pretty_name"] ?? (kernel && `${kernel["sysname"]} ${kernel["release"]}`),
     processors && plural(processors, "processor"),
     memory && valueText(memory, "bytes", 1),
-    uptime && `up ${valueText(uptime, "s", 0)}`,
+    uptime && !last && `up ${valueText(uptime, "s", 0)}`,
   ];
   return (
     <p className="quiet host-facts">
@@ -44,6 +54,12 @@ export function Facts({ node, view }: { node: Schemas["Node"]; view: View }) {
         {node.cluster}
       </Link>{" "}
       · {facts.filter(Boolean).join(" · ")}
+      {last && (
+        <>
+          {" "}
+          · last read <When at={last} />
+        </>
+      )}
     </p>
   );
 }

@@ -21,9 +21,7 @@ import { ActiveWindows } from "../../components/mutes/ActiveWindows";
 import { Muted } from "../../components/mutes/Muted";
 import { useWindows } from "../../components/mutes/useWindows";
 import { Badge, Head, Loaded, Section } from "../../components/parts";
-import { LastRuns } from "../../components/runs/LastRuns";
 import { SessionTable } from "../../components/runs/SessionTable";
-import { TaskTable } from "../../components/runs/TaskTable";
 import { hostsOf, standText } from "../../lib/fleet/nodes";
 import { plural } from "../../lib/graphs/value";
 import { incidentPath } from "../../lib/navigation/paths";
@@ -33,13 +31,17 @@ import { FindServices } from "../setup/FindServices";
 import { Actions } from "./Actions";
 import { Facts } from "./Facts";
 import { Health } from "./Health";
+import { History } from "./History";
 import "./HostPage.css";
 import { ReadNow } from "./ReadNow";
 import { CRUMBS, RemovedHost } from "./RemovedHost";
 import { Services } from "./Services";
 
-/** So many runs are listed below the graphs. */
-const RUNS_SHOWN = 5;
+/** So many entries of the history are listed below the graphs, and so many if the address asks for it. */
+const CHANGES_SHOWN = 8;
+const CHANGES_ASKED = 50;
+/** Earlier addresses of the history. */
+const MOVED = ["runs", "tasks"];
 
 /** One host: what is wrong with it, who uses it up, what runs on it, and what was done there. */
 export function HostPage() {
@@ -75,7 +77,8 @@ function One({ node }: { node: Schemas["Node"] }) {
   // Only a test tells a new host from one whose key has changed, and brings the key to trust.
   const isUntrusted = useMay("operator", { node: name }) && stand?.failure?.code === "host-key";
   // The part that the address names stands first, and open.
-  const asked = view.params.get("view");
+  const named = view.params.get("view");
+  const asked = named && MOVED.includes(named) ? "history" : named;
   if (asked === "configuration") {
     return <Navigate replace to={`/admin/nodes/${encodeURIComponent(name)}`} />;
   }
@@ -85,11 +88,7 @@ function One({ node }: { node: Schemas["Node"] }) {
     jvms: <Services node={node} readings={readings.data ?? []} range={view.range} />,
     incidents: <RecentIncidents node={name} />,
     mutes: <ActiveWindows windows={windows} scope={{ field: "node", value: name }} />,
-    runs: (
-      <Section title="Runs">
-        <LastRuns of="node" name={name} limit={asked === "runs" ? undefined : RUNS_SHOWN} />
-      </Section>
-    ),
+    history: <History node={name} limit={asked === "history" ? CHANGES_ASKED : CHANGES_SHOWN} />,
     health: (
       <Section title="Health">
         <Health node={node} stand={stand} seesTriggers={seesTriggers} />
@@ -104,7 +103,6 @@ function One({ node }: { node: Schemas["Node"] }) {
         <Loaded query={readings}>{(all) => <CheckList items={all} />}</Loaded>
       </>,
     ),
-    tasks: rare("tasks", "Tasks, also of runs on its cluster", <TaskTable node={name} />),
     sessions: rare("sessions", "Sessions", <SessionTable node={name} />),
   });
   const actions = (
@@ -121,7 +119,7 @@ function One({ node }: { node: Schemas["Node"] }) {
           {windows[0] && <Muted by={windows[0]} />}
         </Head>
         <div className="row">
-          <Facts node={node} view={view} />
+          <Facts node={node} stand={stand} view={view} />
           <RangeBar range={view.range} refresh={view.refresh} change={view.change} />
         </div>
         <Wrong alerts={own?.items ?? []} stand={stand} />

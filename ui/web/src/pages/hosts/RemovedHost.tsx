@@ -6,14 +6,15 @@ import { RangeBar } from "../../components/graph/RangeBar";
 import { useView } from "../../components/graph/view";
 import { HistoryButton } from "../../components/HistoryButton";
 import { HostGraphs } from "../../components/hosts/HostGraphs";
-import { Badge, Empty, Head, Loaded, Section, When } from "../../components/parts";
-import { LastRuns } from "../../components/runs/LastRuns";
+import { Badge, Empty, Head, Loaded, When } from "../../components/parts";
 import { absolute, searchOf } from "../../lib/graphs/range";
 import { clusterPath } from "../../lib/navigation/paths";
+import { History } from "./History";
 
 export const CRUMBS = [{ to: "/", text: "Fleet" }];
 
 const HOUR = 3_600_000;
+const CHANGES_SHOWN = 50;
 
 /** The hosts of this name that were removed, and still have samples. */
 export function formerHosts(name: string) {
@@ -65,9 +66,7 @@ function Past({ host: { name, cluster, joined, left } }: { host: Schemas["Former
         <HostGraphs node={name} cluster={cluster} view={view} />
         <PlaceGraphs cluster={cluster} node={name} />
       </div>
-      <Section title="Runs">
-        <LastRuns of="node" name={name} />
-      </Section>
+      <History node={name} limit={CHANGES_SHOWN} />
     </>
   );
 }

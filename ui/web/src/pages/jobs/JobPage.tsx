@@ -10,13 +10,14 @@ import { Icon } from "../../components/Icon";
 import { Empty, Head, Loaded, Section } from "../../components/parts";
 import { LastRuns } from "../../components/runs/LastRuns";
 import { RunBars } from "../../components/runs/RunBars";
+import { useStepTitles } from "../../components/runs/useStepTitles";
 import type { Job } from "../../lib/jobs/jobs";
 import { hostsOfJob, isPaced, paceText } from "../../lib/jobs/pace";
 import { BASE_PATH } from "../../lib/plane/basePath";
 import { needToChange, placeOfJob } from "../../lib/plane/rights";
 import { actionPath } from "../../lib/runs/actions";
 import { definitionOf } from "../../lib/runs/details";
-import { optionsOf, stepLine, targetText, textOf } from "../../lib/runs/steps";
+import { optionsOf, targetText, textOf } from "../../lib/runs/steps";
 import { Aside } from "./Aside";
 import { RunJob } from "./RunJob";
 
@@ -93,6 +94,7 @@ export function JobPage() {
 /** The pace, and each step with its script. */
 function Scripts({ job }: { job: Job }) {
   const actions = useQuery(objects("action")).data ?? [];
+  const titles = useStepTitles({ kind: "job", name: job.name });
   const cluster = job.cluster ?? "the chosen cluster";
   const hosts = hostsOfJob(job) ?? "cluster";
   return (
@@ -118,12 +120,8 @@ function Scripts({ job }: { job: Job }) {
                 <Link className="link" to={actionPath(step.action)}>
                   {step.action}
                 </Link>
-              ) : step.reboot ? (
-                stepLine(step)
-              ) : step.verify ? (
-                "check"
               ) : (
-                "script"
+                titles[at]
               )}
               <span className="quiet">{facts.map((fact) => ` · ${fact}`)}</span>
             </p>

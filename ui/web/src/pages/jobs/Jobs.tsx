@@ -102,11 +102,11 @@ function useRows() {
         Open: <RunLinks ids={open} />
       </>
     );
-    const does = listText(workOf(object)) + (object.cluster ? ` on ${object.cluster}` : "");
+    const does = listText(workOf(object, state?.step_titles)) + (object.cluster ? ` on ${object.cluster}` : "");
     return { kind: "job", object, does, last, note, button: <RunJob job={object} {...SMALL} /> };
   });
   const scheduleRows = withStates(schedules.data, ofSchedules.data).map(({ object, state, last }): Row => {
-    const does = `${timesText(object)}: ${listText(workOf(object))}`;
+    const does = `${timesText(object)}: ${listText(workOf(object, state?.step_titles))}`;
     const note = nextText(object, state);
     return { kind: "schedule", object, does, last, note, button: <RunNow schedule={object} {...SMALL} /> };
   });

@@ -42,7 +42,7 @@ function Question({ schedule, onCancel }: { schedule: Schedule; onCancel: () => 
   return (
     <div className="stack">
       <div>
-        <WorkList work={schedule} cluster={cluster} />
+        <WorkList work={schedule} of={{ kind: "schedule", name: schedule.name }} cluster={cluster} />
       </div>
       <p className="quiet">
         {enabled === false ? "The schedule stays disabled." : "This does not change the next scheduled times."}

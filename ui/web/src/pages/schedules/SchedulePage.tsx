@@ -109,7 +109,7 @@ function Facts({ schedule }: { schedule: Schedule }) {
       <dd>{timesText(schedule)}</dd>
       <dt>Steps</dt>
       <dd>
-        <WorkList work={schedule} cluster={schedule.cluster} />
+        <WorkList work={schedule} of={{ kind: "schedule", name: schedule.name }} cluster={schedule.cluster} />
       </dd>
       <dt>If a run fails</dt>
       <dd>

@@ -63,7 +63,7 @@ export function Execute({ trigger, verb, node: first = null }: Props) {
         <div className="stack">
           <p>These steps run now, regardless of the condition, the cooldown and any mute:</p>
           <div>
-            <WorkList work={trigger} cluster={onlyCluster(trigger)} />
+            <WorkList work={trigger} of={{ kind: "trigger", name: trigger.name }} cluster={onlyCluster(trigger)} />
           </div>
           {needsNode && (
             <Select

@@ -3,29 +3,35 @@ import { objects } from "../../api/queries";
 import { Badge } from "../../components/parts";
 import { StepList } from "../../components/runs/StepList";
 import { WorkList } from "../../components/runs/WorkList";
-import { unitsOf } from "../../lib/fleet/fleet";
 import { plural } from "../../lib/graphs/value";
 import { repairsOf } from "../../lib/jobs/jobs";
 import { parseSpan, spanText } from "../../lib/time";
 import { clustersText, onlyCluster } from "../../lib/triggers/clusters";
-import { ruleText } from "../../lib/triggers/form/examples";
 import type { Window } from "../../lib/triggers/maintenance";
 import { countersOf, type Trigger } from "../../lib/triggers/triggers";
 import { Receivers } from "./Receivers";
+import { useRuleText } from "./RuleText";
 
 /** What a trigger is for, and when it fires. */
 export function Condition({ trigger }: { trigger: Trigger }) {
   const counters = useQuery(objects("counter")).data ?? [];
+  const { text, isShortened } = useRuleText(trigger);
   const kept = parseSpan(trigger.keep_firing_for ?? "0s") ?? 0;
   const queries = counters.filter(({ name }) => countersOf(trigger).includes(name));
   return (
     <div className="anywhere">
       {trigger.description && <p>{trigger.description}</p>}
       <p className="quiet">
-        Fires when <span className="mono">{ruleText(trigger, unitsOf(counters))}</span> on {clustersText(trigger)}
+        Fires when <span className="mono">{text}</span> on {clustersText(trigger)}
         {trigger.per === "node" ? ", each host by itself" : ""}
         {kept > 0 && `, and keeps firing for ${spanText(kept)} afterwards`}
       </p>
+      {isShortened && (
+        <details className="quiet small">
+          <summary>The whole expression</summary>
+          <pre className="block">{trigger.expr}</pre>
+        </details>
+      )}
       {queries.map(
         (counter) =>
           counter.type === "query" && (
@@ -49,7 +55,7 @@ export function Rule({ trigger, windows }: { trigger: Trigger; windows: Window[]
         <>
           <dt>Evidence</dt>
           <dd>
-            <StepList steps={evidence} cluster={onlyCluster(trigger)} />
+            <StepList steps={evidence} of={{ kind: "trigger", name: trigger.name }} cluster={onlyCluster(trigger)} />
           </dd>
         </>
       )}
@@ -57,7 +63,12 @@ export function Rule({ trigger, windows }: { trigger: Trigger; windows: Window[]
         <>
           <dt>Then</dt>
           <dd>
-            <WorkList work={{ ...trigger, steps: steps.slice(evidence.length) }} cluster={onlyCluster(trigger)} />{" "}
+            <WorkList
+              work={{ ...trigger, steps: steps.slice(evidence.length) }}
+              of={{ kind: "trigger", name: trigger.name }}
+              skipped={evidence.length}
+              cluster={onlyCluster(trigger)}
+            />{" "}
             <Held of={trigger} windows={windows} part="steps" text="does not run" />
           </dd>
         </>

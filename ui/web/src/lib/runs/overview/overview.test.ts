@@ -1,15 +1,15 @@
 import { expect, it } from "vitest";
 import type { Schemas } from "../../../api/client";
 import { failedCheck, firstShown, folded, passes, rowsOf, stepStates } from "./grid";
-import { rolloutTexts, stepName, titleOf } from "./title";
+import { rolloutTexts, titleOf } from "./outcome";
 
 type Task = Schemas["Task"];
 type Done = [node: string | null, step: number, state: string];
 
 const STEPS = [
-  { type: "command", summary: 'sudo /opt/app/install "$version"' },
-  { type: "verify", summary: "verify up == 1 for 6s", condition: "up == 1" },
-  { type: "command", summary: "/opt/app/roll-back", when: "failed" },
+  { type: "command", title: "install", summary: 'sudo /opt/app/install "$version"' },
+  { type: "verify", title: "check", summary: "verify up == 1 for 6s", condition: "up == 1" },
+  { type: "command", title: "roll back", summary: "/opt/app/roll-back", when: "failed" },
 ];
 
 /** A run of the job `release`, with these tasks. */
@@ -95,14 +95,4 @@ it("opens a run that went well on the grouped output of its last step", () => {
   ];
   expect(firstShown(...ran(done, { state: "succeeded" }))).toEqual({ step: 0 });
   expect(titleOf(...ran(done, { state: "succeeded" }))).toBe("release 1.4.2 succeeded on a, b");
-});
-
-it.each([
-  ['sudo -u app /opt/app/install "$version"', "install"],
-  ["cd /srv && ./migrate.sh --all", "migrate.sh"],
-  ["systemctl restart app…", "systemctl restart app"],
-  ["echo hello", "script"],
-  ["#!/bin/sh\n# warm up\ncurl localhost", "warm up"],
-])("calls the step %j by a short name", (summary, name) => {
-  expect(stepName({ type: "command", summary, details: { type: "command", script: summary } } as never)).toBe(name);
 });

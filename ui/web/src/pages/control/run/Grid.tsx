@@ -5,7 +5,6 @@ import { Badge } from "../../../components/parts";
 import { countText, listText, plural } from "../../../lib/graphs/value";
 import { hostPath, pathAt } from "../../../lib/navigation/paths";
 import { type Cell, type Fold, folded, NO_TASK, type Row, type Shown } from "../../../lib/runs/overview/grid";
-import { stepName } from "../../../lib/runs/overview/title";
 import { toneOf } from "../../../lib/tone";
 import type { Run } from "../Runs";
 
@@ -60,12 +59,12 @@ export function Grid({ rows, states, ...props }: Props & { rows: Row[]; states: 
               <th key={at} scope="col" className="step">
                 <button
                   type="button"
-                  aria-label={`Step ${at + 1}, ${stepName(step)}: ${inWords(states[at] ?? "")}`}
+                  aria-label={`Step ${at + 1}, ${step.title}: ${inWords(states[at] ?? "")}`}
                   aria-pressed={shown.step === at}
                   title={step.summary}
                   onClick={() => onShow({ step: at })}
                 >
-                  <span className="name">{stepName(step)}</span>
+                  <span className="name">{step.title}</span>
                   <span className="state">
                     {at + 1} <Sign state={states[at] ?? ""} />
                   </span>

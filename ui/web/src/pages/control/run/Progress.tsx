@@ -1,5 +1,5 @@
 import { Meter } from "../../../components/parts";
-import { rolloutTexts } from "../../../lib/runs/overview/title";
+import { rolloutTexts } from "../../../lib/runs/overview/outcome";
 import { shortfallTexts, tasksOf } from "../../../lib/runs/runs";
 import type { Run } from "../Runs";
 import type { Task } from "../TaskTerminal";

@@ -10,7 +10,7 @@ import { Badge, Empty, Head, Loaded, Trouble, Wait } from "../../../components/p
 import { isReadOn } from "../../../lib/fleet/fleet";
 import { placesOfRun } from "../../../lib/plane/rights";
 import { failedCheck } from "../../../lib/runs/overview/grid";
-import { titleOf } from "../../../lib/runs/overview/title";
+import { titleOf } from "../../../lib/runs/overview/outcome";
 import { runState } from "../../../lib/runs/questions";
 import { isTerminal } from "../../../lib/runs/runs";
 import { deliveryOf, isMessage, receiverOf } from "../../../lib/triggers/messages";

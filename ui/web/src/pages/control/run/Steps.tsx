@@ -2,8 +2,7 @@ import { Fragment } from "react";
 import { Link } from "react-router";
 import { Badge } from "../../../components/parts";
 import { actionPath } from "../../../lib/runs/actions";
-import { stepName } from "../../../lib/runs/overview/title";
-import { doneText, stepPlace } from "../../../lib/runs/runs";
+import { stepPlace } from "../../../lib/runs/runs";
 import type { Run } from "../Runs";
 import { Details } from "./Details";
 
@@ -22,7 +21,7 @@ export function StepNames({ steps }: { steps: Run["steps"] }) {
               {step.action}
             </Link>
           ) : (
-            doneText(step)
+            step.title
           )}
         </Fragment>
       ))}
@@ -47,7 +46,7 @@ export function StepFacts({ run, index, state }: { run: Run; index: number; stat
       {run.steps.length > 1 && (
         <p className="anywhere">
           <span className="quiet">Step {index + 1}: </span>
-          {step.action ? <StepNames steps={[step]} /> : stepName(step)}
+          {step.action ? <StepNames steps={[step]} /> : step.title}
           <span className="quiet">{facts.map((fact) => (fact ? ` · ${fact}` : ""))}</span> <Badge state={state} />
         </p>
       )}

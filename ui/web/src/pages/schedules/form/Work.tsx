@@ -90,6 +90,7 @@ function JobCall({ state, isTrigger }: { state: FormState; isTrigger: boolean })
           <StepList
             isPaced={isPaced(job)}
             steps={job.steps}
+            of={{ kind: "job", name: job.name }}
             cluster={job.cluster ?? draft.cluster ?? (isTrigger ? null : "the cluster")}
           />
         </div>

@@ -3,34 +3,13 @@
 import type { Schemas } from "../../../api/client";
 import { countText, listText, plural } from "../../graphs/value";
 import { isAsking } from "../questions";
-import { awaited, doneText, FAILURES, hasEnded, isTerminal, jobText, shortened, stepText } from "../runs";
+import { awaited, FAILURES, hasEnded, isTerminal, jobText, shortened, stepText } from "../runs";
 import { firstFailure } from "./grid";
 
 type Run = Schemas["Run"];
 type Task = Schemas["Task"];
 
 const SUBJECT_MAX = 40;
-
-const NAMELESS = "script";
-/** These say nothing about what a script is for. */
-const COMMON_WORDS = new Set(
-  "echo printf true false test if for while until case cd set export exec exit cat".split(" "),
-);
-
-/** A short name for a step: that of its action, `check`, `reboot`, the comment with which its script begins, or its program. */
-export function stepName(step: Schemas["RunStep"]): string {
-  const { action, type, details, summary, when } = step;
-  if (action || type !== "command") {
-    return action ?? { verify: "check", reboot: "reboot" }[type] ?? shortened(doneText(step));
-  }
-  const script = details?.type === "command" && typeof details.script === "string" ? details.script : "";
-  const comment = /^(?:#!.*\n)?\s*# +(\S.*)/.exec(script)?.[1];
-  const command = summary.replace(/^(sudo (-u \S+ )?)?(cd \S+ *(&&|;) *)?/, "");
-  const [, program, words = ""] =
-    /^(?:\S*\/)?([\w.-]+)(?![^\s;…])((?: [a-z][\w.-]*(?![^\s;…])){0,2})/.exec(command) ?? [];
-  const name = comment ?? (program && !COMMON_WORDS.has(program) ? program + words : null);
-  return shortened(name ?? (when === "failed" ? "rollback" : NAMELESS));
-}
 
 /** What has run: a job with its first values, an action or a command. */
 function subjectOf(run: Run): string {
@@ -59,10 +38,10 @@ export function titleOf(run: Run, tasks: readonly Task[]): string {
 
 function outcomeOf(run: Run, tasks: readonly Task[]): string {
   const { steps, rollout } = run;
-  const names = steps.map(stepName);
+  const names = steps.map(({ title }) => title);
   const at = (index: number) => {
     const name = names[index];
-    const isClear = name !== NAMELESS && names.filter((other) => other === name).length === 1;
+    const isClear = name && name.length <= SUBJECT_MAX && names.filter((other) => other === name).length === 1;
     return steps.length > 1 && name !== undefined ? ` at ${isClear ? name : `step ${index + 1}`}` : "";
   };
   const where = (index: number, is: (task: Task) => boolean) =>
