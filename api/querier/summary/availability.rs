@@ -154,7 +154,11 @@ impl<'a> Readings<'a> {
         let jobs = Vec::from_iter(jobs.into_iter().take(NAMED_MAX)).join(", ");
         let sources = [
             (linux, Meaning::Up, None),
-            (others, Meaning::Up, (!jobs.is_empty()).then(|| format!("by `up` of {jobs}"))),
+            (
+                others,
+                Meaning::Up,
+                (!jobs.is_empty()).then(|| format!("by the metric `up` of the job {jobs}")),
+            ),
             (self.signs_of_life.of(host), Meaning::SignOfLife, Some(WITHOUT_UP.to_string())),
         ];
         let mut all = Vec::<Stretch>::new();

@@ -172,6 +172,15 @@ test("the first load is below 300 kB", async ({ browser }) => {
   await page.close();
 });
 
+test("three clicks show last month's availability, and the address keeps it", async ({ page }) => {
+  await logIn(page, "ada");
+  for (const name of ["Availability", "Last 30 d", "Last month"]) {
+    await page.getByRole("button", { name, exact: true }).first().click();
+  }
+  await expect(page).toHaveURL(/columns=availability&from=last-month&to=last-month/);
+  await expect(page.getByRole("table", { name: "Hosts" })).toContainText("added later");
+});
+
 test("Fleet leads to a backup plan, and tells of its backups and failures", async ({ page }) => {
   await logIn(page, "ada");
   await page.getByRole("link", { name: "Last good backup" }).click();

@@ -4,7 +4,9 @@ import { api, must, send } from "./client";
 import { client, page } from "./queries";
 
 /** With `from`, the incidents that have ended since then follow the open ones. */
-export type IncidentFilter = Partial<Record<"trigger" | "node" | "cluster" | "from", string | undefined>>;
+export type IncidentFilter = Partial<
+  Record<"trigger" | "node" | "cluster" | "from" | "to" | "search", string | undefined>
+>;
 
 const PATH = "/api/v1/incidents";
 
@@ -31,6 +33,35 @@ export function incidentPages(filter: IncidentFilter) {
     initialPageParam: "",
     getNextPageParam: (last) => last.next ?? undefined,
     select: (data) => data.pages.flatMap((one) => one.items),
+    refetchInterval: REFRESH_MS,
+  });
+}
+
+/** All incidents at once, for a file. */
+export async function allIncidents(filter: IncidentFilter): Promise<Incident[]> {
+  // An incident that begins meanwhile moves the others, so one may be on two pages.
+  const byId = new Map<number, Incident>();
+  let cursor: string | null = "";
+  while (cursor !== null) {
+    const { items, next }: { items: Incident[]; next: string | null } = await page<Incident>(
+      PATH,
+      filter,
+      1000,
+      cursor,
+    );
+    for (const one of items) {
+      byId.set(one.id, one);
+    }
+    cursor = next;
+  }
+  return [...byId.values()];
+}
+
+/** How many incidents each trigger had. */
+export function incidentSummary(filter: IncidentFilter) {
+  return queryOptions({
+    queryKey: [...KEY, "summary", filter],
+    queryFn: () => must(api.GET("/api/v1/incident-summary", { params: { query: filter as never } })),
     refetchInterval: REFRESH_MS,
   });
 }

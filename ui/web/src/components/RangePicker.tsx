@@ -1,7 +1,7 @@
 import { Button, Popover, TextInput, type TextInputProps } from "@mantine/core";
 import { useState } from "react";
 import { usePrefs } from "../app/prefs";
-import { isReadable, isRelative, RANGES, type Range, rangeIn, rangeText } from "../lib/graphs/range";
+import { isReadable, isRelative, PERIODS, periodOf, RANGES, type Range, rangeIn, rangeText } from "../lib/graphs/range";
 import { inputText, momentText, type Zone } from "../lib/time";
 import { momentIn } from "../lib/typed/moment";
 
@@ -9,18 +9,29 @@ interface Props {
   /** `null` if everything is shown. */
   range: Range | null;
   onChange: (range: Range | null) => void;
+  /** Gets a period of the calendar in words, in place of `onChange`. */
+  onPeriod?: (words: Range) => void;
   /** Whether everything can be asked for. */
   all?: boolean;
 }
 
 /** A button that names the time which is shown, and opens a choice of others. */
-export function RangePicker({ range, onChange, all = false }: Props) {
+export function RangePicker({ range, onChange, onPeriod, all = false }: Props) {
   const { zone } = usePrefs();
   const [open, setOpen] = useState(false);
   const choose = (next: Range | null) => {
     onChange(next);
     setOpen(false);
   };
+  const choosePeriod = (words: Range) => {
+    if (onPeriod) {
+      onPeriod(words);
+    } else {
+      onChange(rangeIn(words.from, words.to, zone));
+    }
+    setOpen(false);
+  };
+  const period = range && periodOf(range, Date.now(), zone);
   return (
     <Popover opened={open} onChange={setOpen} position="bottom-end" trapFocus withinPortal>
       {range && !isReadable(range, Date.now()) && (
@@ -51,12 +62,18 @@ export function RangePicker({ range, onChange, all = false }: Props) {
                 {one.label}
               </Button>
             ))}
-            <Button size="compact-xs" onClick={() => choose(rangeIn("today", "now", zone))}>
-              Today
-            </Button>
-            <Button size="compact-xs" onClick={() => choose(rangeIn("yesterday", "yesterday", zone))}>
-              Yesterday
-            </Button>
+          </div>
+          <div className="row tight">
+            {PERIODS.map((one) => (
+              <Button
+                key={one.from}
+                size="compact-xs"
+                variant={one === period ? "filled" : "default"}
+                onClick={() => choosePeriod(one)}
+              >
+                {one.label}
+              </Button>
+            ))}
           </div>
           <FromTo range={range ?? { from: "-24h", to: "now" }} onChange={choose} />
         </div>

@@ -19,6 +19,16 @@ export const RANGES: { label: string; from: string }[] = [
   { label: "30 d", from: "-30d" },
 ];
 
+/** Periods of the calendar. Their ends are words, which `rangeIn` reads in the viewer's time zone. */
+export const PERIODS: (Range & { label: string })[] = [
+  { label: "Today", from: "today", to: "now" },
+  { label: "Yesterday", from: "yesterday", to: "yesterday" },
+  { label: "This week", from: "this-week", to: "now" },
+  { label: "Last week", from: "last-week", to: "last-week" },
+  { label: "This month", from: "this-month", to: "now" },
+  { label: "Last month", from: "last-month", to: "last-month" },
+];
+
 export const DEFAULT_RANGE: Range = { from: "-1h", to: "now" };
 
 export function isRelative(range: Range): boolean {
@@ -76,8 +86,20 @@ export function searchOf({ from, to }: Range): string {
   return to === "now" ? `from=${from}` : `from=${from}&to=${to}`;
 }
 
-/** `Last 24 h`, or both ends of an absolute range. */
+/** The period of the calendar that a range covers, if any. */
+export function periodOf(range: Range, now: number, zone: Zone) {
+  return PERIODS.find(({ from, to }) => {
+    const own = rangeIn(from, to, zone, now);
+    return own?.from === range.from && own.to === range.to;
+  });
+}
+
+/** `Last 24 h`, `Last month`, or both ends of an absolute range. */
 export function rangeText(range: Range, now: number, zone: Zone): string {
+  const period = periodOf(range, now, zone);
+  if (period) {
+    return period.label;
+  }
   const { from, to } = resolve(range, now);
   if (!isRelative(range)) {
     return `${momentText(from, zone, now)} – ${momentText(to, zone, now)}`;

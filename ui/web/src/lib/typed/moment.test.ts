@@ -56,6 +56,18 @@ it("takes days from the local calendar, also one of 23 hours", () => {
   );
 });
 
+it.each([
+  ["last-month", "2026-02-28T23:00Z", "2026-03-31T22:00Z"],
+  ["This month", "2026-03-31T22:00Z", "2026-04-30T22:00Z"],
+  ["last week", "2026-03-22T23:00Z", "2026-03-29T22:00Z"],
+  ["last-year", "2024-12-31T23:00Z", "2025-12-31T23:00Z"],
+  ["2025-12", "2025-11-30T23:00Z", "2025-12-31T23:00Z"],
+])("takes %s from the local calendar", (text, ...ends) => {
+  vi.stubEnv("TZ", "Europe/Berlin");
+  const firstOfApril = Date.parse("2026-03-31T22:30Z");
+  expect([false, true].map((isEnd) => momentIn(text, firstOfApril, "local", isEnd))).toEqual(ends.map(Date.parse));
+});
+
 it("keeps a range moving if it was typed relative to now", () => {
   expect(rangeIn("now-6h", "now", "utc", now)).toEqual({ from: "-6h", to: "now" });
   expect(rangeIn("2 days ago", "now-1d", "utc", now)).toEqual({ from: "-2d", to: "-1d" });

@@ -77,14 +77,36 @@ function writtenIn(text: string, now: number, zone: Zone, isEnd: boolean): numbe
   return at + Math.round(Number(second) * 1000) - aheadBy(own ?? "");
 }
 
+/** The first day of a period such as `last month`, `this-week` or `2026-12`, or of the next one if `isEnd`. A week begins on Monday. */
+function periodIn(text: string, now: number, zone: Zone, isEnd: boolean): Day | null {
+  const [, which, unit, namedYear, namedMonth] =
+    /^(?:(this|last)[ -](week|month|year)|([2-9]\d{3})-(0[1-9]|1[0-2]))$/.exec(text) ?? [];
+  const later = Number(isEnd) - Number(which === "last");
+  const [year, month, day] = dayOf(now, zone);
+  switch (unit) {
+    case "week":
+      return [year, month, day - ((new Date(Date.UTC(year, month, day)).getUTCDay() + 6) % 7) + 7 * later];
+    case "month":
+      return [year, month + later, 1];
+    case "year":
+      return [year + later, 0, 1];
+    default:
+      return namedYear ? [Number(namedYear), Number(namedMonth) - 1 + later, 1] : null;
+  }
+}
+
 /**
- * The moment in a text, in ms since the epoch, or `null`. A day without a time is its beginning, or its end if `isEnd`. Dates
+ * The moment in a text, in ms since the epoch, or `null`. A day, week or month is its beginning, or its end if `isEnd`. Dates
  * such as `1/2/2026` are refused, because they are other days in other countries.
  */
 export function momentIn(typed: string, now: number, zone: Zone, isEnd = false): number | null {
   const text = typed.trim();
   if (/^(\d{10}|\d{13})$/.test(text)) {
     return Number(text.padEnd(13, "0"));
+  }
+  const period = periodIn(text.toLowerCase(), now, zone, isEnd);
+  if (period) {
+    return momentOf(period, zone);
   }
   const offset = offsetIn(text.replace(/\/d$/, ""));
   if (offset !== null) {

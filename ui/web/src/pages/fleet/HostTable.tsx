@@ -2,10 +2,11 @@ import { Button } from "@mantine/core";
 import { lazy, Suspense, useState } from "react";
 import type { Schemas } from "../../api/client";
 import { useMay } from "../../api/rights";
+import { sayProblem } from "../../app/toast";
 import { useFilter } from "../../components/hooks/useQueryString";
 import { useWindows } from "../../components/mutes/useWindows";
-import { Empty } from "../../components/parts";
-import { Table } from "../../components/Table";
+import { download, Empty } from "../../components/parts";
+import { type Column, Table } from "../../components/Table";
 import { byCluster } from "../../lib/fleet/groups";
 import type { Host } from "../../lib/fleet/nodes";
 import { countText } from "../../lib/graphs/value";
@@ -18,50 +19,56 @@ const Ticked = lazy(async () => ({ default: (await import("./Ticked")).Ticked })
 
 const ROWS = 60;
 
-interface Props {
+export interface HostTableProps {
   all: Host[];
   /** Those that fit the filters. */
   shown: Host[];
   clusters: Schemas["Cluster"][];
+  /** Columns in place of the usage. The first one sorts the hosts, unless the address names another. */
+  further?: { columns: Column<Host>[]; csv: (hosts: readonly Host[]) => string };
 }
 
 /**
  * The hosts by cluster, or in one list if a column sorts them. Ticks outlast a change of the filters, so that hosts can be gathered by
  * several searches.
  */
-export function HostTable({ all, shown, clusters }: Props) {
+export function HostTable({ all, shown, clusters, further }: HostTableProps) {
   const { filter, set } = useFilter(["cluster", "sort"], true);
   const { cluster, sort } = filter;
-  const usage = useUsageColumns(cluster);
+  const usage = useUsageColumns(cluster, !further);
   const windows = useWindows();
   const mayAct = useMay("operator", "somewhere");
   const [limit, setLimit] = useState(ROWS);
   const [selected, onSelect] = useState(new Set<string>());
   const tickedOf = (hosts: Host[]) => hosts.map(({ node }) => node).filter(({ name }) => selected.has(name));
   const ticked = tickedOf(all);
-  const order = sort ? { title: sort.replace(/^-/, ""), isDown: sort.startsWith("-") } : null;
   const { first, last } = hostColumns((label) => set("filter", label), windows);
-  const by = [...first, ...usage.columns, ...last, CLUSTER_COLUMN].find(({ title }) => title === order?.title)?.sort;
+  const sortable = [...first, ...(further?.columns ?? [...usage.columns, ...last]), CLUSTER_COLUMN];
+  const named = sortable.find(({ title }) => title === sort?.replace(/^-/, ""));
+  const sorting = named ?? further?.columns[0];
+  const order = sorting
+    ? { title: sorting.title, isDown: Boolean(named ? sort?.startsWith("-") : sorting.downFirst) }
+    : null;
+  const by = sorting?.sort;
   const items = by ? sorted(shown, by, order?.isDown ?? false) : shown;
   const groups = by ? [] : byCluster(clusters, shown, limit);
   const drawn = by ? items.slice(0, limit) : groups.flatMap(({ hosts }) => hosts);
   // These two ask only about the hosts that are drawn, so they can't sort.
-  const { trend, busiest } = useDetailColumns(drawn);
+  const { trend, busiest } = useDetailColumns(further ? [] : drawn);
   const columns = [
     ...first,
-    ...usage.columns.toSpliced(1, 0, trend),
-    busiest,
-    ...last,
+    ...(further?.columns ?? [...usage.columns.toSpliced(1, 0, trend), busiest, ...last]),
     ...(by ? [CLUSTER_COLUMN] : []),
   ];
+  const save = async () => download("hosts.csv", await (further ?? usage).csv(items), "text/csv");
   const sections = groups.map(({ cluster, hosts, more }) => {
     const size = all.filter(({ node }) => node.cluster === cluster.name).length;
     return { key: cluster.name, head: <ClusterHead cluster={cluster} size={size} more={more} />, items: hosts };
   });
   return (
     <>
-      {usage.error && <p className="quiet">CPU, memory or disk cannot be shown: {usage.error.message}</p>}
-      {clusters.length === 0 ? (
+      {!further && usage.error && <p className="quiet">CPU, memory or disk cannot be shown: {usage.error.message}</p>}
+      {clusters.length === 0 && shown.length === 0 ? (
         <Empty title="No host matches." />
       ) : (
         <Table
@@ -76,9 +83,9 @@ export function HostTable({ all, shown, clusters }: Props) {
           {...(mayAct ? { selected, onSelect } : {})}
         />
       )}
-      {(by || shown.length > drawn.length) && (
+      {shown.length > 0 && (
         <p className="row">
-          {by && <Button onClick={() => set("sort", null)}>Group by cluster</Button>}
+          {by && !further && <Button onClick={() => set("sort", null)}>Group by cluster</Button>}
           {shown.length > drawn.length && (
             <>
               <Button onClick={() => setLimit(limit + 3 * ROWS)}>Show more</Button>
@@ -87,6 +94,9 @@ export function HostTable({ all, shown, clusters }: Props) {
               </span>
             </>
           )}
+          <Button className="push" onClick={() => void save().catch(sayProblem)}>
+            Download CSV
+          </Button>
         </p>
       )}
       {ticked.length > 0 && (

@@ -3,7 +3,6 @@ import { instantQuery, rangeQuery } from "../../api/promql";
 import { Meter } from "../../components/parts";
 import type { Column } from "../../components/Table";
 import type { Host } from "../../lib/fleet/nodes";
-import type { Point } from "../../lib/graphs/series";
 import { ALL_HOSTS, latest, NAMED } from "../../lib/promql/measures";
 import { matcher } from "../../lib/promql/quote";
 import { LAST_HOUR, Trend } from "./Trend";
@@ -15,10 +14,10 @@ const REFRESH_MS = 15_000;
 const DETAILED_MAX = 200;
 
 /** The columns CPU, Memory and Disk (the fullest one), with one query for each however many hosts there are. */
-export function useUsageColumns(cluster: string | undefined) {
+export function useUsageColumns(cluster: string | undefined, enabled: boolean) {
   const hosts = cluster ? matcher("cluster", [cluster]) : ALL_HOSTS;
   const results = useQueries({
-    queries: USAGES.map((one) => instantQuery(latest(one, hosts), { refresh: REFRESH_MS })),
+    queries: USAGES.map((one) => ({ ...instantQuery(latest(one, hosts), { refresh: REFRESH_MS }), enabled })),
   });
   const columns = USAGES.map(({ title }, at): Column<Host> => {
     const { data, isError, isPending } = results[at] ?? {};
@@ -45,7 +44,17 @@ export function useUsageColumns(cluster: string | undefined) {
     };
     return { title, number: true, tight: true, downFirst: true, sort: percentOf, cell };
   });
-  return { columns, error: results.find(({ error }) => error)?.error };
+  const csv = async (some: readonly Host[]) =>
+    (await import("../../lib/tableCsv")).tableCsv(
+      ["name", "cluster", "state", ...columns.map(({ title }) => `${title.toLowerCase()} (percent)`)],
+      some.map((host) => [
+        host.node.name,
+        host.node.cluster,
+        host.health.states[0],
+        ...columns.map(({ sort }) => sort?.(host)),
+      ]),
+    );
+  return { columns, csv, error: results.find(({ error }) => error)?.error };
 }
 
 /** The columns with the CPU of the last hour and the busiest program. They cost more, so only the hosts that are `drawn` are asked about. */
@@ -66,8 +75,10 @@ export function useDetailColumns(drawn: readonly Host[]) {
     minor: true,
     tight: true,
     cell: (host) => {
-      const points = seriesOf(hour, host)?.points as Point[] | undefined;
-      return points && <Trend title="CPU" points={points} to={hour.data?.to ?? 0} max={100} />;
+      const line = seriesOf(hour, host);
+      return (
+        line && <Trend title="CPU" points={line.points} extremes={line.extremes} to={hour.data?.to ?? 0} max={100} />
+      );
     },
   };
   const busiest: Column<Host> = {
