@@ -28,7 +28,7 @@ use rscaler_test_support::plane::binary;
 use table::Table;
 
 /// All measurements, in the order of the table.
-const ROWS: [(&str, &str); 19] = [
+const ROWS: [(&str, &str); 20] = [
     ("A", "small replicated writes"),
     ("failover", "kill -9 of the leader to the next acknowledged write"),
     ("steady", "elections while every core is busy: 10 minutes"),
@@ -38,6 +38,7 @@ const ROWS: [(&str, &str); 19] = [
     ("million", "a million series through their first seal: 10 minutes at the pace of agents"),
     ("index", "small answers from 200,000 series"),
     ("year", "a dashboard for one host over a year of rollups, and over a day"),
+    ("month", "availability, filling disks and facts of 2,000 hosts with a month of history"),
     ("linux", "the counter `linux` on many hosts, 10 minutes"),
     ("rules", "500 rules over 1,000 hosts, and 10,000 alerts at once: 10 minutes"),
     ("incidents", "10,000 incidents at once, with a pager and a chat that fail at first"),
@@ -64,7 +65,7 @@ pub(crate) struct Asked {
     pub(crate) hours: u64,
     /// The number of hosts for the rows `promql` and `rules`.
     pub(crate) exporters: usize,
-    /// The sizes of the fleet for row W. Row `linux` takes the first, and row `incidents` the last.
+    /// The sizes of the fleet for row W. Rows `linux` and `month` take the first, and row `incidents` the last.
     pub(crate) hosts: Vec<usize>,
     /// Replaces the number of series in the rows `agents`, `history`, `index` and `million`.
     pub(crate) series: Option<usize>,
@@ -166,6 +167,9 @@ async fn main() {
     }
     if asked.wants("year") {
         series::year::measure(&asked, &mut table).await;
+    }
+    if asked.wants("month") {
+        series::month::measure(&asked, &mut table).await;
     }
     if asked.wants("linux") {
         series::linux::measure(&asked, &mut table).await;

@@ -325,6 +325,12 @@ impl Series {
         all
     }
 
+    /// A series whose samples the caller makes up.
+    pub fn with_labels(labels: Vec<(&str, &str)>) -> Series {
+        let labels = encode_labels(labels);
+        Series { labels, offset_ms: 0, shape: Shape::Constant, value: 0.0, random: Random(0) }
+    }
+
     /// The sample of the scrape whose interval begins at `from_ms`.
     pub fn scrape(&mut self, from_ms: i64) -> (i64, f64) {
         let at = from_ms + self.offset_ms;

@@ -7,5 +7,6 @@ pub(crate) mod host;
 pub(crate) mod index;
 pub(crate) mod linux;
 pub(crate) mod million;
+pub(crate) mod month;
 pub(crate) mod rules;
 pub(crate) mod year;
