@@ -148,7 +148,9 @@ test("the link of a message tells on a phone why somebody was paged, and what wa
   const title = page.getByRole("heading", { level: 1 });
   await expect(title).toHaveText(/^web01: memory is in use, for .+; al-mend ran; still firing\.$/);
   const timeline = page.getByRole("list", { name: "Timeline" });
-  await expect(timeline.locator("pre")).toHaveText(["java 99 %", "freed 42 MB"]);
+  await expect(timeline.locator("pre")).toHaveText(["freed 42 MB"]);
+  await expect(page.getByRole("region", { name: "Evidence" }).locator("pre")).toHaveText("java 99 %");
+  await expect(page.getByRole("main")).toContainText(/node_memory_MemTotal_bytes\s*fires > 1 B/);
   const largest = page.getByRole("region", { name: "Largest by memory" });
   await expect(largest).toContainText("when it fired");
   await expect(largest.getByRole("list", { name: "Programs" }).getByRole("listitem").first()).toContainText(

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { emphasised, isSeriesOf } from "./emphasis";
+import { emphasised } from "./emphasis";
 
 const LINES = {
   labels: ["a", "b", "c"],
@@ -19,10 +19,4 @@ it("draws the own line bold and last, with its values, and all others alike", ()
 
 it("keeps the colours if no line is the own one", () => {
   expect(emphasised(LINES, [false, false, false])).toEqual(LINES);
-});
-
-it("finds the series of an alert by its host, or else by its labels", () => {
-  const alert = { node: "db1", labels: { alertname: "down", instance: "db1:5432" } };
-  const series = [{ node: "db1" }, { node: "db2" }, { __name__: "up", instance: "db1:5432" }, { instance: "db2:5432" }];
-  expect(series.map((one) => isSeriesOf(one as never, alert))).toEqual([true, false, true, false]);
 });

@@ -30,17 +30,10 @@ export function emphasised({ labels, strokes, data }: Lines, isOwn: readonly boo
   return {
     labels: order.map((row) => labels[row] ?? ""),
     strokes: order.map(strokeOf),
-    data: { ...data, values: order.map((row) => data.values[row] ?? []) },
+    data: {
+      ...data,
+      values: order.map((row) => data.values[row] ?? []),
+      extremes: data.extremes && order.map((row) => data.extremes?.[row] ?? []),
+    },
   };
-}
-
-/** Whether a series belongs to an alert: by its host or, if it names none, because the alert has all its labels. */
-export function isSeriesOf(
-  series: Record<string, string>,
-  alert: { node?: string | null | undefined; labels: Record<string, string> },
-): boolean {
-  if (alert.node && series["node"]) {
-    return series["node"] === alert.node;
-  }
-  return Object.entries(series).every(([key, value]) => key === "__name__" || alert.labels[key] === value);
 }

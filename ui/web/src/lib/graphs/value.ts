@@ -25,8 +25,11 @@ const TIMES: [number, number, string][] = [
 /** The units that the page converts. Any other word is written behind the number. */
 export const UNITS = ["%", "ratio", "bytes", "bytes/s", "bits", "bits/s", "s", "ms", "/s", "Hz", "°C"];
 
+/** The unit of a value that is 1 or 0. */
+export const YES_OR_NO = "yes/no";
+
 /** Words for a number without a unit. With `none`, it has no prefix either: a year or a port. */
-const PLAIN = ["", "short", "load", "none"];
+const PLAIN = ["", "short", "load", "none", YES_OR_NO];
 
 /** Units of Unix times: how many ms each has. */
 export const MOMENTS = new Map(Object.entries({ date: 1000, "date-ms": 1, ago: 1000, "ago-ms": 1 }));
@@ -128,6 +131,9 @@ export function valueText(
   if (!Number.isFinite(value)) {
     return value > 0 ? "∞" : "-∞";
   }
+  if (unit === YES_OR_NO && (value === 0 || value === 1)) {
+    return value ? "yes" : "no";
+  }
   const moment = value * (MOMENTS.get(unit) ?? Number.NaN);
   if (Math.abs(moment) < MOMENT_MAX) {
     return unit.startsWith("ago") ? agoText(moment, Date.now()) : inputText(moment, zone).replace("T", " ");
@@ -141,12 +147,15 @@ export function axisTexts(values: readonly number[], unit: string, zone: Zone): 
   const largest = Math.max(...values.map(Math.abs));
   return values.map((value) => {
     const [number, rest] = scaled(value, unit, largest);
-    return MOMENTS.has(unit) ? valueText(value, unit, null, zone) : digits(number) + rest;
+    return MOMENTS.has(unit) || unit === YES_OR_NO ? valueText(value, unit, null, zone) : digits(number) + rest;
   });
 }
 
 /** A value that a person has entered, with all of its digits. */
 export function exactText(value: number, unit = ""): string {
+  if (unit === YES_OR_NO) {
+    return valueText(value, unit);
+  }
   const [number, rest] = scaled(value, unit);
   const text = String(Number(number.toPrecision(12)));
   return text.length <= 8 ? text + rest : `${value} ${unit}`.trim();

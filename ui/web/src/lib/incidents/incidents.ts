@@ -6,6 +6,9 @@ import { parseSpan, spanText } from "../time";
 
 export type Incident = Schemas["Incident"];
 
+/** How much time a graph shows before an incident, unless the rise needs more. */
+export const USUAL_LEAD_MS = 10 * 60_000;
+
 /** A plugin may print a whole line of figures. The timeline has all of it. */
 const SUMMARY_CHARS_MAX = 140;
 
@@ -71,7 +74,8 @@ export function sentenceOf(incident: Incident, repairName?: string): string {
   return `${parts.filter(Boolean).join("; ")}.`;
 }
 
-/** The time that its graphs show, and that its links pass on. */
-export function rangeOf({ began, ended }: Incident, now: number): Range {
-  return around(Date.parse(began), ended ? Date.parse(ended) : now, now);
+/** The time that its graphs show, and that its links pass on. It begins `lead` ms before the incident. */
+export function rangeOf({ began, ended }: Incident, now: number, lead = USUAL_LEAD_MS): Range {
+  // `around` adds the usual time itself.
+  return around(Date.parse(began) - (lead - USUAL_LEAD_MS), ended ? Date.parse(ended) : now, now);
 }

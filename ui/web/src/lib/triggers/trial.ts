@@ -2,7 +2,7 @@
 
 import type { Schemas } from "../../api/client";
 import { numberIn } from "../graphs/value";
-import { comparedIn, joined } from "./form/expression";
+import { comparedIn, joined } from "./form/parts";
 import { triedAs } from "./triggers";
 
 type Trigger = Schemas["Trigger"];

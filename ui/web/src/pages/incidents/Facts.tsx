@@ -1,16 +1,12 @@
-import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
-import { objects } from "../../api/queries";
 import { AcknowledgedBadge } from "../../components/AcknowledgedBadge";
 import { CausedBy, MutedBy, Unmeasured } from "../../components/alerts/Remarks";
 import { Badge, When } from "../../components/parts";
-import { unitsOf } from "../../lib/fleet/fleet";
 import { type Range, searchOf } from "../../lib/graphs/range";
 import { listText } from "../../lib/graphs/value";
 import { type Incident, isOpen, stateOf } from "../../lib/incidents/incidents";
 import { clusterPath, hostPath } from "../../lib/navigation/paths";
 import { pageOf, runbookOf } from "../../lib/triggers/alerts";
-import { ruleText } from "../../lib/triggers/form/examples";
 import type { Trigger } from "../../lib/triggers/triggers";
 
 interface Props {
@@ -23,7 +19,7 @@ interface Props {
 /** The state of an incident, its place and its rule, and who was told. */
 export function Facts({ incident, trigger, range }: Props) {
   const { node, cluster, severity, fired, told, acknowledged, muted_by, unmeasured_since, alerts = [] } = incident;
-  const units = unitsOf(useQuery(objects("counter")).data ?? []);
+  const remark = remarkOn(incident, trigger);
   const time = searchOf(range);
   const runbook = runbookOf({ annotations: alerts[0]?.annotations ?? trigger?.annotations ?? {} });
   return (
@@ -56,11 +52,9 @@ export function Facts({ incident, trigger, range }: Props) {
         <Link className="link" to={trigger ? `${pageOf(incident)}?${time}` : pageOf(incident)}>
           {incident.trigger}
         </Link>
-        {trigger && (
-          <span className="quiet cut" title={ruleText(trigger, units)}>
-            {trigger.description || <code>{ruleText(trigger, units)}</code>}
-          </span>
-        )}
+        <span className="quiet cut" title={remark}>
+          {remark}
+        </span>
         {runbook && (
           <a className="link" href={runbook} target="_blank" rel="noreferrer">
             Runbook
@@ -69,4 +63,15 @@ export function Facts({ incident, trigger, range }: Props) {
       </p>
     </div>
   );
+}
+
+/** What its trigger is for. After an edit, today's description may name another limit. */
+function remarkOn({ condition }: Incident, trigger: Trigger | undefined): string {
+  if (condition === "changed") {
+    return `It has been ${trigger ? "edited" : "deleted"} since. The graph shows the condition with which it fired.`;
+  }
+  if (condition === "unknown") {
+    return `The condition with which it fired was not kept${trigger ? ", so the graph shows today's" : ""}.`;
+  }
+  return trigger?.description ?? "";
 }

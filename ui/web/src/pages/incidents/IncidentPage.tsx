@@ -2,6 +2,7 @@ import { useQuery } from "@tanstack/react-query";
 import { Link, useParams } from "react-router";
 import { ApiError } from "../../api/client";
 import { incident as incidentQuery } from "../../api/incidents";
+import { lead } from "../../api/measures";
 import { objects } from "../../api/queries";
 import { AlertTable } from "../../components/alerts/AlertTable";
 import { RangeBar } from "../../components/graph/RangeBar";
@@ -10,18 +11,19 @@ import { HostGraphs } from "../../components/hosts/HostGraphs";
 import { Empty, Head, Loaded, Section } from "../../components/parts";
 import { absolute, refreshOf, searchOf } from "../../lib/graphs/range";
 import { type Incident, isOpen, rangeOf, sentenceOf } from "../../lib/incidents/incidents";
-import { repairName } from "../../lib/incidents/timeline";
+import { bandsOfIncident, marksOfIncident, repairName } from "../../lib/incidents/timeline";
 import { ALERTS, hostPath } from "../../lib/navigation/paths";
-import { TriggerGraph } from "../triggers/TriggerGraph";
+import { MeasureGraphs } from "../triggers/MeasureGraphs";
 import { Actions } from "./Actions";
 import { Causes } from "./Causes";
+import { Evidence, firstEvidence } from "./Evidence";
 import { Facts } from "./Facts";
 import "./IncidentPage.css";
 import { Timeline } from "./Timeline";
 
 const CRUMBS = [{ to: ALERTS, text: "Alerts" }];
 
-const GRAPH_HEIGHT = 300;
+const GRAPH_HEIGHT = 260;
 
 /** Why somebody was paged, and what was done. */
 export function IncidentPage() {
@@ -47,9 +49,10 @@ export function IncidentPage() {
 }
 
 function Content({ incident }: { incident: Incident }) {
-  const { id, node, alerts = [] } = incident;
+  const { id, node, alerts = [], measures = [] } = incident;
   const trigger = useQuery(objects("trigger")).data?.find(({ name }) => name === incident.trigger);
-  const view = useView(rangeOf(incident, Date.now()));
+  const view = useView(rangeOf(incident, Date.now(), useQuery(lead(incident)).data));
+  const evidence = firstEvidence(incident);
   const fired = Date.parse(incident.fired);
   return (
     <>
@@ -64,20 +67,26 @@ function Content({ incident }: { incident: Incident }) {
       </div>
       <Facts incident={incident} trigger={trigger} range={view.range} />
       {isOpen(incident) && <Causes incident={incident} />}
-      {trigger && (
-        <div className="card graph incident-graph">
-          <TriggerGraph
-            trigger={trigger}
-            incident={incident}
-            height={GRAPH_HEIGHT}
-            range={view.range}
-            refresh={refreshOf(view)}
-            onZoom={(from, to) => view.zoom(absolute(from, to))}
-            onReset={view.unzoom}
-          />
-          <RangeBar range={view.range} refresh={view.refresh} change={view.change} />
-        </div>
-      )}
+      <div className="incident-top">
+        {measures.length > 0 && (
+          <div className="card graph incident-graph">
+            <MeasureGraphs
+              measures={measures}
+              incident={incident}
+              height={GRAPH_HEIGHT}
+              range={view.range}
+              refresh={refreshOf(view)}
+              marks={marksOfIncident(incident)}
+              bands={bandsOfIncident(incident, Date.now())}
+              menu={{ cluster: incident.cluster }}
+              onZoom={(from, to) => view.zoom(absolute(from, to))}
+              onReset={view.unzoom}
+            />
+            <RangeBar range={view.range} refresh={view.refresh} change={view.change} />
+          </div>
+        )}
+        {evidence.length > 0 && <Evidence entries={evidence} />}
+      </div>
       <div className="columns even incident-story">
         <Section title="Timeline">
           <Timeline incident={incident} />

@@ -8,7 +8,7 @@ import { type Entry, entryText, lastRepair, oldEdits, toneOfEntry } from "../../
 import { plainText } from "../../lib/output/ansi";
 import { inputText } from "../../lib/time";
 
-/** What has happened, oldest first. Evidence and the output of the last repair are unfolded from the start. */
+/** What has happened, oldest first. The output of the last repair is unfolded from the start. */
 export function Timeline({ incident }: { incident: Incident }) {
   const { timeline = [], fired } = incident;
   const { zone } = usePrefs();
@@ -33,7 +33,7 @@ export function Timeline({ incident }: { incident: Incident }) {
             <li key={index}>
               <When at={entry.at} as={isOneDay ? "clock" : "moment"} />
               <span className={`dot tone-${toneOfEntry(entry)}`} />
-              <Text entry={entry} startsOpen={entry === repair || entry.type === "evidence"} />
+              <Text entry={entry} startsOpen={entry === repair} />
             </li>
           ),
       )}

@@ -1,10 +1,13 @@
+import { useQuery } from "@tanstack/react-query";
 import type { Schemas } from "../../api/client";
+import { measures } from "../../api/measures";
 import { When } from "../../components/parts";
 import { Table } from "../../components/Table";
 import { absolute } from "../../lib/graphs/range";
 import { listText, plural, valueText } from "../../lib/graphs/value";
 import { evidenceText } from "../../lib/runs/runs";
-import { clustersOf, clustersText } from "../../lib/triggers/clusters";
+import { clustersText } from "../../lib/triggers/clusters";
+import { questionOf } from "../../lib/triggers/measures";
 import type { Trigger } from "../../lib/triggers/triggers";
 import { useUnknown } from "./form/useUnknown";
 import { TriggerGraph } from "./TriggerGraph";
@@ -12,7 +15,7 @@ import { TriggerGraph } from "./TriggerGraph";
 /** When the trigger that was tested would have fired. */
 export function TestResult({ trigger, result }: { trigger: Trigger; result: Schemas["TriggerTest"] }) {
   const { firings, truncated, samples, rolled_up_before: rolledUpBefore } = result;
-  const unknown = useUnknown(trigger.expr ?? "", clustersOf(trigger));
+  const unknown = useUnknown(useQuery(measures(questionOf(trigger))).data?.selectors);
   // An expression that compares has no result while all is well.
   const isBlind = samples === 0 && (!trigger.expr || unknown.length > 0);
   return (

@@ -7,11 +7,11 @@ import type { Column } from "../../components/Table";
 import { valueText } from "../../lib/graphs/value";
 import { pathAt } from "../../lib/navigation/paths";
 import { clustersText } from "../../lib/triggers/clusters";
-import { ruleText } from "../../lib/triggers/form/examples";
 import type { Window } from "../../lib/triggers/maintenance";
 import type { Trigger } from "../../lib/triggers/triggers";
 import "./columns.css";
 import { LastMishap } from "./Mishaps";
+import { RuleText } from "./RuleText";
 
 interface Row {
   trigger: Trigger;
@@ -31,7 +31,7 @@ export function triggerColumns(units: Units): Column<Row>[] {
       cell: ({ trigger }) => (
         <>
           <Link to={`/triggers/${trigger.name}`}>{trigger.name}</Link>
-          <div className="desc trigger-brief">{trigger.description || ruleText(trigger, units)}</div>
+          <div className="desc trigger-brief">{trigger.description || <RuleText trigger={trigger} />}</div>
         </>
       ),
     },

@@ -2,7 +2,7 @@ import type { Schemas } from "../../../api/client";
 import { isReadOn } from "../../fleet/fleet";
 import type { AlertOn } from "../alertPath";
 import { ALL_CLUSTERS } from "../clusters";
-import { measureOf } from "./examples";
+import { summaryOf } from "./examples";
 
 /** What a person may watch. */
 export interface Choices {
@@ -27,7 +27,7 @@ export function onCounter(on: AlertOn, { clusters, counters }: Choices) {
 
 /** What the form of a new trigger begins with. */
 export function beginning(on: AlertOn, choices: Choices): Record<string, unknown> {
-  const summary = measureOf(on.query ?? "")?.summary;
+  const summary = summaryOf(on.query ?? "");
   return {
     ...(on.counter && !on.query ? onCounter(on, choices) : onExpression(on, choices)),
     for: "1m",

@@ -7,7 +7,7 @@ import { parseSpan } from "../../time";
 import { numberError } from "../../typed/number";
 import { HOLDS } from "../trial";
 import { type Condition, conditionsOf } from "./conditions";
-import { HAS_RESULT, isComplete, type Parts } from "./expression";
+import { HAS_RESULT, isComplete, type Parts } from "./parts";
 
 type Value = Record<string, unknown>;
 type Counter = Schemas["Counter"];

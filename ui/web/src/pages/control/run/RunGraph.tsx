@@ -1,13 +1,15 @@
 import { useQuery } from "@tanstack/react-query";
+import type { ComponentProps } from "react";
 import { marks } from "../../../api/marks";
+import { measures } from "../../../api/measures";
 import { QueryGraph } from "../../../components/graph/QueryGraph";
-import { Section } from "../../../components/parts";
+import { Section, Trouble } from "../../../components/parts";
 import { markFrom } from "../../../lib/graphs/marks";
 import { absolute } from "../../../lib/graphs/range";
 import { plural } from "../../../lib/graphs/value";
 import { latest, NAMED } from "../../../lib/promql/measures";
 import { quoted } from "../../../lib/promql/quote";
-import { comparedIn, selectorsIn, within } from "../../../lib/triggers/form/expression";
+import { MeasureGraphs } from "../../triggers/MeasureGraphs";
 import type { Run } from "../Runs";
 
 /** So much time before and after the run shows what is usual. */
@@ -29,18 +31,21 @@ export default function RunGraph({ run: { id, created, finished }, cluster, chec
   const refresh = isOver ? false : 10_000;
   const { data, error } = useQuery({ ...marks({ cluster, type: "firing" }, range), refetchInterval: refresh });
   const firings = data?.items.map(markFrom) ?? [];
-  const graph = check ? ofCheck(check.expr, check.node) : ofCpu(cluster);
+  const checked = useQuery({ ...measures({ expr: check?.expr, node: check?.node }), enabled: check !== undefined });
   const mark = (at: number, what: string) => ({ id: at, at, to: `/runs/${id}`, title: what, tone: "busy" as const });
+  const look = {
+    range,
+    refresh,
+    marks: [mark(begin, "The run began"), ...(finished ? [mark(end, "The run ended")] : []), ...firings],
+    height: 140,
+  } satisfies Partial<ComponentProps<typeof MeasureGraphs>>;
+  const cpu = ofCpu(cluster);
   return (
-    <Section title={graph.title}>
+    <Section title={check ? `The failed check on ${check.node} around the run` : cpu.title}>
       <div className="card pad">
-        <QueryGraph
-          {...graph}
-          range={range}
-          refresh={refresh}
-          marks={[mark(begin, "The run began"), ...(finished ? [mark(end, "The run ended")] : []), ...firings]}
-          height={140}
-        />
+        {!check && <QueryGraph {...cpu} {...look} />}
+        {checked.data && <MeasureGraphs {...look} measures={checked.data.measures} verb="passes" />}
+        {checked.error && <Trouble error={checked.error} />}
         {error && <p className="plot-note">The alerts could not be read: {error.message}</p>}
         {data && (
           <p className="quiet small">
@@ -61,15 +66,4 @@ function ofCpu(cluster: string) {
     { expr: `max(${busy})`, legend: "highest host" },
   ];
   return { title: `CPU and alerts of ${cluster} around the run`, queries, unit: "%", min: 0 };
-}
-
-function ofCheck(expr: string, node: string) {
-  const parts = comparedIn(expr);
-  const measured = parts ? [parts.measured] : selectorsIn(expr);
-  return {
-    title: `${measured.join(", ")} on ${node} around the run`,
-    queries: measured.map((one) => ({ expr: within(one, `node=${quoted(node)}`) })),
-    thresholds: parts ? [{ value: parts.threshold, label: `passes ${parts.op} ${parts.threshold}` }] : [],
-    showsThresholds: true,
-  };
 }

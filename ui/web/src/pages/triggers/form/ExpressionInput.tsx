@@ -9,14 +9,9 @@ import { valueAt } from "../../../lib/forms/pointer";
 import { exactText, listText } from "../../../lib/graphs/value";
 import { COMPARISONS } from "../../../lib/hints/hint";
 import { offeredWith } from "../../../lib/promql/builder";
-import { EXAMPLES, measureOf } from "../../../lib/triggers/form/examples";
-import {
-  begunWith,
-  HAS_RESULT,
-  isCondition,
-  type Parts,
-  unitOfExpression,
-} from "../../../lib/triggers/form/expression";
+import { EXAMPLES } from "../../../lib/triggers/form/examples";
+import { begunWith, HAS_RESULT, isCondition, type Parts } from "../../../lib/triggers/form/parts";
+import { isFormula } from "../../../lib/triggers/measures";
 import type { TriggerFormState } from "./useTriggerForm";
 
 const CHOICES = [
@@ -30,7 +25,7 @@ export function ExpressionInput({ form, parts }: { form: TriggerFormState; parts
   const { measured, op, threshold } = parts;
   const { unit, unknown, setParts } = form;
   const [isTyping, setTyping] = useState(false);
-  const measure = !isTyping && measureOf(measured);
+  const measure = !isTyping && op !== HAS_RESULT && namedIn(measured, form);
   const type = (next: string) => {
     setTyping(true);
     // An expression that compares by itself needs no threshold.
@@ -105,7 +100,7 @@ export function ExpressionInput({ form, parts }: { form: TriggerFormState; parts
         {op !== HAS_RESULT && (
           <NumberField
             label="Threshold"
-            unit={unit || unitOfExpression(measured)}
+            unit={unit}
             placeholder={unit && `in ${unit}`}
             description={shown !== String(threshold) && shown}
             inputWrapperOrder={["label", "input", "description", "error"]}
@@ -117,4 +112,10 @@ export function ExpressionInput({ form, parts }: { form: TriggerFormState; parts
       </div>
     </section>
   );
+}
+
+/** The measure whose title is shown in place of its formula. */
+function namedIn(measured: string, { measured: { measures = [] } }: TriggerFormState) {
+  const example = EXAMPLES.find(({ expr }) => expr === measured);
+  return example ?? (isFormula(measured) ? measures.find(({ named }) => named) : undefined);
 }

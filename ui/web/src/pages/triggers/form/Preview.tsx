@@ -3,19 +3,15 @@ import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { fieldErrors } from "../../../api/client";
 import { objects } from "../../../api/queries";
-import { useSettled } from "../../../components/hooks/useSettled";
 import { Empty, Trouble } from "../../../components/parts";
 import { absolute, type Range } from "../../../lib/graphs/range";
 import { listText } from "../../../lib/graphs/value";
-import { stepLine } from "../../../lib/runs/steps";
+import { firstLine } from "../../../lib/runs/steps";
 import { agoText, parseSpan, spanText } from "../../../lib/time";
 import { toneOf } from "../../../lib/tone";
-import { measureOf } from "../../../lib/triggers/form/examples";
-import { HAS_RESULT, isComplete, partsOf } from "../../../lib/triggers/form/expression";
 import { verdictOf } from "../../../lib/triggers/form/verdict";
 import { type Trigger, testedBands } from "../../../lib/triggers/triggers";
-import { ExpressionGraph } from "../ExpressionGraph";
-import { CounterGraph } from "../TriggerGraph";
+import { MeasureGraphs } from "../MeasureGraphs";
 import { DECIDING, useTrial } from "./useTrial";
 import type { TriggerFormState } from "./useTriggerForm";
 
@@ -27,34 +23,13 @@ const REFRESH_MS = 30_000;
 
 /** What the trigger would do, as it is typed: in one sentence, and on the graph of each condition. */
 export function Preview({ form }: { form: TriggerFormState }) {
-  const { value, cluster, conditions, counters, watched, unit } = form;
-  // A comparison that is typed into the expression is drawn like one with a threshold.
-  const parts = form.parts?.op === HAS_RESULT ? partsOf(form.parts.measured) : form.parts;
-  const measured = useSettled(parts && isComplete(parts.measured) && watched.length > 0 ? parts.measured : "");
+  const { value, cluster, parts, measured, unit } = form;
   const trial = useTrial(form);
   const [from, setFrom] = useState("-1h");
   const [zoomed, setZoomed] = useState<Range | null>(null);
-  // The graph is shown before there is a threshold, because it helps to choose one.
-  const when = conditions
-    .filter(({ op, threshold }) => typeof op === "string" && typeof threshold === "number")
-    .map((one) => ({ ...one, recover: typeof one.recover === "number" ? one.recover : null }));
-  const firings = trial.data?.firings ?? [];
-  const trigger = {
-    name: "",
-    cluster,
-    when,
-    aggregate: value["aggregate"],
-    for: String(value["for"] ?? "0s"),
-  } as Trigger;
-  const graph = {
-    range: zoomed ?? { from, to: "now" },
-    refresh: REFRESH_MS,
-    onZoom: (begin: number, end: number) => setZoomed(absolute(begin, end)),
-    onReset: () => setZoomed(null),
-  };
-  const names = [...new Set(conditions.map(({ counter }) => counter ?? ""))].filter(
-    (name) => cluster && counters.some((one) => one.name === name),
-  );
+  const trigger = { name: "", for: String(value["for"] ?? "0s") } as Trigger;
+  // A graph that the form was opened from may know a unit that the peer does not.
+  const measures = measured.measures?.map((one, at) => (parts && at === 0 ? { ...one, unit } : one));
   return (
     <section className="trigger-preview stack" aria-label="Preview">
       <div className="row">
@@ -79,28 +54,29 @@ export function Preview({ form }: { form: TriggerFormState }) {
       ) : (
         <Verdict form={form} result={trial.data} />
       )}
-      {parts && measured && (
+      {measures && (
         <div className="card graph">
-          <p className="quiet small cut">{measureOf(measured)?.title ?? measured}</p>
-          <ExpressionGraph
-            {...graph}
-            parts={{ ...parts, measured }}
-            clusters={watched}
-            unit={unit}
-            bands={testedBands(trigger, firings, Date.now())}
+          <MeasureGraphs
+            measures={measures}
+            range={zoomed ?? { from, to: "now" }}
+            refresh={REFRESH_MS}
+            height={220}
+            bands={testedBands(trigger, trial.data?.firings ?? [], Date.now())}
+            onZoom={(begin, end) => setZoomed(absolute(begin, end))}
+            onReset={() => setZoomed(null)}
           />
         </div>
       )}
-      {parts && !measured && <Empty title="The graph needs a cluster and a complete expression." />}
-      {!parts && names.length === 0 && (
-        <Empty title={`Choose a ${cluster ? "counter" : "cluster"} to see the graph.`} />
+      {measured.error && !trial.error && <Trouble error={measured.error} />}
+      {!measured.isAsked && (
+        <Empty
+          title={
+            parts
+              ? "The graph needs a cluster and a complete expression."
+              : `Choose a ${cluster ? "counter" : "cluster"} to see the graph.`
+          }
+        />
       )}
-      {names.map((name) => (
-        <div key={name} className="card graph">
-          <p className="quiet small">{name}</p>
-          <CounterGraph {...graph} trigger={trigger} firings={firings} name={name} />
-        </div>
-      ))}
     </section>
   );
 }
@@ -110,7 +86,7 @@ function Verdict({ form, result }: { form: TriggerFormState; result: ReturnType<
   const verdict = result && verdictOf(result, result.past, parts !== null && form.unknown.length === 0);
   const steps = value["job"]
     ? [`job ${value["job"]}`]
-    : (Array.isArray(value["steps"]) ? value["steps"] : []).flatMap((step) => stepLine(step ?? {}) || []);
+    : (Array.isArray(value["steps"]) ? value["steps"] : []).flatMap((step) => firstLine(step ?? {}) || []);
   const isOff = value["enabled"] === false;
   const { base } = form.edit;
   // An edit keeps the alerts that fire already, and runs no steps for them.

@@ -13,11 +13,11 @@ import { clustersOf, onlyCluster } from "../../../lib/triggers/clusters";
 import { beginning, onCounter, onExpression } from "../../../lib/triggers/form/beginning";
 import { byForm, conditionsOf, hasExpression } from "../../../lib/triggers/form/conditions";
 import { conditionErrors, expressionErrors } from "../../../lib/triggers/form/errors";
-import { measureOf } from "../../../lib/triggers/form/examples";
-import { begunWith, joined, type Parts, partsOf } from "../../../lib/triggers/form/expression";
+import { begunWith, joined, type Parts, partsOf } from "../../../lib/triggers/form/parts";
 import { nameError } from "../../../lib/triggers/names";
 import type { Edited } from "../../admin/edit/useEdit";
 import { useObjectForm } from "../../admin/edit/useObjectForm";
+import { useMeasures } from "./useMeasures";
 import { useUnknown } from "./useUnknown";
 
 /** The editor of an object, and the parts in which the form shows an expression. Clusters and counters must be read. */
@@ -47,7 +47,13 @@ export function useTriggerForm(given: Edited) {
   });
   const expr = String(value["expr"] ?? "");
   const parts = hasExpression(value) ? (typed?.expr === expr ? typed.parts : partsOf(expr)) : null;
-  const unknown = useUnknown(parts?.measured ?? "", clustersOf(watched));
+  const measured = useMeasures({
+    parts,
+    conditions: conditionsOf(value).filter(({ counter }) => counters.some(({ name }) => name === counter)),
+    aggregate: value["aggregate"],
+    clusters: clustersOf(watched),
+  });
+  const unknown = useUnknown(measured.selectors);
   // The fields of the form that is not chosen. They come back with it.
   const [aside, setAside] = useState<typeof value | null>(null);
 
@@ -93,10 +99,10 @@ export function useTriggerForm(given: Edited) {
     conditions: conditionsOf(value),
     /** `null` if it has conditions on counters. */
     parts,
+    measured,
     unknown,
     /** That of what the expression measures, if it is known. */
-    unit:
-      (parts?.measured === params.get("query") && params.get("unit")) || measureOf(parts?.measured ?? "")?.unit || "",
+    unit: (parts?.measured === params.get("query") && params.get("unit")) || measured.measures?.[0]?.unit || "",
     isDirty: base.edit.isDirty,
     /** The first thing that keeps it from being tested. */
     obstacle: [...ofConditions.values()][0],

@@ -1,8 +1,6 @@
-/** What the form of a trigger must know about a PromQL expression. */
+/** The inputs in which a form edits an expression. The peer says what the expression means. */
 
 import { parser } from "@prometheus-io/lezer-promql";
-import { matcher } from "../../promql/quote";
-import { ALL_CLUSTERS } from "../clusters";
 
 type Node = ReturnType<typeof parser.parse>["topNode"];
 
@@ -20,14 +18,14 @@ export interface Parts {
   threshold?: number | string | undefined;
 }
 
-function nodesOf(expr: string): Node[] {
-  const nodes: Node[] = [];
-  parser.parse(expr).iterate({ enter: ({ node }) => void nodes.push(node) });
-  return nodes;
-}
-
 export function isComplete(expr: string): boolean {
-  return !nodesOf(expr).some((node) => node.type.isError);
+  let hasError = false;
+  parser.parse(expr).iterate({
+    enter: ({ type }) => {
+      hasError ||= type.isError;
+    },
+  });
+  return !hasError;
 }
 
 function isAbsent(node: Node): boolean {
@@ -46,29 +44,6 @@ export function isCondition(expr: string): boolean {
     return joins ? node.getChildren("Expr").some(is) : filters(node);
   };
   return is(parser.parse(expr).topNode);
-}
-
-/** The selectors that are meant to find series, each once. Those within `absent` are not. */
-export function selectorsIn(expr: string): string[] {
-  const isExpected = (node: Node | null): boolean => !node || (!isAbsent(node) && isExpected(node.parent));
-  const selectors = nodesOf(expr).filter((node) => node.name === "VectorSelector" && isExpected(node));
-  return [...new Set(selectors.map(({ from, to }) => expr.slice(from, to)))];
-}
-
-/** The expression as a trigger of these clusters evaluates it: each selector finds only their series. */
-export function withinClusters(expr: string, clusters: readonly string[]): string {
-  return clusters.includes(ALL_CLUSTERS) ? expr : within(expr, matcher("cluster", clusters));
-}
-
-/** Adds a matcher to each selector. */
-export function within(expr: string, limit: string): string {
-  return nodesOf(expr)
-    .filter((node) => node.name === "VectorSelector")
-    .reduceRight((text, node) => {
-      const braces = node.getChild("LabelMatchers");
-      const at = braces ? braces.from + 1 : node.to;
-      return text.slice(0, at) + (braces ? `${limit},` : `{${limit}}`) + text.slice(at);
-    }, expr);
 }
 
 /** The parts of a comparison with a plain number, such as `up == 0`; `null` if `joined` could not put them together again. */
@@ -103,20 +78,4 @@ export function joined({ measured, op, threshold }: Parts): string {
   const plain = `${left} ${op} ${threshold}`;
   // `and`, `or` and `unless` bind less than a comparison. The line break ends a comment.
   return comparedIn(plain)?.measured === left ? plain : `(${left}${left.includes("#") ? "\n" : ""}) ${op} ${threshold}`;
-}
-
-/** `%` or `ratio` if an expression plainly yields one of them, so that a threshold may be typed as `80%`. Otherwise empty. */
-export function unitOfExpression(expr: string): string {
-  const top = parser.parse(expr).topNode.firstChild;
-  const parts = top?.getChildren("Expr").map(({ from, to }) => expr.slice(from, to)) ?? [];
-  if (top?.name === "VectorSelector") {
-    const [, ending] = /^\s*[\w:]+_(ratio|percent)\b/.exec(expr) ?? [];
-    return ending === "percent" ? "%" : (ending ?? "");
-  }
-  const isShare = top?.getChild("Mul") ? parts.includes("100") : top?.getChild("Sub") && parts[0] === "100";
-  // `100 * a / b` is `(100 * a) / b`.
-  return isShare ||
-    (top?.getChild("Div") && unitOfExpression(parts[0] ?? "") === "%" && /^100\s*\*/.test(parts[0] ?? ""))
-    ? "%"
-    : "";
 }

@@ -1,15 +1,5 @@
 import { expect, it } from "vitest";
-import {
-  begunWith,
-  comparedIn,
-  isComplete,
-  isCondition,
-  joined,
-  partsOf,
-  selectorsIn,
-  unitOfExpression,
-  withinClusters,
-} from "./expression";
+import { begunWith, comparedIn, isComplete, isCondition, joined, partsOf } from "./parts";
 
 it.each([
   ["up == 0", true],
@@ -22,13 +12,6 @@ it.each([
   ['a{mode!="x > 1"}', false],
 ])("knows whether %s is a condition", (expr, condition) => {
   expect(isCondition(expr)).toBe(condition);
-});
-
-it("limits each selector to the clusters", () => {
-  expect(withinClusters('sum by (x) (rate(a[1m])) / b{t="{c}"}', ["web"])).toBe(
-    'sum by (x) (rate(a{cluster="web"}[1m])) / b{cluster="web",t="{c}"}',
-  );
-  expect([withinClusters("a", ["web", "db"]), withinClusters("a", ["*"])]).toEqual(['a{cluster=~"web|db"}', "a"]);
 });
 
 it("notices an expression that is not complete", () => {
@@ -55,22 +38,4 @@ it.each([
 it("keeps a typed comparison as it is, so that its alerts have the measured value", () => {
   expect(joined(begunWith("queue_depth > 1000"))).toBe("queue_depth > 1000");
   expect(begunWith("queue_depth")).toEqual({ measured: "queue_depth", op: ">" });
-});
-
-it("does not expect series of a selector within absent", () => {
-  expect(selectorsIn('rate(a{x="1"}[1m]) > b or b or absent(c)')).toEqual(['a{x="1"}', "b"]);
-});
-
-it("knows percentages and ratios only where they are plain", () => {
-  const exprs = [
-    "100 * (1 - a / b)",
-    "a / b * 100",
-    "100 * a / b",
-    "100 - a",
-    'hit_ratio{a="b"}',
-    "a / b",
-    "1000 * a",
-    "",
-  ];
-  expect(exprs.map(unitOfExpression)).toEqual(["%", "%", "%", "%", "ratio", "", "", ""]);
 });
