@@ -76,7 +76,7 @@ export function drawExtremes(plot: uPlot, extremes: Aligned["extremes"] = [], st
   ctx.beginPath();
   ctx.rect(bbox.left, bbox.top, bbox.width, bbox.height);
   ctx.clip();
-  ctx.globalAlpha = 0.4;
+  ctx.globalAlpha = 0.5;
   for (const [row, line] of extremes.entries()) {
     const scale = plot.series[row + 1]?.scale ?? "y";
     // A logarithmic axis has no place for 0.

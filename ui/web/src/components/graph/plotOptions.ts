@@ -40,6 +40,7 @@ export function plotOptions(look: PlotLook, latest: () => Drawn, events: PlotEve
   const shown = axes
     .slice(0, AXES_MAX)
     .map((axis) => (stack === "percent" && !axis.isRight ? { ...axis, unit: "%" } : axis));
+  const shade = (self: uPlot) => drawExtremes(self, latest().placed.extremes, latest().strokes);
   return {
     width: look.width,
     height: look.height,
@@ -61,8 +62,10 @@ export function plotOptions(look: PlotLook, latest: () => Drawn, events: PlotEve
     series: [{}, ...look.labels.map((label, index) => line(label, index, look, latest))],
     hooks: {
       drawClear: [(self) => drawBands(self, latest().bands ?? [])],
-      drawAxes: [(self) => drawExtremes(self, latest().placed.extremes, latest().strokes)],
+      // The extremes lie below the lines, but the layers of a stack would cover them.
+      drawAxes: stack ? [] : [shade],
       draw: [
+        ...(stack ? [shade] : []),
         (self) => {
           drawThresholds(self, latest().thresholds ?? []);
           events.onDrawn(self);

@@ -6,6 +6,9 @@ import { momentText } from "../../../lib/time";
 import type { GraphProps } from "../../graph/props";
 import "./figures.css";
 
+/** Of the range. Points are further apart, so a state this short has come and gone between two of them. */
+const BRIEF_PERCENT = 0.25;
+
 /** A strip over time for each series, in the colours of its values. */
 export function States({ data, labels, from, to, nothing, format }: GraphProps & { format: Format }) {
   const { zone } = usePrefs();
@@ -28,6 +31,7 @@ export function States({ data, labels, from, to, nothing, format }: GraphProps &
                 {strips[row]?.map((one) => (
                   <span
                     key={one.from}
+                    className={share(one.to) - share(one.from) < BRIEF_PERCENT ? "brief" : undefined}
                     title={`${one.text}: ${momentText(one.from, zone)} to ${momentText(one.to, zone)}`}
                     style={{ ...tint(one.colour), left: `${share(one.from)}%`, right: `${100 - share(one.to)}%` }}
                   >
