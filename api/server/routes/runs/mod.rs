@@ -200,6 +200,7 @@ impl RunRows {
         }
         run.reason = run.reason.or(self.why_held);
         run.readable_reason = run.reason.as_deref().and_then(|why| readable(why, old_wording::reason));
+        run.readable_reason = reason_with_title(&run).or(run.readable_reason.take());
         run.wait = self.wait;
         run.for_new_machines = self.for_new_machines;
         run
@@ -223,6 +224,18 @@ impl RunRows {
             for_new_machines: super::fleet::scaling_notes::for_new_machines(state, run),
         }
     }
+}
+
+/// The stored reason of a script's failure begins with its first line, where people expect its title.
+fn reason_with_title(run: &Run) -> Option<String> {
+    let reason = run.readable_reason.as_ref().or(run.reason.as_ref())?;
+    let mut failed =
+        run.steps.iter().filter(|step| step.kind == "command" && step.failed > 0 && step.action.is_none());
+    failed.find_map(|step| {
+        let rest = reason.strip_prefix(&format!("`{}`", step.summary))?;
+        let is_first_line = step.summary.starts_with(step.title.trim_end_matches('…'));
+        (!is_first_line).then(|| format!("`{}`{rest}", step.title))
+    })
 }
 
 async fn show_run(request: Request) -> Answer {
