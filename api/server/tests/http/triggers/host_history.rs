@@ -30,7 +30,7 @@ async fn fleet() -> Fixture {
 
 /// Runs a command, which fails on the host `failing`.
 async fn run(fixture: &Fixture, request: Value, failing: &str) {
-    let run = fixture.post("/api/v1/runs", request).await.json()["run"].take();
+    let run = fixture.post("/api/v1/nodes/run", request).await.json()["run"].take();
     for task in fixture.get(&format!("/api/v1/tasks?run={run}")).await.json()["items"].as_array().unwrap() {
         let id = task["id"].as_u64().unwrap();
         report(fixture, id, Progress::Started).await;
