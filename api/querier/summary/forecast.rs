@@ -102,14 +102,17 @@ pub(super) fn forecast(free: &Days, size: Option<&Days>) -> Forecast {
     if losses.iter().take(WEEK).flatten().count() < DAYS_MIN - 1 {
         return Forecast::TooLittleHistory;
     }
-    for (loss, of_size) in losses.iter_mut().zip(size.map(Days::losses).unwrap_or_default()) {
-        if loss.zip(of_size).is_some_and(|(loss, of_size)| loss < 0.0 && of_size < loss / 2.0) {
-            *loss = None;
-        }
+    for day in resizes(&losses, &size.map(Days::losses).unwrap_or_default()) {
+        leave_out(&mut losses, day);
     }
-    let losses = without_single_jumps(&losses);
+    for day in single_jumps(&losses) {
+        leave_out(&mut losses, day);
+    }
     let week: Vec<f64> = losses.iter().take(WEEK).flatten().copied().collect();
-    let mean = week.iter().sum::<f64>() / week.len().max(1) as f64;
+    if week.is_empty() {
+        return Forecast::TooLittleHistory;
+    }
+    let mean = week.iter().sum::<f64>() / week.len() as f64;
     let pace = mean.max(new_pace(&losses));
     if pace <= 0.0 {
         return Forecast::NotFilling;
@@ -119,11 +122,31 @@ pub(super) fn forecast(free: &Days, size: Option<&Days>) -> Forecast {
     Forecast::FullIn { days: (free_now - dip).max(0.0) / pace }
 }
 
-/// Leaves out each jump for which no other day has one of at least half its size.
-fn without_single_jumps(losses: &[Option<f64>]) -> Vec<Option<f64>> {
+/// The days on which free space has grown because the size has.
+fn resizes(losses: &[Option<f64>], of_size: &[Option<f64>]) -> Vec<usize> {
+    let is_resize = |day: &usize| match (losses[*day], of_size[*day]) {
+        (Some(loss), Some(of_size)) => loss < 0.0 && of_size < loss / 2.0,
+        _ => false,
+    };
+    (0..losses.len().min(of_size.len())).filter(is_resize).collect()
+}
+
+/// The days with a jump for which no other day has one of at least half its size.
+fn single_jumps(losses: &[Option<f64>]) -> Vec<usize> {
     let limit = JUMP * usual(losses);
     let recurs = |jump: f64| losses.iter().flatten().filter(|other| **other / jump >= 0.5).count() > 1;
-    losses.iter().map(|loss| loss.filter(|loss| loss.abs() <= limit || recurs(*loss))).collect()
+    (0..losses.len())
+        .filter(|day| losses[*day].is_some_and(|loss| loss.abs() > limit && !recurs(loss)))
+        .collect()
+}
+
+/// Space that was gained shows only in the next day's low. It has also cut short the loss of the day on which it came.
+fn leave_out(losses: &mut [Option<f64>], day: usize) {
+    if losses[day].take().is_some_and(|loss| loss < 0.0)
+        && let Some(day_before) = losses.get_mut(day + 1)
+    {
+        *day_before = None;
+    }
 }
 
 fn usual(losses: &[Option<f64>]) -> f64 {
@@ -181,7 +204,7 @@ mod tests {
             ("no growth", days(30.0, |_| 100.0), "never"),
             ("full", days(0.1, |_| 0.0), "0"),
             ("a nightly backup", days(3.5, |ago| 100.0 - backup(ago)), "never"),
-            ("growth and a nightly backup", days(30.0, |ago| 100.0 + 5.0 * ago - backup(ago)), "11"),
+            ("growth and a nightly backup", days(30.0, |ago| 100.0 + 5.0 * ago - backup(ago)), "10"),
             ("logs rotated nightly", days(30.0, |ago| 50.0 + 40.0 * (ago + 0.01).fract()), "never"),
             ("logs rotated weekly", days(30.0, |ago| 50.0 + 5.0 * ((ago + 0.5) % 7.0)), "never"),
             ("a weekly archive", days(30.0, |ago| 100.0 + 35.0 * ((ago + 2.5) / 7.0).floor()), "20"),

@@ -3,7 +3,8 @@
 use std::ops::Range;
 
 use reqwest::Method;
-use rscaler_model::Timestamp;
+use rscaler_command::Command;
+use rscaler_model::{Actor, Timestamp};
 use rscaler_types::Time;
 use serde_json::{Value, json};
 
@@ -28,6 +29,12 @@ async fn send(fixture: &Fixture, labels: &[(&str, &str)], zero: i64, parts: &[(R
         parts.iter().flat_map(|(minutes, value)| minutes.clone().map(|it| (zero + it * MINUTE, *value)));
     let answer = write_series(fixture, labels, &Vec::from_iter(samples)).await;
     assert_eq!(answer.status, 200, "{}", answer.text());
+}
+
+async fn tick(fixture: &Fixture, delta_ms: u16) {
+    let wall = Timestamp(fixture.handle.read(|state| state.clock().wall.0) + i64::from(delta_ms));
+    let tick = Command::Tick { term: 1, first: false, delta_ms: delta_ms.into(), wall };
+    fixture.handle.submit(Actor::System, tick).await.unwrap();
 }
 
 async fn rows(fixture: &Fixture, token: &str, query: &str) -> Vec<Value> {
@@ -62,6 +69,8 @@ async fn maintenance_and_unmeasured_time_are_neither_up_nor_down_and_removed_hos
         assert_eq!(fixture.put(&format!("/api/v1/maintenance-windows/{name}"), window).await.status, 201);
     }
     assert!(fixture.send(Method::DELETE, "/api/v1/nodes/web02", Value::Null).await.status < 300);
+    // The series of a removed host are renamed at the next tick.
+    tick(&fixture, 0).await;
 
     let period = format!("from={}&to={}", at(0).0.0, at(120).0.0);
     let all = rows(&fixture, ADMIN, &period).await;
@@ -71,12 +80,26 @@ async fn maintenance_and_unmeasured_time_are_neither_up_nor_down_and_removed_hos
     );
     assert!(all[2]["removed"].is_string() && all[0]["cells"]["availability"]["note"].is_string());
 
-    let team = fixture.token("team", json!({"grants": [{"role": "viewer", "cluster": "db"}]})).await;
+    let team = fixture.token("team", json!({"grants": [{"role": "viewer", "clusters": ["db"]}]})).await;
     assert_eq!(texts(&rows(&fixture, &team, &period).await, &["down"]), ["db01: 0"]);
     assert!(rows(&fixture, &team, "cluster=web&columns=availability,disks,system,updates").await.is_empty());
     for wrong in ["columns=kernels", "from=now", "from=-1h&to=-2h"] {
         assert_eq!(fixture.get(&format!("/api/v1/node-summary?{wrong}")).await.status, 400, "{wrong}");
     }
+}
+
+#[tokio::test]
+async fn a_deleted_window_counts_for_the_time_in_which_it_was_in_force() {
+    let (fixture, now) = fleet().await;
+    let path = "/api/v1/maintenance-windows/upgrade";
+    let [from, to] = [now - 60 * MINUTE, now + 60 * MINUTE].map(|ms| Time(Timestamp(ms)));
+    assert_eq!(fixture.put(path, json!({"node": "web01", "from": from, "to": to})).await.status, 201);
+    tick(&fixture, 1000).await;
+    assert!(fixture.send(Method::DELETE, path, Value::Null).await.status < 300);
+    let all = rows(&fixture, ADMIN, "cluster=web").await;
+    let seconds =
+        Vec::from_iter(all.iter().map(|row| row["cells"]["maintenance"]["number"].as_f64().unwrap()));
+    assert!((1.0..600.0).contains(&seconds[0]) && seconds[1] == 0.0, "{seconds:?}");
 }
 
 #[tokio::test]

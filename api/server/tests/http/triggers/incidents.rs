@@ -93,7 +93,7 @@ async fn incidents_are_searched_and_counted_by_trigger() {
     assert_eq!(counts(&summary), json!([["mild", 2, 1, 2], ["grave", 1, 1, 1]]));
     assert!(summary["kept_since"].is_null());
     assert!(fixture.get("/api/v1/incident-summary?from=-91d").await.json()["kept_since"].is_string());
-    let team = fixture.token("team", json!({"grants": [{"role": "viewer", "cluster": "db"}]})).await;
+    let team = fixture.token("team", json!({"grants": [{"role": "viewer", "clusters": ["db"]}]})).await;
     let own = fixture.send_as(&team, Method::GET, "incident-summary?from=-1h", Value::Null).await.json();
     assert_eq!(counts(&own), json!([["grave", 1, 1, 1]]));
 }
