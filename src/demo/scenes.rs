@@ -61,7 +61,7 @@ impl Scene {
             }
             Scene::Overload => {
                 fleet.set_load(host, OVERLOAD)?;
-                Ok(format!("a program on {host} begins to eat its processors"))
+                Ok(format!("a program on {host} begins to eat its processors and its memory"))
             }
         }
     }

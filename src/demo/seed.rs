@@ -1,6 +1,7 @@
 //! The configuration of the demo's control plane, as documents for `POST /api/v1/apply`.
 
 use anyhow::Context;
+use rscaler_documents::packs;
 use russh::keys::PrivateKey;
 use russh::keys::ssh_key::LineEnding;
 use serde_json::{Value, json};
@@ -14,14 +15,14 @@ const FIXED: &str = include_str!("seed.yaml");
 pub(super) const CLUSTER: &str = "web";
 /// The cluster that grows and shrinks by itself.
 pub(super) const SCALED_CLUSTER: &str = "shop";
-/// The counter for the trigger's condition.
+/// The counter whose values the status line shows.
 pub(super) const LOAD: &str = "load1";
 /// The action with a Fabric script.
 pub(super) const DEPLOY: &str = "deploy";
 /// The job that releases a version, host by host.
 pub(super) const RELEASE: &str = "release";
-/// The name of the trigger.
-pub(super) const TRIGGER: &str = "web-busy";
+/// The trigger of the pack `linux` that the demo uses.
+pub(super) const TRIGGER: &str = "memory";
 
 /// The names of the simulated hosts: `web01`, `web02` and so on.
 pub(super) fn host_names(count: usize) -> Vec<String> {
@@ -29,7 +30,7 @@ pub(super) fn host_names(count: usize) -> Vec<String> {
 }
 
 /// All documents of a new demo, as YAML: first the secret with the key for the hosts, then the documents in `seed.yaml`,
-/// then the nodes.
+/// the trigger, and the nodes.
 pub(super) fn all(key: &PrivateKey, hosts: &[SimulatedHost]) -> anyhow::Result<String> {
     let key = key.to_openssh(LineEnding::LF).context("could not encode the hosts' key")?;
     let secret = json!({
@@ -38,7 +39,23 @@ pub(super) fn all(key: &PrivateKey, hosts: &[SimulatedHost]) -> anyhow::Result<S
         "description": "The private key for logins to the demo's simulated hosts",
         "value": key.as_str(),
     });
-    Ok([yaml(&secret)?, FIXED.to_owned(), nodes(hosts)?].join("---\n"))
+    Ok([yaml(&secret)?, FIXED.to_owned(), yaml(&trigger()?)?, nodes(hosts)?].join("---\n"))
+}
+
+/// The shipped trigger, with shorter times and a repair. Its own evidence would list the programs of this machine.
+fn trigger() -> anyhow::Result<Value> {
+    let shipped = packs::LINUX.members().iter().find(|member| member.name() == TRIGGER);
+    let mut trigger = shipped.context("the pack `linux` lacks the demo's trigger")?.document.clone();
+    trigger["description"] = json!("More than 90 % of a host's memory has been in use for 6 seconds.");
+    trigger["clusters"] = json!([CLUSTER]);
+    trigger["interval"] = json!("2s");
+    trigger["for"] = json!("6s");
+    trigger["cooldown"] = json!("30s");
+    trigger["steps"] = json!([
+        {"evidence": true, "script": "# The largest programs\ntop\n"},
+        {"action": "shed-load", "target": "firing-node"},
+    ]);
+    Ok(trigger)
 }
 
 /// The documents of these nodes, as YAML. Empty if there are none.
@@ -135,7 +152,7 @@ mod tests {
         assert!(names("counter").contains(LOAD) && names("action").contains(DEPLOY));
         let trigger = of_kind(&documents, "trigger")[0];
         assert!(names("action").contains(trigger["steps"][1]["action"].as_str().unwrap()));
-        assert_eq!((&trigger["when"][0]["counter"], &trigger["cluster"]), (&json!(LOAD), &json!(CLUSTER)));
+        assert_eq!(trigger["labels"][packs::TRIGGER_LABEL], TRIGGER);
         assert_eq!(names("job"), BTreeSet::from([RELEASE]));
         let profile = of_kind(&documents, "ssh-profile")[0];
         assert_eq!((&profile["key"]["secret"], &profile["user"]), (&documents[0]["name"], &json!("demo")));

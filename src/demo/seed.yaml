@@ -1,4 +1,5 @@
-# The configuration of a new demo. The secret and the nodes are missing here, because each demo creates its own.
+# The configuration of a new demo. The secret and the nodes are missing here, because each demo creates its own. Its trigger is
+# the shipped trigger `memory`, which `seed.rs` adapts.
 # This file is also an example of documents for `rscaler apply -f`.
 kind: ssh-profile
 name: demo
@@ -160,22 +161,6 @@ sudo: false
 # They are one machine for Puppet, which does one thing at a time there.
 parallelism: 1
 timeout: 5m
----
-kind: trigger
-name: web-busy
-description: Ten seconds of high load on a web server bring its load down
-cluster: web
-when:
-  - {counter: load1, op: ">", threshold: 2.5, recover: 1.5}
-for: 10s
-per: node
-cooldown: 30s
-steps:
-  - evidence: true
-    script: |
-      # The busiest programs
-      top
-  - {action: shed-load, target: firing-node}
 ---
 kind: action
 name: announce

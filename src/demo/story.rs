@@ -202,8 +202,7 @@ impl Story {
     }
 
     fn task_text(&self, task: &Task) -> String {
-        let summary = task.readable_summary.as_ref().unwrap_or(&task.summary);
-        let mut text = task.action.as_ref().map_or_else(|| summary.clone(), ToString::to_string);
+        let mut text = task.title.clone();
         if let Some(node) = &task.node {
             text.push_str(&format!(" on {node}"));
         }
@@ -287,6 +286,8 @@ fn pending_text(trigger: &Resource<Trigger>, subject: &TriggerSubject) -> String
     if let (Some(condition), Some(value)) = (condition, subject.value) {
         let op = rscaler_model::Operator::from(condition.op).as_str();
         text.push_str(&format!(": {} is {value:.2}, {op} {}", condition.counter, condition.threshold));
+    } else if let Some(value) = subject.value {
+        text.push_str(&format!(": the value is {value:.2}"));
     }
     format!("{text}; it fires when that holds for {}", trigger.spec.hold)
 }

@@ -136,7 +136,6 @@ async fn new_events(client: &Client, seen: Option<u64>) -> anyhow::Result<(Vec<E
 async fn triggers(client: &Client) -> anyhow::Result<Vec<(Resource<Trigger>, TriggerState)>> {
     let mut triggers = Vec::new();
     let all = client.list::<serde_json::Value>(Kind::Trigger, None, TRIGGERS_MAX).await?;
-    // The story tells only of thresholds, and the visitor may have added a trigger with an expression.
     for trigger in all.into_iter().filter_map(|it| serde_json::from_value::<Resource<Trigger>>(it).ok()) {
         if trigger.spec.enabled {
             match client.trigger_state(trigger.name.as_str()).await {
@@ -163,12 +162,12 @@ async fn ended_run(client: &Client, id: u64) -> anyhow::Result<Ended> {
     Ok(Ended { run, tasks, more })
 }
 
-/// The busiest program of `top`, or else the last line that is not empty. It is shortened if necessary.
+/// The largest program of `top`, or else the last line that is not empty. It is shortened if necessary.
 fn telling_line(output: &[u8]) -> Option<String> {
     let text = String::from_utf8_lossy(output);
     let mut lines = text.lines().map(str::trim).filter(|line| !line.is_empty());
-    let busiest = lines.clone().skip_while(|line| !line.ends_with("PROGRAM")).nth(1);
-    let line = busiest.or_else(|| lines.next_back())?;
+    let largest = lines.clone().skip_while(|line| !line.ends_with("PROGRAM")).nth(1);
+    let line = largest.or_else(|| lines.next_back())?;
     let cut: String = line.chars().take(SAID_CHARS_MAX).collect();
     Some(if cut.len() < line.len() { format!("{cut}...") } else { cut })
 }

@@ -57,7 +57,7 @@ pub(super) fn text(
     };
     hint("rscaler status".to_owned(), "peers, hosts, triggers");
     hint(format!("rscaler query {LOAD} --cluster {CLUSTER}"), "samples of the hosts, kept by every peer");
-    hint(format!("rscaler demo {dir}load {host} 0.9"), &format!("half a minute later {TRIGGER} fires"));
+    hint(format!("rscaler demo {dir}load {host} 0.9"), &format!("it soon fires the trigger {TRIGGER}"));
     hint(format!("rscaler trigger show {TRIGGER}"), "ok, pending, firing, and why");
     hint("rscaler scale shop".to_owned(), "this cluster grows and shrinks with its traffic, by itself");
     hint("rscaler incidents --since 1h".to_owned(), "what went wrong, why, and what repaired it");
@@ -155,7 +155,7 @@ mod tests {
             "  alias rscaler='/opt/r s/rscaler'",
             "  export RSCALER_API=http://127.0.0.1:7401,http://127.0.0.1:7402,http://127.0.0.1:7403",
             "  export RSCALER_TOKEN=$(cat '/tmp/my demo/admin.token')",
-            "  rscaler demo load web01 0.9                # half a minute later web-busy fires",
+            "  rscaler demo load web01 0.9                # it soon fires the trigger memory",
             "  rscaler run --cluster web --action deploy  # a Fabric script asks for a version: see `rscaler query version`",
             "  rscaler jmx browse web01/shop 'demo:*'     # the MBeans of a JVM, over JMX",
             "  kill -9 102                                # p2 leads; nothing stops without it",

@@ -122,7 +122,7 @@ async fn the_demo_acts_loses_its_leader_and_leaves_nothing_behind() {
     eprintln!("a load is turned up, and its trigger acts");
     let said = demo.run_well(&["demo", "load", "web01", "0.9"]);
     assert_eq!(said, "web01 moves to a load of 0.9 per core\n");
-    demo.says("web-busy fired|web01").await;
+    demo.says("memory fired|web01").await;
     demo.says("succeeded|shed-load on web01|load target 0.9 -> 0.2").await;
 
     eprintln!("meanwhile a bad release has been taken back");
@@ -134,7 +134,7 @@ async fn the_demo_acts_loses_its_leader_and_leaves_nothing_behind() {
     demo.says(&format!("{leader} was killed (signal 9); 2 left")).await;
     demo.run_well(&["demo", "load", "web02", "0.9"]);
     demo.says("leads now").await;
-    demo.says("web-busy fired|web02").await;
+    demo.says("memory fired|web02").await;
     demo.says("succeeded|shed-load on web02").await;
 
     eprintln!("it is restarted");

@@ -12,7 +12,7 @@ const DEMAND_S: f64 = 3.0;
 const LOAD1_S: f64 = 6.0;
 const LOAD5_S: f64 = 30.0;
 const LOAD15_S: f64 = 90.0;
-const MEMORY_S: f64 = 15.0;
+const MEMORY_S: f64 = 3.5;
 
 /// The size of the noise in the load, as a share of all cores.
 const NOISE: f64 = 0.03;
@@ -113,9 +113,9 @@ fn approach(value: &mut f64, goal: f64, time_constant_s: f64) {
     *value += (goal - *value) * (1.0 - (-1.0 / time_constant_s).exp());
 }
 
-/// The share of memory that is in use at a given load.
+/// The share of memory that is in use at a given load. Near saturation, waiting requests fill it.
 fn memory_at(busy: f64) -> f64 {
-    0.28 + 0.45 * busy
+    (0.33 + 0.85 * busy * busy).min(0.98)
 }
 
 #[cfg(test)]
