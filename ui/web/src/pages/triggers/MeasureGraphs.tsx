@@ -77,7 +77,7 @@ function MeasureGraph({ measure, query, host, range, incident, menu, verb = "fir
   return (
     <div>
       <div className="row measure-head">
-        <h3>{title}</h3>
+        <h2>{title}</h2>
         {limits.length > 0 && (
           <span className="quiet small">
             {verb} {limits.map((limit) => limitText(limit, unit)).join(", ")}
