@@ -15,7 +15,7 @@ fn history(driver: &Driver, host: &str) -> Vec<(u64, RunState, bool)> {
 
 #[test]
 fn a_run_belongs_to_the_hosts_on_which_it_has_begun_also_after_a_restart() {
-    let mut driver = Driver::new();
+    let mut driver = Driver::with_peers(1);
     driver.fleet(&["web01", "web02"]);
     driver.run_on_web(command(|_| ()));
     assert_eq!(history(&driver, "web01"), []);
