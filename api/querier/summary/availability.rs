@@ -12,7 +12,7 @@ use super::cells::{self, Column};
 use super::hosts::Host;
 use super::maintenance::Maintenance;
 use super::periods::Periods;
-use super::series::{ByHost, Reader, Series};
+use super::series::{ByHost, Reader, Series, for_each_host};
 use super::timeline::{self, Meaning, Stretch};
 use super::{HOUR_MS, MINUTE_MS};
 use crate::{LOOKBACK_MS, Querier};
@@ -43,12 +43,12 @@ pub(super) fn fill(
     now_ms: i64,
 ) -> Result<Vec<String>, StorageError> {
     let maintenance = Maintenance::read(querier, period)?;
-    let mut readings = Readings::select(querier, period, now_ms)?;
-    for mut host in std::mem::take(hosts) {
-        let (stretches, source) = readings.of(&host)?;
-        let times = Times::of(&host, &stretches, &maintenance, period);
+    let readings = Readings::select(querier, period, now_ms)?;
+    for_each_host(querier, hosts, &|reader, host| {
+        let (stretches, source) = readings.of(reader, host)?;
+        let times = Times::of(host, &stretches, &maintenance, period);
         if times.existed == 0 && host.last_stay().left.is_some() {
-            continue;
+            return Ok(());
         }
         host.set(AVAILABILITY, times.availability(source));
         if times.existed > 0 {
@@ -56,8 +56,9 @@ pub(super) fn fill(
             host.set(MAINTENANCE, cells::duration(times.maintenance));
             host.set(UNMEASURED, cells::duration(times.existed - times.maintenance - times.up - times.down));
         }
-        hosts.push(host);
-    }
+        Ok(())
+    })?;
+    hosts.retain(|host| host.cells.contains_key(AVAILABILITY.name));
     querier.earliest_ms.fetch_min(period.start, Ordering::Relaxed);
     let gone = querier.missed_before().map(|(kept, setting)| {
         format!(
@@ -113,8 +114,7 @@ impl Times {
 }
 
 /// The series that tell whether hosts were up.
-struct Readings<'a> {
-    reader: Reader<'a>,
+struct Readings {
     up: ByHost,
     signs_of_life: ByHost,
     /// By the name of the counter.
@@ -125,8 +125,8 @@ struct Readings<'a> {
     now_ms: i64,
 }
 
-impl<'a> Readings<'a> {
-    fn select(querier: &'a Querier, period: &Range<i64>, now_ms: i64) -> Result<Readings<'a>, StorageError> {
+impl Readings {
+    fn select(querier: &Querier, period: &Range<i64>, now_ms: i64) -> Result<Readings, StorageError> {
         let mut intervals_ms = HashMap::new();
         let mut linux_counters = BTreeSet::new();
         querier.step(|state| {
@@ -141,13 +141,16 @@ impl<'a> Readings<'a> {
         let time = period.start - HOUR_MS..=period.end + HOUR_MS;
         let up = ByHost::select(querier, "up", time.clone())?;
         let signs_of_life = ByHost::select(querier, SIGNS_OF_LIFE, time.clone())?;
-        let reader = Reader::new(querier);
-        Ok(Readings { reader, up, signs_of_life, intervals_ms, linux_counters, time, now_ms })
+        Ok(Readings { up, signs_of_life, intervals_ms, linux_counters, time, now_ms })
     }
 
     /// The `linux` counters decide, as they do for the trigger `host-down`. Before their first reading, any other `up` does, or else
     /// any sample of an agent. The text says so.
-    fn of(&mut self, host: &Host) -> Result<(Vec<Stretch>, Option<String>), StorageError> {
+    fn of(
+        &self,
+        reader: &mut Reader<'_>,
+        host: &Host,
+    ) -> Result<(Vec<Stretch>, Option<String>), StorageError> {
         let is_linux = |series: &&Series| self.linux_counters.contains(series.labels.get("job"));
         let (linux, others): (Vec<_>, Vec<_>) = self.up.of(host).into_iter().partition(is_linux);
         let jobs: BTreeSet<&str> = others.iter().map(|it| it.labels.get("job")).collect();
@@ -171,7 +174,7 @@ impl<'a> Readings<'a> {
                 break;
             }
             for one in series {
-                let pieces = read(&mut self.reader, one, *self.time.start()..=until, meaning)?;
+                let pieces = read(reader, one, *self.time.start()..=until, meaning)?;
                 // The counters of a new host begin together, in no order.
                 if known > 0 && pieces.first().is_some_and(|first| until - first.first_ms < LOOKBACK_MS) {
                     continue;

@@ -9,7 +9,7 @@ use rscaler_types::SummaryCell;
 use super::cells::{self, Column};
 use super::forecast::{DAYS, DAYS_MIN, Days, Forecast, forecast};
 use super::hosts::Host;
-use super::series::{ByHost, Reader, Series, failed};
+use super::series::{ByHost, Reader, Series, failed, for_each_host};
 use super::{DAY_MS, HOUR_MS};
 use crate::Querier;
 
@@ -45,25 +45,28 @@ pub(super) fn fill(querier: &Querier, hosts: &mut [Host], now_ms: i64) -> Result
     let time = now_ms - DAYS as i64 * DAY_MS..=now_ms;
     let free = ByHost::select(querier, "node_filesystem_avail_bytes", time.clone())?;
     let sizes = ByHost::select(querier, "node_filesystem_size_bytes", time.clone())?;
-    let mut reader = Reader::new(querier);
-    let mut read = |all: &[&Series], mount_point: &str| {
+    let read = |reader: &mut Reader<'_>, all: &[&Series], mount_point: &str| {
         let mut days = Days::until(now_ms);
         for series in all.iter().filter(|it| it.labels.get("mountpoint") == mount_point) {
             days.add(reader.read(series.part.id, time.clone(), HOUR_MS)?);
         }
         Ok::<_, StorageError>(days)
     };
-    for host in hosts.iter_mut().filter(|host| host.last_stay().left.is_none()) {
+    for_each_host(querier, hosts, &|reader, host| {
+        if host.last_stay().left.is_some() {
+            return Ok(());
+        }
         let own = free.of(host);
         let mut disks = Vec::new();
         for (mount_point, &percent) in mounted.get(host.name.as_str()).into_iter().flatten() {
-            let free = read(&own, mount_point)?;
-            let size = free.may_be_resized().then(|| read(&sizes.of(host), mount_point)).transpose()?;
+            let free = read(reader, &own, mount_point)?;
+            let size =
+                free.may_be_resized().then(|| read(reader, &sizes.of(host), mount_point)).transpose()?;
             disks.push(Disk { mount_point, percent, forecast: forecast(&free, size.as_ref()) });
         }
         describe(host, disks);
-    }
-    Ok(())
+        Ok(())
+    })
 }
 
 /// How full the disks are now, by host and mount point.

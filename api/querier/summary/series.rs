@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 use std::ops::{ControlFlow, RangeInclusive};
+use std::{panic, thread};
 
 use rscaler_labels::Labels;
 use rscaler_model::SeriesId;
@@ -16,6 +17,8 @@ use crate::{Querier, rollups};
 const SERIES_MAX: usize = 500_000;
 /// How often a series is planned if its blocks are merged before they can be read.
 const PLANS_MAX: usize = 5;
+const THREADS_MAX: usize = 4;
+const HOSTS_PER_THREAD_MIN: usize = 100;
 
 pub(super) struct Series {
     pub(super) labels: Labels,
@@ -62,6 +65,24 @@ impl ByHost {
 
 pub(super) fn failed(error: impl ToString) -> StorageError {
     StorageError::Failed(error.to_string())
+}
+
+/// Calls `fill` for each host. Nearly all time goes to decoding samples, so several threads share a large fleet.
+pub(super) fn for_each_host(
+    querier: &Querier,
+    hosts: &mut [Host],
+    fill: &(dyn Fn(&mut Reader<'_>, &mut Host) -> Result<(), StorageError> + Sync),
+) -> Result<(), StorageError> {
+    let threads = thread::available_parallelism().map_or(1, usize::from).min(THREADS_MAX);
+    let share = hosts.len().div_ceil(threads).max(HOSTS_PER_THREAD_MIN);
+    thread::scope(|scope| {
+        let mut workers = Vec::new();
+        for some in hosts.chunks_mut(share) {
+            let mut reader = Reader::new(querier);
+            workers.push(scope.spawn(move || some.iter_mut().try_for_each(|host| fill(&mut reader, host))));
+        }
+        workers.into_iter().try_for_each(|it| it.join().unwrap_or_else(|cause| panic::resume_unwind(cause)))
+    })
 }
 
 /// Reads one series after another into the same buffers.
