@@ -3,13 +3,13 @@
 //! `apply` calls [`runs_before`], so a change of what it returns is a change of a rule.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rscaler_model::{
-    Argument, Cause, DAY, Event, HostRun, HostState, Incident, JobRun, Kind, Name, NodeSelector, RolloutHost,
-    Run, RunId, RunState, RunStep, StepPart, Target, Task, TaskId, TaskState, Timestamp, short_line,
-    step_title,
+    Argument, Arguments, Cause, DAY, Event, HostRun, HostState, Incident, JobRun, Kind, Name, NodeSelector,
+    RolloutHost, Run, RunId, RunState, RunStep, SourceKind, StepPart, Target, Task, TaskId, TaskState,
+    Timestamp, short_line, step_title,
 };
 
 use super::subjects::only_cluster;
@@ -19,9 +19,9 @@ use crate::task_facts::failed_hosts;
 /// An incident keeps so many runs, from among the last few of each person, schedule or trigger.
 const KEPT_RUNS: usize = 10;
 const KEPT_RUNS_OF_OWNER: usize = 5;
-/// A title names so many steps, or so many values of a job.
+/// A title names so many steps, or so many values of a job or an action.
 const STEPS_NAMED: usize = 3;
-const VALUES_NAMED: usize = 2;
+const VALUES_NAMED: usize = 4;
 const VALUE_CHARS_MAX: usize = 24;
 
 /// A run that has reached a host, or the hosts of a cluster.
@@ -57,6 +57,28 @@ pub fn runs_in<'a>(state: &'a State, cluster: &Name, since: Timestamp) -> Vec<Re
     found
 }
 
+/// The releases to a cluster, from the start of their first task, wherever that was.
+pub fn releases_to<'a>(state: &'a State, cluster: &Name, since: Timestamp) -> Vec<ReachedRun<'a>> {
+    let mut found = Vec::new();
+    for run in state.runs_before(None) {
+        if !has_ended_before(run, since) && state.cluster_released_by(run) == Some(cluster) {
+            found.extend(ReachedRun::anywhere(state, run));
+        }
+    }
+    found
+}
+
+/// Whether a run takes hosts back to an earlier release.
+pub fn is_rollback(run: &Run) -> bool {
+    let source = run.job.as_ref().and_then(|job| job.choices.source.as_ref());
+    source.is_some_and(|source| source.kind != SourceKind::Promotion)
+}
+
+/// The title of a rollback to the release with this title.
+pub fn rollback_title(release: &str) -> String {
+    format!("{release} (rollback)")
+}
+
 /// The edits of a host, a cluster or a trigger, and all that is recorded of a host's machine. Newest first.
 pub fn events_of<'a>(
     state: &'a State,
@@ -83,9 +105,13 @@ pub fn membership<'a>(
 pub(crate) fn runs_before(state: &State, incident: &Incident) -> Vec<HostRun> {
     let Some(host) = &incident.alert.node else { return Vec::new() };
     let mut kept: Vec<HostRun> = Vec::new();
+    let mut seen = BTreeSet::new();
     for reached in last_runs_on(state, host, incident.began - DAY, KEPT_RUNS_OF_OWNER) {
-        let run = reached.describe(state);
-        if !kept.iter().any(|it| it.by == run.by && it.title == run.title && it.state == run.state) {
+        let mut run = reached.describe(state);
+        if is_rollback(reached.run) {
+            run.title = rollback_title(&run.title);
+        }
+        if seen.insert((run.by.clone(), run.title.clone(), run.state, reached.fingerprint())) {
             kept.push(run);
         }
         if kept.len() == KEPT_RUNS {
@@ -187,6 +213,32 @@ impl<'a> ReachedRun<'a> {
         Some(ReachedRun { run, at, host, tasks })
     }
 
+    /// `None` until one of its tasks has begun.
+    pub fn anywhere(state: &'a State, run: &'a Run) -> Option<ReachedRun<'a>> {
+        let first_begun = |step: &RunStep| {
+            let tasks = step.all_tasks().filter_map(|id| state.task(id));
+            tasks.map(|task| &**task).find(|task| start_of(task).is_some())
+        };
+        ReachedRun::new(run, None, run.steps.iter().filter_map(first_begun).collect())
+    }
+
+    /// The same for runs that did the same there. Titles are too short to tell.
+    ///
+    /// Evidence is left out, because it changes nothing. So are secrets, because the end of a run erases them.
+    pub fn fingerprint(&self) -> [u8; 32] {
+        let steps = self.steps().filter(|step| !step.is_evidence);
+        let steps = Vec::from_iter(steps.map(|step| (step.plan, texts_of(&step.with))));
+        let job = self.run.job.as_ref().map(|job| (texts_of(&job.with), &job.choices.reference));
+        rscaler_codec::fingerprint(&(steps, job))
+    }
+
+    /// Each of those that have begun there, once.
+    fn steps(&self) -> impl Iterator<Item = &'a RunStep> + use<'a> {
+        let run = self.run;
+        let indexes = BTreeSet::from_iter(self.tasks.iter().map(|task| task.step as usize));
+        indexes.into_iter().filter_map(move |index| run.steps.get(index))
+    }
+
     /// Whoever may see this task may know of the run.
     pub fn first_task(&self) -> TaskId {
         self.tasks[0].id
@@ -196,11 +248,18 @@ impl<'a> ReachedRun<'a> {
     pub fn describe(&self, state: &State) -> HostRun {
         let state_here = self.host.map_or(self.run.state, |host| self.state_on(state, host));
         let job = self.run.job.as_deref();
+        let mut title = job.map_or_else(|| self.titles_of_steps(state), title_of_job);
+        // The author is the person, so only the title can tell whose steps these are.
+        if let Cause::ExecuteSchedule { schedule: owner, .. } | Cause::Execute { trigger: owner, .. } =
+            &self.run.cause
+        {
+            title = format!("{owner}: {title}");
+        }
         HostRun {
             run: self.run.id,
             at: self.at,
             by: author_of(&self.run.cause),
-            title: job.map_or_else(|| self.titles_of_steps(state), title_of_job),
+            title,
             is_release: job.is_some_and(|job| {
                 !job.choices.check && state.job(&job.name).is_some_and(|job| job.is_release)
             }),
@@ -234,16 +293,12 @@ impl<'a> ReachedRun<'a> {
 
     /// Evidence and the parts of other steps are named only if nothing else has run.
     fn titles_of_steps(&self, state: &State) -> String {
-        let mut steps: Vec<&RunStep> =
-            self.tasks.iter().filter_map(|task| self.run.steps.get(task.step as usize)).collect();
+        let mut steps: Vec<&RunStep> = self.steps().collect();
         let is_main = |step: &&RunStep| !step.is_evidence && !step.is_inner;
         if steps.iter().any(is_main) {
             steps.retain(is_main);
         }
-        let mut titles: Vec<String> = steps
-            .iter()
-            .filter_map(|step| Some(step_title(step.action.as_ref(), state.plan(&step.plan)?)))
-            .collect();
+        let mut titles: Vec<String> = steps.iter().filter_map(|step| title_of_step(state, step)).collect();
         titles.dedup();
         if titles.len() > STEPS_NAMED {
             titles.truncate(STEPS_NAMED);
@@ -261,14 +316,53 @@ fn has_failed_on(state: &State, task: &Task, host: &Name) -> bool {
     }
 }
 
-/// Such as `ship 1.4.2`. Secrets are left out.
-fn title_of_job(job: &JobRun) -> String {
-    let values = job.with.values().filter_map(|value| match value {
-        Argument::Text(text) if !text.is_empty() => Some(text),
+/// Such as `service stop nginx`.
+fn title_of_step(state: &State, step: &RunStep) -> Option<String> {
+    let mut words = vec![step_title(step.action.as_ref(), state.plan(&step.plan)?)];
+    if step.action.is_some() && !step.is_evidence {
+        words.extend(named_values(&step.with));
+    }
+    Some(words.join(" "))
+}
+
+/// The values that are not secret, with the names of their parameters.
+fn texts_of(with: &Arguments) -> Vec<(&str, &str)> {
+    let texts = with.iter().filter_map(|(name, value)| match value {
+        Argument::Text(text) if !text.is_empty() => Some((name.as_str(), text.as_str())),
         _ => None,
     });
+    texts.collect()
+}
+
+/// In the order of their names. If there are too many, a version is the last to be left out.
+pub(super) fn named_values(with: &Arguments) -> Vec<String> {
+    let mut texts = texts_of(with);
+    let has_more = texts.len() > VALUES_NAMED;
+    texts.sort_by_key(|(name, _)| !name.to_ascii_lowercase().contains("version"));
+    texts.truncate(VALUES_NAMED);
+    texts.sort_unstable();
+    let mut words = Vec::from_iter(texts.into_iter().map(|(_, text)| short_value(text)));
+    if has_more {
+        words.push("…".to_string());
+    }
+    words
+}
+
+/// Cuts the middle, because the name of an image or an archive ends with its version.
+fn short_value(text: &str) -> String {
+    if text.chars().nth(VALUE_CHARS_MAX).is_none() {
+        return short_line(text, VALUE_CHARS_MAX);
+    }
+    let half = VALUE_CHARS_MAX / 2;
+    let end = text.char_indices().nth_back(half - 1).map_or(text, |(at, _)| &text[at..]);
+    short_line(text, half) + short_line(end, half).as_str()
+}
+
+/// Such as `ship 1.4.2`.
+fn title_of_job(job: &JobRun) -> String {
     let mut words = vec![job.name.to_string()];
-    words.extend(values.take(VALUES_NAMED).map(|text| short_line(text, VALUE_CHARS_MAX)));
+    words.extend(named_values(&job.with));
+    words.extend(job.choices.reference.iter().map(|reference| format!("at {}", short_value(reference))));
     if job.choices.check {
         words.push("(check)".to_string());
     }

@@ -54,3 +54,41 @@ fn an_incident_keeps_the_runs_before_it_without_repeats() {
         assert_eq!(Vec::from_iter(runs.iter().map(|it| it.run)), kept);
     }
 }
+
+#[test]
+fn an_incident_keeps_different_runs_that_have_the_same_title() {
+    let mut driver = Driver::with_peers(1);
+    driver.fleet(&["web01"]);
+    let hot = trigger(|trigger| {
+        trigger.per = Per::Node;
+        trigger.steps = Vec::new();
+    });
+    driver.put("hot", hot);
+    for (task, script) in (1..).zip(["set -e\ntrue", "set -e\nreboot"]) {
+        driver.run_on_web(command(|action| {
+            let ActionKind::Command(command) = &mut action.kind else { unreachable!() };
+            command.script = Value::Inline(script.to_string());
+        }));
+        driver.carry_out(task, EndingResult::Succeeded);
+    }
+    driver.pass(1000);
+    driver.push_instances(&[("web01", "/a", 9.0)]);
+    let runs = &driver.state.incident(1).unwrap().earlier_runs;
+    assert_eq!(Vec::from_iter(runs.iter().map(|it| it.title.as_str())), ["set -e …"; 2]);
+}
+
+#[test]
+fn a_title_keeps_the_version_among_many_or_long_values() {
+    for (values, named) in [
+        ("app=shop region=eu version=2", "shop eu 2"),
+        ("a=1 b=2 c=3 d=4 version=5", "1 2 3 5 …"),
+        ("empty= image=registry.example.com/team/shop:1.4.2", "registry.ex…m/shop:1.4.2"),
+    ] {
+        let pairs = values.split(' ').map(|pair| pair.split_once('=').unwrap());
+        let mut with = Arguments::from_iter(
+            pairs.map(|(name, text)| (name.to_string(), Argument::Text(text.to_string()))),
+        );
+        with.insert("key".to_string(), Argument::Erased);
+        assert_eq!(host_history::named_values(&with).join(" "), named);
+    }
+}

@@ -5,19 +5,22 @@ use std::fmt;
 use std::num::ParseIntError;
 use std::ops::Range;
 use std::str::FromStr;
+use std::time::Duration;
 
 use rscaler_access::caller::Caller;
 use rscaler_access::redact_event;
-use rscaler_model::{Event, FactType, HostRun, Kind, Name, RunId, RunState, Timestamp, facts};
+use rscaler_model::{Event, FactType, HostRun, Kind, Name, Run, RunId, RunState, Timestamp, facts};
 use rscaler_state::State;
 use rscaler_state::host_history::{self, ReachedRun};
 use rscaler_types::{HostChange, ResourceRef};
 
 use super::boots::Boot;
-use super::fold::{Change, ChangeKind, Folded, Occurrence};
+use super::fold::{Absence, Change, ChangeKind, Content, Folded, Occurrence};
 
 /// The most runs and events that are described for one page, because the state is locked meanwhile.
 const DESCRIBED_MAX: usize = 10_000;
+/// A release that reaches a host so soon after its start needs no entry for the start.
+const AT_ONCE: Duration = Duration::from_secs(1);
 
 /// A place in a history, and the cursor of a page.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -52,6 +55,8 @@ impl FromStr for Position {
 enum Source<'a> {
     Event(&'a Event),
     Run(ReachedRun<'a>),
+    /// The start of a release of the host's cluster, somewhere else.
+    Elsewhere(ReachedRun<'a>, Absence),
     /// What an incident has kept of a run that was deleted.
     DeletedRun(&'a HostRun),
     Boot(&'a Boot),
@@ -62,6 +67,7 @@ impl Source<'_> {
         let (at, kind, id) = match self {
             Source::Event(event) => (event.at, 0, event.id.0),
             Source::Run(reached) => (reached.at, 1, reached.run.id.0),
+            Source::Elsewhere(release, _) => (release.at, 3, release.run.id.0),
             Source::DeletedRun(run) => (run.at, 1, run.run.0),
             Source::Boot(Boot::Reboot(at)) => (*at, 2, 0),
             Source::Boot(Boot::Kernel { at, .. }) => (*at, 2, 1),
@@ -71,7 +77,7 @@ impl Source<'_> {
 
     fn run(&self) -> Option<RunId> {
         match self {
-            Source::Run(reached) => Some(reached.run.id),
+            Source::Run(reached) | Source::Elsewhere(reached, _) => Some(reached.run.id),
             Source::DeletedRun(run) => Some(run.run),
             Source::Event(_) | Source::Boot(_) => None,
         }
@@ -137,17 +143,44 @@ impl<'a> History<'a> {
         self.add(edits.map(Source::Event));
     }
 
+    /// Adds the releases of a host's cluster that began elsewhere. Their migration or canary may have harmed this host too.
+    pub(crate) fn add_releases(&mut self, cluster: &Name, host: &Name) {
+        let mut arrivals = BTreeMap::new();
+        for source in self.sources.values() {
+            if let Source::Run(reached) = source {
+                arrivals.insert(reached.run.id, reached.at);
+            }
+        }
+        for release in host_history::releases_to(self.state, cluster, self.since) {
+            // A host that has joined later gets the release by a run of its own.
+            if host_history::membership(self.state, host, release.at).is_none_or(|(own, _)| own != cluster) {
+                continue;
+            }
+            let absence = match arrivals.get(&release.run.id) {
+                Some(arrival) if arrival.since(release.at) < AT_ONCE => continue,
+                Some(_) => Absence::NotYet,
+                None if may_still_reach(release.run, host) => Absence::NotYet,
+                None => Absence::Never,
+            };
+            self.add(std::iter::once(Source::Elsewhere(release, absence)));
+        }
+    }
+
+    /// Whether a release that [`History::add_releases`] has added has left out the host.
+    pub(crate) fn was_left_out_by(&self, run: RunId) -> bool {
+        self.sources
+            .values()
+            .any(|it| matches!(it, Source::Elsewhere(_, Absence::Never)) && it.run() == Some(run))
+    }
+
     /// Adds those of the runs that the state no longer has.
     pub(crate) fn add_deleted_runs(&mut self, runs: &'a [HostRun]) {
         let state = self.state;
         self.add(runs.iter().filter(|it| state.run(it.run).is_none()).map(Source::DeletedRun));
     }
 
-    /// Takes a run out of the history. Returns whether it was there.
-    pub(crate) fn remove_run(&mut self, run: RunId) -> bool {
-        let before = self.sources.len();
+    pub(crate) fn remove_run(&mut self, run: RunId) {
         self.sources.retain(|_, source| source.run() != Some(run));
-        self.sources.len() < before
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -200,10 +233,19 @@ impl<'a> History<'a> {
                     return None;
                 }
                 let run = caller.sees(state, &ResourceRef::Run(reached.run.id)).then_some(reached.run.id);
-                Some(Occurrence { change: change_of(reached.describe(state)), run, task: Some(task) })
+                Some(Occurrence { change: change_by(state, reached), run, task: Some(task) })
+            }
+            Source::Elsewhere(release, absence) => {
+                let cluster = release.run.scope.cluster.clone()?;
+                if !caller.sees(state, &ResourceRef::Object(Kind::Cluster, cluster)) {
+                    return None;
+                }
+                let run = caller.sees(state, &ResourceRef::Run(release.run.id)).then_some(release.run.id);
+                let change = Change { absence: Some(*absence), ..change_by(state, release) };
+                Some(Occurrence { change, run, task: None })
             }
             Source::DeletedRun(run) => {
-                let mut change = change_of(HostRun::clone(run));
+                let mut change = change_of(HostRun::clone(run), Content::Deleted(run.run));
                 // The incident has kept the run before its end.
                 change.state.take_if(|state| *state == RunState::Running);
                 Some(Occurrence { change, run: Some(run.run), task: None })
@@ -219,11 +261,27 @@ impl<'a> History<'a> {
     }
 }
 
-fn change_of(run: HostRun) -> Change {
+fn may_still_reach(run: &Run, host: &Name) -> bool {
+    run.state == RunState::Running
+        && run.job.as_ref().is_some_and(|job| job.choices.hosts.name_filter()(host))
+        && run.left_out.iter().all(|it| it.node != *host)
+}
+
+fn change_by(state: &State, reached: &ReachedRun<'_>) -> Change {
+    let mut change = change_of(reached.describe(state), Content::Fingerprint(reached.fingerprint()));
+    if host_history::is_rollback(reached.run) {
+        change.kind = ChangeKind::Rollback;
+    }
+    change
+}
+
+fn change_of(run: HostRun, content: Content) -> Change {
     Change {
         kind: if run.is_release { ChangeKind::Release } else { ChangeKind::Run },
         by: Some(run.by),
         title: run.title,
+        content,
+        absence: None,
         state: Some(run.state),
         has_failed_elsewhere: run.has_failed_elsewhere,
     }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use rscaler_model::facts::released::duration_in_words;
 use rscaler_model::{RunId, RunState, TaskId, Timestamp};
+use rscaler_state::host_history::rollback_title;
 use rscaler_types::HostChange;
 
 /// What is repeated every day is folded, also across a change of the clocks. After a longer pause it gets a new entry.
@@ -14,9 +15,38 @@ const PAUSE_MAX: Duration = Duration::from_secs(26 * 3600);
 pub(super) enum ChangeKind {
     Run,
     Release,
+    Rollback,
     Edit,
     Reboot,
     Kernel,
+}
+
+/// What tells apart changes that have the same title.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Content {
+    /// The title says all.
+    Title,
+    /// Of the plans and values of a run.
+    Fingerprint([u8; 32]),
+    /// Nobody knows any more what this run did, so it repeats no other.
+    Deleted(RunId),
+}
+
+/// Where a release of a host's cluster was, if not on that host.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Absence {
+    NotYet,
+    Never,
+}
+
+impl Absence {
+    /// Follows the text of the release.
+    pub(crate) fn remark(self) -> &'static str {
+        match self {
+            Absence::NotYet => "; not yet on this host",
+            Absence::Never => "; not on this host",
+        }
+    }
 }
 
 /// All that repeats have in common.
@@ -25,13 +55,23 @@ pub(super) struct Change {
     pub(super) kind: ChangeKind,
     pub(super) by: Option<String>,
     pub(super) title: String,
+    pub(super) content: Content,
+    pub(super) absence: Option<Absence>,
     pub(super) state: Option<RunState>,
     pub(super) has_failed_elsewhere: bool,
 }
 
 impl Change {
     pub(super) fn new(kind: ChangeKind, title: String) -> Change {
-        Change { kind, by: None, title, state: None, has_failed_elsewhere: false }
+        Change {
+            kind,
+            by: None,
+            title,
+            content: Content::Title,
+            absence: None,
+            state: None,
+            has_failed_elsewhere: false,
+        }
     }
 }
 
@@ -93,18 +133,21 @@ fn shown(entry: Entry) -> HostChange {
     let Occurrence { change, run, task } = entry.newest;
     let kind = match change.kind {
         ChangeKind::Run => "run",
-        ChangeKind::Release => "release",
+        ChangeKind::Release | ChangeKind::Rollback => "release",
         ChangeKind::Edit => "edit",
         ChangeKind::Reboot => "reboot",
         ChangeKind::Kernel => "kernel",
     };
+    // A rollback has the type of a release, and some views show only the title.
+    let title =
+        if change.kind == ChangeKind::Rollback { rollback_title(&change.title) } else { change.title };
     HostChange {
         at: entry.last.into(),
         first: entry.first.into(),
         count: entry.count,
         kind: kind.to_string(),
         by: change.by,
-        title: change.title,
+        title,
         state: change.state.map(Into::into),
         failed_elsewhere: change.has_failed_elsewhere,
         run: run.map(|run| run.0),
@@ -114,10 +157,14 @@ fn shown(entry: Entry) -> HostChange {
 }
 
 fn text_of(entry: &Entry) -> String {
-    let Change { kind, by, title, state, has_failed_elsewhere } = &entry.newest.change;
+    let Change { kind, by, title, absence, state, has_failed_elsewhere, .. } = &entry.newest.change;
+    let is_on_its_way = *absence == Some(Absence::NotYet);
     let mut text = match (kind, by) {
         (ChangeKind::Run, Some(by)) => format!("{by} ran `{title}`"),
+        (ChangeKind::Release, Some(by)) if is_on_its_way => format!("{by} began to release `{title}`"),
         (ChangeKind::Release, Some(by)) => format!("{by} released `{title}`"),
+        (ChangeKind::Rollback, Some(by)) if is_on_its_way => format!("{by} began to roll back to `{title}`"),
+        (ChangeKind::Rollback, Some(by)) => format!("{by} rolled back to `{title}`"),
         (_, Some(by)) => format!("{by}: {title}"),
         (_, None) => title.clone(),
     };
@@ -125,6 +172,7 @@ fn text_of(entry: &Entry) -> String {
         let length = entry.last.since(entry.first).max(Duration::from_secs(1));
         text += &format!(", {} times in {}", entry.count, duration_in_words(length));
     }
+    text += absence.map_or("", Absence::remark);
     text + match state {
         Some(RunState::Failed) => "; it failed",
         Some(RunState::Running) => "; it is running",

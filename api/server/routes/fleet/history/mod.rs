@@ -3,7 +3,7 @@
 
 pub(crate) mod boots;
 pub(crate) mod changes;
-mod fold;
+pub(crate) mod fold;
 
 use rscaler_access::caller::Caller;
 use rscaler_access::{Access, VIEW};

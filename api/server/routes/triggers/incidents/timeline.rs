@@ -1,11 +1,13 @@
 //! The timeline of an incident: its own entries, and the history of its host from the day before it to its end.
 
+use std::borrow::Cow;
 use std::ops::Range;
 
 use rscaler_access::VIEW;
 use rscaler_access::caller::Caller;
 use rscaler_model::{DAY, EntryKind, Incident, Kind, RunState, Target, Timestamp};
 use rscaler_state::State;
+use rscaler_state::host_history::{self, ReachedRun};
 use rscaler_types::old_wording::{self, readable};
 use rscaler_types::{HostChange, IncidentEntry, Problem, ResourceRef, Time};
 use rscaler_util::encodings::Undelivered;
@@ -13,6 +15,7 @@ use rscaler_util::encodings::Undelivered;
 use crate::request::Request;
 use crate::routes::fleet::history::boots::{self, Boot};
 use crate::routes::fleet::history::changes::{History, Position};
+use crate::routes::fleet::history::fold::Absence;
 
 /// The most changes before the condition held, until it fired, and afterwards. Each period has its own share, so that later
 /// work never displaces the cause.
@@ -57,7 +60,7 @@ pub(super) async fn boots_of(request: &Request, incident: &Incident) -> Result<V
     }
 }
 
-/// The history of its host or cluster, with the edits of its trigger.
+/// The history of its host or cluster, with the releases of the cluster and the edits of its trigger.
 fn history_of<'a>(
     state: &'a State,
     caller: &'a Caller,
@@ -70,6 +73,9 @@ fn history_of<'a>(
         (None, Some(cluster)) => History::of_cluster(state, caller, cluster, since),
         (None, None) => History::empty(state, caller, since),
     };
+    if let (Some(host), Some(cluster)) = (&incident.alert.node, &incident.alert.cluster) {
+        history.add_releases(cluster, host);
+    }
     history.add_edits(Kind::Trigger, &incident.trigger);
     history.add_deleted_runs(&incident.earlier_runs);
     history
@@ -111,15 +117,13 @@ pub(super) fn of(
     let mut history = history_of(state, caller, incident, boots.as_deref().unwrap_or_default());
     let mut entries = Vec::new();
     for entry in &incident.entries {
-        let has_reached_it = entry.run.is_some_and(|run| history.remove_run(run));
-        // An incident stores the releases of its whole cluster, and one may have left out its host.
-        let is_elsewhere = entry.kind == EntryKind::Release
-            && incident.alert.node.is_some()
-            && entry.run.is_some_and(|run| state.run(run).is_some())
-            && !has_reached_it;
-        if !is_elsewhere {
-            entries.push(entry);
-        }
+        entries.push(match entry.kind {
+            EntryKind::Release => Cow::Owned(release_in_detail(state, &history, entry.clone())),
+            _ => Cow::Borrowed(entry),
+        });
+    }
+    for run in incident.entries.iter().filter_map(|entry| entry.run) {
+        history.remove_run(run);
     }
     let mut all = changes_in(&history, incident);
     if let Err(problem) = boots {
@@ -130,7 +134,7 @@ pub(super) fn of(
     }
     let place = |kind| if kind == EntryKind::Evidence { (EntryKind::Fired, 1) } else { (kind, 0) };
     entries.sort_by_key(|entry| (entry.at, place(entry.kind)));
-    all.extend(entries.into_iter().map(|entry| shown(state, caller, incident, entry)));
+    all.extend(entries.into_iter().map(|entry| shown(state, caller, incident, &entry)));
     if let Some(since) = unmeasured {
         let series = missing.map(|it| format!(": {it} is missing")).unwrap_or_default();
         all.push(line(since, "unmeasured", format!("not measured since then, so it stays open{series}")));
@@ -140,6 +144,25 @@ pub(super) fn of(
     }
     all.sort_by_key(|entry| entry.at.0);
     all
+}
+
+/// An incident stores the completed releases of its whole cluster. While the run is kept, it tells more.
+fn release_in_detail(
+    state: &State,
+    history: &History<'_>,
+    mut entry: rscaler_model::IncidentEntry,
+) -> rscaler_model::IncidentEntry {
+    let Some(run) = entry.run.and_then(|id| state.run(id)) else { return entry };
+    if let Some(begun) = ReachedRun::anywhere(state, run) {
+        entry.at = begun.at;
+    }
+    if host_history::is_rollback(run) {
+        entry.text = format!("rolled back to the {}", entry.text);
+    }
+    if history.was_left_out_by(run.id) {
+        entry.text += Absence::Never.remark();
+    }
+    entry
 }
 
 fn shown(

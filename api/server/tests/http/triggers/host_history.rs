@@ -38,6 +38,42 @@ async fn run(fixture: &Fixture, request: Value, failing: &str) {
     }
 }
 
+/// Ends the tasks that a peer has now.
+async fn end_tasks(fixture: &Fixture, exit_code: i32) {
+    let tasks: Vec<u64> = fixture.handle.read(|state| {
+        state.open_tasks().filter(|task| task.executor.is_some()).map(|task| task.id.0).collect()
+    });
+    assert!(!tasks.is_empty());
+    for id in tasks {
+        report(fixture, id, Progress::Started).await;
+        finish(fixture, id, exit_code).await;
+    }
+}
+
+async fn begin(fixture: &Fixture, path: &str, request: Value) {
+    let answer = fixture.post(&format!("/api/v1/{path}"), request).await;
+    assert!(answer.status < 300, "{path}: {}", answer.text());
+}
+
+/// Lets `deep` fire on `web01`, and returns the path of its incident.
+async fn fire(fixture: &Fixture) -> String {
+    begin(fixture, "samples", json!({"samples": [{"counter": "queue", "node": "web01", "v": 500}]})).await;
+    let id = fixture.get("/api/v1/marks?type=firing").await.json()["items"][0]["incident"].take();
+    format!("/api/v1/incidents/{id}")
+}
+
+/// The texts of the releases that a timeline has before the firing.
+async fn releases_before(fixture: &Fixture, incident: &str) -> Vec<String> {
+    let timeline = fixture.get(incident).await.json()["timeline"].take();
+    let texts = timeline.as_array().unwrap().iter().map(|entry| entry["text"].as_str().unwrap());
+    let before = texts.take_while(|text| !text.starts_with("fired"));
+    before.filter(|text| text.contains("ship")).map(str::to_string).collect()
+}
+
+async fn pass_time(fixture: &Fixture) {
+    InMemoryEngine::advance(&fixture.handle, Duration::from_secs(2)).await.unwrap();
+}
+
 async fn titles(fixture: &Fixture, path: &str) -> Vec<Value> {
     let answer = fixture.get(&format!("/api/v1/nodes/{path}")).await;
     assert_eq!(answer.status, 200, "{}", answer.text());
@@ -106,18 +142,93 @@ async fn work_during_an_incident_does_not_displace_what_came_before_it() {
     let fixture = fleet().await;
     run(&fixture, json!({"cluster": "web", "command": "shrink-the-pool"}), "").await;
     run(&fixture, json!({"nodes": ["web02"], "command": "innocent"}), "").await;
-    fixture
-        .post("/api/v1/samples", json!({"samples": [{"counter": "queue", "node": "web01", "v": 500}]}))
-        .await;
-    let id = fixture.get("/api/v1/marks?type=firing").await.json()["items"][0]["incident"].take();
+    let incident = fire(&fixture).await;
     InMemoryEngine::advance(&fixture.handle, Duration::from_secs(30)).await.unwrap();
     for number in 0..25 {
         run(&fixture, json!({"nodes": ["web01"], "command": format!("look {number}")}), "").await;
     }
-    let timeline = fixture.get(&format!("/api/v1/incidents/{id}")).await.json()["timeline"].to_string();
+    let timeline = fixture.get(&incident).await.json()["timeline"].to_string();
     for (text, is_listed) in
         [("shrink-the-pool", true), ("look 24", true), ("left out", true), ("innocent", false)]
     {
         assert_eq!(timeline.contains(text), is_listed, "{text}: {timeline}");
+    }
+}
+
+#[tokio::test]
+async fn only_runs_with_the_same_plan_and_values_are_folded() {
+    let fixture = fleet().await;
+    fixture
+        .apply("{kind: action, name: svc, type: command, script: 'true', parameters: [{name: verb}]}")
+        .await;
+    for verb in ["stop", "start", "start"] {
+        run(&fixture, json!({"cluster": "web", "action": "svc", "with": {"verb": verb}}), "").await;
+    }
+    for script in ["# Tidy up\nrm /tmp/x", "# Tidy up\nrm /tmp/y"] {
+        run(&fixture, json!({"cluster": "web", "command": script}), "").await;
+    }
+    let history = fixture.get("/api/v1/nodes/web01/history").await;
+    assert_eq!(history.each("title")[..4], ["Tidy up", "Tidy up", "svc start", "svc stop"]);
+    assert_eq!(history.each("count")[..4], [1, 1, 2, 1]);
+}
+
+#[tokio::test]
+async fn a_schedule_that_a_person_runs_is_named() {
+    let fixture = fleet().await;
+    fixture
+        .apply("{kind: schedule, name: backup, every: 1h, steps: [{script: dump, target: {cluster: web}}]}")
+        .await;
+    begin(&fixture, "schedules/backup/run", json!({})).await;
+    end_tasks(&fixture, 0).await;
+    let found = titles(&fixture, "web01/history").await;
+    assert!(found[0].as_str().unwrap().starts_with("backup: "), "{found:?}");
+}
+
+#[tokio::test]
+async fn a_rollback_is_no_repeat_of_the_release_that_it_restores() {
+    let fixture = fleet().await;
+    let job = "{kind: job, name: ship, cluster: web, release: true, parameters: [{name: version}], steps: [{script: install}]}";
+    fixture.apply(job).await;
+    for version in ["2", "3"] {
+        begin(&fixture, "jobs/ship/run", json!({"with": {"version": version}})).await;
+        end_tasks(&fixture, 0).await;
+    }
+    begin(&fixture, "clusters/web/releases/rollback", json!({})).await;
+    end_tasks(&fixture, 0).await;
+    let history = fixture.get("/api/v1/nodes/web01/history").await;
+    let texts = history.each("text");
+    for (index, end) in
+        ["rolled back to `ship 2`", "released `ship 3`", "released `ship 2`"].iter().enumerate()
+    {
+        assert!(texts[index].as_str().unwrap().ends_with(end), "{texts:?}");
+    }
+    assert_eq!(history.each("type")[..3], ["release"; 3]);
+    assert_eq!(history.each("title")[0], "ship 2 (rollback)");
+}
+
+#[tokio::test]
+async fn a_timeline_has_a_release_of_the_cluster_from_its_start() {
+    for (exit_code, end) in [(0, "`ship`; not yet on this host"), (1, "`ship`; not on this host; it failed")]
+    {
+        let fixture = fleet().await;
+        let steps = "[{script: migrate, target: {cluster: db}}, {script: install}]";
+        fixture
+            .apply(&format!("{{kind: job, name: ship, cluster: web, release: true, steps: {steps}}}"))
+            .await;
+        begin(&fixture, "jobs/ship/run", json!({})).await;
+        let migration = fixture.handle.read(|state| state.open_tasks().next().unwrap().id.0);
+        report(&fixture, migration, Progress::Started).await;
+        pass_time(&fixture).await;
+        let incident = fire(&fixture).await;
+        let found = releases_before(&fixture, &incident).await;
+        assert!(found.len() == 1 && found[0].ends_with("not yet on this host; it is running"), "{found:?}");
+
+        pass_time(&fixture).await;
+        finish(&fixture, migration, exit_code).await;
+        if exit_code == 0 {
+            end_tasks(&fixture, 0).await;
+        }
+        let found = releases_before(&fixture, &incident).await;
+        assert!(found.len() == 1 && found[0].ends_with(end), "{found:?}");
     }
 }
