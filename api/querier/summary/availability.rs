@@ -50,7 +50,7 @@ pub(super) fn fill(
         if times.existed == 0 && host.last_stay().left.is_some() {
             return Ok(());
         }
-        host.set(AVAILABILITY, times.availability(source));
+        host.set(AVAILABILITY, times.availability(source, period));
         if times.existed > 0 {
             host.set(DOWN, cells::duration(times.down));
             host.set(MAINTENANCE, cells::duration(times.maintenance));
@@ -100,7 +100,7 @@ impl Times {
         Times { existed: existed.length_ms(), maintenance: maintenance.length_ms(), up, down }
     }
 
-    fn availability(&self, source: Option<String>) -> SummaryCell {
+    fn availability(&self, source: Option<String>, period: &Range<i64>) -> SummaryCell {
         if self.existed == 0 {
             cells::text("added later")
         } else if self.maintenance == self.existed {
@@ -108,7 +108,12 @@ impl Times {
         } else if self.up + self.down == 0 {
             cells::unknown("no `linux` counter, exporter or agent has measured it")
         } else {
-            SummaryCell { note: source, ..cells::share(self.up, self.up + self.down) }
+            let mut notes = Vec::from_iter(source);
+            if self.existed < period.end - period.start {
+                notes.push(format!("watched for only {}", cells::duration(self.existed).text));
+            }
+            let note = (!notes.is_empty()).then(|| notes.join("; "));
+            SummaryCell { note, ..cells::share(self.up, self.up + self.down) }
         }
     }
 }

@@ -18,9 +18,12 @@ const MOUNT_POINT: Column = Column::of_texts("mount-point", "Mount point");
 const USED: Column = Column::of_numbers("used", "Used", "percent");
 pub(super) const COLUMNS: [Column; 3] = [FULL, MOUNT_POINT, USED];
 
-pub(super) const METHOD: &str = "Days until full go by how the fullest moment of each day has grown in the last week. A resize, and a \
-    cleanup or a large copy that does not recur, are left out. A disk that lasts for more than a year is not filling.";
+pub(super) const METHOD: &str = "Days until full go by how the fullest moment of each day has grown in the last week, or by faster growth \
+    that has lasted for 12 hours. A resize, and a cleanup or a large copy that does not recur, are left out. A disk that lasts for more \
+    than a year is not filling.";
 
+/// A file system refuses writes while it still has some blocks. From here on, the table shows 100 %.
+const FULL_PERCENT: f64 = 99.5;
 const HORIZON_DAYS: f64 = 365.0;
 /// The most other disks that a note names.
 const NAMED_MAX: usize = 5;
@@ -62,11 +65,20 @@ pub(super) fn fill(querier: &Querier, hosts: &mut [Host], now_ms: i64) -> Result
             let free = read(reader, &own, mount_point)?;
             let size =
                 free.may_be_resized().then(|| read(reader, &sizes.of(host), mount_point)).transpose()?;
-            disks.push(Disk { mount_point, percent, forecast: forecast(&free, size.as_ref()) });
+            let forecast = if percent >= FULL_PERCENT {
+                Forecast::FullIn { days: 0.0 }
+            } else {
+                forecast(&free, size.as_ref())
+            };
+            disks.push(Disk { mount_point, percent, forecast });
         }
         describe(host, disks);
         Ok(())
-    })
+    })?;
+    // This decides among the many disks without a number of days.
+    let used = |host: &Host| host.cells.get(USED.name).and_then(|it| it.number).unwrap_or_default();
+    hosts.sort_by(|one, other| used(other).total_cmp(&used(one)));
+    Ok(())
 }
 
 /// How full the disks are now, by host and mount point.

@@ -15,6 +15,9 @@ pub(super) const DAYS_MIN: usize = 3;
 const WEEK: usize = 7;
 /// A change is a jump if it is so many times larger than the usual one.
 const JUMP: f64 = 3.0;
+/// A disk that has only just begun to fill shows in parts of a day.
+const SLICE_MS: i64 = 4 * HOUR_MS;
+const SLICES_PER_DAY: usize = (DAY_MS / SLICE_MS) as usize;
 
 /// A series by days. A day is 24 hours, and the first one ends now.
 #[derive(Clone)]
@@ -22,6 +25,8 @@ pub(super) struct Days {
     now_ms: i64,
     /// The lowest value of each day; NaN if it has none.
     lows: [f64; DAYS],
+    /// The same for each slice of the last eight days.
+    slice_lows: [f64; (WEEK + 1) * SLICES_PER_DAY],
     /// The last value of each day, with its time.
     lasts: [Option<(i64, f64)>; DAYS],
     first_ms: i64,
@@ -29,7 +34,7 @@ pub(super) struct Days {
 
 impl Days {
     pub(super) fn until(now_ms: i64) -> Days {
-        Days { now_ms, lows: [f64::NAN; DAYS], lasts: [None; DAYS], first_ms: now_ms }
+        Days { now_ms, lows: [f64::NAN; _], slice_lows: [f64::NAN; _], lasts: [None; DAYS], first_ms: now_ms }
     }
 
     /// A mount point has several series if its device was renamed.
@@ -39,8 +44,8 @@ impl Days {
         }
         let mut end = times.len();
         while end > 0 {
-            let day_begins = self.now_ms - (self.day_of(times[end - 1]) as i64 + 1) * DAY_MS;
-            let begin = times[..end].partition_point(|time| *time <= day_begins);
+            let slice_begins = self.now_ms - (self.slice_of(times[end - 1]) as i64 + 1) * SLICE_MS;
+            let begin = times[..end].partition_point(|time| *time <= slice_begins);
             if let Some(last) = (begin..end).rfind(|at| !is_stale(values[*at])) {
                 let low =
                     values[begin..end].iter().fold(values[last], |low, it| if *it < low { *it } else { low });
@@ -50,12 +55,20 @@ impl Days {
         }
     }
 
+    fn slice_of(&self, time: i64) -> usize {
+        ((self.now_ms - time).max(0) / SLICE_MS) as usize
+    }
+
     fn day_of(&self, time: i64) -> usize {
-        ((self.now_ms - time).max(0) / DAY_MS) as usize
+        self.slice_of(time) / SLICES_PER_DAY
     }
 
     fn note(&mut self, first_ms: i64, low: f64, last: (i64, f64)) {
         self.first_ms = self.first_ms.min(first_ms);
+        let slice = self.slice_of(last.0);
+        if let Some(lowest) = self.slice_lows.get_mut(slice) {
+            *lowest = lowest.min(low);
+        }
         let day = self.day_of(last.0);
         if day < DAYS {
             self.lows[day] = self.lows[day].min(low);
@@ -76,6 +89,21 @@ impl Days {
     pub(super) fn may_be_resized(&self) -> bool {
         let losses = self.losses();
         losses.iter().flatten().filter(|loss| **loss < -JUMP * usual(&losses)).count() > 1
+    }
+
+    /// The loss per day that each of the last three slices has had beyond the same hours three days and a week earlier. A copy has
+    /// ended by then, and what recurs has happened on one of those days.
+    fn sudden_pace(&self) -> f64 {
+        let loss = |slice: usize| self.slice_lows[slice + 1] - self.slice_lows[slice];
+        let mut least = f64::INFINITY;
+        for slice in 0..3 {
+            let earlier = loss(slice + DAYS_MIN * SLICES_PER_DAY);
+            if earlier.is_nan() || loss(slice).is_nan() {
+                return 0.0;
+            }
+            least = least.min(loss(slice) - earlier.max(loss(slice + WEEK * SLICES_PER_DAY)).max(0.0));
+        }
+        least * SLICES_PER_DAY as f64
     }
 
     /// How far the value usually falls within a day, from where it stands at this time of day.
@@ -113,7 +141,11 @@ pub(super) fn forecast(free: &Days, size: Option<&Days>) -> Forecast {
         return Forecast::TooLittleHistory;
     }
     let mean = week.iter().sum::<f64>() / week.len() as f64;
-    let pace = mean.max(new_pace(&losses));
+    let mut pace = mean.max(new_pace(&losses));
+    // Half a day says too little about a time that is further away.
+    if free.sudden_pace() * WEEK as f64 > free_now {
+        pace = pace.max(free.sudden_pace());
+    }
     if pace <= 0.0 {
         return Forecast::NotFilling;
     }
@@ -212,6 +244,9 @@ mod tests {
             ("enlarged days ago", days(14.0, |ago| 100.0 + 5.0 * ago - step(ago > 3.5, 90.0)), "20"),
             ("enlarged an hour ago", days(14.0, |ago| 100.0 + 5.0 * ago - step(ago > 0.04, 90.0)), "20"),
             ("growth for four days", days(30.0, |ago| 100.0 + 5.0 * ago.min(4.0)), "20"),
+            ("fast growth for 14 hours", days(30.0, |ago| 60.0 + 30.0 * ago.min(0.6)), "2"),
+            ("fast growth for two days", days(30.0, |ago| 10.0 + 10.0 * ago.min(2.0)), "1"),
+            ("a copy that has just ended", days(30.0, |ago| 10.0 + step(ago > 0.1, 400.0)), "never"),
             ("growth that has stopped", days(30.0, |ago| 100.0 + 5.0 * (ago - 9.0).max(0.0)), "never"),
         ] {
             assert_eq!(outcome(&free, None), expected, "{case}");

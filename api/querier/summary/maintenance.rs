@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::ops::Range;
 use std::sync::Arc;
+use std::time::Duration;
 
 use rscaler_model::{
     Event, Kind, MaintenanceWindow, Name, Object, Recurrence, Revision, Timestamp, WindowScope,
@@ -17,6 +18,8 @@ use crate::{AT_ONCE, Querier};
 
 /// The most openings of one recurring window in a period.
 const OPENINGS_MAX: usize = 100_000;
+/// A mute that is to begin now has a `from` that is a little earlier, because the clock of its client may be fast.
+const CLOCK_MARGIN: Duration = Duration::from_secs(120);
 
 /// The windows that were open in a period, each with those times.
 pub(super) struct Maintenance(Vec<(WindowScope, Periods)>);
@@ -53,7 +56,10 @@ impl Maintenance {
             WindowScope::Cluster(cluster) => *cluster == stay.cluster,
             WindowScope::Node(name) => name == node,
             WindowScope::Labels(selector) => selector.matches(&stay.labels),
-            WindowScope::Alerts(selector) => selector.matches(&of_alerts),
+            // With a condition such as `severity!=critical`, some of the host's alerts still fire.
+            WindowScope::Alerts(selector) => {
+                selector.0.iter().all(|(key, _)| of_alerts.contains_key(key)) && selector.matches(&of_alerts)
+            }
             WindowScope::Trigger(_) => false,
         });
         covering.flat_map(|(_, open)| open.within(bounds.clone())).collect()
@@ -68,7 +74,9 @@ fn stored(querier: &Querier) -> Result<Vec<Version>, StorageError> {
             let window = object.spec.get::<MaintenanceWindow>()?;
             let names_its_past =
                 window.recurrence.is_none() || (window.from.0 > 0 && object.meta.version == 1);
-            let since = if names_its_past { window.from } else { object.meta.updated };
+            let mut writes = [object.meta.updated, object.meta.created].into_iter();
+            let begins = writes.find(|at| (window.from..=window.from + CLOCK_MARGIN).contains(at));
+            let since = if names_its_past { begins.unwrap_or(window.from) } else { object.meta.updated };
             Some(Version { object: Arc::clone(object), counts: since.0..i64::MAX })
         };
         state.objects_of(Kind::MaintenanceWindow).filter_map(|(_, object)| version(object)).collect()

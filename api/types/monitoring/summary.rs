@@ -36,7 +36,7 @@ pub struct NodeSummary {
     pub to: Time,
     /// In the order in which they were asked for. Later releases may add columns to a set.
     pub columns: Vec<SummaryColumn>,
-    /// Sorted by name. With `availability`, they include the hosts that were removed since the period began.
+    /// Sorted by name, or with `disks` the fullest first. With `availability`, they include the hosts that were removed since the period began.
     pub rows: Vec<SummaryRow>,
     /// For people: how the columns are computed, and what is missing.
     pub notes: Vec<String>,

@@ -64,6 +64,7 @@ async fn maintenance_and_unmeasured_time_are_neither_up_nor_down_and_removed_hos
     for (name, window) in [
         ("upgrade", json!({"node": "web01", "from": at(40), "to": at(50)})),
         ("quiet", json!({"cluster": "web", "only": "messages", "from": at(0), "to": at(120)})),
+        ("only-critical", json!({"alert_labels": "severity!=critical", "from": at(0), "to": at(120)})),
         ("one-disk", json!({"alert_labels": "mountpoint=/", "from": at(0), "to": at(120)})),
     ] {
         assert_eq!(fixture.put(&format!("/api/v1/maintenance-windows/{name}"), window).await.status, 201);
@@ -79,6 +80,7 @@ async fn maintenance_and_unmeasured_time_are_neither_up_nor_down_and_removed_hos
         ["db01: 100.000%, 0, 0, 1h", "web01: 90.000%, 10m, 10m, 10m", "web02: 100.000%, 0, 0, 0"]
     );
     assert!(all[2]["removed"].is_string() && all[0]["cells"]["availability"]["note"].is_string());
+    assert!(all[2]["cells"]["availability"]["note"].as_str().unwrap().ends_with("watched for only 30m"));
 
     let team = fixture.token("team", json!({"grants": [{"role": "viewer", "clusters": ["db"]}]})).await;
     assert_eq!(texts(&rows(&fixture, &team, &period).await, &["down"]), ["db01: 0"]);
@@ -103,6 +105,19 @@ async fn a_deleted_window_counts_for_the_time_in_which_it_was_in_force() {
 }
 
 #[tokio::test]
+async fn a_mute_that_begins_now_does_not_count_for_the_minute_before() {
+    let (fixture, _) = fleet().await;
+    let stored = fixture.handle.read(|state| state.clock().wall.0);
+    let up = [("__name__", "up"), ("job", "node"), ("node", "web01")];
+    send(&fixture, &up, stored - 10 * MINUTE, &[(0..10, 0.0)]).await;
+    let [from, to] = [stored - MINUTE, stored + 60 * MINUTE].map(|ms| Time(Timestamp(ms)));
+    let window = json!({"node": "web01", "from": from, "to": to});
+    assert_eq!(fixture.put("/api/v1/maintenance-windows/now", window).await.status, 201);
+    let all = rows(&fixture, ADMIN, &format!("cluster=web&from={}&to={stored}", stored - 10 * MINUTE)).await;
+    assert_eq!(texts(&all[..1], &["maintenance"]), ["web01: 0"]);
+}
+
+#[tokio::test]
 async fn a_dead_host_keeps_its_last_facts() {
     let (fixture, now) = fleet().await;
     let zero = now - 600 * MINUTE;
@@ -120,9 +135,12 @@ async fn a_dead_host_keeps_its_last_facts() {
 #[tokio::test]
 async fn the_disk_that_is_full_first_is_named_and_too_short_a_history_is_unknown() {
     let (fixture, now) = fleet().await;
-    for (node, mount_point, hours, free_now, hourly) in
-        [("web01", "/", 120, 100.0, 0.0), ("web01", "/var", 120, 480.0, 1.0), ("web02", "/", 5, 480.0, 1.0)]
-    {
+    for (node, mount_point, hours, free_now, hourly) in [
+        ("web01", "/", 120, 100.0, 0.0),
+        ("web01", "/var", 120, 480.0, 1.0),
+        ("web02", "/", 5, 480.0, 1.0),
+        ("db01", "/", 1, 1.0, 0.0),
+    ] {
         let labels = |metric| [("__name__", metric), ("node", node), ("mountpoint", mount_point)];
         let free =
             (0..hours).rev().map(|ago| (now - 1000 - ago * 60 * MINUTE, free_now + ago as f64 * hourly));
@@ -132,6 +150,6 @@ async fn the_disk_that_is_full_first_is_named_and_too_short_a_history_is_unknown
     }
     assert_eq!(
         texts(&rows(&fixture, ADMIN, "columns=disks").await, &["days-until-full", "mount-point", "used"]),
-        ["db01: unknown, -, -", "web01: 20, /var, 52%", "web02: unknown, /, 52%"]
+        ["db01: 0.0, /, 100%", "web01: 20, /var, 52%", "web02: unknown, /, 52%"]
     );
 }
