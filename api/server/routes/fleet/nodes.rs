@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rscaler_command::{Command, Reply};
-use rscaler_model::{CheckStatus, CounterSource, Kind, Name, Timestamp};
+use rscaler_model::{CheckStatus, CounterSource, Kind, Name, SeriesId, Timestamp};
 use rscaler_series::KeyRef;
 use rscaler_series::labelled::{Target, UP};
 use rscaler_state::State;
@@ -187,8 +187,7 @@ pub(crate) fn newest_sample(state: &State, counter: &Name, node: &Name) -> Optio
     newest.map(|(at, _)| Timestamp(at)).max()
 }
 
-/// A node may have thousands of series with labels, so only some are looked at. Where peers read them, `up` has samples also
-/// while the node is down.
+/// A node may have thousands of series with labels, so only some are looked at.
 fn newest_of_targets(state: &State, counter: &Name, node: &Name, is_sent: bool) -> Option<Timestamp> {
     const LOOKED_AT_MAX: usize = 256;
     let place = Arc::clone(node.as_arc());
@@ -204,8 +203,20 @@ fn newest_of_targets(state: &State, counter: &Name, node: &Name, is_sent: bool) 
     // An agent may send no `up`, and any of its series may have ended.
     let sent = if is_sent { store.of_counter_on(&first.counter, &first.place) } else { Vec::new() };
     let spread = sent.iter().rev().step_by(sent.len().div_ceil(SERIES_LOOKED_AT * 2).max(1)).copied();
-    let latest = targets.take(LOOKED_AT_MAX).filter_map(up).chain(spread).filter_map(|id| store.latest(id));
-    latest.filter(|(_, value)| is_sent || *value == 1.0).map(|(at, _)| Timestamp(at)).max()
+    targets
+        .take(LOOKED_AT_MAX)
+        .filter_map(up)
+        .chain(spread)
+        .filter_map(|id| last_sign_of_life(state, id))
+        .max()
+}
+
+/// A scraper writes `up` and `scrape_*` also about a target that does not answer.
+fn last_sign_of_life(state: &State, id: SeriesId) -> Option<Timestamp> {
+    let (at, value) = state.series().latest(id)?;
+    let metric = state.series().key(id)?.parts().metric();
+    let is_sign = if metric == UP { value == 1.0 } else { !metric.starts_with("scrape_") };
+    is_sign.then_some(Timestamp(at))
 }
 
 type Row = (Name, Name, Arc<CheckStatus>);

@@ -29,6 +29,21 @@ async fn a_node_whose_samples_are_pushed_is_ok_as_long_as_they_come() {
 }
 
 #[tokio::test]
+async fn a_failed_scrape_that_prometheus_sends_is_no_contact() {
+    let fixture = start().await;
+    fixture.seed().await;
+    fixture.apply("{kind: counter, name: agents, type: remote-write}").await;
+    let now = jiff::Timestamp::now().as_millisecond();
+    let died = now - 3_600_000;
+    for (metric, at) in [("node_load1", died), ("up", now), ("scrape_duration_seconds", now)] {
+        let labels = [("__name__", metric), ("job", "node"), ("node", "web01")];
+        assert_eq!(crate::agents::write_series(&fixture, &labels, &[(at, 0.0)]).await.json()["accepted"], 1);
+    }
+    let states = fixture.get("/api/v1/node-states?node=web01").await.json();
+    assert_eq!(states["items"][0]["last_contact"], json!(rscaler_types::Time(Timestamp(died))));
+}
+
+#[tokio::test]
 async fn one_request_says_how_all_nodes_stand() {
     let fixture = start().await;
     fixture.seed().await;
