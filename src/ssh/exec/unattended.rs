@@ -8,7 +8,6 @@
 
 use std::collections::HashMap;
 use std::sync::{Arc, LazyLock};
-use std::time::Duration;
 
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
@@ -18,8 +17,7 @@ use super::super::endpoint::{Endpoint, HostPath};
 use super::super::error::Error;
 use super::super::secret::Secret;
 use super::super::state::LastVerdict;
-use super::{CommandEnd, Prepared, Request, Sudo};
-use crate::{CheckEnd, CheckLimits, CheckOutput};
+use super::{Prepared, Request, Sudo};
 
 /// By host and user. A host counts the failures of all pools, also of those that only live for a test of the connection.
 static ACCOUNTS: LazyLock<Mutex<Accounts>> = LazyLock::new(Mutex::default);
@@ -88,39 +86,6 @@ impl Connection {
     ) -> BoxFuture<'static, Result<Prepared, NotRoot>> {
         let attempt = attempt(self.clone(), request, password);
         Box::pin(async move { tokio::spawn(attempt).await.unwrap_or(Err(NotRoot::Failed(Error::ShutDown))) })
-    }
-
-    /// [`Connection::run_check`] as root.
-    pub fn run_check_as_root(
-        &self,
-        script: String,
-        password: Secret,
-        timeout: Duration,
-        limits: CheckLimits,
-    ) -> BoxFuture<'static, Result<CheckOutput, NotRoot>> {
-        let CheckLimits { kept_bytes, output_bytes_max } = limits;
-        let request =
-            Request { timeout, output_bytes_max, patient_bytes: output_bytes_max, ..Request::new(script) };
-        let prepared = self.prepare_unattended(request, password);
-        Box::pin(async move {
-            let running = prepared.await?.run();
-            let (finished, stdout, stderr) = running.collect(kept_bytes).await.map_err(NotRoot::Failed)?;
-            let end = match finished.outcome {
-                CommandEnd::Exited(code) if finished.has_all_output => CheckEnd::Exited(code),
-                CommandEnd::Signalled(_) => CheckEnd::Exited(128),
-                CommandEnd::TooMuchOutput => CheckEnd::TooMuchOutput,
-                CommandEnd::Exited(_) | CommandEnd::TimedOut | CommandEnd::Cancelled => CheckEnd::TimedOut,
-            };
-            Ok(CheckOutput {
-                truncated: finished.output_bytes > (stdout.len() + stderr.len()) as u64,
-                stdout: stdout.into(),
-                stderr: stderr.into(),
-                end,
-                duration: finished.duration,
-                left_processes: finished.left_processes,
-                without_shell: false,
-            })
-        })
     }
 }
 

@@ -19,6 +19,7 @@
 //! replaced. At the time limit all processes of the check are killed. If the state of a shell is in doubt, it is killed, and
 //! the next check gets a new one.
 
+mod as_root;
 mod bootstrap;
 mod frame;
 mod kept;
