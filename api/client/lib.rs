@@ -43,7 +43,7 @@ pub use calls::{
 };
 #[allow(deprecated)]
 pub use calls::{Listing, Written};
-pub use calls::{PromqlGraph, promql_graph};
+pub use calls::{PromqlGraph, incident_summary, node_summary, promql_graph};
 pub use fingerprint::{fingerprint_text, parse_fingerprint};
 #[cfg(any(test, feature = "fuzz"))]
 pub use stream::fuzz_events;

@@ -13,10 +13,11 @@ mod triggers;
 
 #[allow(deprecated)]
 pub use deprecated::{Listing, Written};
-pub use nodes::{CheckFilter, host_history, read_now};
+pub use nodes::{CheckFilter, host_history, node_summary, read_now};
 pub use plane::EventFilter;
 pub use runs::{RunFilter, RunSearch, TaskFilter, search_runs_by_cause};
 pub use samples::{PromqlGraph, promql_graph};
+pub use triggers::incident_summary;
 
 /// Escapes text that becomes one segment of a path, so that `../x` is looked up as a name and leads nowhere else.
 pub(super) fn segment(text: &str) -> String {

@@ -32,11 +32,6 @@ impl Client {
         self.read_list(Call::get("/api/v1/node-states"), ITEMS_MAX).await
     }
 
-    /// The table that sums up each node. `filter` has the parameters of the route.
-    pub async fn node_summary(&self, filter: &serde_json::Value) -> Result<NodeSummary, Error> {
-        self.fetch(Call::get("/api/v1/node-summary").filter(filter)?).await
-    }
-
     /// Takes a node out of service.
     pub async fn cordon(&self, node: &str, request: &Cordon) -> Result<NodeState, Error> {
         self.fetch(Call::post(node_path(node, "cordon")).json(request)?).await
@@ -131,6 +126,11 @@ impl Client {
 
 fn node_path(node: &str, rest: &str) -> String {
     format!("{}/{rest}", object_path(Kind::Node, node))
+}
+
+/// The table that sums up each node. `filter` has the parameters of the route.
+pub async fn node_summary(client: &Client, filter: &serde_json::Value) -> Result<NodeSummary, Error> {
+    client.fetch(Call::get("/api/v1/node-summary").filter(filter)?).await
 }
 
 /// The newest entries of a host's history.

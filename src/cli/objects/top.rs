@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use clap::Args;
-use rscaler_client::Client;
+use rscaler_client::{Client, node_summary};
 use rscaler_model::measures;
 use rscaler_types::{Kind, Name, PromqlResult};
 use serde_json::{Value, json};
@@ -134,7 +134,7 @@ async fn sum_up(client: &Client, format: Format, args: TopArgs, named: &[(Kind, 
     }
     let labels = selection.labels()?;
     let filter = json!({"columns": columns, "from": period.start(), "to": period.end(), "cluster": selection.cluster()});
-    let mut table = client.node_summary(&filter).await?;
+    let mut table = node_summary(client, &filter).await?;
     // A host or a cluster that was removed still has rows.
     if table.rows.is_empty() {
         selection.check(client).await?;
