@@ -1,6 +1,7 @@
 /** Reads PromQL. The keys of results begin with `samples`, so that "Read again" finds them. */
 
 import { queryOptions, skipToken } from "@tanstack/react-query";
+import { findLastReading } from "../lib/fleet/lastReading";
 import { DEFAULT_RANGE, type Range, resolve } from "../lib/graphs/range";
 import { type Answer, type Result, resultOf } from "../lib/promql/answer";
 import type { Outcome } from "../lib/promql/lines";
@@ -119,6 +120,20 @@ export function pointQuery(expr: string, wanted: Wanted) {
 export function rangeQuery(expr: string, wanted: Wanted = {}) {
   const { limit = SERIES_MAX, hasExtremes: extremes = true } = wanted;
   return reading("range", [expr], wanted, (times, signal) => read(expr, times, { limit, extremes }, signal));
+}
+
+/** For a host that is silent, so the answer seldom changes. */
+export function lastReading(node: string) {
+  return queryOptions({
+    queryKey: ["samples", "last reading", node],
+    queryFn: ({ signal }) =>
+      findLastReading(node, Date.now(), async (expr, to) => {
+        const times = { from: to - 1000, to, step: 1000 };
+        return (await read(expr, times, { start: to, limit: SERIES_MAX }, signal)).series;
+      }),
+    staleTime: 60_000,
+    refetchInterval: 300_000,
+  });
 }
 
 const NOTHING: Outcome = { series: [], isCut: false, warnings: [] };

@@ -2,7 +2,8 @@ import { expect, it, vi } from "vitest";
 import { rendered } from "../rendered";
 
 vi.mock("../../api/rights", () => ({ useMay: () => true, useRights: () => () => true }));
-const { labelValues } = await import("../../api/promql");
+vi.mock("../../app/prefs", () => ({ useNow: () => 0, usePrefs: () => ({ zone: "utc" }) }));
+const { labelValues, lastReading } = await import("../../api/promql");
 const { objects } = await import("../../api/queries");
 const { suggestions } = await import("../../api/suggestions");
 const { Collected } = await import("./Collected");
@@ -25,4 +26,18 @@ it.each([
     ],
   );
   expect(text).toContain(button);
+});
+
+it("shows the last reading of a host whose samples ended before the range", () => {
+  const range = { from: "-1h", to: "now" };
+  const { text } = rendered(
+    <Collected name="host" subject={{ node: "web01" }} range={range}>
+      graphs
+    </Collected>,
+    [
+      [labelValues("__name__", { match: '{"node_memory_MemTotal_bytes", node="web01"}', range }), []],
+      [lastReading("web01"), { at: Date.now() - 8 * 3_600_000, percents: [undefined, 40.2, 70] }],
+    ],
+  );
+  expect(text).toMatch(/The last reading was 8 h ago .* Memory 40 % · Disk 70 %/);
 });

@@ -1,19 +1,20 @@
 import { Button } from "@mantine/core";
 import { keepPreviousData, useMutation, useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
-import { Link } from "react-router";
+import { Link, useSearchParams } from "react-router";
 import type { Schemas } from "../../api/client";
-import { labelValues } from "../../api/promql";
+import { labelValues, lastReading } from "../../api/promql";
 import { objects, oneNode } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { acceptSuggestions, suggestions } from "../../api/suggestions";
 import type { BuiltInName } from "../../lib/dashboards/paths";
 import { JVM_HEAP } from "../../lib/dashboards/paths";
 import { isReadOn } from "../../lib/fleet/fleet";
-import { isRelative, type Range } from "../../lib/graphs/range";
+import { type LastReading, USAGES } from "../../lib/fleet/lastReading";
+import { absolute, isRelative, type Range, resolve } from "../../lib/graphs/range";
 import { quoted } from "../../lib/promql/quote";
 import { ADD_HOSTS } from "../../lib/setup/paths";
-import { Empty, Loaded, Trouble } from "../parts";
+import { Empty, Loaded, Trouble, Wait, When } from "../parts";
 
 /** What a built-in dashboard is about. */
 export type Subject = Partial<Record<"node" | "cluster" | "jvm", string | undefined>>;
@@ -79,9 +80,17 @@ export function Collected({ name, subject, range, children }: Props) {
     placeholderData: keepPreviousData,
     refetchInterval: ({ state }) => (state.data?.length || !isRelative(range) ? false : counter ? 2000 : 30_000),
   });
+  const node = name === "host" && probe.data?.length === 0 ? subject.node : undefined;
+  const last = useQuery({ ...lastReading(node ?? ""), enabled: Boolean(node) });
   const seesPeers = useMay("viewer");
   if (name === "control-plane" && !seesPeers) {
     return <Empty title="Your role is limited to some hosts, so you can't see the metrics of the peers." />;
+  }
+  if (node && last.isPending) {
+    return <Wait lines={2} />;
+  }
+  if (node && last.data && last.data.at < resolve(range, Date.now()).from) {
+    return <Silent last={last.data} />;
   }
   if (!probe.data?.length) {
     const why = counter ? (
@@ -100,6 +109,29 @@ export function Collected({ name, subject, range, children }: Props) {
     );
   }
   return children;
+}
+
+const HOUR_MS = 3_600_000;
+
+/** A host whose readings ended before the range. */
+function Silent({ last: { at, percents } }: { last: LastReading }) {
+  const [params] = useSearchParams();
+  const hour = new URLSearchParams({ ...Object.fromEntries(params), ...absolute(at - HOUR_MS, at) });
+  const used = USAGES.flatMap(({ title }, usage) => {
+    const percent = percents[usage];
+    return percent === undefined ? [] : `${title} ${Math.round(percent)} %`;
+  });
+  return (
+    <div className="card pad row">
+      <p>
+        The last reading was <When at={at} />, at <When at={at} as="moment" />.{" "}
+        <em className="quiet">{used.join(" · ")}</em>
+      </p>
+      <Button ml="auto" component={Link} to={`?${hour}`}>
+        Show its last hour
+      </Button>
+    </div>
+  );
 }
 
 function Awaited({ source, counter, range }: { source: Source; counter: string; range: Range }) {

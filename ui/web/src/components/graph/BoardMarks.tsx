@@ -5,7 +5,7 @@ import { hostHistoryIn } from "../../api/history";
 import { hostsReadBy, marks } from "../../api/marks";
 import type { Dashboard } from "../../lib/dashboards/types";
 import { markScope } from "../../lib/graphs/markScope";
-import { MARK_TYPES, type MarkType, markFrom, marksOfHistory } from "../../lib/graphs/marks";
+import { MARK_TYPES, type MarkType, markFrom, marksOfHistory, RUN_TONES } from "../../lib/graphs/marks";
 import { fitting, refreshOf, resolve } from "../../lib/graphs/range";
 import { onceEach } from "../../lib/promql/lines";
 import type { Board } from "../dashboard/useBoard";
@@ -72,6 +72,11 @@ export function BoardMarks({ dashboard, board, marked, children }: Props) {
               >
                 {MARK_TYPES[type].text}
               </button>
+            ))}
+            {RUN_TONES.filter(({ tone }) => all.some((mark) => mark.tone === tone)).map(({ text, tone }) => (
+              <span key={tone} className={`tone-${tone}`}>
+                {text}
+              </span>
             ))}
           </fieldset>
         </div>

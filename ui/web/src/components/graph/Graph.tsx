@@ -2,6 +2,7 @@ import { useElementSize } from "@mantine/hooks";
 import { type KeyboardEvent, type MouseEvent, use, useMemo, useState } from "react";
 import { Link } from "react-router";
 import { absolute, searchOf } from "../../lib/graphs/range";
+import { lastValued, valueBefore } from "../../lib/graphs/series";
 import { tooltipRows } from "../../lib/graphs/tooltip";
 import { hostPath } from "../../lib/navigation/paths";
 import { When } from "../parts";
@@ -28,6 +29,10 @@ export function Graph(props: GraphProps) {
   const isEmpty = data.times.length === 0;
   const moment = use(MomentContext);
   const pinnedSample = moment?.pinned ? (sampleNear(moment.pinned, props) ?? -1) : undefined;
+  const wanted = pinnedSample ?? (props.hasEnded ? -1 : data.times.length - 1);
+  const isMissing = data.values.every((line) => valueBefore(line, wanted) === null);
+  const old = isMissing ? lastValued(data, moment?.pinned ?? Number.POSITIVE_INFINITY) : -1;
+  const oldTime = data.times[old];
   const pinned = ((moment?.pinned ?? -1) - from) / (to - from);
   const [picked, setPicked] = useState<{ host: string; at: number } | null>(null);
   const pick = (at: number) => {
@@ -37,56 +42,65 @@ export function Graph(props: GraphProps) {
     setPicked(host ? { host, at } : null);
   };
   return (
-    <div className={fill ? "plot-fill" : undefined} ref={fill ? whole : undefined}>
-      <div
-        className="plot"
-        ref={place}
-        role="group"
-        tabIndex={0}
-        aria-label={`Graph of ${title}. Arrow keys pan, plus and minus zoom, Escape goes back.`}
-        style={fill ? undefined : { minHeight: height }}
-        onKeyDown={(event) => moveByKey(event, props)}
-        onMouseMove={(event) => {
-          setPointer(event.buttons ? null : { x: event.clientX, y: event.clientY });
-          moment?.point(timeUnder(event, props));
-        }}
-        onMouseLeave={() => {
-          setPointer(null);
-          setPicked(null);
-          moment?.point(null);
-        }}
-        onClick={(event) => {
-          const at = timeUnder(event, props);
-          if (at !== null && !event.shiftKey) {
-            (moment?.pin ?? pick)(at);
-          }
-        }}
-        onTouchMove={() => setPointer(null)}
-      >
-        {isEmpty && <div className="nodata">{props.nothing ?? "No samples in this range."}</div>}
-        {box && !isEmpty && marks.length > 0 && <Marks marks={marks} from={from} to={to} box={box} />}
-        {picked && (
-          <Link
-            className="card link plot-host"
-            to={`${hostPath(picked.host)}?${searchOf(absolute(from, to))}&at=${picked.at}`}
-          >
-            Open {picked.host} at <When at={picked.at} as="moment" />
-          </Link>
-        )}
-        {box && pinned >= 0 && pinned <= 1 && (
-          <i className="plot-pin" style={{ left: box.left + pinned * box.width }} />
+    <>
+      <div className={fill ? "plot-fill" : undefined} ref={fill ? whole : undefined}>
+        <div
+          className="plot"
+          ref={place}
+          role="group"
+          tabIndex={0}
+          aria-label={`Graph of ${title}. Arrow keys pan, plus and minus zoom, Escape goes back.`}
+          style={fill ? undefined : { minHeight: height }}
+          onKeyDown={(event) => moveByKey(event, props)}
+          onMouseMove={(event) => {
+            setPointer(event.buttons ? null : { x: event.clientX, y: event.clientY });
+            moment?.point(timeUnder(event, props));
+          }}
+          onMouseLeave={() => {
+            setPointer(null);
+            setPicked(null);
+            moment?.point(null);
+          }}
+          onClick={(event) => {
+            const at = timeUnder(event, props);
+            if (at !== null && !event.shiftKey) {
+              (moment?.pin ?? pick)(at);
+            }
+          }}
+          onTouchMove={() => setPointer(null)}
+        >
+          {isEmpty && <div className="nodata">{props.nothing ?? "No samples in this range."}</div>}
+          {box && !isEmpty && marks.length > 0 && <Marks marks={marks} from={from} to={to} box={box} />}
+          {picked && (
+            <Link
+              className="card link plot-host"
+              to={`${hostPath(picked.host)}?${searchOf(absolute(from, to))}&at=${picked.at}`}
+            >
+              Open {picked.host} at <When at={picked.at} as="moment" />
+            </Link>
+          )}
+          {box && pinned >= 0 && pinned <= 1 && (
+            <i className="plot-pin" style={{ left: box.left + pinned * box.width }} />
+          )}
+        </div>
+        {pointer && cursor && <CursorTip graph={graph} cursor={cursor} pointer={pointer} />}
+        {!isEmpty && props.legend !== "hidden" && (
+          <Legend
+            graph={graph}
+            room={room.height > 0 ? room : undefined}
+            index={cursor?.index ?? (isMissing ? old : wanted)}
+            isOld={!cursor && old >= 0}
+            onFocus={focus}
+          />
         )}
       </div>
-      {pointer && cursor && <CursorTip graph={graph} cursor={cursor} pointer={pointer} />}
-      {!isEmpty && props.legend !== "hidden" && (
-        <Legend
-          graph={graph}
-          room={room.height > 0 ? room : undefined}
-          index={cursor?.index ?? pinnedSample ?? (props.hasEnded ? -1 : data.times.length - 1)}
-          onFocus={focus}
-        />
+      {oldTime !== undefined && props.legend !== "hidden" && (
+        // It keeps its room under the cursor, so that the plot does not move.
+        <p className="plot-note" style={{ visibility: cursor ? "hidden" : undefined }}>
+          Values of <When at={oldTime * 1000} as="moment" />, <When at={oldTime * 1000} />
+        </p>
       )}
-    </div>
+    </>
   );
 }
 

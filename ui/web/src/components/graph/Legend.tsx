@@ -18,12 +18,15 @@ export function Legend({
   graph,
   room,
   index,
+  isOld,
   onFocus,
 }: {
   graph: Drawn;
   /** The size of the panel, if the plot and the legend have to share one. */
   room: Room | undefined;
   index: number;
+  /** Whether the values are earlier ones, because the time that was asked for has none. */
+  isOld: boolean;
   onFocus: (row: number | null) => void;
 }) {
   const { data, labels, strokes, axisOfRow, decimals, legend, fill, hidden, onHide, statistics: wanted = [] } = graph;
@@ -69,6 +72,7 @@ export function Legend({
   return (
     <div
       className={isTable ? `legend-box legend-table${isWide ? " legend-wide" : ""}` : "legend-box"}
+      data-old={isOld || undefined}
       data-place={layout?.place}
       style={{ "--figures": statistics.length + 1 } as CSSProperties}
     >
@@ -83,7 +87,7 @@ export function Legend({
             {statistics.map((how) => (
               <span key={how}>{REDUCTIONS[how]}</span>
             ))}
-            <span>{index < 0 || index === data.times.length - 1 ? "Last" : "Value"}</span>
+            <span>{isOld || index < 0 || index === data.times.length - 1 ? "Last" : "Value"}</span>
           </div>
         )}
         {at !== undefined && !fill && (

@@ -10,7 +10,7 @@ export const HEIGHT = 190;
 
 /** What a graph shows, and what happens when somebody moves it. */
 export interface GraphProps extends Bounds {
-  /** All series have ended before the range does, so the legend has no present values. */
+  /** All series have ended before the range does, so the legend has only old values. */
   hasEnded?: boolean;
   title: string;
   data: Aligned;

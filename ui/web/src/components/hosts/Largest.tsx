@@ -2,14 +2,9 @@ import { useQuery } from "@tanstack/react-query";
 import { type CSSProperties, use } from "react";
 import { instantQuery, pointQuery } from "../../api/promql";
 import { objects } from "../../api/queries";
-import {
-  type Consumer,
-  largestOf,
-  largestQuery,
-  lastReadingQuery,
-  type Resource,
-} from "../../lib/dashboards/builtIn/largest";
+import { type Consumer, largestOf, largestQuery, type Resource } from "../../lib/dashboards/builtIn/largest";
 import { isReadOn } from "../../lib/fleet/fleet";
+import { lastReadingQuery } from "../../lib/fleet/lastReading";
 import { absolute, refreshOf, resolve } from "../../lib/graphs/range";
 import { valueText } from "../../lib/graphs/value";
 import { stepIn } from "../../lib/promql/timing";

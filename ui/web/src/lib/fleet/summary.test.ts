@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { sorted } from "../sort";
-import { type SummaryRow, summaryCsv, valueIn } from "./summary";
+import { type SummaryRow, summaryCsv, summaryFile, valueIn } from "./summary";
 
 const KERNEL = { name: "kernel", title: "Kernel", descending: false };
 const DOWN = { name: "down", title: "Down", unit: "seconds", descending: true };
@@ -25,4 +25,10 @@ test("a file has numbers in their units, and says why a value is missing", () =>
     "'007,web,'6.10,90,",
     "web01,web,,unknown,not measured",
   ]);
+});
+
+test("a file is named after its columns and days", () => {
+  const month = { from: "2026-12-01T00:00:00Z", to: "2027-01-01T00:00:00Z" };
+  expect(summaryFile(["availability"], month, "utc")).toBe("hosts-availability-2026-12-01-to-2026-12-31.csv");
+  expect(summaryFile(["disks", "system"], month, "utc")).toBe("hosts-disks-system-2026-12-31.csv");
 });

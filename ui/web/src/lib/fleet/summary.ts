@@ -3,6 +3,7 @@
 import type { Schemas } from "../../api/client";
 import type { Key } from "../sort";
 import { type CsvCell, tableCsv } from "../tableCsv";
+import { inputText, type Zone } from "../time";
 import type { Host } from "./nodes";
 
 export type Summary = Schemas["NodeSummary"];
@@ -23,6 +24,21 @@ export function removedHosts({ rows }: Summary): Host[] {
       stand: undefined,
       health: { states: ["removed"], why: "removed" },
     }));
+}
+
+/** The peer's order decides among hosts whose cells are equal, such as disks that are not filling. */
+export function inOrderOf({ rows }: Summary, hosts: readonly Host[]): Host[] {
+  const places = new Map(rows.map(({ node }, at) => [node, at]));
+  const placeOf = ({ node }: Host) => places.get(node.name) ?? rows.length;
+  return hosts.toSorted((one, other) => placeOf(one) - placeOf(other));
+}
+
+/** Such as `hosts-availability-2026-12-01-to-2026-12-31.csv`. Only availability has a period; other columns are of one day. */
+export function summaryFile(sets: readonly string[], { from, to }: Pick<Summary, "from" | "to">, zone: Zone): string {
+  const dayOf = (at: number) => inputText(at, zone).slice(0, 10);
+  const last = dayOf(Date.parse(to) - 1);
+  const days = sets.includes("availability") ? `${dayOf(Date.parse(from))}-to-${last}` : last;
+  return `hosts-${sets.join("-")}-${days}.csv`;
 }
 
 /** These rows, with the columns of `rscaler top --columns … --csv`. */

@@ -53,6 +53,12 @@ export const MARK_TYPES: Record<MarkType, { text: string; tone: Tone }> = {
   change: { text: "Changes", tone: "recovering" },
 };
 
+/** The colours that a mark of any type has while its run has not succeeded. */
+export const RUN_TONES: { text: string; tone: Tone }[] = [
+  { text: "Failed", tone: "pending" },
+  { text: "Unfinished", tone: "idle" },
+];
+
 /** Each colour has one meaning on all graphs: red is a firing, green a release, and blue scaling. */
 export function toneOfRun(state: string, what: string): Tone {
   if (state === "succeeded") {

@@ -3,6 +3,7 @@ import {
   align,
   csv,
   highest,
+  lastValued,
   linesOf,
   lonePoints,
   namedRows,
@@ -224,4 +225,15 @@ it("keeps the lines with the highest peaks, in their order", () => {
   expect(highest(lines, 2).map((one) => one.label)).toEqual(["web0", "web2"]);
   const flat = [5, 1, 9].map((value) => ({ ...lines[0], points: [[0, value]] }) as (typeof lines)[number]);
   expect(highest(flat, 1, -1)).toEqual([flat[1]]);
+});
+
+it("finds the last values before a gap, and after the end", () => {
+  const data = {
+    times: [1, 2, 3, 4, 5],
+    values: [
+      [7, null, null, 8, null],
+      [7, 7, null, undefined, undefined],
+    ],
+  };
+  expect([500, 3000, 9000].map((at) => lastValued(data, at))).toEqual([-1, 1, 3]);
 });

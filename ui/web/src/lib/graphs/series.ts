@@ -241,6 +241,13 @@ export function valueBefore(row: readonly (number | null | undefined)[], index: 
   return null;
 }
 
+/** The last index of the axis at which any line has a value, up to the time `at` in ms; -1 if there is none. */
+export function lastValued({ times, values }: Aligned, at: number): number {
+  return times.findLastIndex(
+    (time, index) => time * 1000 <= at && values.some((row) => typeof row[index] === "number"),
+  );
+}
+
 /** Which lines a legend names, if it has room for `max`: first those with a value at this index of the axis. */
 export function namedRows(values: Aligned["values"], count: number, index: number, max: number): number[] {
   const rows = Array.from({ length: count }, (_, row) => row);

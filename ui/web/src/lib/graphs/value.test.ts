@@ -6,6 +6,7 @@ it("keeps the digits that tell a value from others", () => {
   expect(valueText(99.95, "%")).toBe("99.95 %");
   expect(valueText(0.00004)).toBe("0.00004");
   expect(valueText(99.996, "%")).toBe("99.996 %");
+  expect([valueText(99.9996, "%"), valueText(79.9996, "%")]).toEqual(["99.9996 %", "80 %"]);
   expect(valueText(0.1 + 0.2)).toBe("0.3");
   expect(valueText(12.3456)).toBe("12.35");
   expect(valueText(123_456)).toBe("123.5 k");

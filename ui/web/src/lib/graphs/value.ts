@@ -110,7 +110,11 @@ function digits(value: number): string {
   if (Math.abs(value) >= 1000) {
     return String(Math.round(value));
   }
-  const rounded = [...(Math.abs(value) < 1 ? [3] : []), 4, 5, 6, 7].map((count) => Number(value.toPrecision(count)));
+  // Only close to 1 or 100 do the last digits matter: 99.9996 % is not all.
+  const isNearlyWhole = [1, 100].includes(Number(value.toPrecision(5)));
+  const rounded = [...(Math.abs(value) < 1 ? [3] : []), 4, 5, ...(isNearlyWhole ? [6, 7] : [])].map((count) =>
+    Number(value.toPrecision(count)),
+  );
   return String(rounded.find((one) => one === value || !isRound(one)) ?? rounded[0]);
 }
 

@@ -240,3 +240,15 @@ it("counts hosts, not series, if a trigger is pending on many of both", () => {
   const triggers = [{ name: "full", when: [{ counter: "disk" }] }] as never;
   expect(texts({ states: [state], triggers })).toEqual(["full pending: disk on a, b, c and 1 more"]);
 });
+
+it("names the schedule of a failed run, and keeps schedules with the same script apart", () => {
+  const by = (schedule: string) => ({ cause: { type: "schedule", schedule } });
+  const runs = [
+    run(3, "failed", "dump", 1, by("weekly")),
+    ...[2, 1].map((id) => run(id, "failed", "dump", 5 - id, { ...by("nightly"), node: `db${id}` })),
+  ];
+  expect(texts({ runs }).toSorted()).toEqual([
+    "Schedule nightly failed: 2 runs on db2, db1",
+    "Schedule weekly failed: dump on web01",
+  ]);
+});

@@ -24,7 +24,7 @@ export const CONCERN_MS = 86_400_000;
 
 /**
  * Runs that failed within `CONCERN_MS` and were neither repeated nor followed by one that did the same at the same place. Those
- * with the same steps and the same trigger are grouped.
+ * with the same steps and the same trigger or schedule are grouped.
  */
 export function unmended(runs: readonly Run[], now: number): [Run, ...Run[]][] {
   const later = new Set<string | number>();
@@ -37,12 +37,13 @@ export function unmended(runs: readonly Run[], now: number): [Run, ...Run[]][] {
       failed.push(run);
     }
   }
-  return groupsOf(failed, (run) => [stepText(run), run.cause.trigger]);
+  return groupsOf(failed, (run) => [stepText(run), run.cause.trigger, run.cause.schedule]);
 }
 
 export function ofFailedRuns([run, ...others]: [Run, ...Run[]]): Concern {
-  const { trigger } = run.cause;
+  const { trigger, schedule } = run.cause;
   const by = trigger ? `, started by ${trigger}` : "";
+  const scheduled = schedule && `Schedule ${schedule}`;
   const since = run.finished ?? run.created;
   const past = [run, ...others].map(({ id, created }) => `${id} ${created}`);
   if (others.length === 0) {
@@ -52,7 +53,7 @@ export function ofFailedRuns([run, ...others]: [Run, ...Run[]]): Concern {
     const cause = run.reason ? where + (run.readable_reason ?? run.reason) : `${stepText(run)} on ${place}`;
     return {
       id: JSON.stringify(["run", run.id]),
-      what: run.job ? jobText(run) : `Run ${run.id}`,
+      what: [scheduled, run.job && jobText(run)].filter(Boolean).join(": ") || `Run ${run.id}`,
       to: `/runs/${run.id}`,
       state: run.state,
       cause: [cause + by, rollbackText(run)].filter(Boolean).join("; "),
@@ -63,8 +64,8 @@ export function ofFailedRuns([run, ...others]: [Run, ...Run[]]): Concern {
   }
   const places = [...new Set([run, ...others].map(placeText))];
   return {
-    id: JSON.stringify(["runs", stepText(run), trigger]),
-    what: stepText(run),
+    id: JSON.stringify(["runs", stepText(run), trigger, schedule]),
+    what: scheduled || stepText(run),
     to: `/runs?state=failed${trigger ? `&trigger=${encodeURIComponent(trigger)}` : ""}`,
     state: run.state,
     cause: `${plural(others.length + 1, "run")} on ${listText(places)}${by}`,

@@ -70,7 +70,8 @@ function seenText(subjects: TriggerState["subjects"], watched: string, units: Re
     subjects.some(({ counter }) => counter === undefined || watched === EXPRESSION) ||
     (subjects.length > 3 && places.length < subjects.length)
   ) {
-    return `${watched === EXPRESSION ? "its condition holds" : watched} on ${listText(places)}`;
+    const where = listText(places);
+    return watched === EXPRESSION ? `will fire on ${where} if nothing changes` : `${watched} on ${where}`;
   }
   return listText(
     subjects.map((one, at) => {

@@ -1,9 +1,10 @@
 import { expect, it } from "vitest";
+import type { Series } from "../promql/answer";
 import type { Outcome } from "../promql/lines";
 import { measureLines, ownSeries } from "./measureLines";
 
 function outcome(...hosts: string[]): Outcome {
-  const series = hosts.map((node) => ({ labels: node ? { node } : {}, points: [[0, 1] as [number, number]] }));
+  const series = hosts.map<Series>((node) => ({ labels: { ...(node && { node }) }, points: [[0, 1]] }));
   return { series, isCut: false, warnings: [] };
 }
 

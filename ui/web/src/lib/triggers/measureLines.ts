@@ -1,12 +1,13 @@
 /** Turns the series of a measure into the lines of its graph. */
 
+import type { Stroke } from "../graphs/colours";
 import { emphasised } from "../graphs/emphasis";
 import type { Series } from "../promql/answer";
 import { type Outcome, type Outcomes, queryLines } from "../promql/lines";
 import { fullName } from "../promql/names";
 import { isState, type Measure } from "./measures";
 
-const LIMIT_STROKE = { colour: "#e5484d", dash: [6, 4] };
+const LIMIT_STROKE: Stroke = { colour: "#e5484d", dash: [6, 4] };
 const NOTHING: Outcome = { series: [], isCut: false, warnings: [] };
 
 /** What is read for a measure: the series of an incident, all series, and the limits that are series. An empty one is not read. */

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import type { Point } from "../graphs/series";
-import { boundsOf, changeOf, levelsOf, questionOf } from "./measures";
+import { boundsOf, changeOf, levelsOf, limitText, questionOf } from "./measures";
 
 it("asks about all clusters by naming none", () => {
   expect(questionOf({ expr: "a > 1", clusters: ["*"] })).toEqual({ expr: "a > 1", clusters: [] });
@@ -34,4 +34,8 @@ it.each([
   [">", [10], [10, -9000], { min: 0, max: 11 }],
 ])("cuts the axis for the limit %s 6 and the own values %j only if %j dwarf them", (op, own, all, bounds) => {
   expect(boundsOf([{ op, value: 6 }], own, all)).toEqual(bounds);
+});
+
+it("puts the limit of a yes-or-no condition into words", () => {
+  expect(limitText({ op: "==", value: 0 }, "yes/no")).toBe("when this is “no”");
 });

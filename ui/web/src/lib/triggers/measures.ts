@@ -3,7 +3,7 @@
 import type { Schemas } from "../../api/client";
 import type { Bounds } from "../graphs/axis";
 import type { Point } from "../graphs/series";
-import { exactText } from "../graphs/value";
+import { exactText, YES_OR_NO } from "../graphs/value";
 import { ALL_CLUSTERS, clustersOf } from "./clusters";
 import { HOLDS } from "./trial";
 import type { Threshold, Trigger } from "./triggers";
@@ -31,6 +31,9 @@ export function isState(limits: readonly Limit[]): boolean {
 
 /** Such as `> 98 %`. */
 export function limitText({ op, value }: Limit, unit: string): string {
+  if (unit === YES_OR_NO && typeof value === "number" && ["==", "!="].includes(op)) {
+    return `${op === "==" ? "when" : "unless"} this is “${exactText(value, unit)}”`;
+  }
   return `${op === "==" ? "at" : op} ${typeof value === "number" ? exactText(value, unit) : "the dashed line"}`;
 }
 

@@ -19,10 +19,18 @@ const Reclaim = lazy(() => import("../../components/hosts/Reclaim"));
 
 const SHOWN_MAX = 12;
 
+interface Props {
+  clusters: number;
+  nodes: number;
+  /** Whether the rows wait for a click, because the person came for the table of hosts. */
+  isBrief?: boolean;
+}
+
 /** All that needs attention, one row each, below a sentence that sums it up. */
-export function Concerns({ clusters, nodes }: { clusters: number; nodes: number }) {
+export function Concerns({ clusters, nodes, isBrief }: Props) {
   const { concerns: all, isComplete, gaps, advice, failing, unseen } = useConcerns();
   const [showsAll, setShowsAll] = useState(false);
+  const isFolded = isBrief && !showsAll;
   const mayConfigure = useMay("admin");
   const dismissed = useDismissed();
   const concerns = all.filter((one) => !dismissed.has(one));
@@ -55,7 +63,14 @@ export function Concerns({ clusters, nodes }: { clusters: number; nodes: number 
           </Button>
         </p>
       )}
-      {concerns.length > 0 && (
+      {concerns.length > 0 && isFolded && (
+        <p>
+          <button type="button" className="linkish" onClick={() => setShowsAll(true)}>
+            Show what needs attention
+          </button>
+        </p>
+      )}
+      {concerns.length > 0 && !isFolded && (
         <ul className="card concerns" aria-label="Needs attention">
           {concerns.slice(0, showsAll ? concerns.length : SHOWN_MAX).map((one) => (
             <Row key={one.id} concern={one} onDismiss={() => dismissed.add(one)} />

@@ -28,7 +28,7 @@ export function Fleet() {
 function Overview() {
   const clusters = useQuery(objects("cluster"));
   const nodes = useQuery(objects("node"));
-  const { cluster } = useFilter(["cluster"]).filter;
+  const { cluster, columns } = useFilter(["cluster", "columns"]).filter;
   const isAdmin = useMay("admin");
   const mayAdd = useMay(...needToChange("node"));
   const failed = [clusters, nodes].find(({ isError }) => isError);
@@ -59,13 +59,13 @@ function Overview() {
   return (
     <>
       <Head title="Fleet" actions={actions} />
-      <Concerns clusters={clusters.data.length} nodes={nodes.data.length} />
+      <Concerns clusters={clusters.data.length} nodes={nodes.data.length} isBrief={Boolean(columns)} />
       {isWelcomed && (
         <Suspense fallback={<Wait lines={4} />}>
           <Welcome />
         </Suspense>
       )}
-      {hasHosts && <Day />}
+      {hasHosts && !columns && <Day />}
       {clusters.data.length > 0 && <Hosts clusters={clusters.data} nodes={nodes.data} />}
       {clusters.data.length === 0 && !isAdmin && <Empty title="No hosts yet.">An admin can add some.</Empty>}
       <Running />

@@ -25,7 +25,7 @@ export interface HostTableProps {
   shown: Host[];
   clusters: Schemas["Cluster"][];
   /** Columns in place of the usage. The first one sorts the hosts, unless the address names another. */
-  further?: { columns: Column<Host>[]; csv: (hosts: readonly Host[]) => string };
+  further?: { columns: Column<Host>[]; file: string; csv: (hosts: readonly Host[]) => string };
 }
 
 /**
@@ -35,7 +35,7 @@ export interface HostTableProps {
 export function HostTable({ all, shown, clusters, further }: HostTableProps) {
   const { filter, set } = useFilter(["cluster", "sort"], true);
   const { cluster, sort } = filter;
-  const usage = useUsageColumns(cluster, !further);
+  const usage = useUsageColumns(cluster, shown, !further);
   const windows = useWindows();
   const mayAct = useMay("operator", "somewhere");
   const [limit, setLimit] = useState(ROWS);
@@ -60,7 +60,7 @@ export function HostTable({ all, shown, clusters, further }: HostTableProps) {
     ...(further?.columns ?? [...usage.columns.toSpliced(1, 0, trend), busiest, ...last]),
     ...(by ? [CLUSTER_COLUMN] : []),
   ];
-  const save = async () => download("hosts.csv", await (further ?? usage).csv(items), "text/csv");
+  const save = async () => download(further?.file ?? "hosts.csv", await (further ?? usage).csv(items), "text/csv");
   const sections = groups.map(({ cluster, hosts, more }) => {
     const size = all.filter(({ node }) => node.cluster === cluster.name).length;
     return { key: cluster.name, head: <ClusterHead cluster={cluster} size={size} more={more} />, items: hosts };

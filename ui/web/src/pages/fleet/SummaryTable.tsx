@@ -1,16 +1,19 @@
 import { useQuery } from "@tanstack/react-query";
 import { api, must } from "../../api/client";
+import { usePrefs } from "../../app/prefs";
 import { usePeriod } from "../../components/hooks/usePeriod";
 import { Loaded, When, Words } from "../../components/parts";
 import { RangePicker } from "../../components/RangePicker";
 import type { Column } from "../../components/Table";
 import type { Host } from "../../lib/fleet/nodes";
 import {
+  inOrderOf,
   removedHosts,
   type Summary,
   type SummaryColumn,
   type SummaryRow,
   summaryCsv,
+  summaryFile,
   valueIn,
 } from "../../lib/fleet/summary";
 import { HostTable, type HostTableProps } from "./HostTable";
@@ -26,6 +29,7 @@ interface Props extends HostTableProps {
 
 /** The hosts with the columns that the peer computes. */
 export function SummaryTable({ sets, cluster, isShown, shown, ...table }: Props) {
+  const { zone } = usePrefs();
   const period = usePeriod("-30d");
   const hasPeriod = sets.includes("availability");
   const asked = { columns: sets.join(), cluster, ...(hasPeriod && period.asked) };
@@ -55,8 +59,8 @@ export function SummaryTable({ sets, cluster, isShown, shown, ...table }: Props)
         {(summary) => (
           <HostTable
             {...table}
-            shown={[...shown, ...removedHosts(summary).filter(isShown)]}
-            further={furtherOf(summary)}
+            shown={inOrderOf(summary, [...shown, ...removedHosts(summary).filter(isShown)])}
+            further={{ ...furtherOf(summary), file: summaryFile(sets, summary, zone) }}
           />
         )}
       </Loaded>

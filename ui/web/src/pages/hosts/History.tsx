@@ -71,5 +71,5 @@ const COLUMNS: Column<Change>[] = [
         </>
       ),
   },
-  { title: "When", tight: true, cell: ({ at }) => <When at={at} /> },
+  { title: "When", tight: true, cell: ({ at }) => <When at={at} as="moment" /> },
 ];

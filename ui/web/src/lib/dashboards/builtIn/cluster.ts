@@ -47,7 +47,7 @@ export const cluster: Dashboard = {
         { min: 0 },
       ),
     ]),
-    row({ title: "Top ten hosts" }, [
+    row({ title: "Top ten hosts at the end of the range" }, [
       bars("By CPU", "%", top(BUSY), HOW_FULL),
       bars("By memory", "%", top(MEMORY), HOW_FULL),
       bars("By fullest disk", "%", top(DISK), HOW_FULL),

@@ -38,11 +38,6 @@ export function largestQuery(node: string, resource: Resource): string {
   return `(${top("program", programs)} or ${top("kind, name", groups)} or ${used} or ${total}) and on () ${recent(memory)}`;
 }
 
-/** When a host was last read within a day, in seconds. */
-export function lastReadingQuery(node: string): string {
-  return `max(max_over_time(timestamp(node_memory_MemTotal_bytes{${matcher("node", [node])}})[1d:10s]))`;
-}
-
 export interface Consumer {
   name: string;
   isContainer: boolean;
