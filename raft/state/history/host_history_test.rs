@@ -64,7 +64,7 @@ fn an_incident_keeps_different_runs_that_have_the_same_title() {
         trigger.steps = Vec::new();
     });
     driver.put("hot", hot);
-    for (task, script) in (1..).zip(["set -e\ntrue", "set -e\nreboot"]) {
+    for (task, script) in (1..).zip(["# Tidy up\ntrue", "# Tidy up\nreboot"]) {
         driver.run_on_web(command(|action| {
             let ActionKind::Command(command) = &mut action.kind else { unreachable!() };
             command.script = Value::Inline(script.to_string());
@@ -74,7 +74,7 @@ fn an_incident_keeps_different_runs_that_have_the_same_title() {
     driver.pass(1000);
     driver.push_instances(&[("web01", "/a", 9.0)]);
     let runs = &driver.state.incident(1).unwrap().earlier_runs;
-    assert_eq!(Vec::from_iter(runs.iter().map(|it| it.title.as_str())), ["set -e …"; 2]);
+    assert_eq!(Vec::from_iter(runs.iter().map(|it| it.title.as_str())), ["Tidy up"; 2]);
 }
 
 #[test]

@@ -215,7 +215,7 @@ fn newest_of_targets(state: &State, counter: &Name, node: &Name, is_sent: bool) 
 fn last_sign_of_life(state: &State, id: SeriesId) -> Option<Timestamp> {
     let (at, value) = state.series().latest(id)?;
     let metric = state.series().key(id)?.parts().metric();
-    let is_sign = if metric == UP { value == 1.0 } else { !metric.starts_with("scrape_") };
+    let is_sign = if metric == "up" { value == 1.0 } else { !metric.starts_with("scrape_") };
     is_sign.then_some(Timestamp(at))
 }
 

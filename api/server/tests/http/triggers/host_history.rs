@@ -102,9 +102,11 @@ async fn a_history_has_what_reached_the_host_with_repeats_folded_also_after_its_
     assert_eq!(titles(&fixture, &next).await, ["host `web01` was created", "cluster `web` was created"]);
     assert!(titles(&fixture, "web01/history?to=-1h").await.is_empty());
 
-    pass_time(&fixture).await;
     assert!(fixture.send(Method::DELETE, "/api/v1/nodes/web01", Value::Null).await.status < 300);
-    assert_eq!(titles(&fixture, "web01/history").await.len(), 5);
+    assert_eq!(
+        titles(&fixture, "web01/history").await[..3],
+        ["host `web01` was deleted", "Tidy up", "Tidy up"]
+    );
     assert_eq!(fixture.get("/api/v1/nodes/stranger/history").await.status, 404);
     assert_eq!(fixture.get("/api/v1/nodes/web02/history?cursor=x").await.status, 400);
 }
