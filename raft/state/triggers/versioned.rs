@@ -10,8 +10,8 @@ use super::{criteria, evidence, firing, watches};
 use crate::{State, incidents};
 use rscaler_model::holds::TriggerHold;
 use rscaler_model::{
-    Alert, Conditions, CounterSource, Criterion, Name, RunAlerts, RunId, SeriesId, Subject, Timestamp, Trigger,
-    WindowPart,
+    Alert, Conditions, CounterSource, Criterion, Name, RunAlerts, RunId, SeriesId, Subject, Timestamp,
+    Trigger, WindowPart,
 };
 
 crate::versioned_rules! {
