@@ -140,7 +140,7 @@ function Awaited({ source, counter, range }: { source: Source; counter: string; 
       {isRelative(range) && `The graphs appear with the next reading of the counter ${counter}. `}
       {source.suggestion !== "peers" && (
         <>
-          If there are none, <Link to="/outputs?failing=true">Last readings</Link> tells why.
+          If there are none, <Link to="/outputs?failing=true">Last readings</Link> shows why.
         </>
       )}
     </Empty>

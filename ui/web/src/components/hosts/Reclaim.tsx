@@ -50,7 +50,7 @@ export default function Reclaim() {
                 Take them back
               </Button>
               <Button disabled={decide.isPending} onClick={() => decide.mutate(true)}>
-                Give them up for good
+                Give them up permanently
               </Button>
             </div>
           </div>

@@ -5,7 +5,7 @@ export type OfferedKey = NonNullable<Schemas["ConnectionStep"]["host_key"]>;
 
 const STEPS: Record<Schemas["ConnectionStage"], [done: string, failed: string]> = {
   credentials: ["The SSH profile can be read", "The SSH profile can't be used"],
-  "jump-host": ["The jump host lets us in", "The jump host can't be reached"],
+  "jump-host": ["The jump host accepts the log-in", "The jump host can't be reached"],
   name: ["The host name has an address", "The host name has no address"],
   connect: ["An SSH server answers", "No SSH server answers"],
   "host-key": ["The host key is trusted", "The host key is not trusted"],

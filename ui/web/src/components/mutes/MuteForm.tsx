@@ -86,9 +86,9 @@ export function MuteForm({ scopes, onDone, children }: { scopes: Scope[]; onDone
         onChange={(event) => setReason(event.currentTarget.value)}
       />
       <Radio.Group label="Hold back" value={part} onChange={setPart}>
-        <Radio mt={6} value="both" label="Messages and steps" />
-        <Radio mt={6} value="messages" label="Only messages: steps still run" />
-        <Radio mt={6} value="steps" label="Only steps: messages are still sent" />
+        <Radio mt={6} value="both" label="Notifications and steps" />
+        <Radio mt={6} value="messages" label="Only notifications: steps still run" />
+        <Radio mt={6} value="steps" label="Only steps: notifications are still sent" />
       </Radio.Group>
       {actions && only !== "messages" && (
         <p className="notice" role="status">

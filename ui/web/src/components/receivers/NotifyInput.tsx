@@ -47,7 +47,7 @@ export function NotifyInput({ value, onChange, error }: Props) {
         .filter(([name]) => (value ?? usual)?.includes(name))
         .map(([name, route]) => (
           <p key={name} className="hint">
-            {name} gets only messages with the labels <code>{route}</code>.
+            {name} gets only alerts with the labels <code>{route}</code>.
           </p>
         ))}
       <div className="row wide">
@@ -59,7 +59,7 @@ export function NotifyInput({ value, onChange, error }: Props) {
         {names.length === 0 && (
           <Checkbox label="Notify nobody" checked={isNobody} onChange={() => onChange(isNobody ? undefined : [])} />
         )}
-        {!value && usual?.length === 0 && <Badge state="warning" text="Nobody gets a message yet" />}
+        {!value && usual?.length === 0 && <Badge state="warning" text="Nobody is notified yet" />}
       </div>
       <NewReceiver
         opened={isAdding}

@@ -62,7 +62,7 @@ export function PolicyPreview({ preview, otherwise }: { preview: ReturnType<type
         </table>
       ) : (
         drivingRule(policy.rules) && (
-          <p className="quiet">There are too few samples to tell what last week would have cost.</p>
+          <p className="quiet">There are too few samples to estimate what last week would have cost.</p>
         )
       )}
     </div>

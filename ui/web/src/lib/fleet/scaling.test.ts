@@ -110,7 +110,7 @@ it("puts trouble first in the state of a cluster", () => {
   const text = (more: Partial<Scaling>) => stateOf({ ...calm, ...more } as Scaling).text;
   expect(text({})).toBe("steady");
   expect(text({ desired: 3, coming: 1 })).toBe("growing");
-  expect(text({ coming: 1, warnings: ["The balancer fails."] })).toBe("trouble");
+  expect(text({ coming: 1, warnings: ["The balancer fails."] })).toBe("has warnings");
   expect(text({ max: 2, rules: [{ rule: "", nodes: 5, no_data: false }] })).toBe("at its limit");
   expect(text({ desired: 3 })).toBe("too small");
   expect(text({ desired: 4, coming: 1, failed_run: 7 })).toBe("launch failed");

@@ -219,7 +219,7 @@ export function stateOf(scaling: Scaling, now = Date.now()): { state: string; te
   const states: [unknown, string, string][] = [
     [typeof scaling.failed_run === "number", "failed", "launch failed"],
     [blockedText(scaling, now), "warning", "blocked"],
-    [scaling.warnings?.length, "warning", "trouble"],
+    [scaling.warnings?.length, "warning", "has warnings"],
     [scaling.dry_run, "pending", "dry run"],
     [renewal?.paused, "paused", "renewal paused"],
     [renewal || machines.some((one) => one.replaced_because), "running", "replacing"],

@@ -131,7 +131,7 @@ export const action: Hints = withRare(RARE, {
   "jmx-invoke:operation": "",
   "jmx-invoke:signature": {
     label: "Argument types",
-    hint: "Needed only to tell operations of the same name apart. Such as int or java.lang.String.",
+    hint: "Needed only if several operations have this name. Such as int or java.lang.String.",
   },
   "jmx-invoke:args": { label: "Arguments" },
 
@@ -204,7 +204,7 @@ export const action: Hints = withRare(RARE, {
     isFor: (action) => !action["ec2_profile"],
   },
   "deploy-node:ec2_profile": {
-    hint: "Says which kind of instance to launch, and where.",
+    hint: "Which kind of instance to launch, and where.",
     isFor: (action) => !action["machine_profile"],
   },
   "deploy-node:provider": { hint: "Only for simulated hosts in the demo.", isRare: true },
@@ -216,7 +216,7 @@ export const action: Hints = withRare(RARE, {
   "deploy-node:node_labels": { label: "Labels of the new host", hint: "A host with protected=true is never removed." },
 
   "remove-node:choose": {
-    label: "Which host goes first",
+    label: "Host to remove first",
     options: {
       oldest: "the oldest",
       newest: "the newest",

@@ -14,14 +14,14 @@ function unless(...names: string[]) {
 export const cluster: Hints = {
   follow: {
     label: "Follow an inventory or EC2",
-    hint: "Hosts come and go with a URL, a script or a tag: give one of them. Leave this empty to add hosts yourself.",
+    hint: "Adds and deletes hosts to match a URL, a script or a tag: give one. Leave this empty to add hosts yourself.",
   },
   "follow.url": {
-    hint: "It gives Ansible's inventory, Prometheus's HTTP discovery, CSV, or one host on each line.",
+    hint: "The URL returns an Ansible inventory, Prometheus HTTP discovery, CSV, or one host on each line.",
     isFor: unless("script", "tag", "ec2_profile"),
   },
   "follow.script": {
-    hint: "It prints the inventory, as ansible-inventory --list does.",
+    hint: "The script prints the inventory, as ansible-inventory --list does.",
     isFor: unless("url", "tag", "ec2_profile"),
   },
   "follow.tag": {
@@ -68,13 +68,13 @@ export const cluster: Hints = {
   "services.pack": "postgresql, mysql, redis, nginx, haproxy or spring-boot. The cluster must have that pack.",
   "services.server": "An address such as orders.example.org:5432, or a server as the page of its host lists it.",
   "services.node": { label: "Read from", hint: "A host of this cluster. If empty, each of its hosts." },
-  "services.ignore": "Neither read it nor miss it. Its history stays.",
+  "services.ignore": "The server is not read, or reported as missing. Its history stays.",
   "services.user": "The account in the server.",
   "services.password": { ...SECRET_ONLY, hint: "" },
   "services.tls": { label: "Require TLS", hint: "The host must trust the server's certificate." },
   unhealthy: {
     label: "Unhealthy hosts",
-    hint: "PromQL that returns the hosts that do not work, such as probe_success == 0. They leave service, and scaling replaces them.",
+    hint: "A health check: PromQL that returns the failing hosts, such as probe_success == 0. They leave service, and scaling replaces them.",
   },
   unhealthy_for: {
     label: "Unhealthy for",

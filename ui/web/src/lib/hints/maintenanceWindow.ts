@@ -17,7 +17,7 @@ export const maintenanceWindow: Hints = {
   reason: "",
   only: {
     label: "Hold back only",
-    hint: "If empty, triggers do not fire: no messages and no steps.",
-    options: { messages: "Messages (steps still run)", steps: "Steps (messages are still sent)" },
+    hint: "If empty, triggers do not fire: no notifications and no steps.",
+    options: { messages: "Notifications (steps still run)", steps: "Steps (notifications are still sent)" },
   },
 };

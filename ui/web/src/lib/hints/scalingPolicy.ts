@@ -52,7 +52,7 @@ export const scalingPolicy: Hints = {
   },
   remove: {
     label: "Action that removes a host",
-    hint: "If empty, the oldest host goes, and nothing runs on it first.",
+    hint: "If empty, the oldest host is removed, without steps.",
   },
   rules: "The cluster grows if any rule wants more hosts. Without rules, it keeps the size that you set by hand.",
   "rules.type": {
@@ -103,7 +103,7 @@ export const scalingPolicy: Hints = {
   },
   unhealthy: {
     label: "Unhealthy hosts",
-    hint: "PromQL that returns the hosts that do not work, such as probe_success == 0. They are replaced.",
+    hint: "A health check: PromQL that returns the failing hosts, such as probe_success == 0. They are replaced.",
     isRare: true,
   },
   unhealthy_for: {

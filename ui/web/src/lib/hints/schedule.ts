@@ -11,7 +11,7 @@ export const schedule: Hints = {
   ...STEPS,
   ...JOB_CALL,
   "steps.target": { ...TARGET, without: ["node", "firing-node", "other-nodes"] },
-  notify: { label: "Notify", hint: "Mail or webhook actions that send a message if a run fails." },
+  notify: { label: "Notify", hint: "The receivers to notify if a run fails." },
   missed: {
     label: "Missed times",
     hint: "Times at which the control plane was down. If empty, one run makes up for all of them.",

@@ -7,7 +7,7 @@ export const trigger: Hints = {
   annotations: "",
   interval: { label: "Evaluate every", hint: "If empty, 15s." },
   keep_firing_for:
-    "An alert keeps firing for this long after its condition has stopped holding. If empty, the alert ends at once.",
+    "An alert keeps firing for this long after its condition has stopped holding. If empty, it resolves at once.",
   group:
     "The triggers and recording rules of a group are evaluated one after the other, if they have the same interval.",
   position: "The place of this trigger in the order of its group.",
@@ -26,8 +26,8 @@ export const trigger: Hints = {
   "when.instance":
     "If a host has several values, such as one for each disk, name the instance to watch. If empty, all instances.",
   "when.recover": {
-    label: "Recovers at",
-    hint: "If the trigger fires above 4 and recovers at 3, a value near 4 does not make it flap. If empty, the threshold.",
+    label: "Resolves at",
+    hint: "If an alert fires above 4 and resolves at 3, a value near 4 does not make it flap. If empty, the threshold.",
   },
   match: {
     label: "With several conditions",
@@ -56,30 +56,30 @@ export const trigger: Hints = {
       count: "the number of values",
     },
   },
-  cooldown: "After the steps have run, they do not run again for this long, so that they have time to take effect.",
+  cooldown: "A rate limit: the steps do not run again for this long, so that they can take effect.",
   no_data: {
     label: "If values are missing",
-    hint: "Let the trigger fire to notice hosts that have stopped answering.",
+    hint: "Fire to detect hosts that have stopped answering.",
     options: { ignore: "do nothing", fire_after: "fire after a time…" },
   },
   "no_data.fire_after": "",
   notify: {
     label: "Notify",
-    hint: "Receivers that get a message when the trigger fires or recovers, and if a run fails.",
+    hint: "The receivers to notify when an alert fires or resolves, or a run fails.",
   },
   group_wait: {
     label: "Group for",
-    hint: "Hosts that fire within this time share one message. At most 1h. If empty, 30s for an expression. For counters, 1m if the trigger fires for each host or depends on other triggers.",
+    hint: "Hosts that fire within this time share one notification. At most 1h. If empty, 30s for an expression. For counters, 1m if the trigger fires for each host or depends on other triggers.",
   },
   repeat: { label: "Remind every", hint: "While the trigger fires and nobody has acknowledged it. If empty, never." },
   escalate: "Optional. Notifies more people if nobody acknowledges in time.",
-  "escalate.after": "Counted from the first message, such as 30m.",
+  "escalate.after": "Counted from the first notification, such as 30m.",
   "escalate.to": "Receivers.",
   depends_on:
-    "While one of these triggers fires for a host, this trigger sends no message about that host. Its steps still run.",
+    "While one of these triggers fires for a host, this trigger sends no notifications for that host. Its steps still run.",
   flapping: {
     label: "Flapping limit",
-    hint: "After this many firings and recoveries in an hour, an alert sends no further changes until it has been stable for 15 minutes. If empty, 6; with 0 there is no limit.",
+    hint: "If an alert fires or resolves this often in an hour, its notifications pause until it is stable for 15 minutes. If empty, 6; with 0 there is no limit.",
   },
   enabled: "Turn this off to stop the trigger without deleting it.",
 };

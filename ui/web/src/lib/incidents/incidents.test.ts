@@ -9,7 +9,7 @@ it.each<[Partial<Incident>, string]>([
   [{ repair: "failed", unmeasured_since: "2026-01-02T03:01:00Z" }, "drain failed; no longer measured."],
   [{ repair: "succeeded", state: "recovered" }, "drain ran; recovered."],
   [{ unmeasured_since: "2026-01-02T03:01:00Z", missing: "queue on web01" }, "queue on web01 is no longer measured."],
-  [{ calm_since: "2026-01-02T03:01:00Z" }, "calm now, and open until that lasts."],
+  [{ calm_since: "2026-01-02T03:01:00Z" }, "no longer firing, but open until it is stable."],
   [{ state: "closed" }, "closed by hand."],
 ])("tells an incident with %j in one sentence", (more, end) => {
   expect(sentenceOf(anIncident(more), "drain")).toBe(`web02: backlog is 4100, for 50 s; ${end}`);

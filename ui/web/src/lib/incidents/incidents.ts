@@ -61,7 +61,7 @@ function lastingText({ unmeasured_since, missing, calm_since }: Incident): strin
   if (unmeasured_since) {
     return missing ? `${missing} is no longer measured` : "no longer measured";
   }
-  return calm_since ? "calm now, and open until that lasts" : "still firing";
+  return calm_since ? "no longer firing, but open until it is stable" : "still firing";
 }
 
 /** The whole story: `web02: backlog is 4100, for 50 s; drain-queue ran; recovered.` */

@@ -20,7 +20,7 @@ export function offersFor(settings: Settings, address: string): Offer[] {
     {
       key: "notify",
       label: "Make it the default receiver",
-      description: "It gets the messages of all triggers, schedules and jobs that choose no receiver.",
+      description: "It gets the notifications of all triggers, schedules and jobs that choose no receiver.",
     },
     { key: "public_url", label: "Link messages to this page", description: `The links lead to ${address}.` },
   ];

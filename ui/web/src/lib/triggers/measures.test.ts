@@ -13,7 +13,7 @@ it("draws a level for each number, and none for a limit that is a series", () =>
     { op: "<", expr: "b" },
   ];
   const labels = levelsOf({ title: "a", named: false, unit: "%", expr: "a", limits }, "fires").map((one) => one.label);
-  expect(labels).toEqual(["fires > 90 %", "recovers at 80 %"]);
+  expect(labels).toEqual(["fires > 90 %", "resolves at 80 %"]);
 });
 
 it.each([

@@ -44,7 +44,7 @@ export function levelsOf({ limits, unit }: Measure, verb: string): Threshold[] {
     return [
       ...(typeof value === "number" ? [{ value, label: `${verb} ${limitText(limit, unit)}` }] : []),
       ...(typeof recover === "number"
-        ? [{ value: recover, label: `recovers at ${exactText(recover, unit)}`, soft: true }]
+        ? [{ value: recover, label: `resolves at ${exactText(recover, unit)}`, soft: true }]
         : []),
     ];
   });

@@ -166,7 +166,7 @@ it("draws where a trigger fires, and where it recovers if that is another value"
   const both = { ...trigger, when } as unknown as Schemas["Trigger"];
   expect(thresholdsOf(both, "load1", "load")).toEqual([
     { value: 4, label: "fires > 4" },
-    { value: 3, label: "recovers at 3", soft: true },
+    { value: 3, label: "resolves at 3", soft: true },
   ]);
   expect(thresholdsOf(both, "disk", "%", "full")).toEqual([{ value: 90, label: "full > 90 %" }]);
 });

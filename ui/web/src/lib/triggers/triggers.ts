@@ -62,7 +62,7 @@ export function thresholdsOf(trigger: Trigger, counter: string, unit: string, su
   const conditions = (trigger.when ?? []).filter((one) => one.counter === counter);
   return conditions.flatMap(({ op, threshold, recover = null }) => [
     { value: threshold, label: `${subject} ${op} ${exactText(threshold, unit)}` },
-    ...(recover === null ? [] : [{ value: recover, label: `recovers at ${exactText(recover, unit)}`, soft: true }]),
+    ...(recover === null ? [] : [{ value: recover, label: `resolves at ${exactText(recover, unit)}`, soft: true }]),
   ]);
 }
 

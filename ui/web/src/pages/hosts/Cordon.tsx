@@ -54,7 +54,7 @@ export function CordonForm({ node, onDone }: { node: string; onDone: () => void 
     >
       <p>
         The host leaves its load balancers. It is not repaired, replaced or deleted, and runs on its cluster leave it
-        out. Its alerts still send messages, unless you mute it.
+        out. Its alerts still send notifications, unless you mute it.
       </p>
       <SegmentedControl aria-label="How long" data={SPANS} value={span} onChange={setSpan} />
       <TextInput

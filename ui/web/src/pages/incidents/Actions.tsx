@@ -33,7 +33,7 @@ export function Actions({ incident, trigger }: { incident: Incident; trigger: Tr
         <NoteButton
           verb="Close"
           object={`incident ${id}`}
-          text="The incident ends, although no reading has shown a recovery. If the condition still holds, a new incident begins."
+          text="This closes the incident, although its alerts have not resolved. If the condition still holds, a new incident begins."
           placeholder="such as: the service is retired"
           act={(note) => changeIncident(id, "close", note)}
         />

@@ -16,7 +16,7 @@ interface Props {
   range: Range;
 }
 
-/** The state of an incident, its place and its rule, and who was told. */
+/** The state of an incident, its place and its rule, and who was notified. */
 export function Facts({ incident, trigger, range }: Props) {
   const { node, cluster, severity, fired, told, acknowledged, muted_by, unmeasured_since, alerts = [] } = incident;
   const remark = remarkOn(incident, trigger);
@@ -45,7 +45,9 @@ export function Facts({ incident, trigger, range }: Props) {
             </Link>
           )}
           {severity && `, severity ${severity}`}.{" "}
-          {told.length > 0 ? `Told: ${listText(told, 5)}.` : `Nobody was told${isOpen(incident) ? " yet" : ""}.`}
+          {told.length > 0
+            ? `Notified: ${listText(told, 5)}.`
+            : `Nobody was notified${isOpen(incident) ? " yet" : ""}.`}
         </span>
       </p>
       <p className="row nowrap">
@@ -68,7 +70,7 @@ export function Facts({ incident, trigger, range }: Props) {
 /** What its trigger is for. After an edit, today's description may name another limit. */
 function remarkOn({ condition }: Incident, trigger: Trigger | undefined): string {
   if (condition === "changed") {
-    return `It has been ${trigger ? "edited" : "deleted"} since. The graph shows the condition with which it fired.`;
+    return `The trigger has been ${trigger ? "edited" : "deleted"} since. The graph shows the condition with which it fired.`;
   }
   if (condition === "unknown") {
     return `The condition with which it fired was not kept${trigger ? ", so the graph shows today's" : ""}.`;

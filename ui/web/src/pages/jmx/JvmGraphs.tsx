@@ -52,7 +52,7 @@ function Troubles({ node, jvm }: Place) {
   return (
     first && (
       <p className="notice" role="status">
-        The last reading had trouble: <Words text={first} />
+        The last reading had a problem: <Words text={first} />
       </p>
     )
   );

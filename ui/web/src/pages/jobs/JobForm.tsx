@@ -78,7 +78,7 @@ function JobForm({ edited, form }: FormProps) {
           </div>
         </Fold>
         <Fold
-          title="Who hears of approvals, and of failed runs of the webhook"
+          title="Who is notified of approvals, and of failed runs of the webhook"
           isNeeded={Boolean(notify) || state.errors.has("/notify")}
         >
           <div className="card pad">

@@ -27,7 +27,7 @@ export function ParameterRows({ fields, state }: Omit<Parts, "path">) {
         >
           Add a parameter
         </Button>
-        <span className="quiet small">A start asks for them, and each script gets them as variables.</span>
+        <span className="quiet small">You enter the values at each start. Scripts get them as variables.</span>
         {state.errors.has("/parameters") && <span className="field-error">{errorAt(state, ["parameters"])}</span>}
       </div>
     </div>

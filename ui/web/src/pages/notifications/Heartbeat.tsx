@@ -23,7 +23,7 @@ export function Heartbeat({ webhooks }: { webhooks: string[] }) {
       <Select
         maw={420}
         label="Heartbeat"
-        description="This webhook is called every minute, so that an outside service can tell you when rscaler is down."
+        description="This webhook is called every minute, so that an outside service can notify you when rscaler is down."
         disabled={!mayChange || save.isPending}
         data={[NONE, ...webhooks]}
         value={usual.heartbeat ?? NONE}

@@ -14,6 +14,6 @@ const page = (notify: string[]) =>
   ]).text;
 
 it("offers to make a receiver the default while triggers reach nobody", () => {
-  expect(page([])).toMatch(/nobody gets messages about host-down, the scaling of web\..*Make slack the default/);
+  expect(page([])).toMatch(/nobody is notified about host-down, the scaling of web\..*Make slack the default/);
   expect(page(["slack"])).not.toContain("Make slack the default");
 });

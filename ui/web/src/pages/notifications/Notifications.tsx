@@ -80,13 +80,12 @@ function Defaults({ mayChange, receivers }: { mayChange: boolean; receivers: str
   return (
     <div className="prose">
       <p className="quiet">
-        Default receivers get the messages of triggers, schedules and jobs that name no receiver. They also get the
-        messages about failed scaling and about rscaler itself.{" "}
-        {mayChange && usual && !usual.public_url && <OfferAddress />}
+        Default receivers get the notifications of triggers, schedules and jobs that name no receiver, and those about
+        failed scaling and rscaler itself. {mayChange && usual && !usual.public_url && <OfferAddress />}
       </p>
       {usual?.notify?.length === 0 && (
         <p className="notice row no-default">
-          There is no default receiver, so nobody gets messages about {listText(relying) || "rscaler itself"}.
+          There is no default receiver, so nobody is notified about {listText(relying) || "rscaler itself"}.
           {mayChange &&
             receivers.length <= OFFERED_MAX &&
             receivers.map((name) => <MakeDefault key={name} name={name} />)}

@@ -24,7 +24,7 @@ export function NotifyFields({ value, errors, disabled, onChange }: Props) {
     <>
       <TagsInput
         label="Default receivers"
-        description="For triggers, schedules and jobs that name no receiver, for failed scaling, and for trouble of rscaler itself."
+        description="For triggers, schedules and jobs that name no receiver, for failed scaling, and for problems of rscaler itself."
         disabled={disabled}
         data={receivers}
         value={value.notify}
@@ -33,7 +33,7 @@ export function NotifyFields({ value, errors, disabled, onChange }: Props) {
       />
       <TextInput
         label="Remind every"
-        description="Such as 4h. Until somebody acknowledges an incident, its message is repeated. For triggers that set no time of their own."
+        description="Such as 4h. Until somebody acknowledges an incident, its notification is repeated. For triggers that set no time of their own."
         disabled={disabled}
         value={value.repeat ?? ""}
         error={errors.get("/repeat")}
@@ -41,7 +41,7 @@ export function NotifyFields({ value, errors, disabled, onChange }: Props) {
       />
       <TagsInput
         label="Escalate to"
-        description="These receivers are also told if nobody acknowledges an incident. For triggers without an escalation of their own."
+        description="These receivers are also notified if nobody acknowledges an incident. For triggers without an escalation of their own."
         disabled={disabled}
         data={receivers}
         value={escalate.to}
@@ -51,7 +51,7 @@ export function NotifyFields({ value, errors, disabled, onChange }: Props) {
       {escalate.to.length > 0 && (
         <SpanField
           label="Escalate after"
-          description="The time since the first message."
+          description="The time since the first notification."
           disabled={disabled}
           value={escalate.after}
           error={errors.get("/escalate/after")}

@@ -49,8 +49,8 @@ export function Suggested({ cluster, onlyJvms = false }: { cluster: string; only
     <section className="card pad columns" aria-label="Suggested triggers">
       <div className="stack">
         <strong>
-          Get a message if a {onlyJvms ? "JVM" : "host"} of {isForAll ? "any cluster" : `cluster ${cluster}`} is in
-          trouble
+          Get notified if a {onlyJvms ? "JVM" : "host"} of {isForAll ? "any cluster" : `cluster ${cluster}`} has a
+          problem
         </strong>
         <div className="suggested">
           {offered.map(({ id, title, description }) => (

@@ -53,7 +53,7 @@ async function findJvms(node: Node, signal: AbortSignal): Promise<Service[]> {
     if (known) {
       return { node, name: known, isJvm: true };
     }
-    const trouble = "nothing tells it from the other JVMs. Choose Add a JVM, and name one of its arguments";
+    const trouble = "nothing distinguishes it from the other JVMs. Choose Add a JVM, and name one of its arguments";
     return { node, name, isJvm: true, ...(ways.length > 0 ? { ways } : { trouble }) };
   });
 }

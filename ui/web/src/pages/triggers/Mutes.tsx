@@ -25,7 +25,8 @@ export function Mutes() {
         {(all) =>
           all.length === 0 ? (
             <Empty title="Nothing is muted.">
-              A mute holds back the messages or steps of triggers for some time, for example while you work on a host.
+              A mute holds back the notifications or steps of triggers for some time, for example while you work on a
+              host.
             </Empty>
           ) : (
             <>

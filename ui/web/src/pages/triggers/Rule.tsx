@@ -79,7 +79,7 @@ export function Rule({ trigger, windows }: { trigger: Trigger; windows: Window[]
       </dd>
       {brakes && (
         <>
-          <dt>Brakes</dt>
+          <dt>Rate limits</dt>
           <dd>{brakes}</dd>
         </>
       )}

@@ -58,7 +58,7 @@ export function TestResult({ trigger, result }: { trigger: Trigger; result: Sche
               cell: (one) => (trigger.expr ? resultText(one.evidence) : evidenceText(one.evidence, 3)),
             },
             {
-              title: "Recovered",
+              title: "Resolved",
               tight: true,
               cell: (one) => (one.recovered ? <When at={one.recovered} as="moment" /> : "not yet"),
             },

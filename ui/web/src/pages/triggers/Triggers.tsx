@@ -44,8 +44,8 @@ export function Triggers() {
             <Empty title={unseen}>You need a role for the whole cluster, not only for some of its hosts.</Empty>
           ) : all.length === 0 ? (
             <Empty title="There are no triggers yet.">
-              A trigger waits until a value has been beyond a threshold for a time, and then runs its steps or sends a
-              message. {mayConfigure && <Link to={alertPath()}>Create the first one</Link>}
+              A trigger is an alerting rule. If its condition holds for long enough, it notifies receivers or runs
+              steps. {mayConfigure && <Link to={alertPath()}>Create the first one</Link>}
             </Empty>
           ) : (
             <>

@@ -122,7 +122,7 @@ function Check({ step, path, state }: StepProps) {
         />
         <span className="quiet small">
           PromQL for each host, such as <code>{"rate(http_errors_total[1m]) < 0.1"}</code> or{" "}
-          <code>{"$errors < 1"}</code>. No data is no pass.
+          <code>{"$errors < 1"}</code>. Without data, the check does not pass.
         </span>
       </div>
       <Checkbox

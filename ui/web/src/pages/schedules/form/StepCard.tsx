@@ -99,8 +99,8 @@ export function StepCard({ children, ...props }: StepProps & { children: ReactNo
       <Body {...props} />
       {step.evidence ? (
         <p className="quiet small">
-          It looks at the host that fired, before any repair. The incident keeps its output, and the message has the
-          first lines.
+          The step inspects the host that fired, before any repair. The incident keeps the output, and the notification
+          has its first lines.
         </p>
       ) : (
         <div className="step-options">

@@ -9,8 +9,8 @@ import type { TriggerFormState } from "./useTriggerForm";
 export function Brakes({ form: { value, set, errorAt } }: { form: TriggerFormState }) {
   const { at_once, give_up } = value as Partial<Schemas["Trigger"]>;
   return (
-    <section className="card pad stack" aria-label="Brakes">
-      <span className="quiet">Brakes</span>
+    <section className="card pad stack" aria-label="Rate limits">
+      <span className="quiet">Rate limits</span>
       <div className="trigger-inputs">
         <NumberField
           label="Runs at a time"

@@ -80,7 +80,7 @@ function Details({ form, condition: { recover, instance }, at, unit }: Props & {
     <Fold title="Recovery and instance" isNeeded={Boolean(instance) || (recover ?? "") !== ""}>
       <div className="trigger-inputs">
         <NumberField
-          label="Recovers at"
+          label="Resolves at"
           unit={unit}
           placeholder="the threshold"
           value={recover}

@@ -18,8 +18,8 @@ export function WhileDown({ form: { value, parts, edited, set } }: { form: Trigg
   }
   return (
     <Checkbox
-      label={`Send no message about a host while ${hostDown} fires for it`}
-      description="Either way, an alert stays until a reading shows that it is over."
+      label={`Send no notification about a host while ${hostDown} fires for it`}
+      description="Either way, an alert keeps firing until a reading resolves it."
       checked={causes.length > 0}
       onChange={(event) => set(["depends_on"], event.currentTarget.checked ? [hostDown] : undefined)}
     />
