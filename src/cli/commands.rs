@@ -97,7 +97,7 @@ pub enum FleetCommand {
     Alerts(monitoring::alerts::AlertsArgs),
     /// Silence a trigger, a host, a cluster or labels for a time
     ///
-    /// This holds back the messages and steps of triggers. Jobs and commands still run on a muted host, unless you cordon it.
+    /// This suppresses the notifications and steps of triggers. Jobs and commands still run on a muted host, unless you cordon it.
     Mute(monitoring::notifications::MuteArgs),
     /// End a mute early
     Unmute(monitoring::notifications::Muted),
@@ -116,8 +116,8 @@ pub enum FleetCommand {
     Scale(fleet::scale::ScaleArgs),
     /// Take hosts out of service, such as for repairs
     ///
-    /// They leave their balancers. They are not repaired, replaced or deleted, and runs on their cluster leave them out. Their alerts
-    /// still send messages, unless you mute them.
+    /// The hosts leave their load balancers. They are not repaired, replaced or deleted, and runs on their cluster leave them out.
+    /// Their alerts still send notifications, unless you mute them.
     Cordon(fleet::cordon::CordonArgs),
     /// Let hosts return to service
     ///

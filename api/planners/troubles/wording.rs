@@ -104,7 +104,7 @@ pub fn detail(trouble: &Trouble, audience: Audience) -> String {
             format!("messages of {name} don't get through, first {ago} ago{}: {why}", backlog(*run, *waiting))
         }
         Cause::NoRoute { incident } => {
-            format!("nobody is told of incident {incident}: no route takes the alerts of {name}")
+            format!("nobody is notified of incident {incident}: no route takes the alerts of {name}")
         }
         Cause::LastMessageFailed { run, why } => {
             let why = why.as_deref().unwrap_or("no reason is known");
@@ -192,7 +192,7 @@ pub fn detail(trouble: &Trouble, audience: Audience) -> String {
             format!("Host `{host}` can't be deleted: {}.", why.trim_end_matches('.'))
         }
         Cause::HostWithoutValues { host } => {
-            format!("It does not shrink while host `{host}` has no values: mend its readings, or cordon it.")
+            format!("It does not shrink while host `{host}` has no values: fix its readings, or cordon it.")
         }
         Cause::IdlenessUnknown { host } => {
             format!("Host `{host}` can't be removed, because no sample shows that it is idle.")
@@ -502,7 +502,7 @@ pub fn advice(trouble: &Trouble) -> String {
             "`rscaler runs show {run}` says what it waits for, and `rscaler runs cancel {run}` ends it"
         ),
         Cause::InventoryShrinks { .. } => {
-            format!("mend the inventory; if these hosts are really gone, run `rscaler hosts prune {cluster}`")
+            format!("fix the inventory; if these hosts are really gone, run `rscaler hosts prune {cluster}`")
         }
         Cause::PackOutdated { comparison } => {
             let is_pinned = comparison.standing == PackStanding::Pinned;

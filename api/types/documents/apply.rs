@@ -42,7 +42,7 @@ pub struct Applied {
     /// The secret text of a token that was created. It is returned only once.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token: Option<String>,
-    /// What is unwise about the document, although it is accepted.
+    /// Likely mistakes in the document, although it is accepted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
 }

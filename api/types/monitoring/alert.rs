@@ -35,13 +35,13 @@ pub struct Alert {
     pub since: Time,
     /// When it began to fire.
     pub fired: Option<Time>,
-    /// The maintenance window that holds back its messages, or `rscaler.drain` for a drain. Prefer `hold`.
+    /// The mute that holds back its notifications, or `rscaler.drain` for a drain. Prefer `hold`.
     #[schema(value_type = Option<String>)]
     pub muted_by: Option<Name>,
-    /// The window or drain that holds back its messages.
+    /// The mute or drain that holds back its notifications.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hold: Option<Hold>,
-    /// It lasts only because no reading since this time has shown its end.
+    /// The alert still fires only because there has been no reading since this time to resolve it.
     #[serde(default)]
     pub unmeasured_since: Option<Time>,
     /// The number of its incident, if it fires.

@@ -3,7 +3,7 @@ use utoipa::ToSchema;
 
 use crate::Time;
 
-/// An action whose messages don't get through.
+/// A receiver whose notifications are not delivered.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct DeliveryTrouble {
     /// The name of the action.

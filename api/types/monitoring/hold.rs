@@ -7,7 +7,7 @@ use utoipa::ToSchema;
 
 use crate::Time;
 
-/// What holds back the repairs or messages of a trigger.
+/// What holds back the repairs or notifications of a trigger.
 #[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Hold {

@@ -22,7 +22,7 @@ pub struct Incident {
     /// The cluster that it is about, or that its host was in.
     #[schema(value_type = Option<String>)]
     pub cluster: Option<Name>,
-    /// Whether it lasts, or how it has ended.
+    /// Whether it is open, or how it has ended.
     pub state: IncidentState,
     /// The label `severity` of its worst alert.
     pub severity: Option<String>,
@@ -40,7 +40,7 @@ pub struct Incident {
     pub ended: Option<Time>,
     /// The time from `began` to `ended`, or to now.
     pub duration: Span,
-    /// It is open only because nothing has shown an end since this time.
+    /// The incident is open only because there has been no reading since this time to resolve it.
     pub unmeasured_since: Option<Time>,
     /// One of the series that have not been measured since then, such as `queue on web02`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -48,18 +48,18 @@ pub struct Incident {
     /// Its condition has been false since this time. It is open only because it flaps, or awaits further good readings.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub calm_since: Option<Time>,
-    /// The incident that reports its cause, while it sends no message for that reason.
+    /// The incident that reports its cause, while that suppresses its notifications.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub caused_by: Option<u64>,
-    /// Who takes care of it.
+    /// Who has acknowledged it.
     pub acknowledged: Option<Acknowledgement>,
-    /// The maintenance window that holds back its messages, or `rscaler.drain` for a drain. Prefer `hold`.
+    /// The mute that holds back its notifications, or `rscaler.drain` for a drain. Prefer `hold`.
     #[schema(value_type = Option<String>)]
     pub muted_by: Option<Name>,
-    /// The window or drain that holds back its messages.
+    /// The mute or drain that holds back its notifications.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hold: Option<Hold>,
-    /// The receivers to which messages about it were sent.
+    /// The receivers that were notified.
     #[schema(value_type = Vec<String>)]
     pub told: Vec<Name>,
     /// The state of its last repair.
@@ -81,7 +81,7 @@ pub struct Incident {
     pub readable_summary: Option<String>,
 }
 
-/// Whether an incident lasts, or how it has ended:
+/// Whether an incident is open, or how it has ended:
 ///
 /// - `open`: one of its alerts fires, or flaps.
 /// - `recovered`: a reading has shown that the condition is false.

@@ -16,7 +16,7 @@ pub struct PackObject {
     pub name: String,
     /// What an upgrade does to it.
     pub standing: PackStanding,
-    /// Whether it is a trigger with a person's own steps or job. No upgrade changes such a trigger.
+    /// Whether a person has given the trigger steps or a job. No upgrade changes such a trigger.
     pub has_own_steps: bool,
     /// JSON pointers to the fields that the pack has changed, and that nobody has edited.
     pub outdated: Vec<String>,

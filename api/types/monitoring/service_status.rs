@@ -10,7 +10,7 @@ use crate::Time;
 #[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct ServiceStatus {
-    /// The host that reads it.
+    /// The host that reads the server.
     #[schema(value_type = String)]
     pub node: Name,
     /// The cluster of that host. Its field `services` names and ignores servers.
@@ -18,7 +18,7 @@ pub struct ServiceStatus {
     pub cluster: Name,
     /// The pack, or `jvm`.
     pub pack: String,
-    /// What tells it from the other servers of its pack. Absent if the pack reads the host as a whole.
+    /// What distinguishes it from the other servers of its pack. Absent if the pack reads the host as a whole.
     pub server: Option<String>,
     /// The counter that reads it.
     #[schema(value_type = Option<String>)]
@@ -27,7 +27,7 @@ pub struct ServiceStatus {
     pub state: ServiceState,
     /// What is wrong, or what it lacks.
     pub reason: Option<String>,
-    /// Whether it has not run for long enough to be missed when it stops.
+    /// Whether it has run too briefly to be reported as missing when it stops.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub temporary: bool,
     /// When its counter was last read on the host.

@@ -10,7 +10,7 @@ pub struct FormerNode {
     /// The name that it had. Another host may have it by now.
     #[schema(value_type = String)]
     pub name: Name,
-    /// Tells it from other former hosts of the same name. Those that left later have greater numbers.
+    /// Distinguishes former hosts of the same name. Those that left later have greater numbers.
     pub number: u64,
     /// The cluster that it has left.
     #[schema(value_type = String)]

@@ -32,7 +32,7 @@ pub struct MeasureLimit {
     /// The PromQL of a limit that varies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expr: Option<String>,
-    /// The value that the measure must pass to recover, if that is not the limit.
+    /// The value that the measure must pass to resolve the alert, if that is not the limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recover: Option<f64>,
 }

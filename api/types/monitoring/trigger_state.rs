@@ -67,7 +67,7 @@ pub struct TriggerState {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schema(value_type = BTreeMap<String, Standing>)]
     pub more_nodes: BTreeMap<Name, Standing>,
-    /// Whether it has sent a message about something that still fires.
+    /// Whether it has sent a notification for an alert that still fires.
     #[serde(default)]
     pub notified: bool,
     /// Who has last acknowledged one of its open incidents, if all of them are.
@@ -82,12 +82,12 @@ pub struct TriggerState {
     pub step_titles: Vec<String>,
 }
 
-/// Somebody takes care of what a trigger has reported.
+/// Somebody is handling a trigger's incident.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Acknowledgement {
     /// `user/NAME` or `token/NAME`.
     pub by: String,
-    /// When they said so.
+    /// When it was acknowledged.
     pub at: Time,
     /// What they want others to know.
     pub note: String,
@@ -99,7 +99,7 @@ impl From<&rscaler_model::Acknowledgement> for Acknowledgement {
     }
 }
 
-/// A request to acknowledge what a trigger has reported, or to acknowledge or close an incident.
+/// A request to acknowledge a trigger's incidents, or to acknowledge or close one incident.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Acknowledge {
@@ -113,7 +113,7 @@ pub struct TriggerFiring {
     /// The host that fired. Only with `per: node`.
     #[schema(value_type = Option<String>)]
     pub node: Option<Name>,
-    /// Whether it has fired and has not recovered since.
+    /// Whether it has fired and has not resolved since.
     pub active: bool,
     /// When it last fired, by the times of the samples.
     pub fired: Option<Time>,
@@ -127,9 +127,9 @@ pub struct TriggerFiring {
     pub run_reason: Option<String>,
     /// Why no run was started, or why it has to wait.
     pub refused: Option<String>,
-    /// Why it does not fire now, although its conditions hold: `cooldown`, or `maintenance NAME` with the name of the
-    /// maintenance window. If it is `active`, it has fired, and that window holds back only its steps. Prefer the
-    /// trigger's `holds`, which tell a cordon or a drain from a window.
+    /// Why it does not fire now, although its conditions hold: `cooldown`, or `maintenance NAME` with the name of the maintenance
+    /// window. If it is `active`, it has fired, and that window holds back only its steps. Prefer the trigger's `holds`, which
+    /// distinguish a cordon or a drain from a mute.
     pub held_back: Option<String>,
     /// When the cooldown ends.
     pub cooldown_until: Option<Time>,
@@ -217,7 +217,7 @@ pub struct TestFiring {
     /// The host that would have fired. Only with `per: node`.
     #[schema(value_type = Option<String>)]
     pub node: Option<Name>,
-    /// When it would have recovered; absent if it had not by the end of the time range.
+    /// When it would have resolved; absent if it had not by the end of the time range.
     pub recovered: Option<Time>,
     /// The samples that would have made it fire.
     pub evidence: Vec<Evidence>,

@@ -7,8 +7,8 @@ use crate::{Credential, Document, FieldError, Fields, ScheduleTimes, Span, Text}
 /// The region that S3 and most services with its API take if none is named.
 const REGION: &str = "us-east-1";
 
-/// Backups that the peers make by themselves. Give `cron` or `every`, and a `directory` or a `bucket`. With neither, they go to
-/// `backups` in the data directory.
+/// Scheduled backups. Give `cron` or `every`, and a `directory` or a `bucket`. With neither, they go to `backups` in the data
+/// directory.
 #[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -21,7 +21,7 @@ pub struct BackupPlan {
     pub time_zone: Option<String>,
     /// An interval, in place of `cron`: `1h` makes one on each full hour.
     pub every: Option<Span>,
-    /// How many of the newest backups stay: 1 to 1000. Each backup also stays for so many of the plan's times.
+    /// How many backups to keep: 1 to 1000. Each backup is also kept until this many scheduled times have passed.
     #[serde(default = "a_week")]
     #[schema(default = 7)]
     pub keep: u32,

@@ -14,17 +14,17 @@ pub struct Cluster {
     /// Add and remove hosts automatically, following an inventory or the EC2 instances that have a tag.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub follow: Option<Follow>,
-    /// Steps that get all hosts in service in `$RSCALER_MEMBERS` after each change. They are repeated until they succeed.
-    /// An entry with `target_group` keeps those hosts registered in a target group of AWS instead.
+    /// Steps that update load balancers after each change, and are retried until they succeed. `$RSCALER_MEMBERS` lists the hosts in
+    /// service. An entry with `target_group` keeps those hosts registered in a target group of AWS instead.
     #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "null_as_empty")]
     #[schema(default = json!([]))]
     pub balancers: Vec<Step>,
-    /// PromQL whose results are the hosts that don't work. They are out of service until a reading shows them healthy, and a scaling
-    /// policy replaces them.
+    /// The health check: PromQL that returns the failing hosts. They are out of service until a reading shows them healthy, and a
+    /// scaling policy replaces them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = "probe_success == 0")]
     pub unhealthy: Option<String>,
-    /// How long a host must be among those results. Default: 1m.
+    /// How long a host must fail the health check. Default: 1m.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unhealthy_for: Option<Span>,
     /// Servers that a pack reads at an address or with a password, and those that it ignores. Packs find the others by themselves.

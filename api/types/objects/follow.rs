@@ -37,7 +37,7 @@ pub struct Follow {
     /// Environment variables of `script`. Everybody who may read the cluster sees them: write a password as `{secret: NAME}`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub env: BTreeMap<String, Text>,
-    /// The host on which `script` runs. Empty: it runs confined on a peer.
+    /// The host on which `script` runs. Empty: it runs in a peer's sandbox.
     #[schema(value_type = Option<String>)]
     pub node: Option<Name>,
     /// Take only the hosts of this group of the inventory, with its children.
@@ -195,9 +195,9 @@ pub struct FollowState {
     pub listed: Option<u32>,
     /// Why the last reading has failed. No host is changed then.
     pub failure: Option<String>,
-    /// Why the last answer is not believed, so that it deletes no host.
+    /// Why the last answer is suspect, and therefore deletes no host.
     pub doubt: Option<String>,
-    /// The hosts that the doubted answer lacks. They stay until it lists them again, or a person accepts it.
+    /// The hosts that are missing from the suspect answer. They stay until it lists them again, or a person accepts it.
     #[schema(value_type = Vec<String>)]
     pub missing: Vec<Name>,
     /// Why some hosts could not be added, changed or deleted.
@@ -206,7 +206,7 @@ pub struct FollowState {
     pub remarks: Vec<String>,
 }
 
-/// A request to delete the hosts that a doubted inventory lacks.
+/// A request to delete the hosts that are missing from a suspect inventory.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AcceptMissing {

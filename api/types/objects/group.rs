@@ -14,7 +14,7 @@ pub struct Group {
     pub role: Option<Role>,
     /// With `role`: whether terminals may be opened and replayed. Default: yes for operators and admins.
     pub terminals: Option<bool>,
-    /// With `role`: whether secrets may be set, and given to own commands. Default: yes for admins.
+    /// With `role`: whether secrets may be set, and used in commands. Default: yes for admins.
     pub secrets: Option<bool>,
     /// Further roles, each for some clusters or labels.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

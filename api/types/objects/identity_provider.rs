@@ -6,8 +6,8 @@ use utoipa::ToSchema;
 
 use crate::{Credential, Document, FieldError, Fields};
 
-/// A provider of OpenID Connect, at which people log in. Register `https://PEER/login/callback` there as a redirect address, for each
-/// address at which people open the web page. Every change of this object ends the logins that came from it.
+/// An OpenID Connect provider for single sign-on. Register `https://PEER/login/callback` there as a redirect address, for each address
+/// at which people open the web page. Every change of this object ends the logins that came from it.
 #[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]

@@ -13,7 +13,7 @@ pub struct JvmProfile {
     /// The port of the JMX agent, or of Jolokia, on the host. Give the port or the `url`, except for `hsperfdata`.
     #[schema(example = 9010)]
     pub port: Option<u16>,
-    /// The whole address, if the port alone does not say it: `service:jmx:rmi:///jndi/rmi://{host}:9010/jmxrmi`, or
+    /// The full address, if the port is not enough: `service:jmx:rmi:///jndi/rmi://{host}:9010/jmxrmi`, or
     /// `http://{host}:8778/jolokia/`. `{host}` stands for the host's `hostname`.
     pub url: Option<String>,
     /// The user to log in as, if the JVM asks for one.

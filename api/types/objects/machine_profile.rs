@@ -28,10 +28,10 @@ pub struct MachineProfile {
     /// The places over which a cluster's machines are spread. `create` gets one in `$RSCALER_ZONE`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub zones: Vec<String>,
-    /// `create` gets the first in `$RSCALER_TYPE`, and the next one if that has no capacity.
+    /// Machine types. `create` gets the first in `$RSCALER_TYPE`, or the next if capacity is lacking.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub types: Vec<String>,
-    /// The host on which the scripts run. Empty: they run confined on a peer.
+    /// The host on which the scripts run. Empty: they run in a peer's sandbox.
     #[schema(value_type = Option<String>)]
     pub node: Option<Name>,
     /// Run the scripts as root on that host, through sudo.

@@ -8,12 +8,12 @@ use crate::{Document, FieldError, Fields, Filter, Labels, Lookup, ScheduleTimes,
 /// The end of a window that recurs for good: the year 9000.
 const FOR_GOOD: Timestamp = Timestamp(221_845_392_000_000);
 
-/// A period in which triggers do not fire, and send no reminders of what has fired before. With `only` they fire, and
-/// either their messages or their steps are held back.
+/// A mute: a period in which triggers neither fire nor send reminders. With `only`, triggers fire, but either their notifications or
+/// their steps are suppressed.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct MaintenanceWindow {
-    /// The cluster whose triggers stay silent. Give one of `cluster`, `node`, `trigger`, `node_labels` and `alert_labels`.
+    /// The cluster whose triggers are muted. Give one of `cluster`, `node`, `trigger`, `node_labels` and `alert_labels`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub cluster: Option<Name>,
@@ -21,7 +21,7 @@ pub struct MaintenanceWindow {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub node: Option<Name>,
-    /// The trigger that stays silent.
+    /// The trigger to mute.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub trigger: Option<Name>,
@@ -29,7 +29,7 @@ pub struct MaintenanceWindow {
     #[serde(default, skip_serializing_if = "Labels::is_empty")]
     #[schema(value_type = String, example = "zone=b", required = false)]
     pub node_labels: Labels,
-    /// The alerts with these labels stay silent. The labels of their hosts count, too.
+    /// Mutes the alerts with these labels. The labels of their hosts count, too.
     #[serde(default, skip_serializing_if = "Labels::is_empty")]
     #[schema(value_type = String, example = "mountpoint=/var", required = false)]
     pub alert_labels: Labels,
@@ -55,7 +55,7 @@ pub struct MaintenanceWindow {
     /// The reason, for others to read.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub reason: String,
-    /// Holds back only `messages`, so that steps still run, or only `steps`, so that receivers are still notified. Empty: both.
+    /// Suppresses only `messages`, so that steps still run, or only `steps`, so that receivers are still notified. Empty: both.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub only: Option<WindowPart>,
 }
@@ -64,7 +64,7 @@ pub struct MaintenanceWindow {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum WindowPart {
-    /// What its receivers are told.
+    /// Its notifications.
     Messages,
     /// The run of its steps.
     Steps,

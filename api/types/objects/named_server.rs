@@ -9,16 +9,16 @@ use crate::{FieldError, Text};
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NamedServer {
-    /// The pack that reads it.
+    /// The pack that reads the server.
     #[schema(value_type = String, example = "postgresql")]
     pub pack: Name,
     /// An address, or a server that `rscaler services` lists. Without it, `ignore` is for the whole pack.
     #[schema(example = "orders.example.org:5432")]
     pub server: Option<String>,
-    /// The host that reads it. Default: each host of the cluster.
+    /// The host that reads the server. Default: each host of the cluster.
     #[schema(value_type = Option<String>)]
     pub node: Option<Name>,
-    /// Neither read it nor miss it. Its history stays.
+    /// Don't read the server, or report it as missing. Its history stays.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub ignore: bool,
     /// The account in the server.

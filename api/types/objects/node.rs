@@ -19,8 +19,7 @@ pub struct Node {
     pub hostname: String,
     /// Its SSH port, if that differs from the one in the SSH profile.
     pub port: Option<u16>,
-    /// How peers log in to it. Without an SSH profile no script runs on it, but it can still have JVMs and samples that
-    /// clients push.
+    /// How peers log in to the host. Without an SSH profile the host runs no scripts, but can still have JVMs and pushed samples.
     #[schema(value_type = Option<String>)]
     pub ssh_profile: Option<Name>,
     /// The JVMs that run on it, by the names of their JVM profiles.

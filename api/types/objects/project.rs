@@ -208,6 +208,6 @@ pub struct ProjectPushed {
     /// The number of the version, if it is stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<u64>,
-    /// Whether it is a new one. It is not if the newest version has the same content.
+    /// False if the newest version already has the same content.
     pub changed: bool,
 }

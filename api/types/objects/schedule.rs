@@ -13,8 +13,8 @@ use crate::{Argument, Arguments, Document, FieldError, Fields, RunState, Span, S
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Schedule {
-    /// The five fields of a crontab: minute, hour, day of the month, month, day of the week. Or a nickname, such as `@daily`.
-    /// If daylight saving skips a fixed time, it runs right after the change; if it repeats one, it runs once.
+    /// The five fields of a crontab: minute, hour, day of the month, month, day of the week. Or a nickname, such as `@daily`. A time
+    /// that daylight saving skips runs right after the change; a repeated time runs once.
     #[schema(example = "0 3 * * *")]
     pub cron: Option<String>,
     /// The time zone of `cron`. Default: `UTC`.
@@ -28,7 +28,7 @@ pub struct Schedule {
     /// The actions that run, one after the other: 1 to 64. Not with `job`.
     #[serde(default)]
     pub steps: Vec<Step>,
-    /// The job that it runs, in place of `steps`.
+    /// The job to run, in place of `steps`.
     #[schema(value_type = Option<String>)]
     pub job: Option<Name>,
     /// Values for the parameters of the job.
@@ -41,8 +41,8 @@ pub struct Schedule {
     /// What happens if a run is due before the previous run has ended.
     #[serde(default)]
     pub overlap: Overlap,
-    /// Actions of type email or webhook that send a message when its runs fail. Absent: the default receivers from the
-    /// settings. An empty list: nobody is notified.
+    /// The receivers (email or webhook actions) to notify when a run fails. Absent: the default receivers from the settings. An empty
+    /// list: nobody is notified.
     #[schema(value_type = Option<Vec<String>>)]
     pub notify: Option<Vec<Name>>,
     /// Turn this off to stop the schedule without deleting it.

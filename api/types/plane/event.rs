@@ -29,7 +29,7 @@ pub struct Event {
     /// What happened, as a sentence for people. Its wording may change in any release.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub text: String,
-    /// Whether the event is good or bad news.
+    /// The severity of the event.
     #[serde(default)]
     pub severity: EventSeverity,
     /// The broad type of the event. `fact` is more exact.
@@ -191,7 +191,7 @@ pub enum EventType {
     RunChanged,
     /// A time of a schedule got no run.
     ScheduleSkipped,
-    /// Somebody takes care of what a trigger has reported.
+    /// Somebody is handling a trigger's incident.
     TriggerAcknowledged,
     /// A message was not sent, because no run could be started for it.
     NotificationDropped,

@@ -38,22 +38,24 @@ impl Role {
     }
 }
 
-/// A role that holds only for some clusters, labels or jobs. If several of these are given, all must fit.
+/// A role for only some clusters, labels or jobs. If several of these are given, all must match.
 #[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Grant {
     /// The role there.
     pub role: Role,
-    /// It holds for these clusters, with their hosts, triggers, schedules and runs.
+    /// The role applies to these clusters, with their hosts, triggers, schedules and runs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<String>)]
     pub clusters: Vec<Name>,
-    /// It holds for clusters and hosts with these labels, such as `team=shop,zone=b`. Hosts also have the labels of their cluster.
+    /// The role applies to clusters and hosts with these labels, such as `team=shop,zone=b`. Hosts also have the labels of their
+    /// cluster.
     #[serde(default, skip_serializing_if = "Labels::is_empty")]
     #[schema(value_type = String, example = "team=shop")]
     pub labels: Labels,
-    /// It holds only for these jobs and their runs. An operator can start, follow and cancel them, but approve no step and run nothing else.
+    /// The role applies only to these jobs and their runs. An operator can start, follow and cancel them, but approve no step and run
+    /// nothing else.
     #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "some_jobs")]
     #[schema(value_type = Vec<String>)]
     pub jobs: Vec<Name>,

@@ -26,20 +26,22 @@ pub struct Settings {
     /// How much disk space the samples may take on each peer, such as `10GB`; at least 64KiB. Above it, the oldest are deleted before
     /// their time. Absent: no limit.
     pub keep_bytes: Option<Size>,
-    /// The most series, live and ended: 1000 to 16000000. Above 1572864, their limits of memory grow with it. Absent: 1572864.
+    /// The maximum number of series, live and ended: 1000 to 16000000. Above 1572864, the memory limits for series grow in proportion.
+    /// Absent: 1572864.
     pub series_max: Option<u32>,
-    /// The most live series of one counter, or of one client that pushes, on one host: 10 to 1000000. Absent: 100000.
+    /// The maximum of live series of one counter, or of one client that pushes, on one host: 10 to 1000000. Absent: 100000.
     pub series_per_node: Option<u32>,
-    /// How long the audit trail is kept: 1d to 10 years. If it outgrows its space before, the oldest events of the user or token with
+    /// How long the audit trail is kept: 1d to 10 years. If it runs out of space earlier, the oldest events of the user or token with
     /// the most are deleted.
     #[schema(default = "365d")]
     pub keep_audit: Span,
-    /// Actions of type email or webhook that send the messages of triggers and schedules that name none, and those about the control plane itself.
+    /// The default receivers (email or webhook actions): for triggers and schedules that name none, and for alerts about the control
+    /// plane.
     #[schema(value_type = Vec<String>)]
     pub notify: Vec<rscaler_model::Name>,
-    /// After this time, triggers without a `repeat` of their own remind of incidents that nobody has acknowledged: 1m to 30d.
+    /// The time between reminders of unacknowledged incidents, for triggers without a `repeat` of their own: 1m to 30d.
     pub repeat: Option<Span>,
-    /// Whom else triggers without an `escalate` of their own tell if nobody acknowledges.
+    /// The escalation for triggers that have no `escalate` of their own.
     pub escalate: Option<Escalation>,
     /// Receivers that get only the alerts with certain labels, such as `{page: "severity=critical"}`. Others get all.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]

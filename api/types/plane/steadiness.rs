@@ -6,7 +6,7 @@ use crate::Time;
 /// What has disturbed the control plane in the last hour, and why.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
 pub struct Steadiness {
-    /// Whether somebody should look at it: the disturbances repeat, and the last one is less than ten minutes old.
+    /// Whether the control plane needs attention: the disturbances repeat, and the last one is less than ten minutes old.
     pub unsteady: bool,
     /// How often a leader was elected, although the one before had not handed over.
     pub elections: u32,

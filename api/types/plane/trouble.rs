@@ -6,7 +6,7 @@ use utoipa::ToSchema;
 
 use crate::{DiagnosisStatus, JvmFault};
 
-/// Something that is wrong now, or a piece of standing advice.
+/// A current problem, or a recommendation.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Trouble {
     /// The check of `rscaler doctor` that it belongs to, such as `checks`, `receivers`, `triggers`, `scaling` or `backups`.
@@ -17,10 +17,10 @@ pub struct Trouble {
     pub message: String,
     /// What to do about it.
     pub advice: String,
-    /// The built-in trigger that fires if it lasts. Absent for standing advice, which sends no message.
+    /// The built-in trigger that fires if the problem lasts. Absent for a recommendation, which sends no notification.
     #[schema(value_type = Option<String>)]
     pub trigger: Option<Name>,
-    /// A stored trigger that tells of the same cause, in place of the built-in one.
+    /// A stored trigger that reports the same cause, in place of the built-in one.
     #[schema(value_type = Option<String>)]
     pub told_by: Option<Name>,
     /// The host that it is about.
@@ -33,7 +33,7 @@ pub struct Trouble {
     pub peer: Option<String>,
     /// The object that it is about, such as `counter/load` or `action/tell-ops`.
     pub object: Option<String>,
-    /// Troubles of a check with the same cause can be shown as one. For a failing reading it is its code, such as `unreachable`.
+    /// Problems of a check with the same cause can be shown as one. For a failing reading it is its code, such as `unreachable`.
     pub cause: String,
     /// The message without the beginning that only names the place.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -41,7 +41,7 @@ pub struct Trouble {
     /// For a failing reading: what it says about each JVM.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub jvms: Vec<JvmFault>,
-    /// Whether a reading fails only because its host can't be reached over SSH. Another trouble in the list has that fault.
+    /// Whether a reading fails only because its host can't be reached over SSH. Another entry of the list reports that.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub caused_by_host: bool,
 }

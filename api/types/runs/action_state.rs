@@ -4,7 +4,7 @@ use utoipa::ToSchema;
 
 use crate::LastRun;
 
-/// How an action has fared in the runs that are still kept. Only its own steps count, not the rest of a run.
+/// The results of an action in the runs that are still kept. Only its own steps count, not the rest of a run.
 #[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct ActionState {
@@ -15,7 +15,7 @@ pub struct ActionState {
     pub runs: u32,
     /// How often it has succeeded.
     pub succeeded: u32,
-    /// How often it has failed. The rest was cancelled or goes on.
+    /// How often it has failed. The other runs were cancelled or have not ended.
     pub failed: u32,
     /// The median of the times from its beginning to its success or failure.
     pub median_ms: Option<u64>,

@@ -23,8 +23,8 @@ pub struct JobRequest {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub node: Option<Name>,
-    /// Only these hosts: at most 32 names, which may contain `*` and `?`. One that begins with `!` leaves hosts out.
-    /// A step that names its host, or whose hosts are in another cluster, heeds only these exclusions.
+    /// Only these hosts: at most 32 names, which may contain `*` and `?`. One that begins with `!` leaves hosts out. A step that names
+    /// its host, or whose hosts are in another cluster, uses only these exclusions.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub nodes: Vec<String>,
     /// Only hosts with these labels, such as `zone=a,role!=canary`.
@@ -83,11 +83,11 @@ pub struct JobPlan {
     pub steps: Vec<PlannedStep>,
     /// The runs of the job that have not ended. In a queue by cluster: the runs of any job that it would wait for.
     pub open_runs: Vec<u64>,
-    /// If it goes host by host: the hosts of its first 100 batches.
+    /// In a rollout: the hosts of its first 100 batches.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<Vec<String>>)]
     pub batches: Vec<Vec<Name>>,
-    /// If it goes host by host: the indexes of the steps that run in each batch. The others run once.
+    /// In a rollout: the indexes of the steps that run in each batch. The others run once.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub batch_steps: Vec<u32>,
     /// What is probably not meant, although the job can start.
@@ -124,7 +124,7 @@ pub struct PlannedStep {
     pub with: Arguments,
     /// After which results of the earlier steps it runs.
     pub when: When,
-    /// Whether it waits until a person approves it.
+    /// Whether the step waits for a person's approval.
     pub approve: bool,
     /// Whether check mode skips it, or the start leaves out all its hosts.
     pub skipped: bool,

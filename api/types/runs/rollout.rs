@@ -30,7 +30,7 @@ pub struct Rollout {
     pub done: u32,
     /// How many have failed.
     pub failed: u32,
-    /// The hosts whose turn has come, batch by batch. Not included in lists of runs.
+    /// The hosts that the rollout has reached, batch by batch. Not included in lists of runs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub hosts: Vec<RolloutHost>,
     /// The hosts that it has not reached, as they are now. Not included in lists of runs, nor after a success.
@@ -39,7 +39,7 @@ pub struct Rollout {
     pub to_come: Vec<Name>,
 }
 
-/// A host whose turn has come.
+/// A host that the rollout has reached.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
 pub struct RolloutHost {

@@ -107,7 +107,7 @@ pub struct Selected {
 #[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Approval {
-    /// The least role that may approve or reject it.
+    /// The lowest role that may approve or reject it.
     pub role: Role,
     /// When the step fails if nobody decides. Only while it waits.
     pub until: Option<Time>,
@@ -214,7 +214,7 @@ pub struct Run {
     /// Whether the new machines of its cluster get what it has done, in a sentence. Only if that is in question.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub for_new_machines: Option<String>,
-    /// Only if its job goes host by host.
+    /// Only for a rollout.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rollout: Option<Rollout>,
     /// `reason` as the page shows it, if that differs.

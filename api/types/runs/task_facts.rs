@@ -53,7 +53,7 @@ pub enum TaskCheckpoint {
     },
     /// The host could not record the script's start on its disk, and keeps the record in memory.
     VolatileMarker,
-    /// The host may have been told to reboot.
+    /// The reboot command may have been sent.
     Rebooting {
         /// The host's boot id before the reboot.
         boot_id: String,

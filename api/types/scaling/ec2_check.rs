@@ -7,7 +7,7 @@ use utoipa::ToSchema;
 /// The result of a check of an EC2 profile.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Ec2Check {
-    /// Whether everything is as it has to be.
+    /// Whether all checks have passed.
     pub ok: bool,
     /// Everything that was checked.
     pub findings: Vec<Ec2Finding>,
@@ -18,19 +18,19 @@ pub struct Ec2Check {
 pub struct Ec2Finding {
     /// A permission as IAM names it, or a field of the profile with its value.
     pub what: String,
-    /// Whether it is as it has to be.
+    /// Whether the check has passed.
     pub ok: bool,
     /// What was found, or what is wrong.
     pub detail: String,
 }
 
-/// The least permissions with which an EC2 profile works.
+/// The minimum permissions for an EC2 profile.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Ec2Policy {
     /// The policy document, as IAM takes it.
     #[schema(value_type = Object)]
     pub policy: serde_json::Value,
-    /// What the profile does not tell, and may have to be added by hand.
+    /// What the profile does not specify, and may have to be added by hand.
     pub notes: Vec<String>,
 }
 

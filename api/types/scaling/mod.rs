@@ -25,9 +25,9 @@ pub struct ClusterScaling {
     pub desired: Option<u32>,
     /// How many hosts are in service.
     pub actual: u32,
-    /// The fewest that it may have now.
+    /// Its present minimum number of hosts.
     pub min: Option<u32>,
-    /// The most that it may have now.
+    /// Its present maximum number of hosts.
     pub max: Option<u32>,
     /// How many hosts are being added.
     pub coming: u32,
@@ -37,7 +37,7 @@ pub struct ClusterScaling {
     pub in_flight: u32,
     /// What it does now and why, in a sentence.
     pub explanation: String,
-    /// Until when it waits before it grows or shrinks.
+    /// When the cooldown ends.
     pub cooldown_until: Option<Time>,
     /// The run that should have made a missing host, if it failed.
     pub failed_run: Option<u64>,
@@ -291,7 +291,7 @@ impl From<rscaler_model::RuleInput> for RuleWant {
 pub struct Desired {
     /// The number of hosts. Rules of the scaling policy may change it again.
     pub desired: u32,
-    /// For so long, neither rules nor schedules change it: at most 366d.
+    /// For this time, neither rules nor schedules change it: at most 366d.
     #[serde(default, rename = "for", skip_serializing_if = "Option::is_none")]
     pub hold: Option<Span>,
 }

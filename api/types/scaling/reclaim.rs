@@ -11,7 +11,7 @@ use crate::Name;
 #[serde(deny_unknown_fields, default)]
 #[non_exhaustive]
 pub struct Reclaim {
-    /// Give them up for good, instead of taking them back. Their hosts stay, as if a person had added them.
+    /// Give them up permanently, instead of taking them back. Their hosts stay, as if a person had added them.
     pub forget: bool,
     /// Only return the machines.
     pub dry_run: bool,

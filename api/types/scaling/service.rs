@@ -12,7 +12,7 @@ pub struct Absence {
     /// `cordoned`, `drained` (it is in a job's batch), `stranded` (a job has left it broken), `unhealthy`,
     /// `unproven` (it needs a healthy reading), `outdated` (it lacks a release), `setting-up` or `leaving`.
     pub reason: String,
-    /// The same for people, with what is known about it.
+    /// The reason as a sentence, with details.
     pub detail: String,
     /// When a cordon ends by itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]

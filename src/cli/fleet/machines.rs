@@ -32,7 +32,7 @@ pub enum MachinesCommand {
     /// the machines that the other launches. This asks the providers, even while the control plane is paused, and also takes the
     /// machines that were launched since the backup.
     Reclaim {
-        /// Give them up for good instead, as a copy should. Their hosts stay, as if you had added them
+        /// Give the machines up permanently instead, as in a test copy. Their hosts stay, as if you had added them
         #[arg(long)]
         forget: bool,
         /// Only list the machines

@@ -38,7 +38,7 @@ pub enum NodesCommand {
     },
     /// Delete the hosts that a cluster's inventory no longer lists
     ///
-    /// An inventory that is empty or much shorter than before deletes no host by itself. This says that it is right.
+    /// If an inventory is empty or much shorter than before, rscaler deletes no host until you confirm it with this command.
     Prune(follow::PruneArgs),
 }
 

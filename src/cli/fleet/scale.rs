@@ -59,7 +59,7 @@ enum ScaleCommand {
         /// The cluster
         #[arg(value_parser = values::name_of(Kind::Cluster), add = complete::names(Kind::Cluster))]
         cluster: Name,
-        /// Replace only the machine of this host, or delete it if it waits in vain for a sample that shows it idle
+        /// Replace only the machine of this host, or delete it if its removal is stuck waiting for a sample that shows it idle
         #[arg(long, group = "change", conflicts_with = "batch", value_parser = values::name_of(Kind::Node), add = complete::names(Kind::Node))]
         node: Option<Name>,
         /// How many machines to replace at once

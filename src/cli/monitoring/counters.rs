@@ -15,7 +15,7 @@ use crate::{complete, values};
 /// What can be done with counters.
 #[derive(Subcommand, Debug)]
 pub enum CountersCommand {
-    /// Read a counter once and show what it yields, without storing anything. A script really runs
+    /// Read a counter once and show the values, without storing them. Its script does run
     Try(TryArgs),
 }
 

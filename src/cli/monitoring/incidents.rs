@@ -48,7 +48,7 @@ pub struct IncidentsArgs {
 
 #[derive(Subcommand, Debug)]
 enum IncidentCommand {
-    /// Show what has happened in an incident: its alerts, its repair, and who was told
+    /// Show an incident: its alerts, its repair, and who was notified
     Show {
         /// The number of the incident
         #[arg(value_parser = values::number_of("incident"))]
@@ -64,7 +64,7 @@ enum IncidentCommand {
         #[arg(long, default_value = "")]
         note: String,
     },
-    /// End an incident whose end no reading will show
+    /// Close an incident that will not resolve by itself
     Close {
         /// The number of the incident
         #[arg(value_parser = values::number_of("incident"))]
@@ -73,7 +73,7 @@ enum IncidentCommand {
         #[arg(long, default_value = "")]
         note: String,
     },
-    /// Hold back the messages and steps of an incident's trigger on its host for a while
+    /// Mute an incident's trigger on its host for a time
     Mute {
         /// The number of the incident
         #[arg(value_parser = values::number_of("incident"))]

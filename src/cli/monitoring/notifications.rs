@@ -45,7 +45,7 @@ pub(super) struct MuteOptions {
     /// Why, for others to read
     #[arg(long, default_value = "")]
     reason: String,
-    /// Let triggers fire, and hold back only their messages or only their steps
+    /// Let triggers fire, and suppress only their notifications or only their steps
     #[arg(long, value_parser = ["messages", "steps"])]
     only: Option<String>,
 }

@@ -20,7 +20,7 @@ pub struct UpdateArgs {
     /// Only these packs or objects. A pinned object is updated only if it is named as KIND/NAME
     #[arg(value_name = "PACK | KIND/NAME")]
     targets: Vec<String>,
-    /// What to do with a field that both you and the pack have changed. Default: leave it, and go on warning
+    /// What to do with a field that both you and the pack have changed. Default: leave it, and keep the warning
     #[arg(long, value_parser = ["keep", "replace"])]
     edits: Option<String>,
     /// Show the difference, and change nothing

@@ -28,7 +28,7 @@ pub struct ApiArgs {
     /// A field of the body whose value is a text. With `-X GET`, fields go into the query
     #[arg(short = 'f', long, value_name = "NAME=TEXT", value_parser = text_field)]
     raw_field: Vec<(String, Value)>,
-    /// The same, but a value that is valid JSON, such as 3 or true, keeps its type
+    /// Like --raw-field, but a value that is valid JSON, such as 3 or true, keeps its type
     #[arg(short = 'F', long, value_name = "NAME=VALUE", value_parser = typed_field)]
     field: Vec<(String, Value)>,
     /// A file with the body, in JSON or YAML; `-` is standard input

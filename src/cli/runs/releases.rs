@@ -34,7 +34,7 @@ pub struct ReleasesArgs {
 
 #[derive(Subcommand, Debug)]
 enum ReleasesCommand {
-    /// Take a cluster back to an earlier release
+    /// Roll a cluster back to an earlier release
     ///
     /// This cancels the job's unfinished releases to the cluster, and repeats the earlier release's steps on the hosts. Other steps,
     /// such as a migration, are neither repeated nor undone.

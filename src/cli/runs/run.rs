@@ -68,7 +68,7 @@ pub struct RunArgs {
     /// Sort the hosts by this label instead of their name; a `-` before it, or `-name`, reverses the order
     #[arg(long, conflicts_with = "action", value_name = "LABEL", allow_hyphen_values = true)]
     order: Option<String>,
-    /// A script that has to succeed on each host afterwards; it is tried until the timeout
+    /// A health check script that must succeed on each host afterwards; it is retried until the timeout
     #[arg(long, conflicts_with = "action", value_name = "SCRIPT")]
     health: Option<String>,
     /// Do not ask if it runs on more than ten hosts

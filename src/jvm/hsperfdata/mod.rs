@@ -197,7 +197,7 @@ fn with_refusal(fault: Fault, why: &str) -> Fault {
     if fault.kind != FaultKind::Authentication || !why.contains("password") {
         return fault;
     }
-    let remedy = "Mend the SSH profile's sudo_password. The same one is tried once an hour, and by rscaler test-connection HOST";
+    let remedy = "Fix the SSH profile's sudo_password. The same one is tried once an hour, and by rscaler test-connection HOST";
     Fault::new(fault.kind, format!("only root may read the hsperfdata file, and {why}. {remedy}"))
 }
 

@@ -49,7 +49,7 @@ pub(crate) struct BackupArgs {
     /// With --verify: the same for a copy of the keyring
     #[arg(long, value_name = "FILE", requires = "verify")]
     keyring: Option<PathBuf>,
-    /// Write nothing, but check that FILE is a copy of the keyring that opens new backups. `doctor` tells when it no longer does
+    /// Write nothing, but check that FILE is a copy of the keyring that opens new backups. `doctor` warns when it no longer does
     #[arg(long, conflicts_with_all = ["verify", "stale"])]
     confirm_keyring: bool,
 }

@@ -50,7 +50,7 @@ pub(crate) struct Cli {
     format: Format,
     #[command(flatten)]
     filter: Filter,
-    /// Exit with this status instead of 3 if no peer answers, to tell that from a script's own 3 [env: RSCALER_UNAVAILABLE_STATUS]
+    /// Exit with this status instead of 3 if no peer answers, in case a script exits with 3 itself [env: RSCALER_UNAVAILABLE_STATUS]
     #[arg(long, global = true, value_name = "STATUS", value_parser = exit_status, help_heading = "Output")]
     unavailable_status: Option<u8>,
     #[command(subcommand)]
@@ -80,7 +80,7 @@ enum Command {
     Restore(backup::RestoreArgs),
     /// Start the work of a control plane restored with --paused
     ///
-    /// If it is not paused, this lets the restored clusters go on that wait for you to confirm their hosts.
+    /// If the control plane is not paused, this confirms the hosts of the restored clusters that wait for it.
     Resume,
     /// Continue after losing most peers, or with a damaged log
     Recover(recover::RecoverArgs),

@@ -23,7 +23,7 @@ pub(crate) struct RecoverArgs {
     /// Data directory of the surviving peer, which must be stopped
     #[arg(long, value_name = "DIR")]
     data_dir: PathBuf,
-    /// Only show what this peer has. Like a start, this converts or repairs its files if they need it
+    /// Only show what this peer has. Like a normal start, this converts or repairs its files if needed
     #[arg(long)]
     dry_run: bool,
     /// Do not ask for confirmation

@@ -97,9 +97,7 @@ pub(super) async fn confirm(client: &Client, file: &Path) -> Done {
         }
         BackupKey::Keyring(keyring) => {
             client.confirm_keyring(&SavedKeyring::of(&keyring)).await?;
-            eprintln!(
-                "this keyring opens new backups; `rscaler doctor` will tell you when it no longer does"
-            );
+            eprintln!("this keyring opens new backups; `rscaler doctor` will warn when it no longer does");
         }
     }
     Ok(())

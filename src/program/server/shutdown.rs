@@ -213,7 +213,7 @@ async fn wait_drained(handle: &Handle, limit: Duration) {
         }
     };
     if timeout(limit, wait).await.is_err() {
-        warn!("the others were not told in time that this peer stops");
+        warn!("the others were not notified in time that this peer stops");
     }
 }
 

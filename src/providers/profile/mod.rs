@@ -236,7 +236,7 @@ fn doubt_about(instance: &str, all: &[Listed]) -> Option<String> {
 
 fn stray_reason(stray: &Listed) -> String {
     format!(
-        "{} that `create` got. No further one is ordered until the scripts are mended, or that machine is deleted",
+        "{} that `create` got. No further one is ordered until the scripts are fixed, or that machine is deleted",
         StrayMachine(stray.bare_id())
     )
 }

@@ -29,7 +29,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         Endpoint::get(
             "/api/v1/ec2-profiles/{name}/policy",
             Access::OPERATOR.of(Kind::Ec2Profile),
-            "Shows the least IAM policy with which an EC2 profile works",
+            "Shows the least-privilege IAM policy for an EC2 profile",
             policy,
         )
         .describe("It needs no credentials for AWS.")

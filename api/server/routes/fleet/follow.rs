@@ -19,7 +19,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         Endpoint::get("/api/v1/clusters/{name}/follow", Access::VIEWER.of(Kind::Cluster), "Shows what a cluster has last found in its inventory", show)
             .describe("A cluster without the field `follow` gives 409.")
             .answers::<FollowState>(200, "The result of the last reading."),
-        Endpoint::post("/api/v1/clusters/{name}/follow/accept", Access::ADMIN.of(Kind::Cluster), "Deletes the hosts that a doubted inventory lacks", accept)
+        Endpoint::post("/api/v1/clusters/{name}/follow/accept", Access::ADMIN.of(Kind::Cluster), "Deletes the hosts missing from a suspect inventory", accept)
             .describe("An inventory that is empty or much shorter than before deletes no host by itself. This deletes all the given hosts, or none.")
             .body::<AcceptMissing>()
             .answers::<FollowState>(200, "The hosts are deleted."),

@@ -87,7 +87,7 @@ fn describe<'a>(
             .as_deref()
             .unwrap_or("it is asked after `rscaler machines reclaim` or `rscaler resume`");
         answer.warnings.push(format!(
-            "{provider} has not told yet which machines were launched or deleted since the backup: {why}"
+            "{provider} has not reported yet which machines were launched or deleted since the backup: {why}"
         ));
     }
     answer.unconfirmed_clusters = ownership::unconfirmed_clusters(state);

@@ -20,7 +20,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .body_as::<Cordon>(&["application/json"], Required::False)
             .answers::<NodeState>(200, "The host is cordoned. Its balancers follow."),
         Endpoint::post("/api/v1/nodes/{name}/uncordon", Access::OPERATOR.of(Kind::Node), "Ends the cordon of a host", uncordon)
-            .describe("It serves again once it has the last release and, if its cluster has a test of health, a healthy reading.")
+            .describe("It serves again once it has the last release and, if its cluster has a health check, a healthy reading.")
             .answers::<NodeState>(200, "The host has no cordon."),
     ]
 }
@@ -83,7 +83,7 @@ pub(crate) fn absences(state: &State, node: &Name) -> Vec<Absence> {
             Why::Outdated(Some(why)) => format!("{why}; this is repeated"),
             Why::Failed => "its provider finds that it does not work, or no peer reaches it".to_string(),
             Why::Unhealthy => {
-                "it has failed the test of health, and has had no healthy reading since".to_string()
+                "it has failed the health check, and has had no healthy reading since".to_string()
             }
             Why::Silent => "it has stopped answering, and has had no healthy reading since".to_string(),
             Why::Unproven => "it returns with its next healthy reading".to_string(),

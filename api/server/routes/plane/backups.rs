@@ -35,7 +35,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             "For `rscaler restore`. Secrets in it are encrypted. If the transfer is aborted, the backup is incomplete.",
         )
         .answers_as(200, "The backup.", "application/octet-stream"),
-        Endpoint::get("/api/v1/backups", Access::VIEWER.on(On::Shared), "Tells whether there are good backups", show)
+        Endpoint::get("/api/v1/backups", Access::VIEWER.on(On::Shared), "Shows whether there are good backups", show)
             .answers::<BackupStatus>(200, "The last backups, and what is wrong."),
         Endpoint::post("/api/v1/backups/written", Access::ADMIN, "Reports that a downloaded backup was stored", written)
             .describe("It then counts as the last good backup. `rscaler backup` sends this.")
@@ -53,7 +53,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .body::<SavedRecoveryKey>()
             .answers_nothing(204, "Backups are made for this key."),
         Endpoint::post("/api/v1/resume", Access::ADMIN, "Resumes a control plane that was restored as paused", resume)
-            .describe("If it is not paused, this lets the restored clusters go on that wait for a person to confirm their hosts.")
+            .describe("If it is not paused, this confirms the hosts of the restored clusters that wait for that.")
             .answers_nothing(204, "It is not paused."),
     ]
 }

@@ -42,7 +42,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .describe("The log positions come from the leader, if it answers within half a second.")
             .pages()
             .answers::<List<Peer>>(200, "Sorted by number."),
-        Endpoint::get("/api/v1/steadiness", Access::VIEWER.somewhere(), "Tells what has disturbed the control plane", steadiness)
+        Endpoint::get("/api/v1/steadiness", Access::VIEWER.somewhere(), "Shows what has disturbed the control plane", steadiness)
             .describe(
                 "Unplanned elections, expired leases and lost sessions of the last hour, with their likely causes. All peers are \
                  asked for what they have measured. It needs no leader.",

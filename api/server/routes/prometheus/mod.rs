@@ -74,7 +74,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             &[("metric", "Only this metric.")],
             |it| Box::pin(metadata(it)),
         ),
-        ("status/buildinfo", "Tells which version of Prometheus's API this is", &[], |it| {
+        ("status/buildinfo", "Shows which version of Prometheus's API this is", &[], |it| {
             Box::pin(build_info(it))
         }),
         (

@@ -14,7 +14,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         Endpoint::get(
             "/api/v1/delivery-troubles",
             Access::VIEWER.somewhere(),
-            "Lists the actions whose messages don't get through",
+            "Lists the receivers whose notifications fail",
             list,
         )
         .describe("An action is listed from its first failed attempt until it has delivered a message, and none waits for another attempt.")

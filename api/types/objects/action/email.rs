@@ -12,7 +12,7 @@ pub struct EmailAction {
     /// The SMTP server.
     #[schema(example = "smtp.example.com")]
     pub host: String,
-    /// Its port. Empty: 587 for `starttls`, 465 for `tls`, 25 for `none`.
+    /// The SMTP port. Empty: 587 for `starttls`, 465 for `tls`, 25 for `none`.
     pub port: Option<u16>,
     /// How the connection is encrypted.
     #[serde(default)]
@@ -21,12 +21,12 @@ pub struct EmailAction {
     pub ca: Option<Text>,
     /// The user to log in as.
     pub username: Option<String>,
-    /// A secret with its password.
+    /// A secret with the SMTP password.
     pub password: Option<Text>,
     /// The address of the sender.
     #[schema(example = "rscaler@example.com")]
     pub from: String,
-    /// The addresses of the receivers: 1 to 50.
+    /// The addresses of the recipients: 1 to 50.
     pub to: Vec<String>,
     /// A Jinja template that replaces the usual subject, such as `[prod] {{ title }}`.
     pub subject: Option<String>,

@@ -55,7 +55,7 @@ pub use self::webhook::{Preset, WebhookAction};
 use crate::documents::typed::Typed;
 use crate::{Document, FieldError, Fields, Filter, Parameter, Span, Text};
 
-/// An action: a command or other work that can be run by name.
+/// A command or other work that can be run by name.
 pub type Action = Typed<ActionKind, ActionOptions>;
 
 /// What an action does.
@@ -64,8 +64,7 @@ pub type Action = Typed<ActionKind, ActionOptions>;
 pub enum ActionKind {
     /// Runs a script on a host.
     Command(CommandAction),
-    /// Waits. With a duration, it gives earlier steps time to take effect. Without one, it only marks in the history
-    /// that the run has reached this step. It runs on no host.
+    /// Waits, for example until earlier steps take effect. A pause runs on no host.
     Pause(PauseAction),
     /// Calls an operation of an MBean in a JVM. The result becomes the output of the task.
     JmxInvoke(JmxInvokeAction),
@@ -82,7 +81,7 @@ pub enum ActionKind {
     AddNode(AddNodeAction),
     /// What a person did in a terminal. It can't be stored as an action.
     Terminal(TerminalAction),
-    /// Makes a machine, sets it up, and puts it into service as a host of the run's cluster.
+    /// Creates a machine, sets it up, and puts it into service as a host of the run's cluster.
     DeployNode(DeployNodeAction),
     /// Removes a host and its machine.
     RemoveNode(RemoveNodeAction),
@@ -217,30 +216,30 @@ impl From<&rscaler_model::ActionKind> for ActionKind {
     }
 }
 
-/// An action: a command or other work that can be run by name.
+/// A command or other work that can be run by name.
 #[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = Action)]
 pub struct ActionOptions {
-    /// The values that it asks for when it is run.
+    /// The values to ask for when the action starts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub parameters: Vec<Parameter>,
-    /// How long it may take on one host before it is stopped: 1s to 24h. Empty: 60s, but 5m for Ansible, Puppet,
-    /// `add-node` and all that name a project, and 15m for `deploy-node` and `remove-node`.
+    /// The time limit on each host: 1s to 24h. Empty: 60s, but 5m for Ansible, Puppet, `add-node` and all that name a project, and 15m
+    /// for `deploy-node` and `remove-node`.
     pub timeout: Option<Span>,
-    /// Whether, how often and after which pause it is tried again if it fails.
+    /// Whether, how often and after which pause a failed task is retried.
     #[serde(default)]
     pub retry: Retry,
-    /// What to do if the peer that runs it is lost, and its result can't be found out. `retry`: another peer runs it again, so
-    /// it must do no harm if it runs twice. `fail`: the task ends as `lost`. Commands, copies and Puppet keep running on
-    /// their host, and another peer reports their results.
+    /// What to do if the peer that runs the action fails, and the result is unknown. `retry`: another peer runs the action again, so it
+    /// must be idempotent. `fail`: the task ends as `lost`. Commands, copies and Puppet keep running on their host, and another peer
+    /// reports their results.
     #[serde(default)]
     pub on_executor_loss: ExecutorLoss,
     /// On how many hosts it runs at the same time. 0: as many as the peers can handle.
     #[serde(default)]
     pub parallelism: u32,
-    /// Process the hosts in groups of this size, each after the one before has ended. 0: all in one group.
+    /// Process the hosts in batches of this size, one batch at a time. 0: one batch.
     #[serde(default)]
     pub batch: u32,
     /// The number of canary hosts, which go first. If the action fails on a canary, it is not started on the other hosts.
@@ -250,14 +249,14 @@ pub struct ActionOptions {
     /// Which hosts come first: sorted by `name` (default) or by the label with this key. A `-` before it reverses the order.
     #[schema(example = "-name")]
     pub order: Option<String>,
-    /// A script that is run on each host after the action, every two seconds until it succeeds. If it doesn't within `timeout`, the
-    /// task fails. Then no further batch begins, unless `max_failures` allows a share below 100%.
+    /// A health check script, run on each host after the action every two seconds. If it does not succeed within `timeout`, the task
+    /// fails. Then no further batch begins, unless `max_failures` allows a share below 100%.
     pub health: Option<Text>,
     /// Stop starting the action on further hosts once more than this share of them has failed, such as `25%`.
     #[serde(default)]
     pub max_failures: Percent,
-    /// The name of a variable in which later steps get what this action printed: at most 4 KiB of text, without the last line end.
-    /// A host gets its own result, or else the one on which all hosts of the action agree.
+    /// The name of a variable in which later steps get what this action printed: at most 4 KiB of text, without the last line end. A
+    /// host gets its own result, or else the common result if all hosts printed the same.
     #[schema(example = "version")]
     pub result: Option<String>,
     /// Only peers that have all of these labels run it, such as `zone=eu-1`. Peers get their labels with `--labels`.

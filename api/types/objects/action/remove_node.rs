@@ -11,7 +11,7 @@ use super::MachineStep;
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RemoveNodeAction {
-    /// Which host of the cluster goes first.
+    /// Which host of the cluster is removed first.
     #[serde(default)]
     #[schema(default = "oldest")]
     pub choose: Choose,

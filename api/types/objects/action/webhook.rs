@@ -11,10 +11,10 @@ use crate::documents::variants::same_variants;
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct WebhookAction {
-    /// The service whose format it uses. Empty: rscaler's own format.
+    /// The service whose message format to use. Empty: rscaler's own format.
     pub preset: Option<Preset>,
-    /// Where it posts. For Slack, Mattermost and Teams it must be a secret. For Alertmanager, the address of the server. PagerDuty, Opsgenie
-    /// and Telegram need it only for another region, such as `https://api.eu.opsgenie.com`.
+    /// The URL to post to. For Slack, Mattermost and Teams it must be a secret. For Alertmanager, the address of the server. PagerDuty,
+    /// Opsgenie and Telegram need it only for another region, such as `https://api.eu.opsgenie.com`.
     pub url: Option<Text>,
     /// A secret with PagerDuty's routing key, Opsgenie's API key or the token of a Telegram bot. For other receivers, a bearer token.
     pub token: Option<Text>,

@@ -107,8 +107,8 @@ pub struct PeersCounter {
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ScrapeCounter {
-    /// The address to read. `{host}` stands for the hostname of each host. Without it, a peer reads the address once for each cluster.
-    /// A probe can also try a port: `tcp://{host}:5432`.
+    /// The address to read. `{host}` stands for the hostname of each host. Without `{host}`, a peer reads the address once for each
+    /// cluster. A probe can also try a port: `tcp://{host}:5432`.
     #[schema(example = "http://{host}:9100/metrics")]
     pub url: String,
     /// From where the address is read: from a `peer`, the default, or from each host through `ssh`, so that an exporter may

@@ -26,7 +26,7 @@ pub struct JvmCounter {
     /// Leave out the metrics whose whole name matches one of these regular expressions, such as `jvm_threads_state`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     drop: Vec<String>,
-    /// Rules of the JMX exporter that turn further MBeans into metrics. The first one that matches a value counts.
+    /// Rules of the JMX exporter that turn further MBeans into metrics. The first matching rule applies.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     rules: Vec<JvmRule>,
     /// The MBeans that the rules see, such as `kafka.server:*`. Empty: all. Each MBean takes one call over RMI.

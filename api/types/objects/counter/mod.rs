@@ -21,7 +21,7 @@ use super::rule::{cluster_selectors, show_clusters};
 use crate::documents::typed::Typed;
 use crate::{Document, FieldError, Fields, Filter, Span, Text};
 
-/// The definition of a counter: something that is measured.
+/// Defines what to measure, where and how often.
 pub type Counter = Typed<CounterSource, CounterOptions>;
 
 /// Where a counter's samples come from.
@@ -40,7 +40,7 @@ pub enum CounterSource {
     Jvm(Box<JvmCounter>),
     /// Reads the metrics of a Prometheus exporter, or probes a URL.
     Scrape(Box<ScrapeCounter>),
-    /// Takes all metrics that agents send by Prometheus's remote write.
+    /// Accepts all metrics that agents send by Prometheus remote write.
     RemoteWrite(RemoteWriteCounter),
     /// Computes values from other series with PromQL.
     Query(QueryCounter),
@@ -85,7 +85,7 @@ pub struct JmxCounter {
     pub rate: bool,
 }
 
-/// The definition of a counter: something that is measured.
+/// Defines what to measure, where and how often.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = Counter)]

@@ -58,7 +58,7 @@ pub struct RecordCounter {
     position: u32,
     /// How far in the past it is evaluated, for samples that arrive late.
     query_offset: Option<Span>,
-    /// It fails if it has more results than this. Empty: 100000.
+    /// The rule fails if it has more results. Empty: 100000.
     limit: Option<u32>,
 }
 

@@ -30,7 +30,7 @@ pub struct LeftOut {
     pub what: String,
 }
 
-/// A job that queries ask for in vain.
+/// A job that queries ask for, but that has no series.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct JobOffer {
     /// The value of the label `job` in the queries.

@@ -27,11 +27,11 @@ pub struct Dashboard {
     /// Its heading. Default: its name.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub title: String,
-    /// Only roles for this cluster see it, and its admins may change it. Empty: all see it. Everybody's queries read only the
-    /// series that their own role allows.
+    /// Only users with a role for this cluster see the dashboard, and its admins may change it. Empty: all users. Queries read only
+    /// what the user's role allows.
     #[schema(value_type = Option<String>)]
     pub cluster: Option<Name>,
-    /// How far back it looks when it is opened. Default: 1h.
+    /// The time range when the dashboard opens. Default: 1h.
     pub range: Option<Span>,
     /// Choices above the panels, at most 32. Queries and titles use them as `$NAME`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -44,26 +44,26 @@ pub struct Dashboard {
     pub panel_count: Option<usize>,
 }
 
-/// A choice above a dashboard. Without `label`, `query` and `values` it takes any text.
+/// A selector above a dashboard. Without `label`, `query` and `values`, it is a text field.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DashboardVariable {
     /// What follows the `$` in queries: letters, digits and `_`.
     pub name: String,
-    /// What the page calls it. Default: its name.
+    /// The title on the page. Default: its name.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub title: String,
-    /// It offers the values of this label, such as `node`.
+    /// Offers the values of this label, such as `node`.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub label: String,
     /// With `label`: only among the series of this selector, such as `up{cluster="$cluster"}`.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub of: String,
-    /// It offers the results of this PromQL query at the end of the time range: their values of `label`, or without `label`,
-    /// lines such as `up{job="web"} 1 1798635600000`, from which `pattern` takes a part.
+    /// Offers the results of this PromQL query at the end of the time range: their values of `label`, or without `label`, lines such as
+    /// `up{job="web"} 1 1798635600000`, from which `pattern` takes a part.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub query: String,
-    /// It offers these values.
+    /// Offers these values.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub values: Vec<String>,
     /// Only values in which this regular expression is found. If it has a group, that is the value.
@@ -72,10 +72,10 @@ pub struct DashboardVariable {
     /// What is chosen at first; `$__all` means all. Default: the first value.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub default: Vec<String>,
-    /// Whether several values can be chosen. Compare it with `=~` then.
+    /// Whether several values can be chosen. Queries must then use `=~`.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub multi: bool,
-    /// Whether it offers "All". Compare it with `=~` then.
+    /// Whether to offer "All". Queries must then use `=~`.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub all: bool,
     /// What "All" stands for, such as `.*`. Default: each of its values.

@@ -27,7 +27,7 @@ pub struct Panel {
     pub repeat: String,
     /// With `repeat`: how many copies share the width of the row, 1 to 24. With 1, they keep their place and width. Default: 4.
     pub per_row: Option<u16>,
-    /// How far back it looks while the dashboard's range ends now. Default: the dashboard's range.
+    /// The panel's own time range, while the dashboard's range ends now. Default: the dashboard's range.
     pub range: Option<Span>,
     /// Moves its time range so far into the past.
     pub shift: Option<Span>,
@@ -52,7 +52,7 @@ pub struct Panel {
     pub log_axis: bool,
     /// For a graph: which series its legend names. Default: all.
     pub legend: Option<LegendContent>,
-    /// For a graph: what its legend tells about each series, beside the value.
+    /// For a graph: what the legend shows for each series, beside the value.
     pub statistics: Vec<Reduction>,
     /// Except for a graph: which value of the time range stands for a series. Default: `last`.
     pub reduce: Option<Reduction>,
@@ -61,7 +61,7 @@ pub struct Panel {
     /// Words in place of values, such as `{"0": down, "1": up}`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub texts: BTreeMap<String, String>,
-    /// Words and colours for ranges of values. The first entry that fits counts.
+    /// Words and colours for ranges of values. The first matching entry applies.
     pub mappings: Vec<ValueMapping>,
     /// What it shows if there is no series. Default: No data.
     pub no_data: String,

@@ -18,17 +18,17 @@ use crate::{
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Job {
-    /// The cluster that the targets `cluster` and `last-node` refer to. Empty: each start names it.
+    /// The cluster that the targets `cluster` and `last-node` refer to. Empty: it is chosen at each start.
     #[schema(value_type = Option<String>)]
     pub cluster: Option<Name>,
-    /// The values that it asks for. Each reaches all scripts, and the other actions that have a parameter of the same name.
-    /// A saved action gets a secret one only if it has such a parameter.
+    /// The values to ask for at the start. All scripts get them, and so do other actions with a parameter of the same name. A saved
+    /// action gets a secret value only through such a parameter.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub parameters: Vec<Parameter>,
-    /// Makes the job go host by host: so many hosts take all steps before the next ones begin. A step with a target of its own
-    /// runs once, before or after the batches, unless it has `runs: in-batches`.
+    /// Makes the job a rollout: this many hosts run all steps before the next batch begins. A step with a target of its own runs once,
+    /// before or after the batches, unless it has `runs: in-batches`.
     pub batch: Option<HostCount>,
-    /// So many hosts form a first batch, in which none may fail.
+    /// The size of a first batch, in which no host may fail.
     pub canary: Option<u32>,
     /// With `batch`: the job stops once more hosts than this have failed. Default: 0, so the first failure stops it.
     pub max_failures: Option<HostCount>,
@@ -47,11 +47,11 @@ pub struct Job {
     pub overlap: JobOverlap,
     /// The refs that a start may choose for its projects, such as `v*`. Absent: all. An empty list: none.
     pub refs: Option<Vec<String>>,
-    /// Actions of type email or webhook that send a message when a step waits for approval, and when a run of its webhook fails.
+    /// The receivers (email or webhook actions) to notify when a step waits for approval, or a run started by the webhook fails.
     /// Absent: the default receivers from the settings. An empty list: nobody is notified.
     #[schema(value_type = Option<Vec<String>>)]
     pub notify: Option<Vec<Name>>,
-    /// Lets GitHub, GitLab, Alertmanager or any program that knows a secret start it, at `/api/v1/jobs/NAME/webhook`.
+    /// Lets GitHub, GitLab, Alertmanager or any program with a secret start the job, at `/api/v1/jobs/NAME/webhook`.
     pub webhook: Option<JobWebhook>,
     /// Makes the job a release: the cluster remembers the job's last successful run. Before a new machine serves, it gets
     /// that run's steps for the cluster, with the same values.

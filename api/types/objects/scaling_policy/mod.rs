@@ -12,8 +12,8 @@ use crate::documents::read::null_as_empty;
 use crate::objects::counter::query::expression_error;
 use crate::{Document, FieldError, Fields, Filter, Span, Step};
 
-/// Keeps the number of a cluster's hosts between two bounds, as its rules ask for. It grows if any rule wants more hosts, and
-/// shrinks only if every rule asks for fewer hosts. Each cluster has at most one policy.
+/// Scales a cluster by rules, between a minimum and a maximum. The cluster grows if any rule wants more hosts, and shrinks only if
+/// every rule asks for fewer hosts. Each cluster has at most one policy.
 #[serde_with::skip_serializing_none]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -28,10 +28,10 @@ pub struct ScalingPolicy {
     /// The action of type `deploy-node` that adds a host.
     #[schema(value_type = String)]
     pub deploy: Name,
-    /// The action of type `remove-node` that removes a host. Empty: the oldest one goes, without further steps.
+    /// The action of type `remove-node` that removes a host. Empty: the oldest host is removed, without steps.
     #[schema(value_type = Option<String>)]
     pub remove: Option<Name>,
-    /// When it grows and shrinks: at most 16 rules. Without rules, it only keeps the number of hosts that you ask for.
+    /// When to add and remove hosts: at most 16 rules. Without rules, the policy keeps the number of hosts that you ask for.
     #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "null_as_empty")]
     #[schema(default = json!([]))]
     pub rules: Vec<ScalingRule>,
@@ -39,11 +39,11 @@ pub struct ScalingPolicy {
     #[serde(default = "cooldown_out")]
     #[schema(default = "1m")]
     pub cooldown_out: Span,
-    /// How long fewer hosts must have been enough before it shrinks. A longer time keeps hosts for the next peak.
+    /// How long fewer hosts must have been enough before the cluster shrinks. A longer time keeps hosts for the next peak.
     #[serde(default = "cooldown_in")]
     #[schema(default = "4m")]
     pub cooldown_in: Span,
-    /// How long the values of a new host do not count, because it does not take its full share yet.
+    /// How long the values of a new host are ignored, because it does not carry its full load yet.
     #[serde(default = "warm_up")]
     #[schema(default = "2m")]
     pub warm_up: Span,
@@ -53,16 +53,16 @@ pub struct ScalingPolicy {
     /// Only record the decisions, without adding or removing hosts.
     #[serde(default)]
     pub dry_run: bool,
-    /// The `balancers` of the cluster, if that has none of its own.
+    /// The `balancers`, if the cluster has none of its own.
     #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "null_as_empty")]
     #[schema(default = json!([]))]
     pub balancers: Vec<Step>,
-    /// The test of health of the cluster, if that has no `unhealthy` of its own.
+    /// The health check, if the cluster has no `unhealthy` of its own.
     #[schema(example = "probe_success == 0")]
     pub unhealthy: Option<String>,
-    /// How long a host must be among those results. Default: 1m.
+    /// How long a host must fail the health check. Default: 1m.
     pub unhealthy_for: Option<Span>,
-    /// PromQL whose results are the hosts that have work. They are not chosen to leave, and are not deleted until they are idle.
+    /// PromQL that returns the busy hosts. They are not chosen for removal, and are not deleted until they are idle.
     #[schema(example = "jobs_running > 0")]
     pub busy: Option<String>,
     /// How often the policy's expressions and measures are evaluated. Default: 15s.

@@ -26,7 +26,7 @@ pub enum ScalingRule {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[schema(value_type = String, example = "load1", required = false)]
         counter: Option<Name>,
-        /// A ready measure of each host, from a counter of type `linux`, a node exporter, or the pack `spring-boot`.
+        /// A built-in measure of each host, from a counter of type `linux`, a node exporter, or the pack `spring-boot`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         measure: Option<HostMeasure>,
         /// PromQL over the series of the cluster, with a result for each host or one for the whole cluster.
@@ -50,7 +50,7 @@ pub enum ScalingRule {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[schema(value_type = String, example = "queue", required = false)]
         counter: Option<Name>,
-        /// A ready measure of each host, from a counter of type `linux`, a node exporter, or the pack `spring-boot`.
+        /// A built-in measure of each host, from a counter of type `linux`, a node exporter, or the pack `spring-boot`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         measure: Option<HostMeasure>,
         /// PromQL over the series of the cluster, with a result for each host or one for the whole cluster.

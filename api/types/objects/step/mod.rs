@@ -25,8 +25,8 @@ pub struct Step {
     pub script: Option<Text>,
     /// With `script`: `true` runs it as root, and the name of a user as that user.
     pub sudo: Option<Sudo>,
-    /// A condition in PromQL. It sees the series of each host alone, and passes once it has held throughout `for`. No data is no pass.
-    /// It may name measures, as in `$errors < 1`.
+    /// A condition in PromQL. It is evaluated for each host separately, and passes once it has held throughout `for`. Without data, it
+    /// does not pass. It may name measures, as in `$errors < 1`.
     #[schema(example = "rate(http_errors_total[1m]) < 0.1")]
     pub verify: Option<String>,
     /// With `verify`: for how long the condition must hold. Default: for one new reading.
@@ -39,7 +39,7 @@ pub struct Step {
     /// With `strict`: a condition in PromQL that shows enough requests. The step passes only once this holds, too.
     #[schema(example = "sum(increase(http_requests_total[5m])) >= 20")]
     pub requests: Option<String>,
-    /// Reboots each host, and waits for a new boot id and a login. `if-required` spares the hosts that don't ask for a reboot.
+    /// Reboots each host, and waits for a new boot id and a login. `if-required` skips hosts that need no reboot.
     pub reboot: Option<Reboot>,
     /// Where it runs. In a job, the default is its cluster if the job has `batch` or the step has no `action`. A pause needs no
     /// target, nor does a Fabric script or a playbook that chooses its hosts. In a job, names can take
@@ -59,8 +59,8 @@ pub struct Step {
     /// Whether that result is a secret. It is then never shown, and stored encrypted until the run ends.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub secret: bool,
-    /// In a trigger: the step only looks at the host that fired. The incident keeps its output, and the message has the first lines.
-    /// Such steps come first, take at most 20s by default, and never fail the run.
+    /// In a trigger: the step collects diagnostics from the host that fired. The incident keeps the output, and the notification has
+    /// its first lines. Such steps come first, take at most 20s by default, and never fail the run.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub evidence: bool,
     /// With `when: failed` in a job with `batch`: the hosts of the failed `batch` (default), or all that the run has `changed`.
@@ -71,10 +71,10 @@ pub struct Step {
     /// After which results of the earlier steps it runs.
     #[serde(default, skip_serializing_if = "When::is_default")]
     pub when: When,
-    /// Whether it waits until a person approves it.
+    /// Whether the step waits for a person's approval.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub approve: bool,
-    /// How long it waits for approval; then it fails. Default: 24h.
+    /// How long the step waits for approval before it fails. Default: 24h.
     pub approve_within: Option<Span>,
     /// The lowest role that may approve the step: `operator` (default) or `admin`.
     pub approve_role: Option<Role>,

@@ -26,8 +26,8 @@ pub struct Condition {
     pub op: Operator,
     /// The number to compare with, in the unit of the counter.
     pub threshold: f64,
-    /// The value at which it is over. With `> 4` and `recover: 3` it fires above 4 and is over at 3 or below, so a value around 4 does not make
-    /// it fire again and again. Empty: the threshold itself.
+    /// The value at which the alert resolves. With `> 4` and `recover: 3`, the alert fires above 4 and resolves at 3 or below, which
+    /// prevents flapping. Empty: the threshold itself.
     pub recover: Option<f64>,
 }
 

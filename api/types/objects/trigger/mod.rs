@@ -22,7 +22,7 @@ use crate::{Argument, Arguments, Document, FieldError, Fields, Filter, Span, Ste
 const INTERVAL: Span = Span::secs(15);
 const FLAPPING: u8 = 6;
 
-/// Finds alerts, tells people of them, and runs actions. Give either `expr`, or `cluster` and `when`.
+/// An alerting rule, which notifies receivers and runs steps. Give either `expr`, or `cluster` and `when`.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Trigger {
@@ -36,10 +36,11 @@ pub struct Trigger {
     /// With `expr`: how often it is evaluated. Default: 15s.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub interval: Option<Span>,
-    /// With `expr`: texts for people, such as `summary`. They are templates of Prometheus: `{{ $labels.mountpoint }} is at {{ $value }}`.
+    /// With `expr`: descriptions of the alert, such as `summary`, as Prometheus templates: `{{ $labels.mountpoint }} is at {{ $value
+    /// }}`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub annotations: BTreeMap<String, String>,
-    /// With `expr`: how long an alert goes on firing after its result has gone.
+    /// With `expr`: how long an alert keeps firing after its condition has ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub keep_firing_for: Option<Span>,
     /// With `expr`: the triggers and recording rules of a group are evaluated one after the other, if they have the same interval.
@@ -51,7 +52,7 @@ pub struct Trigger {
     /// With `expr`: how far in the past it is evaluated, for samples that arrive late.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub query_offset: Option<Span>,
-    /// With `expr`: it fails if it has more results than this. Empty: 20000.
+    /// With `expr`: the evaluation fails if it has more results. Empty: 20000.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit: Option<u32>,
     /// The cluster whose hosts it watches. `when` needs it.
@@ -80,7 +81,7 @@ pub struct Trigger {
     /// `expr`. With `when`, `node` if a step acts on the host that fired or if it has no steps, and otherwise `trigger`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub per: Option<Per>,
-    /// How long it waits after it has run its steps until it may run them again for the same trigger, host or series. Messages don't wait.
+    /// A rate limit: the shortest time between two repairs for the same trigger, host or series. Notifications are not delayed.
     #[serde(default)]
     #[schema(default = "0s")]
     pub cooldown: Span,
@@ -92,10 +93,10 @@ pub struct Trigger {
     #[serde(default = "yes")]
     #[schema(default = true)]
     pub enabled: bool,
-    /// The actions that run when it fires, one after the other: up to 64.
+    /// The steps that run in order when the trigger fires: up to 64.
     #[serde(default)]
     pub steps: Vec<Step>,
-    /// The job that it runs, in place of `steps`.
+    /// The job to run, in place of `steps`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub job: Option<Name>,
@@ -103,34 +104,34 @@ pub struct Trigger {
     #[serde(default, skip_serializing_if = "Arguments::is_empty")]
     #[schema(value_type = BTreeMap<String, Argument>)]
     pub with: Arguments,
-    /// How many of its runs may be open at a time, and so how many hosts it repairs at once. The others wait. Empty: no limit.
+    /// A rate limit: how many repairs may run at the same time. The others wait. Empty: no limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at_once: Option<u32>,
-    /// When it stops its repairs, and tells a person. Empty: never.
+    /// When the trigger stops repairing, and notifies its receivers. Empty: never.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub give_up: Option<GiveUp>,
-    /// Actions of type email or webhook that send a message when it fires, when it recovers, and when its runs fail. Absent:
-    /// the default receivers from the settings. An empty list: nobody is notified.
+    /// The receivers (email or webhook actions) to notify when an alert fires or resolves, or a repair fails. Absent: the default
+    /// receivers from the settings. An empty list: nobody is notified.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Vec<String>>)]
     pub notify: Option<Vec<Name>>,
-    /// How long it gathers news for one message, at most 1h. Empty: 30s with `expr`. With `when`, 1m if it fires for each host or has
-    /// `depends_on`, and otherwise 0s.
+    /// How long alerts are collected for one notification, at most 1h. Empty: 30s with `expr`. With `when`, 1m if it fires for each
+    /// host or has `depends_on`, and otherwise 0s.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group_wait: Option<Span>,
-    /// The time after which it sends a message again, while it fires and nobody has acknowledged that. Empty: never.
+    /// The time between reminders while an alert fires and nobody has acknowledged it. Empty: never.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub repeat: Option<Span>,
-    /// Whom else it tells if nobody acknowledges.
+    /// Further receivers to notify if nobody acknowledges an incident.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub escalate: Option<Escalation>,
-    /// Other triggers. While one of them fires for a host, or has `per: trigger` and fires, this one sends no message about
-    /// it. Its steps still run.
+    /// Other triggers. While one of them fires for a host, or has `per: trigger` and fires, this trigger sends no notifications for
+    /// that host. Its steps still run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<String>)]
     pub depends_on: Vec<Name>,
-    /// After this many firings and recoveries of an alert in an hour, it says once that it flaps, and tells no more changes until it has been
-    /// calm for 15 minutes. 0: never. Empty: 6.
+    /// An alert that fires or resolves this many times in an hour is flapping. Receivers are notified once, and then not until it is
+    /// stable for 15 minutes. 0: never. Empty: 6.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub flapping: Option<u8>,
 }
@@ -139,26 +140,26 @@ fn yes() -> bool {
     true
 }
 
-/// Further receivers of the messages of a trigger.
+/// Further receivers to notify if nobody acknowledges.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Escalation {
-    /// How long after the first message they are told.
+    /// The delay after the first notification.
     pub after: Span,
     /// Actions of type email or webhook.
     #[schema(value_type = Vec<String>)]
     pub to: Vec<Name>,
 }
 
-/// A limit on the repairs of a trigger. An alert beyond it gets no run, and the receivers are told.
+/// A rate limit on the repairs of a trigger. Above it, no repair starts, and the receivers are notified.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct GiveUp {
-    /// How many runs it may begin: 1 to 1000.
+    /// How many repairs may start: 1 to 1000.
     pub after: u32,
-    /// In which time: 1m to 30d.
+    /// The period: 1m to 30d.
     pub within: Span,
-    /// Turn this on to count the runs for each host by themselves.
+    /// Turn this on to count repairs for each host separately.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub per_node: bool,
 }

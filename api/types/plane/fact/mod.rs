@@ -105,7 +105,7 @@ pub struct Fact {
     pub changes_omitted: Option<bool>,
 }
 
-/// Whether an event is good or bad news.
+/// The severity of an event.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum EventSeverity {

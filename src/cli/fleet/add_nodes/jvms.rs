@@ -272,7 +272,7 @@ pub(super) async fn offer(client: &Client, args: &AddArgs, hosts: Vec<&Host>) ->
                 eprintln!("{title} is now watched over {}", transport(fields));
                 has_added = true;
             }
-            None => eprintln!("{title} can't be read. Mend this, and repeat the command:"),
+            None => eprintln!("{title} can't be read. Fix this, and repeat the command:"),
         }
         tested.notes.iter().for_each(|note| eprintln!("  {note}"));
     }

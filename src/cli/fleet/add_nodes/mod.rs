@@ -55,11 +55,11 @@ pub struct AddArgs {
     /// Look for services such as PostgreSQL, Redis and nginx, and create their counters, triggers and dashboards. This includes --jvms and --triggers
     #[arg(long)]
     services: bool,
-    /// The actions of type email or webhook that these triggers notify. Default: those of the settings
+    /// The receivers (email or webhook actions) of these triggers. Default: the default receivers
     #[arg(long, requires = "alerts", value_name = "ACTIONS", value_delimiter = ',')]
     #[arg(value_parser = values::name, add = complete::names(Kind::Action))]
     notify: Vec<Name>,
-    /// Let root allow what these services need to be read, without asking. `rscaler services grant --dry-run` shows the scripts
+    /// Grant read access to these services as root, without asking. `rscaler services grant --dry-run` shows the scripts
     #[arg(long, requires = "services")]
     grant: bool,
     /// Watch the JVMs of the hosts, without asking

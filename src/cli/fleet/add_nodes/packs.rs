@@ -35,7 +35,7 @@ pub enum PacksCommand {
     Update(UpdateArgs),
     /// Keep upgrades from changing packs, or single objects of them
     Pin(PinArgs),
-    /// Let them follow upgrades again
+    /// Let upgrades change pinned packs or objects again
     Unpin(PinArgs),
 }
 
@@ -47,14 +47,14 @@ pub struct AddPacks {
     /// Only for this cluster. Default: for each cluster that has hosts
     #[arg(long, value_parser = values::name_of(Kind::Cluster), add = complete::names(Kind::Cluster))]
     cluster: Option<Name>,
-    /// The actions of type email or webhook that the new triggers notify. Default: those of the settings
+    /// The receivers (email or webhook actions) of the new triggers. Default: the default receivers
     #[arg(long, value_name = "ACTIONS", value_delimiter = ',')]
     #[arg(value_parser = values::name, add = complete::names(Kind::Action))]
     notify: Vec<Name>,
     /// Also create the counter `linux`, and the triggers for hosts and JVMs
     #[arg(long)]
     triggers: bool,
-    /// Let root allow what the services need to be read, without asking. `rscaler services grant --dry-run` shows the scripts
+    /// Grant read access to the services as root, without asking. `rscaler services grant --dry-run` shows the scripts
     #[arg(long, conflicts_with = "dry_run")]
     grant: bool,
     /// Only look, and set up nothing

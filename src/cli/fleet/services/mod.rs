@@ -42,11 +42,11 @@ pub struct ServicesArgs {
 enum ServiceCommand {
     /// Watch a server at an address, or give a server its login
     Add(entries::AddArgs),
-    /// Stop reading and missing a server; its history stays
+    /// Stop reading a server, or reporting it as missing; its history stays
     Ignore(entries::Entry),
-    /// Take back an `add` or an `ignore`
+    /// Undo an `add` or an `ignore`
     Remove(entries::Entry),
-    /// Show what root has to allow so that servers can be read, and offer to do it
+    /// Show the root scripts that grant read access to servers, and offer to run them
     Grant(grants::GrantArgs),
 }
 

@@ -293,7 +293,7 @@ fn check_versions(all: &[Peer], builds: &BTreeMap<&str, Vec<&str>>, is_complete:
         None if numbers.len() > 1 || is_complete && builds.len() > 1 => {
             Finding::warning(CHECK, format!("the peers differ: {}", listed.join("; ")), upgrade)
         }
-        None if builds.is_empty() => Finding::skipped(CHECK, "not checked: no peer has told its version"),
+        None if builds.is_empty() => Finding::skipped(CHECK, "not checked: no peer has reported its version"),
         None => Finding::ok(CHECK, listed.join("; ")),
     }];
     if is_complete && !builds.is_empty() && !builds.contains_key(crate::VERSION) {

@@ -15,10 +15,10 @@ use crate::routes::reply;
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
-        Endpoint::get("/api/v1/troubles", Access::VIEWER.somewhere(), "Lists what is wrong now, and standing advice", list)
-            .describe("The worst comes first. A trouble is listed at once. If it lasts a few minutes, its built-in trigger fires.")
+        Endpoint::get("/api/v1/troubles", Access::VIEWER.somewhere(), "Lists current problems and recommendations", list)
+            .describe("The worst comes first. A problem is listed at once. If it lasts a few minutes, its built-in trigger fires.")
             .pages()
-            .query("all", "`true`: also what was found to be well.")
+            .query("all", "`true`: also the checks that have passed.")
             .answers::<List<Trouble>>(200, "One page of the list."),
     ]
 }

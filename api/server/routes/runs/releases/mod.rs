@@ -33,7 +33,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         Endpoint::get("/api/v1/clusters/{name}/releases", Access::VIEWER.of(Kind::Cluster), "Lists the releases of a cluster", list)
             .pages()
             .answers::<List<ReleaseEntry>>(200, "One page, newest first."),
-        Endpoint::post("/api/v1/clusters/{name}/releases/rollback", of_job, "Takes a cluster back to an earlier release", roll_back)
+        Endpoint::post("/api/v1/clusters/{name}/releases/rollback", of_job, "Rolls a cluster back to an earlier release", roll_back)
             .describe("It needs the right to start the release's job, and cancels that job's unfinished releases to the cluster.")
             .body_as::<RollbackRequest>(&["application/json"], Required::False)
             .answers::<RunStarted>(202, started),

@@ -47,7 +47,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .body_as::<Acknowledge>(&["application/json"], Required::False)
             .answers::<Incident>(200, "The incident."),
         Endpoint::post("/api/v1/incidents/{id}/close", Access::OPERATOR.somewhere(), "Closes an incident", close)
-            .describe("Its alerts end without evidence, and its receivers are told. If the condition still holds, a new incident begins.")
+            .describe("Its alerts end without a reading, and its receivers are notified. If the condition still holds, a new incident begins.")
             .body_as::<Acknowledge>(&["application/json"], Required::False)
             .answers::<Incident>(200, "The incident."),
     ]

@@ -183,7 +183,7 @@ fn shown(
         (EntryKind::Repair, Some(RunState::Cancelled)) => ("repair", format!("{own} was cancelled")),
         (EntryKind::Repair, Some(_)) => ("repair", format!("{own} ran, and failed")),
         (EntryKind::Message, None) => ("message", format!("a message to {own} is on its way")),
-        (EntryKind::Message, Some(RunState::Succeeded)) => ("message", format!("{own} was told")),
+        (EntryKind::Message, Some(RunState::Succeeded)) => ("message", format!("{own} was notified")),
         (EntryKind::Message, Some(_)) => ("message", format!("a message to {own} was not delivered")),
         (EntryKind::Note, _) => ("note", own.clone()),
         (EntryKind::Acknowledged, _) => ("acknowledged", own.clone()),

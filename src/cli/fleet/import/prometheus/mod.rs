@@ -33,7 +33,7 @@ pub struct RulesArgs {
     #[arg(long = "cluster", value_name = "CLUSTERS", value_delimiter = ',')]
     #[arg(value_parser = values::name, add = complete::names(Kind::Cluster))]
     clusters: Vec<Name>,
-    /// The actions of type email or webhook that send the messages, with commas between them [default: those of the settings]
+    /// The receivers (email or webhook actions), separated by commas [default: the default receivers]
     #[arg(long, value_name = "ACTIONS", value_delimiter = ',')]
     #[arg(value_parser = values::name, add = complete::names(Kind::Action))]
     notify: Vec<Name>,
@@ -43,7 +43,7 @@ pub struct RulesArgs {
     /// Read the job TO where the rules ask for the job FROM, such as node=linux
     #[arg(long = "job", value_name = "FROM=TO", value_parser = rscaler_rules::job_names)]
     jobs: Vec<(String, String)>,
-    /// How long a trigger gathers alerts for one message. An Alertmanager does that itself, so give it 0s [default: 30s]
+    /// How long a trigger collects alerts for one notification. Use 0s with Alertmanager, which groups them itself [default: 30s]
     #[arg(long, value_name = "DURATION", value_parser = values::duration)]
     group_wait: Option<Span>,
     /// Let the rules see all series, also with --cluster

@@ -58,7 +58,7 @@ pub(super) fn convert(
     }
     if names.keys().any(|id| fixture.distributed_scripts.contains_key(id)) {
         import.differences.push(
-            "Fabric scripts must be valid Python 3 (`rscaler files tasks FILE` tells), and reach local files only if the action \
+            "Fabric scripts must be valid Python 3 (`rscaler files tasks FILE` checks), and reach local files only if the action \
              lists them in `files`, or is in a project"
                 .to_string(),
         );
