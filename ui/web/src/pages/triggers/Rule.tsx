@@ -75,7 +75,7 @@ export function Rule({ trigger, windows }: { trigger: Trigger; windows: Window[]
       )}
       <dt>Notifies</dt>
       <dd>
-        <Receivers trigger={trigger} /> <Held of={trigger} windows={windows} part="messages" text="no messages" />
+        <Receivers trigger={trigger} /> <Held of={trigger} windows={windows} part="messages" text="no notifications" />
       </dd>
       {brakes && (
         <>

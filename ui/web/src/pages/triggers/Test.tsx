@@ -64,8 +64,8 @@ export function Test({ trigger }: { trigger: Trigger }) {
         </div>
         {left.length > 0 && (
           <p className="small">
-            The recovery value of this trigger would still satisfy {left.join(" and ")}. So this test uses the threshold
-            as the recovery value.
+            The value at which this trigger resolves would still satisfy {left.join(" and ")}. So in this test it
+            resolves at the threshold.
           </p>
         )}
         {test.isError && isCurrent && <Trouble error={test.error} />}

@@ -77,7 +77,7 @@ export function ConditionInput({ form, condition, at }: Props) {
 
 function Details({ form, condition: { recover, instance }, at, unit }: Props & { unit: string }) {
   return (
-    <Fold title="Recovery and instance" isNeeded={Boolean(instance) || (recover ?? "") !== ""}>
+    <Fold title="Resolving and instance" isNeeded={Boolean(instance) || (recover ?? "") !== ""}>
       <div className="trigger-inputs">
         <NumberField
           label="Resolves at"
