@@ -46,7 +46,7 @@ export interface Trial {
   left: string[];
 }
 
-/** The thresholds that a test can change. An expression has one if it ends in a comparison with a number. */
+/** The thresholds that a test can change. An expression has one if it is, or begins with, a comparison with a number. */
 export function limitsOf({ expr, when = [] }: Trigger): { label: string; threshold: number }[] {
   const compared = expr ? comparedIn(expr) : null;
   return compared

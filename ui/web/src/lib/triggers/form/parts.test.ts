@@ -1,4 +1,6 @@
+import { readdirSync, readFileSync } from "node:fs";
 import { expect, it } from "vitest";
+import { parseAllDocuments } from "yaml";
 import { begunWith, comparedIn, isComplete, isCondition, joined, partsOf } from "./parts";
 
 it.each([
@@ -20,7 +22,17 @@ it("notices an expression that is not complete", () => {
 
 it("takes a comparison with a number apart", () => {
   expect(comparedIn("a / b >= -0.5")).toEqual({ measured: "a / b", op: ">=", threshold: -0.5 });
-  const others = ["a > b", "a * 2", "a > 1 and b", "a > bool 1", "a > 1 # why", "a >", "a > 5m"];
+  const others = [
+    "a > b",
+    "a * 2",
+    "a > 1 or b",
+    "a and b > 1",
+    "a > 2 ** 3",
+    "a > bool 1",
+    "a > 1 # why",
+    "a >",
+    "a > 5m",
+  ];
   expect(others.map(comparedIn)).toEqual(others.map(() => null));
 });
 
@@ -33,6 +45,25 @@ it.each([
   expect(joined({ measured, op: ">", threshold: 5 })).toBe(expr);
   expect(partsOf(expr).threshold).toBe(5);
   expect(joined(partsOf(expr))).toBe(expr);
+});
+
+it("changes a threshold that further conditions follow, and keeps these", () => {
+  const parts = partsOf("a / (b > 0) < 6 * 3600\n  and c > 1 unless on (node) d # why");
+  expect(parts).toMatchObject({ measured: "a / (b > 0)", op: "<", threshold: 21600 });
+  expect(joined({ ...parts, threshold: 60 })).toBe("a / (b > 0) < 60\n  and c > 1 unless on (node) d # why");
+});
+
+it("finds the threshold of each shipped trigger that has one", () => {
+  const folder = "../../api/documents/packs";
+  const triggers = readdirSync(folder)
+    .filter((file) => file.endsWith(".yaml"))
+    .flatMap((file) => parseAllDocuments(readFileSync(`${folder}/${file}`, "utf8")).map((one) => one.toJS()))
+    .filter(({ kind }) => kind === "trigger");
+  // `$` begins a named measure, which the peer replaces by its formula.
+  const lacking = triggers.filter(({ expr }) => !comparedIn(expr.replaceAll("$", "")));
+  // A service that is down has no limit, and the other two have one for each of two measures.
+  const others = lacking.map(({ name }) => name).filter((name) => !name.endsWith("-down"));
+  expect(others).toEqual(["containers-restarting", "not-running"]);
 });
 
 it("keeps a typed comparison as it is, so that its alerts have the measured value", () => {

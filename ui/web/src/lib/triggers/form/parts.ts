@@ -16,6 +16,8 @@ export interface Parts {
   op: string;
   /** It is a text while it is no number. */
   threshold?: number | string | undefined;
+  /** The further conditions after the threshold, from the space before their first `and` or `unless` on. */
+  rest?: string | undefined;
 }
 
 export function isComplete(expr: string): boolean {
@@ -46,16 +48,30 @@ export function isCondition(expr: string): boolean {
   return is(parser.parse(expr).topNode);
 }
 
-/** The parts of a comparison with a plain number, such as `up == 0`; `null` if `joined` could not put them together again. */
+/** The value of a number, or of a product such as `6 * 3600`; otherwise NaN. */
+function numberOf(text: string): number {
+  return text.split("*").reduce((product, factor) => product * Number(factor.trim() || Number.NaN), 1);
+}
+
+/**
+ * The parts of a comparison with a number, such as `up == 0`, which `and` or `unless` may follow. `null` if `joined` could not put
+ * them together again.
+ */
 export function comparedIn(expr: string): (Parts & { threshold: number }) | null {
-  const [left, right] = parser.parse(expr).topNode.getChild("BinaryExpr")?.getChildren("Expr") ?? [];
+  const top = parser.parse(expr).topNode.getChild("BinaryExpr");
+  let compared = top;
+  while (compared?.getChild("And") || compared?.getChild("Unless")) {
+    compared = compared.firstChild;
+  }
+  const [left, right] = compared?.name === "BinaryExpr" ? compared.getChildren("Expr") : [];
   if (!left || !right) {
     return null;
   }
   const op = expr.slice(left.to, right.from).trim();
-  const threshold = Number(expr.slice(right.from).trim() || Number.NaN);
+  const rest = compared === top ? "" : expr.slice(right.to);
+  const threshold = numberOf(expr.slice(right.from, expr.length - rest.length));
   return /^([<>]=?|[=!]=)$/.test(op) && Number.isFinite(threshold)
-    ? { measured: expr.slice(0, left.to).trim(), op, threshold }
+    ? { measured: expr.slice(0, left.to).trim(), op, threshold, ...(rest && { rest }) }
     : null;
 }
 
@@ -69,8 +85,12 @@ export function begunWith(expr: string): Parts {
   return isCondition(expr) ? partsOf(expr) : { measured: expr, op: ">" };
 }
 
-/** The expression of these parts. While the threshold is no number, it is only what is measured. */
-export function joined({ measured, op, threshold }: Parts): string {
+/** The expression of these parts. While the threshold is no number, it has no comparison. */
+export function joined(parts: Parts): string {
+  return comparison(parts) + (parts.rest ?? "");
+}
+
+function comparison({ measured, op, threshold }: Parts): string {
   const left = measured.trim();
   if (op === HAS_RESULT || typeof threshold !== "number") {
     return left;

@@ -10,7 +10,7 @@ import { exactText, listText } from "../../../lib/graphs/value";
 import { COMPARISONS } from "../../../lib/hints/hint";
 import { offeredWith } from "../../../lib/promql/builder";
 import { EXAMPLES } from "../../../lib/triggers/form/examples";
-import { begunWith, HAS_RESULT, isCondition, type Parts } from "../../../lib/triggers/form/parts";
+import { begunWith, HAS_RESULT, isCondition, joined, type Parts } from "../../../lib/triggers/form/parts";
 import { isFormula } from "../../../lib/triggers/measures";
 import type { TriggerFormState } from "./useTriggerForm";
 
@@ -22,7 +22,7 @@ const SUMMARY = ["annotations", "summary"];
 
 /** The expression of a trigger: what is measured, and what it is compared with. */
 export function ExpressionInput({ form, parts }: { form: TriggerFormState; parts: Parts }) {
-  const { measured, op, threshold } = parts;
+  const { measured, op, threshold, rest } = parts;
   const { unit, unknown, setParts } = form;
   const [isTyping, setTyping] = useState(false);
   const measure = !isTyping && op !== HAS_RESULT && namedIn(measured, form);
@@ -30,7 +30,7 @@ export function ExpressionInput({ form, parts }: { form: TriggerFormState; parts
     setTyping(true);
     // An expression that compares by itself needs no threshold.
     const follows = isCondition(next) !== isCondition(measured) && isCondition(next) !== (op === HAS_RESULT);
-    setParts({ threshold, measured: next, op: follows ? (isCondition(next) ? HAS_RESULT : ">") : op });
+    setParts({ ...parts, measured: next, op: follows ? (isCondition(next) ? HAS_RESULT : ">") : op });
   };
   const begin = ({ expr, summary }: (typeof EXAMPLES)[number]) => {
     const written = valueAt(form.value, SUMMARY);
@@ -110,6 +110,18 @@ export function ExpressionInput({ form, parts }: { form: TriggerFormState; parts
           />
         )}
       </div>
+      {rest && (
+        <p className="row small">
+          <code className="anywhere quiet">{rest.trim()}</code>
+          <button
+            type="button"
+            className="linkish push"
+            onClick={() => setParts({ measured: joined(parts), op: HAS_RESULT })}
+          >
+            Edit as one expression
+          </button>
+        </p>
+      )}
     </section>
   );
 }
