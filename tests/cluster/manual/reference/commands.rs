@@ -1,4 +1,6 @@
-//! All commands with their arguments and options.
+//! All commands with their arguments and options. An option that several commands share is described once.
+
+use std::collections::BTreeMap;
 
 use clap::builder::StyledStr;
 use clap::{Arg, Command};
@@ -6,8 +8,14 @@ use rscaler::for_tests::cli::command;
 use rscaler_cli::grammar::{FLAGS, GROUPS, Noun, PHRASES, VERBS};
 use rscaler_cli::list;
 
-use super::{table, title};
+use super::{one_line, table, title};
 use crate::manual::page::anchor;
+
+/// A description up to this length is repeated, because a link would be no shorter.
+const REPEATED_WORDS_MAX: usize = 8;
+
+/// For the description of each option, the first command that has it.
+type Described = BTreeMap<String, String>;
 
 pub(super) fn page() -> String {
     let mut root = command().disable_help_subcommand(true);
@@ -18,6 +26,7 @@ pub(super) fn page() -> String {
         [title.to_string(), links.collect::<Vec<_>>().join(", ")]
     });
     let mut page = title("Commands", "the program's help, which `rscaler help COMMAND` shows with examples");
+    page += "Give a command's arguments in the order of its list. `<NAME>` is required, and `[NAME]` is optional.\n";
     page += &table(["Purpose", "Commands"], overview);
     page += &spellings;
     page += "\n## Options of all commands\n";
@@ -25,7 +34,8 @@ pub(super) fn page() -> String {
     page += "\n## Options of lists\n";
     page += &arguments(root.find_subcommand("get").unwrap().get_arguments().filter(|arg| is_of_lists(arg)));
     let grouped = GROUPS.iter().flat_map(|(_, names)| names.iter());
-    page.extend(grouped.map(|name| section(root.find_subcommand(name).unwrap(), "##")));
+    let mut described = Described::new();
+    page.extend(grouped.map(|name| section(root.find_subcommand(name).unwrap(), "##", &mut described)));
     page
 }
 
@@ -65,35 +75,68 @@ fn subcommands(command: &Command) -> impl Iterator<Item = &Command> {
     command.get_subcommands().filter(|command| !command.is_hide_set())
 }
 
-fn section(command: &Command, heading: &str) -> String {
+fn section(command: &Command, heading: &str, described: &mut Described) -> String {
+    let name = command.get_bin_name().unwrap();
     let about = text(command.get_long_about().or(command.get_about()));
-    let usage = command.clone().render_usage().to_string();
-    let usage: Vec<&str> = usage.trim_start_matches("Usage:").lines().map(str::trim).collect();
-    let mut section = format!(
-        "\n{heading} {}\n\n{about}\n\n```text\n{}\n```\n",
-        command.get_bin_name().unwrap(),
-        usage.join("\n")
-    );
-    let is_own = |arg: &&Arg| !arg.is_global_set() && !["help", "version"].contains(&arg.get_id().as_str());
-    section += &arguments(command.get_arguments().filter(is_own).filter(|arg| !is_of_lists(arg)));
-    let of_lists = command.get_arguments().filter(|arg| is_of_lists(arg));
-    let of_lists: Vec<String> = of_lists.map(|arg| format!("--{}", arg.get_long().unwrap())).collect();
-    if !of_lists.is_empty() {
-        section += &format!("\n[Options of lists](#options-of-lists): {}.\n", code(&of_lists));
+    let mut section = format!("\n{heading} {name}\n\n{about}\n");
+    if let Some(usage) = special_usage(command) {
+        section += &format!("\n```text\n{usage}\n```\n");
     }
+
+    let is_own = |arg: &&Arg| !arg.is_global_set() && !["help", "version"].contains(&arg.get_id().as_str());
+    let mut items = Vec::new();
+    // Options that are described elsewhere, by the link to that place.
+    let mut elsewhere: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for arg in command.get_arguments().filter(is_own).filter(|arg| !arg.is_hide_set()) {
+        match place_of(arg, name, described) {
+            Some(link) => elsewhere.entry(link).or_default().push(format!("--{}", arg.get_long().unwrap())),
+            None => items.push(item(arg)),
+        }
+    }
+    items.extend(elsewhere.iter().map(|(link, options)| format!("- {}: as for {link}\n", code(options))));
+    if !items.is_empty() {
+        section += &format!("\n{}", items.concat());
+    }
+
     if let Some(more) = command.get_after_long_help().or(command.get_after_help()) {
         section += &format!("\n```text\n{more}\n```\n");
     }
-    section.extend(subcommands(command).map(|command| self::section(command, "###")));
+    section.extend(subcommands(command).map(|command| self::section(command, "###", described)));
     section
 }
 
+/// The usage, unless it only repeats the command's name and its list of arguments.
+fn special_usage(command: &Command) -> Option<String> {
+    let usage = command.clone().render_usage().to_string();
+    let lines: Vec<&str> = usage.trim_start_matches("Usage:").lines().map(str::trim).collect();
+    let usage = lines.join("\n");
+
+    let mut plain = vec![command.get_bin_name().unwrap().to_string()];
+    plain.extend(command.get_positionals().filter(|arg| !arg.is_hide_set()).map(ToString::to_string));
+    let is_plain = usage.replace(" [OPTIONS]", "").replace(" <COMMAND>", "") == plain.join(" ");
+    (!is_plain).then_some(usage)
+}
+
+/// A link to the place that already describes this option. Otherwise this command becomes that place.
+fn place_of(arg: &Arg, command: &str, described: &mut Described) -> Option<String> {
+    if is_of_lists(arg) {
+        return Some("[lists](#options-of-lists)".to_string());
+    }
+    if arg.get_long().is_none() || meaning(arg).split_whitespace().count() <= REPEATED_WORDS_MAX {
+        return None;
+    }
+    let first = described.entry(item(arg)).or_insert_with(|| command.to_string());
+    (first != command).then(|| format!("[`{first}`](#{})", anchor(first)))
+}
+
 fn arguments<'a>(arguments: impl Iterator<Item = &'a Arg>) -> String {
-    let rows = arguments.filter(|arg| !arg.is_hide_set()).map(|arg| {
-        let short = arg.get_short().filter(|_| arg.get_long().is_some()).map(|short| format!("`-{short}`, "));
-        [format!("{}`{arg}`", short.unwrap_or_default()), meaning(arg)]
-    });
-    table(["Argument", "Meaning"], rows)
+    let items: String = arguments.filter(|arg| !arg.is_hide_set()).map(item).collect();
+    format!("\n{items}")
+}
+
+fn item(arg: &Arg) -> String {
+    let short = arg.get_short().filter(|_| arg.get_long().is_some()).map(|short| format!("`-{short}`, "));
+    format!("- {}`{arg}`: {}\n", short.unwrap_or_default(), one_line(&meaning(arg)))
 }
 
 fn meaning(arg: &Arg) -> String {
@@ -110,7 +153,8 @@ fn meaning(arg: &Arg) -> String {
     if !values.is_empty() {
         meaning += &format!(" [one of: {}]", values.join(", "));
     }
-    meaning.extend(arg.get_default_values().iter().map(|value| format!(" [default: {}]", value.display())));
+    let defaults = arg.get_default_values().iter().filter(|value| !value.is_empty());
+    meaning.extend(defaults.map(|value| format!(" [default: {}]", value.display())));
     meaning
 }
 
