@@ -354,7 +354,7 @@ pub(super) fn summary(trouble: &Trouble) -> String {
         // This alert has no cluster, so only viewers of all clusters see it.
         Cause::RecordingFails { .. } => message(trouble, Audience::Global),
         Cause::QueryFails { why, reader } => {
-            format!("trigger {reader} may miss alerts, because counter {name} has trouble: {why}")
+            format!("trigger {reader} may miss alerts, because counter {name} has a problem: {why}")
         }
         Cause::ReceiverFails { why, .. } => {
             format!("messages to {name} don't get through: {why}. Try it with `rscaler actions test {name}`")

@@ -78,7 +78,7 @@ async fn reclaim(client: &Client, format: Format, request: &Reclaim, is_confirme
     } else if request.dry_run {
         eprintln!("nothing was changed: this was a dry run");
     } else if request.forget {
-        confirm(is_confirmed, "give up these machines for good")?;
+        confirm(is_confirmed, "give up these machines permanently")?;
         client.reclaim_machines(request).await?;
         eprintln!("given up: this control plane will never remove or replace these machines");
     } else {

@@ -125,9 +125,9 @@ pub(super) async fn put_window(
         window["only"] = json!(only);
     }
     let held = match args.only.as_deref() {
-        Some("messages") => "triggers send no messages, but run their steps",
+        Some("messages") => "triggers send no notifications, but run their steps",
         Some(_) => "triggers run no steps, but send their messages",
-        None => "triggers send no messages and run no steps",
+        None => "triggers send no notifications and run no steps",
     };
     let window: Value = client.put(Kind::MaintenanceWindow, name, &window, None).await?;
     if field == "alert_labels" && client.alerts(None, Some(value)).await.is_ok_and(|alerts| alerts.is_empty())

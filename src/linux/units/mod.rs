@@ -306,7 +306,7 @@ impl Units {
             samples.add("systemd_service_restart_total", &[("name", name)], count.and_then(|it| it.count));
         }
         if self.problems.len() >= PROBLEMS_MAX {
-            samples.trouble(format!("{PROBLEMS_MAX} units have problems, and further ones are not told"));
+            samples.trouble(format!("{PROBLEMS_MAX} units have problems, and further ones are not reported"));
         }
     }
 }

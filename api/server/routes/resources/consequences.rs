@@ -221,7 +221,7 @@ impl<'a> Future<'a> {
             |has: fn(&Service<'_>) -> bool| has(&before) && ![after, own, of_policy].iter().any(has);
         let lost = [
             is_lost(|it| !it.balancers.is_empty())
-                .then_some("without `balancers`, the load balancers keep their last list for good"),
+                .then_some("without `balancers`, the load balancers keep their last list permanently"),
             is_lost(|it| it.unhealthy.is_some())
                 .then_some("without `unhealthy`, hosts that don't work count as in service"),
         ];

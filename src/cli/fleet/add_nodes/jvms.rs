@@ -142,7 +142,7 @@ impl Jvm {
             ),
             (Some(agent), _) => format!("port {}", agent.port),
             (None, Some(_)) => "no port for JMX, so its hsperfdata file is to be read".to_string(),
-            (None, None) => "no port for JMX, and neither its class nor its unit tells it from the others: make a jvm-profile with \
+            (None, None) => "no port for JMX, and neither its class nor its unit distinguishes it from the others: make a jvm-profile with \
                              `transport: hsperfdata` and one of its arguments as `process`, and name it in the host's `jvms`"
                 .to_string(),
         }

@@ -108,7 +108,7 @@ fn check_quorum(all: &[Peer], running: &[&Peer], has_leader: bool) -> Finding {
         Finding::failed(
             CHECK,
             format!("no leader, so nothing is read, run or changed; voters that run: {up} of {voters}"),
-            "start the other peers, and let them reach each other. If most are lost for good, see `rscaler recover --help`",
+            "start the other peers, and let them reach each other. If most are permanently lost, see `rscaler recover --help`",
         )
     } else if voters < 3 {
         let message = format!("with {voters} of at least 3 voters, the control plane stops if one fails");
@@ -149,7 +149,7 @@ fn check_member(peer: &Peer, runs: bool, readiness: Readiness, has_leader: bool)
     if !runs {
         let mut advice = "run `sudo rscaler doctor` on its machine".to_string();
         if has_leader {
-            advice += &format!(". If it is gone for good: `rscaler peers remove {name}`");
+            advice += &format!(". If it is permanently gone: `rscaler peers remove {name}`");
         }
         findings.push(Finding::failed(CHECK, "is down or out of reach", advice));
     } else if !peer.alive && has_leader && readiness == Readiness::Ready {
