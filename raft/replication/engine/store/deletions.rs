@@ -8,43 +8,46 @@ use parking_lot::Mutex;
 
 use super::BlockKey;
 
-/// Blocks to be deleted, with the moment of the request.
+/// Blocks to be deleted. Series that began together are merged together, so millions may wait for the same snapshot.
 #[derive(Default)]
 pub(super) struct Deletions {
-    by_key: BTreeMap<BlockKey, u64>,
-    by_moment: BTreeSet<(u64, BlockKey)>,
+    /// Each set waits for the pins before its moment, and is not empty.
+    by_moment: BTreeMap<u64, BTreeSet<BlockKey>>,
 }
 
 impl Deletions {
     pub(super) fn add(&mut self, keys: impl IntoIterator<Item = BlockKey>, pins: &Pins) {
-        let moment = pins.moment();
+        // Sets that wait for the same pins are joined, so a lookup reads at most one more set than there were pins.
+        for (moment, mut waiting) in std::mem::take(&mut self.by_moment) {
+            self.by_moment.entry(pins.end_before(moment)).or_default().append(&mut waiting);
+        }
+        let moment = pins.end_before(u64::MAX);
         for key in keys {
             self.cancel(&key);
-            self.by_key.insert(key, moment);
-            self.by_moment.insert((moment, key));
+            self.by_moment.entry(moment).or_default().insert(key);
         }
     }
 
     /// Keeps a block after all.
     pub(super) fn cancel(&mut self, key: &BlockKey) {
-        if let Some(moment) = self.by_key.remove(key) {
-            self.by_moment.remove(&(moment, *key));
-        }
+        self.by_moment.retain(|_, waiting| {
+            waiting.remove(key);
+            !waiting.is_empty()
+        });
     }
 
     pub(super) fn contains(&self, key: &BlockKey) -> bool {
-        self.by_key.contains_key(key)
+        self.by_moment.values().any(|waiting| waiting.contains(key))
     }
 
     pub(super) fn has_ready(&self, pins: &Pins) -> bool {
-        self.by_moment.first().is_some_and(|(moment, _)| *moment < pins.oldest())
+        self.by_moment.range(..=pins.oldest()).next().is_some()
     }
 
     /// Returns some blocks that can be deleted now.
     pub(super) fn take_ready(&mut self, pins: &Pins, keys_max: usize) -> Vec<BlockKey> {
-        let oldest = pins.oldest();
-        let ready = self.by_moment.iter().take_while(|(moment, _)| *moment < oldest).take(keys_max);
-        let ready: Vec<BlockKey> = ready.map(|(_, key)| *key).collect();
+        let ready = self.by_moment.range(..=pins.oldest()).flat_map(|(_, waiting)| waiting);
+        let ready: Vec<BlockKey> = ready.take(keys_max).copied().collect();
         ready.iter().for_each(|key| self.cancel(key));
         ready
     }
@@ -70,10 +73,9 @@ pub(super) struct Pin {
 }
 
 impl Pins {
-    fn moment(&self) -> u64 {
-        let mut state = self.state.lock();
-        state.next += 1;
-        state.next - 1
+    /// The moment right after the last pin before `moment`; 0 if there is none.
+    fn end_before(&self, moment: u64) -> u64 {
+        self.state.lock().live.range(..moment).next_back().map_or(0, |pin| pin + 1)
     }
 
     fn oldest(&self) -> u64 {
@@ -82,8 +84,10 @@ impl Pins {
 
     /// Keeps all blocks that are stored now, until the pin is dropped.
     pub(super) fn pin(self: &Arc<Self>) -> Pin {
-        let moment = self.moment();
-        self.state.lock().live.insert(moment);
+        let mut state = self.state.lock();
+        let moment = state.next;
+        state.next += 1;
+        state.live.insert(moment);
         Pin { pins: Arc::clone(self), moment }
     }
 }
@@ -117,5 +121,27 @@ mod tests {
         drop(pin);
         assert!(deletions.has_ready(&pins));
         assert_eq!(deletions.take_ready(&pins, 10), [key(3)]);
+    }
+
+    #[test]
+    fn blocks_that_wait_for_the_same_pins_share_a_set() {
+        let pins = Arc::new(Pins::default());
+        let mut deletions = Deletions::default();
+        let transfer = pins.pin();
+        for number in 1..=8 {
+            let _replaced = pins.pin();
+            deletions.add([key(number)], &pins);
+        }
+        let current = pins.pin();
+        deletions.add([key(9)], &pins);
+        assert_eq!(deletions.by_moment.len(), 2);
+        assert!(!deletions.has_ready(&pins));
+        // A block that is requested again waits for the newer pin, too.
+        deletions.add([key(1)], &pins);
+        drop(transfer);
+        assert_eq!(deletions.take_ready(&pins, 10), Vec::from_iter((2..=8).map(key)));
+        drop(current);
+        assert_eq!(deletions.take_ready(&pins, 10), [key(1), key(9)]);
+        assert!(deletions.by_moment.is_empty());
     }
 }
