@@ -21,6 +21,7 @@ mod series;
 mod steady;
 mod stream;
 mod table;
+mod traffic;
 mod whole;
 mod writes;
 
@@ -28,7 +29,7 @@ use rscaler_test_support::plane::binary;
 use table::Table;
 
 /// All measurements, in the order of the table.
-const ROWS: [(&str, &str); 20] = [
+const ROWS: [(&str, &str); 22] = [
     ("A", "small replicated writes"),
     ("failover", "kill -9 of the leader to the next acknowledged write"),
     ("steady", "elections while every core is busy: 10 minutes"),
@@ -40,6 +41,11 @@ const ROWS: [(&str, &str); 20] = [
     ("year", "a dashboard for one host over a year of rollups, and over a day"),
     ("month", "availability, filling disks and facts of 2,000 hosts with a month of history"),
     ("linux", "the counter `linux` on many hosts, 10 minutes"),
+    (
+        "small",
+        "traffic, writes and CPU of a day with 20 real sshd hosts and the offered triggers: 10 minutes",
+    ),
+    ("retention", "memory, disk and restart of a peer with 15 days of `linux`: 10 minutes for each size"),
     ("rules", "500 rules over 1,000 hosts, and 10,000 alerts at once: 10 minutes"),
     ("incidents", "10,000 incidents at once, with a pager and a chat that fail at first"),
     ("promql", "a dashboard for one host, and a sum of rates over 1,000"),
@@ -67,9 +73,10 @@ pub(crate) struct Asked {
     pub(crate) exporters: usize,
     /// The sizes of the fleet for row W. Rows `linux` and `month` take the first, and row `incidents` the last.
     pub(crate) hosts: Vec<usize>,
+    has_given_hosts: bool,
     /// Replaces the number of series in the rows `agents`, `history`, `index` and `million`.
     pub(crate) series: Option<usize>,
-    /// How many minutes the rows `steady`, `million`, `linux`, `rules` and W last.
+    /// How many minutes the rows `steady`, `million`, `linux`, `small`, `retention`, `rules` and W last.
     pub(crate) minutes: u64,
 }
 
@@ -83,6 +90,7 @@ impl Asked {
             hours: 6,
             exporters: 1000,
             hosts: vec![2000, 10_000],
+            has_given_hosts: false,
             series: None,
             minutes: 10,
         };
@@ -97,7 +105,10 @@ impl Asked {
                 "--clients" => {
                     asked.clients = value()?.split(',').map(number).collect::<Result<_, _>>()?;
                 }
-                "--hosts" => asked.hosts = value()?.split(',').map(number).collect::<Result<_, _>>()?,
+                "--hosts" => {
+                    asked.hosts = value()?.split(',').map(number).collect::<Result<_, _>>()?;
+                    asked.has_given_hosts = true;
+                }
                 "--minutes" => asked.minutes = number(&value()?)? as u64,
                 "--series" => asked.series = Some(number(&value()?)?),
                 "--hours" => asked.hours = number(&value()?)? as u64,
@@ -116,6 +127,11 @@ impl Asked {
             }
         }
         Ok(asked)
+    }
+
+    /// The sizes of the fleet, for a row with its own default.
+    pub(crate) fn hosts_or<'a>(&'a self, default: &'a [usize]) -> &'a [usize] {
+        if self.has_given_hosts { &self.hosts } else { default }
     }
 
     fn wants(&self, row: &str) -> bool {
@@ -173,6 +189,12 @@ async fn main() {
     }
     if asked.wants("linux") {
         series::linux::measure(&asked, &mut table).await;
+    }
+    if asked.wants("small") {
+        series::small::measure(&asked, &mut table).await;
+    }
+    if asked.wants("retention") {
+        series::retention::measure(&asked, &mut table).await;
     }
     if asked.wants("rules") {
         series::rules::measure(&asked, &mut table).await;

@@ -1,5 +1,6 @@
 //! The resources that processes have used, according to the operating system.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::time::{Duration, Instant};
 
@@ -57,6 +58,17 @@ fn field(path: &str, name: &str) -> u64 {
     let text = fs::read_to_string(path).unwrap_or_default();
     let line = text.lines().find_map(|line| line.strip_prefix(name));
     line.and_then(|rest| rest.split_whitespace().next()).and_then(|word| word.parse().ok()).unwrap_or(0)
+}
+
+/// The bytes that the running threads of these processes have written to the disk, by the names of the threads.
+pub(crate) fn written_by_thread(pids: &[u32]) -> BTreeMap<String, u64> {
+    let mut written = BTreeMap::new();
+    for thread in pids.iter().flat_map(|pid| fs::read_dir(format!("/proc/{pid}/task")).unwrap().flatten()) {
+        let name = fs::read_to_string(thread.path().join("comm")).unwrap_or_default();
+        let bytes = field(thread.path().join("io").to_str().unwrap(), "write_bytes:");
+        *written.entry(name.trim().to_string()).or_default() += bytes;
+    }
+    written
 }
 
 /// The load averages of the machine.

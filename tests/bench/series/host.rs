@@ -30,14 +30,19 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
     }
 }
 
-async fn this_machine(asked: &Asked, table: &mut Table) {
+/// Starts a node exporter with the collectors that `linux` has by default. Each of the further arguments begins with a space.
+pub(super) async fn node_exporter(further: &str) -> Option<Server> {
     let names = rscaler_linux::DEFAULT_GROUPS.iter().filter(|name| !["cgroups", "programs"].contains(name));
     let names = names.map(|name| if *name == "memory" { "meminfo" } else { name });
     let collectors: String = names.map(|name| format!(" --collector.{name}")).collect();
     let arguments = format!(
-        "--web.listen-address={{addr}} --web.disable-exporter-metrics --collector.disable-defaults{collectors}"
+        "--web.listen-address={{addr}} --web.disable-exporter-metrics --collector.disable-defaults{collectors}{further}"
     );
-    let exporter = Server::start("prometheus-node-exporter", &arguments, "/metrics").await;
+    Server::start("prometheus-node-exporter", &arguments, "/metrics").await
+}
+
+async fn this_machine(asked: &Asked, table: &mut Table) {
+    let exporter = node_exporter("").await;
     let mut ours = Vec::new();
     let mut theirs = Vec::new();
     for _ in 0..asked.runs {

@@ -96,7 +96,7 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
 }
 
 /// Publishes each second what the counter's script prints, and the same samples as the answer of an exporter.
-async fn read_this_machine(output: watch::Sender<LinuxOutput>, expose: watch::Sender<Arc<str>>) {
+pub(super) async fn read_this_machine(output: watch::Sender<LinuxOutput>, expose: watch::Sender<Arc<str>>) {
     let plan = Plan::new(Options::default());
     let mut history = History::default();
     loop {

@@ -8,5 +8,8 @@ pub(crate) mod index;
 pub(crate) mod linux;
 pub(crate) mod million;
 pub(crate) mod month;
+mod past;
+pub(crate) mod retention;
 pub(crate) mod rules;
+pub(crate) mod small;
 pub(crate) mod year;
