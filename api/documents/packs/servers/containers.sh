@@ -1,11 +1,12 @@
 # shellcheck shell=sh disable=SC2034,SC2154 # One part of a script; see main.sh.
 names='' has_engine='' has_engine_failed='' has_nameless=''
+# Without its daemon, a question would start Docker.
+may_ask_docker() { [ -z "${only_look-}" ] && [ -e /run/docker.pid ] && [ -w /run/docker.sock ] && command -v docker >/dev/null; }
 # Sets $names to lines `ID NAME`, for the containers whose names the login can learn.
 list_containers() {
     [ -z "$names" ] || return 0
     names=$nl
-    # Without its daemon, a question would start Docker.
-    if [ -z "${only_look-}" ] && [ -e /run/docker.pid ] && [ -w /run/docker.sock ] && command -v docker >/dev/null; then
+    if may_ask_docker; then
         has_engine=1
         names=$nl$(timeout 4 docker -H unix:///run/docker.sock ps -a --no-trunc --format '{{.ID}} {{.Names}}' 2>/dev/null)$nl ||
             has_engine_failed=1
@@ -72,19 +73,94 @@ measure_contained() {
         split_address "$address" && measure
     fi
 }
-# Reports the servers in containers that were not read, unless each has one of the named addresses in the arguments. The login can't
-# see which container has published a port. So an address of this host that no other server has counts for one of them.
-list_contained() {
-    published='' left=$unread_contained
-    for address; do
-        if split_address "$address" && is_own "$host:$port"; then published="$published or $address" left=${left#*"$nl"}; fi
+# Sets $monitor to the process of the engine that has started the container of $pid, and $monitor_uid to its user.
+find_monitor() {
+    monitor=$pid
+    for _ in 1 2 3 4 5 6 7 8; do
+        # shellcheck disable=SC2046 # These are its parent, its user, and its number of namespaces.
+        set -- $(awk '/^(PPid|Uid):/ { print $2 } /^NSpid:/ { print NF - 1 }' "/proc/$monitor/status" 2>/dev/null)
+        [ $# = 3 ] || return 1
+        [ "$3" != 1 ] || { monitor_uid=$2 && return; }
+        monitor=$1
     done
-    [ "$left" ] || return 0
-    is_optional=1
-    while read -r server reason; do
-        [ -z "$server" ] || unread "${published:+is not read, unless it is ${published# or }. It }$reason"
+    return 1
+}
+# Asks Podman for the ports of the container, as its owner. For a container that is not in the usual storage, it would create that.
+ask_podman() {
+    id=$(tr '\0' '\n' <"/proc/$monitor/cmdline" | grep -xEm 1 '[0-9a-f]{64}') || return
+    IFS=: read -r _ _ _ gid _ home _ <<END
+$(getent passwd "$monitor_uid")
+END
+    storage=$home/.local/share
+    [ "$monitor_uid" != 0 ] || storage=/var/lib
+    set -- env -i PATH="$PATH" HOME="$home"
+    [ "$monitor_uid" = 0 ] || [ ! -d "/run/user/$monitor_uid" ] || set -- "$@" XDG_RUNTIME_DIR="/run/user/$monitor_uid"
+    case $(id -u) in "$monitor_uid") ;; 0) set -- setpriv --reuid "$monitor_uid" --regid "$gid" --init-groups "$@" ;; *) return 1 ;; esac
+    # shellcheck disable=SC2016 # The owner's shell expands these.
+    timeout 2 "$@" sh -c 'grep -qsF "$1" "$2"/containers/storage/*-containers/*containers.json && cd / && exec podman --remote=false port "$1"' \
+        sh "$id" "$storage"
+}
+# Every user can see the arguments of Docker's proxies. It fails if none leads to the container, because Docker can do without them.
+ask_proxies() {
+    # shellcheck disable=SC2013 # These paths have no spaces.
+    for file in $(grep -lsx docker-proxy /proc/[0-9]*/comm); do
+        ! grep -qs "^Uid:.${monitor_uid}[^0-9]" "${file%comm}status" || { tr '\0\n' '  ' <"${file%comm}cmdline" && echo; }
+    done | awk -v table="/proc/$pid/net/fib_trie" '
+        BEGIN { while ((getline < table) > 0) { if (/32 host LOCAL/) own[last]; last = $2 } }
+        { for (i = 2; i < NF; i++) of[$i] = $(i + 1) }
+        of["-container-ip"] in own { is_found = 1; print of["-container-port"] "/" of["-proto"], "->", of["-host-ip"] ":" of["-host-port"] }
+        END { exit !is_found }'
+}
+# Prints a line `PORT/tcp -> ADDRESS:PORT` for each way from this host into the container of $pid. It fails if the login can't tell.
+list_published() {
+    # shellcheck disable=SC3013 # dash, bash and BusyBox have -ef.
+    if [ "/proc/$pid/net/tcp" -ef /proc/net/tcp ]; then
+        [ "$(held_sockets)" ] && listeners 0.0.0.0 | sed 's|.*:\(.*\)|\1/tcp -> &|'
+    elif ! find_monitor; then
+        return 1
+    elif grep -qsx conmon "/proc/$monitor/comm"; then
+        ask_podman
+    else
+        ask_proxies && return
+        id=$(grep -soE '[0-9a-f]{64}' "/proc/$pid/cgroup") && may_ask_docker && timeout 2 docker -H unix:///run/docker.sock port "${id##*"$nl"}"
+    fi
+}
+# Whether one of the addresses in the arguments leads to a port of the server $pid. Otherwise $doubt names those that may.
+is_published_at() {
+    doubt=
+    [ $# != 0 ] || return 1
+    published=$(list_published 2>/dev/null </dev/null) || {
+        # One wait for each container would use up the time of the reading.
+        [ $? != 124 ] || has_engine_hung=1
+        for address; do doubt="$doubt or $address"; done
+        return 1
+    }
+    for inner in $(listeners 0.0.0.0 | sed 's/.*://'); do
+        for address; do
+            split_address "$address"
+            case $bare_host in localhost) bare_host=127.0.0.1 any=0.0.0.0 ;; *:*) any=:: ;; *) any=0.0.0.0 ;; esac
+            printf '%s\n' "$published" | tr -d '[]' | grep -qxF -e "$inner/tcp -> $bare_host:$port" -e "$inner/tcp -> $any:$port" && return
+        done
+    done
+    return 1
+}
+# Reports the servers in containers that were not read, except those to which one of the named addresses in the arguments leads.
+list_contained() {
+    named=' ' asked=0 has_engine_hung='' is_optional=1
+    for address; do
+        shift
+        split_address "$address" || continue
+        named="$named$host:$port "
+        if is_own "$host:$port"; then set -- "$@" "$address"; fi
+    done
+    while read -r server pid own_address reason; do
+        [ "$server" ] || continue
+        case $named in *" $own_address "*) continue ;; esac
+        doubt='' asked=$((asked + 1))
+        if [ $asked -le 16 ] && [ -z "$has_engine_hung" ] && is_published_at "$@"; then continue; fi
+        unread "${doubt:+is not read, unless it is ${doubt# or }. It }$reason"
     done <<END
 $unread_contained
 END
-    is_optional=
+    pid='' is_optional=''
 }

@@ -11,7 +11,7 @@ down() { echo "${prefix}_up{$label=\"$server\"} 0" && report down "$1"; }
 unread() {
     if [ "$is_contained" ] && [ "$is_optional" ]; then
         # It may be the server at a named address. main.sh decides that, once it has seen all.
-        state=found unread_contained="$unread_contained$server ${1%%"$nl"*}$nl"
+        state=found unread_contained="$unread_contained$server $pid ${address:--} ${1%%"$nl"*}$nl"
     else
         echo "${prefix}_up{$label=\"$server\"} NaN" && report unreadable "$1"
     fi

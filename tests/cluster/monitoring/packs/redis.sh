@@ -120,9 +120,18 @@ soon redis-cli -h 10.9.0.2 PING
 contained=$(pgrep -P $!) id=$(sha256sum <<<cache | cut -c 1-64)
 in_cgroup "$contained" "/user.slice/user-1000.slice/libpod-$id.scope"
 expect '' "^# SERVER container/${id:0:12} found .*name its published port" '!INCOMPLETE' '!ABSENT'
-# Only a port of this host can be the published one.
-named 10.9.0.2:1 '' '' expect redis-down "^# SERVER container/${id:0:12} found"
+# Only an address that is known to lead to its port stands for it.
+named 127.0.0.1:1 '' '' expect redis-down "^# SERVER container/${id:0:12} found .*unless it is 127.0.0.1:1"
+cp /usr/bin/dash bin/docker-proxy
+mkfifo never
+proxy() { (bin/docker-proxy -c 'read -r _ <never' - -proto tcp -host-ip 0.0.0.0 -host-port "$1" -container-ip "$2" -container-port "$3" &); }
+proxy 1 10.9.0.2 6379
+proxy 2 10.9.0.3 6379
+proxy 3 10.9.0.2 6432
 named 127.0.0.1:1 '' '' expect redis-down '!container/'
+for other in 10.9.0.2:1 127.0.0.1:2 127.0.0.1:3 127.0.0.1:4; do
+    named $other '' '' expect redis-down "^# SERVER container/${id:0:12} found" '!unless'
+done
 reading=
 in_cgroup "$contained" "/machine.slice/libpod-$id.scope"
 expect '' "^redis_up.*container/${id:0:12}.* 1$" '!service_info'
@@ -135,6 +144,16 @@ expect '' '^redis_up.*container/cache.* 1$' '^service_info.*container/cache'
 with $'RSCALER_SERVERS="10.9.0.2 0\n10.9.0.2:1 1\n"' expect redis-down '^redis_up.*"10.9.0.2"} 1$' '^# SERVER 10.9.0.2:1 down .*refuses connections'
 stop $! "$contained"
 expect redis-down 'INCOMPLETE Redis container/cache is not running' '!10.9.0.2'
+remembered=$reading reading=
+# Podman tells the ports of a container to its owner.
+cp /usr/bin/unshare bin/conmon
+printf '#!/bin/sh\necho "6379/tcp -> 127.0.0.1:1"\n' | install /dev/stdin bin/podman
+bin/conmon --pid --net --kill-child sh -c 'exec /srv/bin/redis-server' "$id" >/dev/null &
+user=root path=/srv/bin:/usr/bin named 127.0.0.1:2 '' '' expect redis-down '^# SERVER container/.* found' '!unless'
+user=root path=/srv/bin:/usr/bin named 127.0.0.1:1 '' '' expect redis-down '!container/'
+path=/srv/bin:/usr/bin named 127.0.0.1:1 '' '' expect redis-down '^# SERVER container/.* found .*unless'
+stop $! "$(pgrep -P $!)"
+reading=$remembered
 echo '[]' >/var/lib/containers/storage/vfs-containers/containers.json
 expect '' '^# ABSENT$'
 umount /var/lib
