@@ -109,6 +109,25 @@ async fn series_end_when_a_script_leaves_them_out_or_fails_and_a_cut_is_a_failur
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs sshd"]
+async fn a_script_gets_its_last_values_back_also_after_a_failure() {
+    let host = Sshd::start(Setup::default());
+    let world = World::start().await;
+    world.add_host("web01", &host).await;
+    let given = host.dir().join("given");
+    let script = format!(
+        "cd {}; mkdir first && {{ echo 'count 1.5'; echo 'count{{of=\"a\"}} 2'; exit; }}\n\
+         mkdir second || echo \"$RSCALER_LAST_VALUES\" | grep ^count >>given; exit 1",
+        host.dir().display()
+    );
+    world.add_counter("count", &script, Parse::Metrics).await;
+    let _stop = collect(&world);
+    let lines = || std::fs::read_to_string(&given).unwrap_or_default();
+    until("a reading after a failed one", || !lines().is_empty(), lines).await;
+    assert!(lines().lines().all(|line| line == "count 1.5"), "{}", lines());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
 async fn scripts_that_hang_do_not_hold_up_those_after_them_in_a_round() {
     let host = Sshd::start(Setup::default());
     let world = World::start().await;

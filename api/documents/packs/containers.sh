@@ -65,11 +65,13 @@ list_events() {
     ask events --since 10m --format '{{json .}}' --filter event=stop --filter event=kill "$@"
 }
 
-# Prints the links by which systemd starts the owner's services.
+# Prints the links by which systemd starts the owner's services, each with the files that override it.
 list_enabled_units() {
     if [ "$uid" = 0 ]; then set -- /etc/systemd/system /run/systemd; else set -- "$home/.config/systemd/user" "/run/user/$uid/systemd"; fi
     for link in "$1"/*.wants/*.service "$2"/generator*/*.wants/*.service; do
-        if [ -f "$link" ] && [ ! -c "$1/${link##*/}" ]; then printf 'enabled %s\n' "$link"; fi
+        if [ ! -f "$link" ] || [ -c "$1/${link##*/}" ]; then continue; fi
+        printf 'enabled %s\n' "$link"
+        for file in "$1/${link##*/}.d/"*.conf; do [ ! -f "$file" ] || printf 'override %s\n' "$file"; done
     done
 }
 
@@ -96,7 +98,7 @@ read_engine() {
         report partial "$title has more than the limit of $containers_max containers. Remove those that have ended: $kind container prune"
     {
         printf '%s\n' "$inspected" "$events"
-        [ "$kind" = docker ] || list_enabled_units
+        list_enabled_units
         # Podman 4 may not notice a kill for memory, and later ones forget it with the container.
         case $kind:$events$inspected in podman:*'ExitCode":137'*) { dmesg 2>/dev/null && echo 'oom-kill: is known'; } | sed -n 's/.*oom-kill:/kernel /p' ;; esac
     } | judge
@@ -118,6 +120,10 @@ judge() {
         days = 365 * year + int(year / 4) - int(year / 100) + int(year / 400) + int((153 * ((month + 9) % 12) + 2) / 5) + part[3] - 719469
         return days * 86400 + part[4] * 3600 + part[5] * 60 + part[6] - zone
     }
+    function exact_time(time) {
+        if (/"timeNano":/) return number("timeNano") / 1e9
+        return match($0, /:[0-9][0-9][.][0-9]+/) ? time + substr($0, RSTART + 3, RLENGTH - 3) : time
+    }
     function add(name) { if (!(name in status)) { status[name] = "removed"; names[++count] = name } }
     function put(metric, value, more) { printf "container_%s{%s%s} %.0f\n", metric, labels, more, value }
 
@@ -131,18 +137,69 @@ judge() {
         if (exit_oom[n] || index(kernel, id) || id == ids[name] && is_oom[name]) return KILLED
         return kernel == "" && limit[name] && !(id == ids[name] && is_held(name)) ? "was killed, probably for memory" : ""
     }
+    function count_kill(name, reason, time) {
+        if (now - time > KILL_SECONDS) return
+        kill[name] = reason
+        # With version 1 of cgroups, Docker has two events for one kill.
+        if (time - killed_at[name] < 0.2) return
+        killed_at[name] = time
+        kills[name] = kills[name] sprintf("kill %.3f\n", time)
+    }
     function count_exit(n, name, id) {
         name = exit_name[n]; id = exit_id[n]
         is_last_asked[name] = was_asked(id, exit_time[n]); last_code[name] = exit_code[n]; last_time[name] = exit_time[n]
         last_kill[name] = is_last_asked[name] ? "" : cause_of_kill(n, name, id)
         if (is_last_asked[name]) return
-        if (last_kill[name] != "" && now - exit_time[n] <= KILL_SECONDS) kill[name] = last_kill[name]
+        if (last_kill[name] != "") count_kill(name, last_kill[name], exit_moment[n])
         # Podman 4 has no event for most stops. So an exit counts if the policy has undone it, or if it does not look like a stop.
         if (restarts_itself(name)) exits[name] += id == ids[name] && exits[name] < restarts[name]
         else exits[name] += !is_like_stop(exit_code[n]) || last_kill[name] == KILLED
     }
     function is_like_stop(value) { return value == 0 || value == 143 || value == 137 && kind == "podman" }
 
+    # Docker does not know which unit has started a container. So this notes which containers the files of a unit name.
+    function read_unit(unit, path, line, more, rows, name, instance) {
+        name = substr(unit, 1, length(unit) - 8); instance = name; sub(/^[^@]*@?/, "", instance)
+        while (rows++ < 500 && (getline line < path) > 0) {
+            while (sub(/\\$/, " ", line) && rows++ < 500 && (getline more < path) > 0) line = line more
+            if (line !~ /^[ \t]*(ExecStart|WorkingDirectory) *=/) continue
+            gsub(/%n/, unit, line); gsub(/%N/, name, line); gsub(/%[iI]/, instance, line); gsub(/["\047]/, "", line)
+            gsub(/%p/, index(name, "@") ? substr(name, 1, index(name, "@") - 1) : name, line)
+            if (sub(/^[ \t]*WorkingDirectory *= *-?/, "", line)) folder_of[unit] = line
+            else if (line ~ /= *$/) commands[unit] = ""
+            else if (line ~ /docker/) commands[unit] = commands[unit] line "\n"
+        }
+        close(path)
+    }
+    # Fills `starter`, by the name of a container, or by the folder of a Compose project and its service, if any.
+    function read_command(unit, command, word, count, at, verb, folder, file, services) {
+        gsub(/=/, " ", command)
+        count = split(substr(command, index(command, "docker")), word, " ")
+        for (at = 1; at <= count; at++) {
+            if (verb == "" && word[at] ~ /^(run|start|up|exec)$/) verb = word[at]
+            else if (verb == "" && file == "" && word[at] ~ /^(-f|--file)$/) { file = word[++at]; if (!sub(/\/[^\/]*$/, "", file)) file = "." }
+            else if (verb == "" && word[at] == "--project-directory") file = word[++at]
+            else if (verb == "run" && word[at] == "--name") { starter[word[at + 1]] = unit; return }
+            else if (verb == "start" && word[at] !~ /^-/) starter[word[at]] = unit
+            else if (verb == "up" && word[at] ~ /^(-t|--timeout|--pull|--scale|--exit-code-from|--wait-timeout)$/) at++
+            else if (verb == "up" && word[at] !~ /^-/) services = services " " word[at]
+        }
+        if (verb != "up") return
+        folder = (file ~ /^\// ? file : folder_of[unit] "/" file) "/"
+        while (gsub(/\/[.]?\//, "/", folder)) continue
+        if (services == "") starter[folder] = unit
+        for (at = split(services, word, " "); at; at--) starter[folder word[at]] = unit
+    }
+    function note_labels(name) {
+        is_composed[name] = text("com.docker.compose.service") != "" && text("com.docker.compose.oneoff") != "True"
+        if (is_composed[name]) { project[name] = text("com.docker.compose.project.working_dir") "/"; service[name] = text("com.docker.compose.service") }
+        unit[name] = plain(text("PODMAN_SYSTEMD_UNIT"))
+    }
+    function find_unit(name) {
+        if (name in starter) unit[name] = starter[name]
+        else if (name in project && (project[name] service[name]) in starter) unit[name] = starter[project[name] service[name]]
+        else if (name in project && project[name] in starter) unit[name] = starter[project[name]]
+    }
     # Whether systemd is to keep the unit running.
     function is_service(unit, line, is_job) {
         if (!(unit in link)) return 0
@@ -206,6 +263,7 @@ judge() {
         put("running", status[name] == "running")
         put("stopped", is_stopped)
         put("oom_killed", name in kill)
+        printf "%s", kills[name]
         if (is_stopped) put("exit_info", 1, ",state=\"stopped\",reason=\"" why_stopped(name) "\"")
         else if (exits[name] || name in kill) put("exit_info", 1, ",state=\"past\",reason=\"" last_exit(name) "\"")
         if (status[name] == "running") put("start_time_seconds", started[name])
@@ -236,9 +294,7 @@ judge() {
         started[name] = seconds(text("StartedAt")); finished[name] = seconds(text("FinishedAt"))
         is_oom[name] = /"OOMKilled":true/; is_by_user[name] = /"StoppedByUser":true/
         health[name] = text("Health(check)?\":[{]\"Status")
-        is_composed[name] = text("com.docker.compose.service") != "" && text("com.docker.compose.oneoff") != "True"
-        unit[name] = plain(text("PODMAN_SYSTEMD_UNIT"))
-        if (status[name] == "running") is_unit_running[unit[name]]
+        note_labels(name)
     }
     /^[{]/ {
         action = text(kind == "docker" ? "Action" : "Status"); name = plain(text(kind == "docker" ? "name" : "Name"))
@@ -247,14 +303,21 @@ judge() {
         if (name == "" || id == "") next
         if (action == "stop" || action == "kill") { asked_at[id] = asked_at[id] sprintf(" %.0f", time); next }
         add(name)
-        if (action == "oom") { if (now - time <= KILL_SECONDS) kill[name] = KILLED; next }
-        if (!(name in ids)) unit[name] = plain(text("PODMAN_SYSTEMD_UNIT"))
-        exit_name[++ended] = name; exit_id[ended] = id; exit_time[ended] = time; exit_oom[ended] = /"OOMKilled":true/
+        if (action == "oom") { count_kill(name, KILLED, exact_time(time)); next }
+        if (!(name in ids)) note_labels(name)
+        exit_name[++ended] = name; exit_id[ended] = id; exit_time[ended] = time; exit_moment[ended] = exact_time(time)
+        exit_oom[ended] = /"OOMKilled":true/
         exit_code[ended] = kind == "docker" ? text("exitCode") + 0 : number("ContainerExitCode")
     }
-    $1 == "enabled" { path = name = substr($0, 9); sub(/.*\//, "", name); link[plain(name)] = path }
+    $1 == "enabled" { path = enabled = substr($0, 9); sub(/.*\//, "", enabled); link[enabled = plain(enabled)] = path }
+    kind == "docker" && /^(enabled|override) / { read_unit(enabled, substr($0, length($1) + 2)) }
     $1 == "kernel" { kernel = kernel $0 }
     END {
+        for (enabled in commands) for (n = split(commands[enabled], lines, "\n"); n; n--) read_command(enabled, lines[n])
+        for (n = 1; n <= count; n++) {
+            find_unit(name = names[n])
+            if (status[name] == "running") is_unit_running[unit[name]]
+        }
         for (n = 1; n <= ended; n++) count_exit(n)
         for (n = 1; n <= count && n <= 1000; n++) if (!index("\n" ENVIRON["RSCALER_SERVERS"], "\n" engine "/" names[n] " ignore")) report(names[n])
     }'
@@ -293,6 +356,39 @@ read_engines() {
     done
 }
 
+# Sets $host_kills to the kernel's count of kills for memory at $uptime. After a new kill, the engines get time to log it.
+count_host_kills() {
+    read -r uptime _ </proc/uptime
+    host_kills=$(sed -n 's/^oom_kill //p' /proc/vmstat 2>/dev/null)
+    case $nl${RSCALER_LAST_VALUES-} in
+    *"${nl}container_seen_oom_kills $host_kills$nl"*) ;;
+    *"${nl}container_seen_oom_kills "*) sleep 2 ;;
+    esac
+}
+
+# Replaces the lines `kill TIME` of `judge` with the count of the kills that no container reports. `oom-kill` fires only for those.
+# Without earlier values, that is the kernel's own count.
+count_other_kills() {
+    awk -v host="$host_kills" -v uptime="$uptime" '
+    BEGIN {
+        while ((getline line < "/proc/stat") > 0) if (sub(/^btime /, "", line)) boot = line + 0
+        for (n = split(ENVIRON["RSCALER_LAST_VALUES"], word); n > 1; n -= 2) last[word[n - 1]] = word[n] + 0
+        since = last["container_seen_time_seconds"]; until = int(boot + uptime)
+        seen = since < boot - 1 ? 0 : last["container_seen_oom_kills"]
+        # What was counted too much must not hide a later kill.
+        if (seen > host + 0) seen = host + 0
+    }
+    $1 != "kill" { print }
+    $1 == "kill" && since && $2 > since { seen++ }
+    $1 == "kill" && $2 > until { until = $2 }
+    END {
+        if (!NR || host == "") exit
+        other = host - seen > 0 ? host - seen : 0
+        printf "container_other_oom_kills_total %.0f\n", last["container_other_oom_kills_total"] + other
+        printf "container_seen_oom_kills %.0f\ncontainer_seen_time_seconds %.3f\n", seen + other, until
+    }'
+}
+
 has_engine() {
     set -- /run/user/*/docker.sock
     command -v podman || command -v dockerd || [ -S /run/docker.sock ] || [ -S "$1" ]
@@ -309,7 +405,9 @@ find_processes
 has_stored=
 ! has_stored_containers || has_stored=1
 [ "$processes$has_stored${RSCALER_SERVICES-}" ] || { echo '# ABSENT' && exit; }
-read_engines | awk '
+host_kills='' uptime=''
+[ "${only_look-}" ] || count_host_kills
+read_engines | count_other_kills | awk '
     /^service_info/ && ++remembered > 100 { next }
     { print }
     END {

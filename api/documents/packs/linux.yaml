@@ -157,7 +157,13 @@ x-needs: vmstat
 description: The kernel has killed a process for want of memory.
 labels: {suggestion: oom-kill, severity: warning}
 clusters: ["*"]
-expr: round(increase(node_vmstat_oom_kill[15m])) > 0
+# The pack `containers` reports the kills of containers, and counts the others. It gets a minute to see a kill.
+expr: |-
+  round(increase(node_vmstat_oom_kill[15m])) > 0
+    unless on (node) (
+      max by (node) (last_over_time(container_seen_oom_kills[15m])) >= max by (node) (node_vmstat_oom_kill offset 1m)
+      and on (node) last_over_time(container_other_oom_kills_total[15m] offset 1m)
+      unless on (node) changes(container_other_oom_kills_total[15m]) > 0)
 interval: 30s
 for: 0s
 annotations:

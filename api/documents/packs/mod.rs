@@ -10,6 +10,8 @@
 //! [`follow`] keeps the objects that were made from these documents up to date.
 
 #[cfg(all(test, target_os = "linux"))]
+mod containers_test;
+#[cfg(all(test, target_os = "linux"))]
 mod evidence_test;
 pub mod follow;
 pub mod grants;

@@ -22,6 +22,11 @@ use crate::ssh::{Variables, misconfigured};
 
 /// The variable with the script's last series of the metric [`REMEMBERED`], one in a line.
 pub(crate) const SERVICES: &str = "RSCALER_SERVICES";
+/// The variable with a line `METRIC VALUE` for each of the script's series without labels. With it, a script can keep a count.
+const LAST: &str = "RSCALER_LAST_VALUES";
+const LAST_VALUES_MAX: usize = 100;
+/// How far before the end of a series its last value is looked for.
+const LAST_VALUE_AGE_MAX_MS: i64 = 3_600_000;
 /// The variable with the seconds since the counter has begun to read the host.
 const PACK_AGE: &str = "RSCALER_PACK_AGE";
 const MARK: &[u8] = b"# SERVER ";
@@ -61,6 +66,9 @@ impl Briefing {
                 // The script of an earlier release would miss an ignored server.
                 let hidden = if briefing.has_servers { &[] } else { named.as_slice() };
                 briefing.variables.export(SERVICES, &remembered(state, &job.counter, node, hidden));
+            }
+            if script.contains(LAST) {
+                briefing.variables.export(LAST, &last_values(state, &job.counter, node));
             }
             if briefing.has_servers {
                 briefing.variables.export("RSCALER_NODE", node.as_str());
@@ -115,6 +123,24 @@ fn remembered(state: &State, counter: &Name, node: &Name, named: &[&NamedServer]
         known = before_move(state, counter, node).unwrap_or_default();
     }
     Vec::from_iter(known.into_iter().take(SERVERS_MAX).filter_map(line)).join("\n")
+}
+
+fn last_values(state: &State, counter: &Name, node: &Name) -> String {
+    let store = state.series();
+    let line = |id| {
+        let key = store.key(id)?.parts();
+        if key.labels().any(|(name, _)| name != NAME && !TARGET_LABELS.contains(&name)) {
+            return None;
+        }
+        let (at, mut value) = store.latest(id)?;
+        // A failed reading has ended the series.
+        if store.live_at(id).is_none() {
+            (_, value) = store.window(id, at - LAST_VALUE_AGE_MAX_MS, at).pop()?;
+        }
+        Some(format!("{} {value}\n", key.metric()))
+    };
+    let all = store.of_counter_on(counter.as_str(), node.as_str());
+    all.into_iter().filter(|id| store.is_labelled(*id)).filter_map(line).take(LAST_VALUES_MAX).collect()
 }
 
 /// A host that has moved to another cluster has new series, and the same servers. So its first readings get the memory that it had.

@@ -109,6 +109,34 @@ fn the_cache_of_zfs_counts_as_available_down_to_its_minimum() {
 }
 
 #[test]
+fn a_kill_for_memory_is_left_to_the_pack_of_containers_only_if_that_reports_it() {
+    let trigger = LINUX.members().iter().find(|it| it.name() == "oom-kill").unwrap();
+    let query = Query::parse(trigger.document["expr"].as_str().unwrap()).unwrap();
+    // Each series has a value for each minute up to now.
+    let none: &[f64] = &[];
+    for (case, host, seen, other, fires) in [
+        ("no containers", [5.0, 5.0, 5.0, 6.0], none, none, true),
+        ("not yet read", [5.0, 5.0, 5.0, 6.0], &[5.0, 5.0, 5.0], &[5.0, 5.0, 5.0], false),
+        ("a container", [5.0, 6.0, 6.0, 6.0], &[5.0, 6.0, 6.0, 6.0], &[5.0; 4], false),
+        ("a container that was then removed", [5.0, 6.0, 6.0, 6.0], &[5.0, 6.0], &[5.0, 5.0], false),
+        ("also something else", [5.0, 6.0, 6.0, 7.0], &[5.0, 6.0, 6.0, 7.0], &[5.0, 5.0, 5.0, 6.0], true),
+        ("the readings have ended", [5.0, 5.0, 6.0, 6.0], &[5.0, 5.0], &[5.0, 5.0], true),
+    ] {
+        let mut memory = Memory::default();
+        for (metric, job, values) in [
+            ("node_vmstat_oom_kill", "linux", &host[..]),
+            ("container_seen_oom_kills", "containers", seen),
+            ("container_other_oom_kills_total", "containers", other),
+        ] {
+            let labels = rscaler_labels::Labels::new([("__name__", metric), ("job", job), ("node", "web01")]);
+            memory.add(labels, (-180_000..=0).step_by(60_000).zip(values.iter().copied()));
+        }
+        let answer = query.instant(&memory, 0, &Options::default()).unwrap();
+        assert_eq!(matches!(answer.value, Value::Vector(_, found) if !found.is_empty()), fires, "{case}");
+    }
+}
+
+#[test]
 fn a_stopped_unit_does_not_recover_by_failing() {
     let series = [
         ("__name__=up job=linux", 1.0),

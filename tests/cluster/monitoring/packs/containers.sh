@@ -142,7 +142,11 @@ else
     reading=
 fi
 
+# The kernel's own count includes the kills of other tests.
+echo 'oom_kill 0' >vmstat
+mount --bind vmstat /proc/vmstat
 # Each kill for memory is one alert.
+before_kills="container_seen_oom_kills 0"$'\n'"container_seen_time_seconds $(date +%s)"
 start big 'exec tail /dev/zero' "${small[@]}" --restart on-failure:1
 expect containers-stopped "$(is_stopped big 'was killed for memory')" "$(of stopped big 1)" "$(of restarts_total big 1)"
 start leaky "$(at_first 3 'exec tail /dev/zero')" "${small[@]}" --restart always
@@ -151,3 +155,8 @@ start once "$(at_first 1 'exec tail /dev/zero')" "${small[@]}" --restart always
 start shot "$(at_first 1 'exit 137')" --restart always
 expect 'containers-memory containers-restarting containers-stopped' "$(of oom_killed once 1)" "$(of running once 1)" \
     "$(of recent_exits shot 1)" "$(of oom_killed shot 0)"
+# Of seven kills on the host, the containers report six.
+echo 'oom_kill 7' >vmstat
+reading=$before_kills
+SCRIPT=${SCRIPT//sleep 2/:} look
+grep -x 'container_other_oom_kills_total 1' <<<"$reading"

@@ -21,11 +21,12 @@ reading=
 # Runs the pack's script as the control plane does, with the services of the last reading. Its short time limits are raised, so that
 # a busy machine changes no result.
 look() {
-    local known patient=${SCRIPT//timeout [2-8] /timeout 50 }
+    local known values patient=${SCRIPT//timeout [2-8] /timeout 50 }
     patient=${patient// -m 3 / -m 50 }
     known=$(sed -n '/^service_info/s/ 1$//p' <<<"$reading")
+    values=$(sed -n '/^[a-z_]* [0-9.]*$/p' <<<"$reading")$'\n'
     reading=$(setpriv --reuid "$user" --regid "$user" --init-groups env -i PATH="${path:-/usr/bin}" USER="$user" HOME=/srv/ops \
-        RSCALER_SERVICES="$known" "${shell:-dash}" -c "$patient" 2>&1) || reading="# exit: $reading"
+        RSCALER_SERVICES="$known" RSCALER_LAST_VALUES="$values" "${shell:-dash}" -c "$patient" 2>&1) || reading="# exit: $reading"
     # The reason of a server that fails is also one of its check.
     reading=$(sed -E 's/^# SERVER [^ ]+ (down|unreadable|partial) [^ ]+ (.*)/&\n# INCOMPLETE \2/' <<<"$reading")
 }

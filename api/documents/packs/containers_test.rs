@@ -1,0 +1,66 @@
+//! What the script of the pack `containers` concludes, without an engine.
+
+#![allow(clippy::unwrap_used)]
+use std::process::Command;
+
+/// Runs shell code that has the functions of the script.
+fn run(code: &str, variables: &[(&str, &str)]) -> String {
+    let (functions, _) = include_str!("containers.sh").split_once("\nhas_engine() {").unwrap();
+    let script = format!("{functions}\n{code}");
+    let output = Command::new("sh").args(["-c", &script]).envs(variables.iter().copied()).output().unwrap();
+    assert!(output.status.success() && output.stderr.is_empty(), "{output:?}");
+    String::from_utf8(output.stdout).unwrap()
+}
+
+#[test]
+fn a_container_of_docker_belongs_to_the_unit_whose_files_name_it() {
+    let code = r#"folder=$(mktemp -d) engine=docker kind=docker
+        trap 'rm -r "$folder"' EXIT
+        printf '%s\n' "$UNIT" >"$folder/app@shop.service"
+        printf '%s\n' "$OVERRIDE" >"$folder/override.conf"
+        labels='"com.docker.compose.service":"web","com.docker.compose.project.working_dir":"/srv/shop"'
+        printf '%s\n' "container 1 /shop 0 0 {} {\"Status\":\"running\"} {$labels}" \
+            "enabled $folder/app@shop.service" "override $folder/override.conf" | judge"#;
+    for (unit, edit, expected) in [
+        ("ExecStart=/usr/bin/docker run --rm \\\n  --name shop box", "", true),
+        ("ExecStart=/bin/sh -c 'exec docker run --name=\"%i\" box'", "", true),
+        ("ExecStart=/usr/bin/docker start -a shop", "", true),
+        ("ExecStart=/usr/bin/docker compose up -t 5\nWorkingDirectory=/srv/shop/", "", true),
+        ("ExecStart=/usr/bin/docker-compose -f /srv/%i/compose.yml up web", "", true),
+        ("ExecStart=/bin/true", "ExecStart=\nExecStart=docker start -a shop", true),
+        ("ExecStart=docker start -a shop", "ExecStart=\nExecStart=/bin/true", false),
+        ("ExecStart=/usr/bin/docker compose -f /srv/shop/compose.yml up db", "", false),
+        ("ExecStart=/usr/bin/docker run --name other --link shop shop --name shop", "", false),
+        ("ExecStart=/usr/bin/docker exec shop start shop", "", false),
+        ("#ExecStart=docker start -a shop\nExecStartPre=docker start shop", "", false),
+    ] {
+        let series = run(code, &[("UNIT", unit), ("OVERRIDE", edit)]);
+        let has_unit = series.contains(r#"name="shop",unit="app@shop.service"} 1"#);
+        assert_eq!(has_unit, expected, "{unit}\n{edit}\n{series}");
+    }
+}
+
+#[test]
+fn only_the_kills_that_no_container_reports_are_counted() {
+    const THEN: &str = "9000000000";
+    for (case, host, seen, since, kills, other) in [
+        ("nothing new", "5", "5", THEN, "", 2),
+        ("a container", "6", "5", THEN, "9000000000.5", 2),
+        ("something else", "6", "5", THEN, "", 3),
+        ("both", "8", "5", THEN, "9000000001 9000000002", 3),
+        ("a container in an earlier reading", "6", "5", THEN, "9000000000", 3),
+        ("a container after the kernel was asked", "5", "5", THEN, "9000000001", 2),
+        ("after a boot", "1", "5", "1", "", 3),
+        ("without earlier values", "6", "0", "0", "9000000001", 8),
+    ] {
+        let last = format!(
+            "container_other_oom_kills_total 2\ncontainer_seen_oom_kills {seen}\ncontainer_seen_time_seconds {since}\n"
+        );
+        let code = "uptime=1; for time in 0 $KILLS; do echo kill $time; done | count_other_kills";
+        let series = run(code, &[("host_kills", host), ("KILLS", kills), ("RSCALER_LAST_VALUES", &last)]);
+        assert!(
+            series.starts_with(&format!("container_other_oom_kills_total {other}\n")),
+            "{case}: {series}"
+        );
+    }
+}
