@@ -196,6 +196,39 @@ async fn secrets_and_terminals_are_rights_of_their_own() {
     expect(&fixture, &fixture.token("guest", rights).await, cases).await;
 }
 
+/// A counter's script can ask for root. That is no new right as long as each author may run commands with sudo on its hosts.
+#[tokio::test]
+async fn only_those_who_may_use_sudo_on_its_hosts_can_write_a_counter() {
+    let fixture = two_clusters().await;
+    let counter = |cluster: &str| json!({"type": "ssh", "parse": "metrics", "script": "echo '# NEEDS ROOT'", "clusters": [cluster]});
+    let sudo = json!({"command": "id", "sudo": true});
+    for (name, grant, cluster, written, run) in [
+        ("viewer", json!({"role": "viewer", "clusters": ["web"], "secrets": true}), "web", 403, 403),
+        ("operator", json!({"role": "operator", "clusters": ["web"]}), "web", 403, 202),
+        ("of-job", json!({"role": "admin", "jobs": ["vault"]}), "vault", 403, 403),
+        ("of-host", json!({"role": "admin", "labels": "zone=b"}), "vault", 403, 403),
+        ("of-other", json!({"role": "admin", "clusters": ["web"]}), "vault", 403, 403),
+        ("by-label", json!({"role": "admin", "labels": "app=shop"}), "web", 201, 202),
+        (
+            "least",
+            json!({"role": "admin", "clusters": ["web"], "secrets": false, "terminals": false}),
+            "web",
+            201,
+            202,
+        ),
+    ] {
+        let token = fixture.token(name, json!({"grants": [grant]})).await;
+        let put = format!("PUT counters/{name}");
+        let post = format!("POST clusters/{cluster}/run");
+        let cases = vec![
+            (put.as_str(), counter("*"), 403),
+            (put.as_str(), counter(cluster), written),
+            (post.as_str(), sudo.clone(), run),
+        ];
+        expect(&fixture, &token, cases).await;
+    }
+}
+
 #[tokio::test]
 async fn an_admin_of_one_cluster_finds_no_way_into_another() {
     let fixture = two_clusters().await;
