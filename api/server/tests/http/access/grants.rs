@@ -203,9 +203,9 @@ async fn only_those_who_may_use_sudo_on_its_hosts_can_write_a_counter() {
     let counter = |cluster: &str| json!({"type": "ssh", "parse": "metrics", "script": "echo '# NEEDS ROOT'", "clusters": [cluster]});
     let sudo = json!({"command": "id", "sudo": true});
     for (name, grant, cluster, written, run) in [
-        ("viewer", json!({"role": "viewer", "clusters": ["web"], "secrets": true}), "web", 403, 403),
-        ("operator", json!({"role": "operator", "clusters": ["web"]}), "web", 403, 202),
-        ("of-job", json!({"role": "admin", "jobs": ["vault"]}), "vault", 403, 403),
+        ("reads", json!({"role": "viewer", "clusters": ["web"], "secrets": true}), "web", 403, 403),
+        ("acts", json!({"role": "operator", "clusters": ["web"]}), "web", 403, 202),
+        ("of-job", json!({"role": "operator", "jobs": ["vault"]}), "vault", 403, 403),
         ("of-host", json!({"role": "admin", "labels": "zone=b"}), "vault", 403, 403),
         ("of-other", json!({"role": "admin", "clusters": ["web"]}), "vault", 403, 403),
         ("by-label", json!({"role": "admin", "labels": "app=shop"}), "web", 201, 202),
