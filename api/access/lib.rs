@@ -15,7 +15,10 @@ mod starter;
 
 use std::borrow::Cow;
 
-use rscaler_model::{Alert, Event, EventKind, Grant, Kind, Name, Place, Revision, Right, Role};
+use rscaler_model::{
+    Alert, Event, EventKind, Grant, Kind, MaintenanceWindow, Name, Object, Place, Revision, Right, Role,
+    Timestamp, WindowScope,
+};
 use rscaler_state::State;
 
 pub use self::acts::may_reuse;
@@ -285,6 +288,20 @@ impl Caller {
                 fits && self.has_for(state, VIEW, &about)
             },
         )
+    }
+
+    /// Whether the caller may see a version of a maintenance window that was stored at `at`, even if the window is gone.
+    pub fn sees_window(&self, state: &State, name: &Name, version: &Object, at: Timestamp) -> bool {
+        // The name may have belonged to somebody else's host.
+        let is_same = |kind, name| state.object(kind, name).is_some_and(|it| it.meta.created <= at);
+        let has_same_scope = match version.spec.get::<MaintenanceWindow>().map(|window| &window.scope) {
+            Some(WindowScope::Node(node)) => is_same(Kind::Node, node),
+            Some(WindowScope::Cluster(cluster)) => is_same(Kind::Cluster, cluster),
+            Some(WindowScope::Trigger(trigger)) => is_same(Kind::Trigger, trigger),
+            Some(WindowScope::Labels(_) | WindowScope::Alerts(_)) => true,
+            None => false,
+        };
+        has_same_scope && self.has_in_every(VIEW, &places::of_object(state, name, version))
     }
 
     /// The refusal. `place` is empty, or says for what the right is needed.

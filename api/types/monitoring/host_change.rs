@@ -24,6 +24,9 @@ pub struct HostChange {
     pub title: String,
     /// How a run went on this host.
     pub state: Option<RunState>,
+    /// Whether the run has failed before it started anything on this host, such as for lack of a connection.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub not_started: bool,
     /// Whether the run has failed, but not on this host.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub failed_elsewhere: bool,

@@ -15,9 +15,13 @@ pub fn step_title(name: Option<&Name>, action: &Action) -> String {
         ActionKind::Command(command) => {
             leading_comment(&command.script).map_or_else(|| action.summary(), str::to_string)
         }
-        ActionKind::Terminal(terminal) if terminal.command.is_some() => {
-            format!("terminal: {}", action.summary())
-        }
+        // `scp` asks for the subsystem `sftp`. Before OpenSSH 9, it runs `scp` on the host.
+        ActionKind::Terminal(terminal) => match terminal.command.as_deref() {
+            None => action.summary(),
+            Some("sftp") => "copy files (SFTP)".to_string(),
+            Some(command) if command.starts_with("scp -") => format!("copy files: {}", action.summary()),
+            Some(_) => format!("terminal: {}", action.summary()),
+        },
         ActionKind::Verify(_) => "check".to_string(),
         ActionKind::AddNode(_) | ActionKind::DeployNode(_) => "add a host".to_string(),
         ActionKind::RemoveNode(_) => "remove a host".to_string(),
@@ -55,7 +59,7 @@ fn is_for_people(comment: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::CommandAction;
+    use crate::{CommandAction, TerminalAction};
 
     fn command(script: &str) -> Action {
         Action::of(ActionKind::Command(CommandAction {
@@ -83,5 +87,18 @@ mod tests {
         }
         let name = Name::new("tidy").expect("a name");
         assert_eq!(step_title(Some(&name), &command("# Fetch\ntrue")), "tidy");
+    }
+
+    #[test]
+    fn a_copy_of_files_is_not_called_a_terminal() {
+        for (command, title) in [
+            (None, "terminal"),
+            (Some("uptime"), "terminal: uptime"),
+            (Some("sftp"), "copy files (SFTP)"),
+            (Some("scp -t /tmp"), "copy files: scp -t /tmp"),
+        ] {
+            let action = TerminalAction { command: command.map(str::to_string) }.into_action();
+            assert_eq!(step_title(None, &action), title);
+        }
     }
 }

@@ -2,16 +2,18 @@
 //!
 //! `apply` calls [`runs_before`], so a change of what it returns is a change of a rule.
 
+use std::cell::LazyCell;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rscaler_model::{
-    Argument, Arguments, Cause, DAY, Event, HostRun, HostState, Incident, JobRun, Kind, Name, NodeSelector,
-    RolloutHost, Run, RunId, RunState, RunStep, SourceKind, StepPart, Target, Task, TaskId, TaskState,
-    Timestamp, short_line, step_title,
+    Argument, Arguments, Attempt, Cause, DAY, Event, HostRun, HostState, Incident, JobRun, Kind, Name,
+    NodeSelector, RolloutHost, Run, RunId, RunState, RunStep, SourceKind, StepPart, Target, Task, TaskId,
+    TaskState, Timestamp, short_line, step_title,
 };
 
+pub use super::stays::{Stay, Stays};
 use super::subjects::only_cluster;
 use crate::State;
 use crate::task_facts::failed_hosts;
@@ -88,25 +90,30 @@ pub fn events_of<'a>(
     state.history.by_host.events_of(kind, name).filter_map(|id| state.event(id))
 }
 
-/// The cluster that a host was in at that time, and its last labels there.
-pub fn membership<'a>(
-    state: &'a State,
-    host: &Name,
-    at: Timestamp,
-) -> Option<(&'a Name, &'a BTreeMap<String, String>)> {
-    if state.joined(host).is_some_and(|joined| joined <= at) {
-        return Some((&state.node(host)?.cluster, &state.object(Kind::Node, host)?.meta.labels));
-    }
-    let former = state.former_nodes_named(host).find(|it| (it.joined..=it.left).contains(&at))?;
-    Some((&former.cluster, &former.labels))
+/// The edits of all maintenance windows, newest first.
+pub fn window_edits(state: &State) -> impl Iterator<Item = &Arc<Event>> {
+    state.history.by_host.window_edits().filter_map(|id| state.event(id))
 }
 
-/// The runs that a new incident keeps, without repeats.
+/// Whether it is certain that a run has failed on a host before it started anything there.
+pub fn has_not_started_on(state: &State, run: &Run, host: &Name) -> bool {
+    let index = &state.history.by_host;
+    let of_run = (run.id, TaskId(0))..=(run.id, TaskId(u64::MAX));
+    let lists = index.tasks_of(Some(host)).chain(index.tasks_of(None));
+    let tasks = lists.flat_map(|tasks| tasks.range(of_run.clone())).filter_map(|(_, id)| state.task(*id));
+    let begun = tasks.map(|task| &**task).filter(|task| start_of(task).is_some());
+    ReachedRun::new(run, Some(host), begun.collect()).is_some_and(|it| it.has_not_started(state))
+}
+
+/// The runs that a new incident keeps, without repeats and without those that could not start.
 pub(crate) fn runs_before(state: &State, incident: &Incident) -> Vec<HostRun> {
     let Some(host) = &incident.alert.node else { return Vec::new() };
     let mut kept: Vec<HostRun> = Vec::new();
     let mut seen = BTreeSet::new();
     for reached in last_runs_on(state, host, incident.began - DAY, KEPT_RUNS_OF_OWNER) {
+        if reached.has_not_started(state) {
+            continue;
+        }
         let mut run = reached.describe(state);
         if is_rollback(reached.run) {
             run.title = rollback_title(&run.title);
@@ -129,6 +136,7 @@ fn last_runs_on<'a>(
     of_each: usize,
 ) -> Vec<ReachedRun<'a>> {
     let index = &state.history.by_host;
+    let stays = LazyCell::new(|| Stays::of(state, host));
     let mut by_run: BTreeMap<RunId, Vec<&Task>> = BTreeMap::new();
     for tasks in index.tasks_of(Some(host)).chain(index.tasks_of(None)) {
         let mut runs = 0;
@@ -140,7 +148,7 @@ fn last_runs_on<'a>(
             }
             let Some(run) = state.run(id).filter(|run| !has_ended_before(run, since)) else { continue };
             let Some(task) = state.task(task).filter(|task| start_of(task).is_some()) else { continue };
-            if task.node.is_some() || was_target(state, run, task, host) {
+            if task.node.is_some() || was_target(state, run, task, host, stays.at(task.created)) {
                 by_run.entry(id).or_default().push(task);
             }
         }
@@ -163,7 +171,7 @@ fn start_of(task: &Task) -> Option<Timestamp> {
 }
 
 /// Whether a task for all hosts of its step has acted on this one. No list of them is stored, so the target decides.
-fn was_target(state: &State, run: &Run, task: &Task, host: &Name) -> bool {
+fn was_target(state: &State, run: &Run, task: &Task, host: &Name, stay: Option<&Stay<'_>>) -> bool {
     let Some(step) = run.steps.get(task.step as usize) else { return false };
     if run.rollout.is_some() && step.part != StepPart::Once {
         return in_rollout(run, host).is_some_and(|it| it.changed.is_some());
@@ -171,15 +179,14 @@ fn was_target(state: &State, run: &Run, task: &Task, host: &Name) -> bool {
     if run.left_out.iter().any(|it| it.step == task.step && it.node == *host) {
         return false;
     }
-    let member = membership(state, host, task.created);
     let is_chosen_by = |selector: &NodeSelector| {
-        member.is_some_and(|(cluster, labels)| {
-            selector.cluster.as_ref().is_none_or(|wanted| wanted == cluster)
-                && selector.labels.matches(labels)
+        stay.is_some_and(|stay| {
+            selector.cluster.as_ref().is_none_or(|wanted| wanted == stay.cluster)
+                && selector.labels.matches(stay.labels)
                 && selector.name_filter()(host)
         })
     };
-    let is_in_cluster = member.is_some_and(|(cluster, _)| run.scope.cluster.as_ref() == Some(cluster));
+    let is_in_cluster = stay.is_some_and(|stay| run.scope.cluster.as_ref() == Some(stay.cluster));
     let fits = match &step.target {
         Target::Named(named) => named == host,
         Target::Node | Target::FiringNode => run.scope.node.as_ref() == Some(host),
@@ -187,7 +194,9 @@ fn was_target(state: &State, run: &Run, task: &Task, host: &Name) -> bool {
         Target::Cluster => is_in_cluster,
         Target::OtherNodes => is_in_cluster && run.scope.node.as_ref() != Some(host),
         Target::Selected(selector) => is_chosen_by(selector),
-        Target::LastNode => is_in_cluster && member.and_then(|it| state.newest_node_of(it.0)) == Some(host),
+        Target::LastNode => {
+            is_in_cluster && stay.and_then(|it| state.newest_node_of(it.cluster)) == Some(host)
+        }
         Target::Script | Target::Nowhere | Target::Job => false,
     };
     match run.job.as_ref().filter(|job| job.choices.narrows()) {
@@ -242,6 +251,11 @@ impl<'a> ReachedRun<'a> {
     /// Whoever may see this task may know of the run.
     pub fn first_task(&self) -> TaskId {
         self.tasks[0].id
+    }
+
+    /// Whether it is certain that it has failed before it started anything there. Never true for a cluster.
+    pub fn has_not_started(&self, state: &State) -> bool {
+        self.host.is_some_and(|host| self.tasks.iter().all(|task| has_failed_to_start(state, task, host)))
     }
 
     /// What it has done there, and for whom.
@@ -314,6 +328,16 @@ fn has_failed_on(state: &State, task: &Task, host: &Name) -> bool {
         TaskState::TimedOut | TaskState::Lost => true,
         _ => state.has_missed(task, host),
     }
+}
+
+fn has_failed_to_start(state: &State, task: &Task, host: &Name) -> bool {
+    let Some(failed) = failed_hosts(state, task) else { return state.has_missed(task, host) };
+    if failed.were_unreachable {
+        // An earlier attempt may have reached the host.
+        return failed.nodes.contains(host) && task.history.iter().all(Attempt::ran_nothing);
+    }
+    // A refused login or host key has no type of its own. A script that was ended for too much output has no exit code either.
+    task.node.is_some() && task.output.next == 0 && state.has_run_nothing(task)
 }
 
 /// Such as `service stop nginx`.

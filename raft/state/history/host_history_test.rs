@@ -31,6 +31,28 @@ fn a_run_belongs_to_the_hosts_on_which_it_has_begun_also_after_a_restart() {
 }
 
 #[test]
+fn the_clusters_of_a_host_without_series_are_known_after_its_move_and_removal() {
+    let mut driver = Driver::with_peers(1);
+    driver.fleet(&["web01"]);
+    driver.put("db", cluster());
+    let mut times = Vec::new();
+    for next in [Some("db"), None, Some("web")] {
+        driver.pass(1000);
+        times.push(driver.state.clock().wall);
+        driver.pass(1000);
+        match next {
+            Some(cluster) => driver.put("web01", node(cluster)),
+            None => _ = driver.configure(vec![delete(Kind::Node, "web01")]).unwrap(),
+        }
+    }
+    times.push(driver.state.clock().wall);
+    driver.restart();
+    let stays = host_history::Stays::of(&driver.state, &name("web01"));
+    let clusters = Vec::from_iter(times.iter().map(|at| Some(stays.at(*at)?.cluster.as_str())));
+    assert_eq!(clusters, [Some("web"), Some("db"), None, Some("web")]);
+}
+
+#[test]
 fn an_incident_keeps_the_runs_before_it_without_repeats() {
     for (level, kept) in
         [(level::FEATURE_LEVEL, vec![RunId(3), RunId(1)]), (level::HOST_HISTORY - 1, Vec::new())]

@@ -15,17 +15,28 @@ pub(super) struct HostIndex {
     tasks: BTreeMap<Option<Name>, BTreeMap<RunOwner, Tasks>>,
     /// The events of hosts, and the edits of clusters and triggers.
     events: BTreeSet<(Kind, Name, EventId)>,
+    /// The edits of all maintenance windows. Only an event's details tell their hosts, and those may be deleted before it.
+    window_edits: BTreeSet<EventId>,
 }
 
 impl HostIndex {
     pub(super) fn add_event(&mut self, event: &Event) {
         self.events.extend(key_of(event));
+        if matches!(event.kind.changed_object(), Some((Kind::MaintenanceWindow, _))) {
+            self.window_edits.insert(event.id);
+        }
     }
 
     pub(super) fn remove_event(&mut self, event: &Event) {
         if let Some(key) = key_of(event) {
             self.events.remove(&key);
         }
+        self.window_edits.remove(&event.id);
+    }
+
+    /// Newest first.
+    pub(super) fn window_edits(&self) -> impl Iterator<Item = EventId> {
+        self.window_edits.iter().rev().copied()
     }
 
     /// Newest first.

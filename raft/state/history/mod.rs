@@ -12,6 +12,7 @@ pub(super) mod logged;
 mod new_fact;
 pub(super) mod old_events;
 pub(super) mod retention;
+mod stays;
 mod subjects;
 mod tables;
 

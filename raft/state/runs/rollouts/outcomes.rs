@@ -121,7 +121,7 @@ impl State {
     }
 
     /// Whether it is certain that a task has changed nothing. One whose health check has failed looks the same, but has.
-    fn has_run_nothing(&self, task: &Task) -> bool {
+    pub(crate) fn has_run_nothing(&self, task: &Task) -> bool {
         let tells = |action: &rscaler_model::Action| {
             action.kind.content().is_resumable() && action.spread.health.is_none()
         };

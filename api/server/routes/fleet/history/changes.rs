@@ -9,13 +9,16 @@ use std::time::Duration;
 
 use rscaler_access::caller::Caller;
 use rscaler_access::redact_event;
-use rscaler_model::{Event, FactType, HostRun, Kind, Name, Run, RunId, RunState, Timestamp, facts};
+use rscaler_model::{
+    Event, FactType, HostRun, Kind, Name, Node, Revision, Run, RunId, RunState, Timestamp, facts,
+};
 use rscaler_state::State;
-use rscaler_state::host_history::{self, ReachedRun};
+use rscaler_state::host_history::{self, ReachedRun, Stays};
 use rscaler_types::{HostChange, ResourceRef};
 
 use super::boots::Boot;
 use super::fold::{Absence, Change, ChangeKind, Content, Folded, Occurrence};
+use super::mutes::{Mute, Subject};
 
 /// The most runs and events that are described for one page, because the state is locked meanwhile.
 const DESCRIBED_MAX: usize = 10_000;
@@ -54,6 +57,7 @@ impl FromStr for Position {
 
 enum Source<'a> {
     Event(&'a Event),
+    Mute(Mute<'a>),
     Run(ReachedRun<'a>),
     /// The start of a release of the host's cluster, somewhere else.
     Elsewhere(ReachedRun<'a>, Absence),
@@ -65,7 +69,7 @@ enum Source<'a> {
 impl Source<'_> {
     fn position(&self) -> Position {
         let (at, kind, id) = match self {
-            Source::Event(event) => (event.at, 0, event.id.0),
+            Source::Event(event) | Source::Mute(Mute { event, .. }) => (event.at, 0, event.id.0),
             Source::Run(reached) => (reached.at, 1, reached.run.id.0),
             Source::Elsewhere(release, _) => (release.at, 3, release.run.id.0),
             Source::DeletedRun(run) => (run.at, 1, run.run.0),
@@ -79,7 +83,7 @@ impl Source<'_> {
         match self {
             Source::Run(reached) | Source::Elsewhere(reached, _) => Some(reached.run.id),
             Source::DeletedRun(run) => Some(run.run),
-            Source::Event(_) | Source::Boot(_) => None,
+            Source::Event(_) | Source::Mute(_) | Source::Boot(_) => None,
         }
     }
 }
@@ -115,14 +119,15 @@ impl<'a> History<'a> {
         history.add(host_history::runs_on(state, host, since).into_iter().map(Source::Run));
         history.add(boots.iter().map(Source::Boot));
         history.add_edits(Kind::Node, host);
-        let former = state.former_nodes_named(host).map(|former| &former.cluster);
-        for cluster in former.chain(state.node(host).map(|node| &node.cluster)) {
-            let was_member = |event: &&Event| {
-                host_history::membership(state, host, event.at).is_some_and(|(own, _)| own == cluster)
-            };
-            let edits = history.edits(Kind::Cluster, cluster).filter(was_member);
+        let stays = Stays::of(state, host);
+        for cluster in stays.clusters() {
+            let edits = history.edits(Kind::Cluster, cluster).filter(|event| stays.was_in(cluster, event.at));
             history.add(edits.map(Source::Event));
         }
+        history.add_mutes(|at| {
+            let stay = stays.at(at)?;
+            Some(Subject { cluster: stay.cluster, host: Some((host, stay.labels)) })
+        });
         history
     }
 
@@ -135,6 +140,7 @@ impl<'a> History<'a> {
         let mut history = History::empty(state, caller, since);
         history.add(host_history::runs_in(state, name, since).into_iter().map(Source::Run));
         history.add_edits(Kind::Cluster, name);
+        history.add_mutes(|_| Some(Subject { cluster: name, host: None }));
         history
     }
 
@@ -151,9 +157,10 @@ impl<'a> History<'a> {
                 arrivals.insert(reached.run.id, reached.at);
             }
         }
+        let stays = Stays::of(self.state, host);
         for release in host_history::releases_to(self.state, cluster, self.since) {
             // A host that has joined later gets the release by a run of its own.
-            if host_history::membership(self.state, host, release.at).is_none_or(|(own, _)| own != cluster) {
+            if !stays.was_in(cluster, release.at) {
                 continue;
             }
             let absence = match arrivals.get(&release.run.id) {
@@ -209,6 +216,13 @@ impl<'a> History<'a> {
         self.sources.extend(sources.map(|source| (source.position(), source)));
     }
 
+    fn add_mutes<'b>(&mut self, subject_at: impl Fn(Timestamp) -> Option<Subject<'b>>) {
+        let History { state, since, .. } = *self;
+        let edits = host_history::window_edits(state).take_while(|event| event.at >= since);
+        let mutes = edits.filter_map(|event| Mute::of(state, event, &subject_at(event.at)?));
+        self.add(mutes.map(Source::Mute));
+    }
+
     fn edits(&self, kind: Kind, name: &Name) -> impl Iterator<Item = &'a Event> + use<'a> {
         let since = self.since;
         let events = host_history::events_of(self.state, kind, name).map(|event| &**event);
@@ -223,9 +237,14 @@ impl<'a> History<'a> {
                 if !caller.sees_event(state, event) {
                     return None;
                 }
-                let shown = rscaler_types::Event::from(&*redact_event(caller, state, event));
-                let by = event.origin.actor.is_client().then_some(shown.actor);
-                Some(Change { by, ..Change::new(ChangeKind::Edit, shown.text) }.into())
+                let text = || rscaler_types::Event::from(&*redact_event(caller, state, event)).text;
+                Some(edit(event, title_of_move(event).unwrap_or_else(text)))
+            }
+            Source::Mute(mute) => {
+                let (_, name) = mute.event.kind.changed_object()?;
+                let is_visible = caller.sees_event(state, mute.event)
+                    || caller.sees_window(state, name, mute.version, mute.event.at);
+                is_visible.then(|| edit(mute.event, mute.title()))
             }
             Source::Run(reached) => {
                 let task = reached.first_task();
@@ -261,6 +280,26 @@ impl<'a> History<'a> {
     }
 }
 
+fn edit(event: &Event, title: String) -> Occurrence {
+    let actor = &event.origin.actor;
+    Change { by: actor.is_client().then(|| actor.to_string()), ..Change::new(ChangeKind::Edit, title) }.into()
+}
+
+/// `None` unless the event has moved a host to another cluster.
+fn title_of_move(event: &Event) -> Option<String> {
+    let Some(Revision::Object(Some(before), Some(after))) = &event.revision else { return None };
+    let (_, host) = event.kind.changed_object()?;
+    let old = before.spec.get::<Node>()?;
+    let new = after.spec.get::<Node>()?;
+    if old.cluster == new.cluster {
+        return None;
+    }
+    let only_moved = Node { cluster: new.cluster.clone(), ..old.clone() };
+    let is_changed = only_moved != *new || before.meta.labels != after.meta.labels;
+    let what = if is_changed { "changed, and moved" } else { "moved" };
+    Some(format!("host `{host}` was {what} from cluster `{}` to `{}`", old.cluster, new.cluster))
+}
+
 fn may_still_reach(run: &Run, host: &Name) -> bool {
     run.state == RunState::Running
         && run.job.as_ref().is_some_and(|job| job.choices.hosts.name_filter()(host))
@@ -269,6 +308,7 @@ fn may_still_reach(run: &Run, host: &Name) -> bool {
 
 fn change_by(state: &State, reached: &ReachedRun<'_>) -> Change {
     let mut change = change_of(reached.describe(state), Content::Fingerprint(reached.fingerprint()));
+    change.has_not_started = reached.has_not_started(state);
     if host_history::is_rollback(reached.run) {
         change.kind = ChangeKind::Rollback;
     }
@@ -283,6 +323,7 @@ fn change_of(run: HostRun, content: Content) -> Change {
         content,
         absence: None,
         state: Some(run.state),
+        has_not_started: false,
         has_failed_elsewhere: run.has_failed_elsewhere,
     }
 }

@@ -58,6 +58,7 @@ pub(super) struct Change {
     pub(super) content: Content,
     pub(super) absence: Option<Absence>,
     pub(super) state: Option<RunState>,
+    pub(super) has_not_started: bool,
     pub(super) has_failed_elsewhere: bool,
 }
 
@@ -70,6 +71,7 @@ impl Change {
             content: Content::Title,
             absence: None,
             state: None,
+            has_not_started: false,
             has_failed_elsewhere: false,
         }
     }
@@ -149,6 +151,7 @@ fn shown(entry: Entry) -> HostChange {
         by: change.by,
         title,
         state: change.state.map(Into::into),
+        not_started: change.has_not_started,
         failed_elsewhere: change.has_failed_elsewhere,
         run: run.map(|run| run.0),
         task: task.map(|task| task.0),
@@ -157,12 +160,18 @@ fn shown(entry: Entry) -> HostChange {
 }
 
 fn text_of(entry: &Entry) -> String {
-    let Change { kind, by, title, absence, state, has_failed_elsewhere, .. } = &entry.newest.change;
+    let Change { kind, by, title, absence, state, has_not_started, has_failed_elsewhere, .. } =
+        &entry.newest.change;
     let is_on_its_way = *absence == Some(Absence::NotYet);
     let mut text = match (kind, by) {
+        (ChangeKind::Run, Some(by)) if *has_not_started => format!("{by} tried to run `{title}`"),
         (ChangeKind::Run, Some(by)) => format!("{by} ran `{title}`"),
+        (ChangeKind::Release, Some(by)) if *has_not_started => format!("{by} tried to release `{title}`"),
         (ChangeKind::Release, Some(by)) if is_on_its_way => format!("{by} began to release `{title}`"),
         (ChangeKind::Release, Some(by)) => format!("{by} released `{title}`"),
+        (ChangeKind::Rollback, Some(by)) if *has_not_started => {
+            format!("{by} tried to roll back to `{title}`")
+        }
         (ChangeKind::Rollback, Some(by)) if is_on_its_way => format!("{by} began to roll back to `{title}`"),
         (ChangeKind::Rollback, Some(by)) => format!("{by} rolled back to `{title}`"),
         (_, Some(by)) => format!("{by}: {title}"),
@@ -174,6 +183,7 @@ fn text_of(entry: &Entry) -> String {
     }
     text += absence.map_or("", Absence::remark);
     text + match state {
+        _ if *has_not_started => "; it could not start on this host",
         Some(RunState::Failed) => "; it failed",
         Some(RunState::Running) => "; it is running",
         _ if *has_failed_elsewhere => "; it failed elsewhere",

@@ -4,11 +4,12 @@
 pub(crate) mod boots;
 pub(crate) mod changes;
 pub(crate) mod fold;
+mod mutes;
 
 use rscaler_access::caller::Caller;
 use rscaler_access::{Access, VIEW};
-use rscaler_model::{Kind, Name, Timestamp};
-use rscaler_state::State;
+use rscaler_model::{EventKind, Kind, Name, Timestamp};
+use rscaler_state::{State, host_history};
 use rscaler_types::{HostChange, List};
 
 use self::changes::{History, Position};
@@ -63,4 +64,6 @@ async fn list(request: Request) -> Answer {
 fn may_see(state: &State, caller: &Caller, host: &Name) -> bool {
     caller.sees_node(state, host)
         || state.former_nodes_named(host).any(|former| caller.has_for_former(state, VIEW, former))
+        || host_history::events_of(state, Kind::Node, host)
+            .any(|event| matches!(event.kind, EventKind::Deleted(..)) && caller.sees_event(state, event))
 }

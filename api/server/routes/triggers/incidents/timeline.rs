@@ -139,7 +139,9 @@ pub(super) fn of(
         let series = missing.map(|it| format!(": {it} is missing")).unwrap_or_default();
         all.push(line(since, "unmeasured", format!("not measured since then, so it stays open{series}")));
     }
-    if let Some(gap) = incident.entries.get(Incident::FIRST_KEPT).filter(|_| incident.left_out > 0) {
+    if incident.left_out > 0
+        && let Some(gap) = incident.entries.get(Incident::FIRST_KEPT)
+    {
         all.push(line(gap.at, "note", format!("{} entries before this are left out", incident.left_out)));
     }
     all.sort_by_key(|entry| entry.at.0);
@@ -172,6 +174,11 @@ fn shown(
     entry: &rscaler_model::IncidentEntry,
 ) -> IncidentEntry {
     let own = &entry.text;
+    let run = entry.run.and_then(|id| state.run(id));
+    let has_not_started = || {
+        let place = run.zip(incident.alert.node.as_ref());
+        place.is_some_and(|(run, host)| host_history::has_not_started_on(state, run, host))
+    };
     let (kind, text) = match (entry.kind, entry.outcome) {
         (EntryKind::Release, _) => ("release", own.clone()),
         (EntryKind::Fired, _) => ("fired", format!("fired: {own}")),
@@ -181,6 +188,9 @@ fn shown(
         (EntryKind::Repair, None) => ("repair", format!("{own} is running")),
         (EntryKind::Repair, Some(RunState::Succeeded)) => ("repair", format!("{own} ran, and succeeded")),
         (EntryKind::Repair, Some(RunState::Cancelled)) => ("repair", format!("{own} was cancelled")),
+        (EntryKind::Repair, Some(_)) if has_not_started() => {
+            ("repair", format!("{own} could not start on this host"))
+        }
         (EntryKind::Repair, Some(_)) => ("repair", format!("{own} ran, and failed")),
         (EntryKind::Message, None) => ("message", format!("a message to {own} is on its way")),
         (EntryKind::Message, Some(RunState::Succeeded)) => ("message", format!("{own} was notified")),
@@ -194,11 +204,11 @@ fn shown(
         (EntryKind::Closed, _) => ("closed", own.clone()),
         (EntryKind::Removed, _) => ("removed", own.clone()),
     };
-    let run = entry.run.and_then(|id| state.run(id));
-    let output = match run.filter(|_| entry.kind == EntryKind::Repair && entry.outcome.is_none()) {
+    let is_open_repair = entry.kind == EntryKind::Repair && entry.outcome.is_none();
+    let output = match run {
         _ if !may_read_output(state, caller, incident, entry) => String::new(),
-        Some(open) => state.output_of_repair(open),
-        None => entry.output.clone(),
+        Some(run) if is_open_repair => state.output_of_repair(run),
+        _ => entry.output.clone(),
     };
     let run_state = entry.run.map(|_| entry.outcome.unwrap_or(RunState::Running).into());
     let readable_text = match entry.kind {

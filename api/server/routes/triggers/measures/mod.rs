@@ -68,7 +68,9 @@ impl IncidentCriterion {
         for expr in shown.limits.iter_mut().filter_map(|limit| limit.expr.as_mut()) {
             *expr = outline::of_alert(expr, &labels, None)?;
         }
-        if let Some(cluster) = self.alert.cluster.as_ref().filter(|_| self.alert.node.is_some()) {
+        if self.alert.node.is_some()
+            && let Some(cluster) = &self.alert.cluster
+        {
             shown.expr = outline::of_alert(&shown.expr, &[("cluster", cluster.as_str())].into(), None)?;
         }
         Ok(shown)

@@ -3,8 +3,10 @@
 use std::time::Duration;
 
 use reqwest::Method;
-use rscaler_command::Progress;
+use rscaler_command::{Ending, EndingResult, Progress};
 use rscaler_handle::in_memory::InMemoryEngine;
+use rscaler_model::{TaskFailure, Timestamp};
+use rscaler_types::Time;
 use serde_json::{Value, json};
 
 use crate::promql::{series, write};
@@ -55,6 +57,29 @@ async fn begin(fixture: &Fixture, path: &str, request: Value) {
     assert!(answer.status < 300, "{path}: {}", answer.text());
 }
 
+async fn delete(fixture: &Fixture, path: &str) {
+    let answer = fixture.send(Method::DELETE, &format!("/api/v1/{path}"), Value::Null).await;
+    assert!(answer.status < 300, "{path}: {}", answer.text());
+}
+
+/// Stores a window that begins in so many hours, and lasts three. `fields` has its scope.
+async fn mute(fixture: &Fixture, name: &str, hours: i64, fields: &str) {
+    let now = fixture.handle.read(|state| state.clock().wall.0);
+    let [from, to] = [hours, hours + 3].map(|hours| Time(Timestamp(now + hours * 3_600_000)));
+    let window = format!("{{kind: maintenance-window, name: {name}, from: '{from}', to: '{to}', {fields}}}");
+    fixture.apply(&window).await;
+}
+
+/// Fails the only open task without an exit code.
+async fn fail_to_start(fixture: &Fixture, failure: TaskFailure) {
+    let id = fixture.handle.read(|state| state.open_tasks().next().unwrap().id.0);
+    report(fixture, id, Progress::Started).await;
+    let failure = Some(failure);
+    let ending =
+        Ending { result: EndingResult::Failed, exit_code: None, reason: None, added_node: None, failure };
+    report(fixture, id, Progress::Finished(ending)).await;
+}
+
 /// Lets `deep` fire on `web01`, and returns the path of its incident.
 async fn fire(fixture: &Fixture) -> String {
     begin(fixture, "samples", json!({"samples": [{"counter": "queue", "node": "web01", "v": 500}]})).await;
@@ -102,12 +127,12 @@ async fn a_history_has_what_reached_the_host_with_repeats_folded_also_after_its_
     assert_eq!(titles(&fixture, &next).await, ["host `web01` was created", "cluster `web` was created"]);
     assert!(titles(&fixture, "web01/history?to=-1h").await.is_empty());
 
-    assert!(fixture.send(Method::DELETE, "/api/v1/nodes/web01", Value::Null).await.status < 300);
+    pass_time(&fixture).await;
+    delete(&fixture, "nodes/web01").await;
     let left = titles(&fixture, "web01/history").await;
-    assert!(
-        left.contains(&json!("Tidy up")) && left.contains(&json!("host `web01` was deleted")),
-        "{left:?}"
-    );
+    assert_eq!(left.len(), 5, "{left:?}");
+    assert_eq!(left[0], "host `web01` was deleted");
+    assert!(left.contains(&json!("cluster `web` was created")), "{left:?}");
     assert_eq!(fixture.get("/api/v1/nodes/stranger/history").await.status, 404);
     assert_eq!(fixture.get("/api/v1/nodes/web02/history?cursor=x").await.status, 400);
 }
@@ -126,10 +151,109 @@ async fn a_viewer_sees_the_history_of_its_own_hosts_only() {
 }
 
 #[tokio::test]
+async fn a_history_has_the_mutes_and_unmutes_that_touch_the_host() {
+    let fixture = fleet().await;
+    for (name, hours, fields) in [
+        ("own", 0, "node: web02, reason: new disks"),
+        ("neighbour", 0, "node: web01"),
+        ("cluster", 0, "cluster: web, only: messages"),
+        ("other-cluster", 0, "cluster: db"),
+        ("labels", 0, "node_labels: old=yes"),
+        ("trigger", 0, "trigger: deep"),
+        ("alerts", 0, "alert_labels: 'mountpoint=/var,node=web02'"),
+        ("other-alerts", 0, "alert_labels: 'mountpoint=/var,node=web01'"),
+        ("of-peers", 0, "alert_labels: alertname=rscaler.peer-lost"),
+        ("over", -4, "node: web02"),
+        ("planned", 24, "node: web02"),
+    ] {
+        mute(&fixture, name, hours, fields).await;
+    }
+    for name in ["over", "planned", "own"] {
+        delete(&fixture, &format!("maintenance-windows/{name}")).await;
+    }
+    mute(&fixture, "labels", 0, "node_labels: old=no").await;
+
+    let mut found = titles(&fixture, "web02/history").await;
+    let planned = found.remove(3);
+    assert!(
+        planned.as_str().unwrap().starts_with("planned a mute of host `web02` for 3 hours from 2"),
+        "{planned}"
+    );
+    let expected = [
+        "unmuted hosts with `old=yes`",
+        "unmuted host `web02`",
+        "cancelled the planned mute of host `web02`",
+        "muted alerts with `mountpoint=/var,node=web02` for 3 hours",
+        "muted trigger `deep` for 3 hours",
+        "muted hosts with `old=yes` for 3 hours",
+        "muted cluster `web` (only notifications) for 3 hours",
+        "muted host `web02` for 3 hours: new disks",
+        "host `web02` was created",
+    ];
+    assert_eq!(found[..expected.len()], expected);
+    assert_eq!(titles(&fixture, "db01/history").await[0], "muted cluster `db` for 3 hours");
+
+    let token = fixture.token("team", json!({"grants": [{"role": "viewer", "labels": "old=yes"}]})).await;
+    let seen = fixture.send_as(&token, Method::GET, "nodes/web02/history", Value::Null).await.text();
+    assert!(seen.contains("new disks") && !seen.contains("cluster `web`"), "{seen}");
+}
+
+#[tokio::test]
+async fn a_moved_host_has_the_edits_of_each_cluster_from_its_time_there() {
+    let fixture = fleet().await;
+    for edit in [
+        "{kind: cluster, name: web, description: one}",
+        "{kind: cluster, name: db, description: one}",
+        "{kind: node, name: db01, cluster: web, hostname: 10.0.1.1, ssh_profile: ops}",
+        "{kind: cluster, name: db, description: two}",
+        "{kind: cluster, name: web, description: two}",
+    ] {
+        pass_time(&fixture).await;
+        fixture.apply(edit).await;
+    }
+    let history = fixture.get("/api/v1/nodes/db01/history").await;
+    let moved = "host `db01` was moved from cluster `db` to `web`";
+    assert_eq!(history.each("title")[..3], ["cluster `web` was changed", moved, "cluster `db` was changed"]);
+    assert_eq!(history.each("count")[..3], [1, 1, 1]);
+}
+
+#[tokio::test]
+async fn a_command_or_repair_that_could_not_start_is_not_said_to_have_run() {
+    let fixture = fleet().await;
+    let unreachable = TaskFailure::Unreachable(vec!["web01".parse().unwrap()]);
+    let request = json!({"nodes": ["web01"], "command": "uptime"});
+    run(&fixture, request.clone(), "web01").await;
+    for failure in [unreachable.clone(), TaskFailure::Other] {
+        begin(&fixture, "nodes/run", request.clone()).await;
+        fail_to_start(&fixture, failure).await;
+    }
+    let history = fixture.get("/api/v1/nodes/web01/history").await;
+    assert_eq!(history.each("not_started")[..2], [json!(true), Value::Null]);
+    let ends =
+        ["tried to run `uptime`, 2 times in 1 s; it could not start on this host", "ran `uptime`; it failed"];
+    for (text, end) in history.each("text").iter().zip(ends) {
+        assert!(text.as_str().unwrap().ends_with(end), "{text}");
+    }
+
+    let when = "[{counter: queue, op: '>', threshold: 100}]";
+    let steps = "[{script: drain, target: firing-node}]";
+    let deep = format!(
+        "{{kind: trigger, name: deep, cluster: web, for: 0s, per: node, when: {when}, steps: {steps}}}"
+    );
+    fixture.apply(&deep).await;
+    let incident = fire(&fixture).await;
+    fail_to_start(&fixture, unreachable).await;
+    let timeline = fixture.get(&incident).await.json()["timeline"].to_string();
+    assert!(!timeline.contains("ran, and failed"), "{timeline}");
+    assert_eq!(timeline.matches("could not start on this host").count(), 2, "{timeline}");
+}
+
+#[tokio::test]
 async fn a_reboot_and_a_new_kernel_are_read_from_the_samples() {
     let fixture = fleet().await;
     let now = fixture.handle.read(|state| state.clock().wall.0);
-    let (before, after) = (now - 120_000, now - 60_000);
+    let before = now - 120_000;
+    let after = now - 60_000;
     let booted = (now / 1000 - 90) as f64;
     let parts = [
         series("node_boot_time_seconds instance=web01", &[(before, 1000.0), (after, booted)]),

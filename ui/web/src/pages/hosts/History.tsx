@@ -54,10 +54,11 @@ const COLUMNS: Column<Change>[] = [
   {
     title: "Result",
     tight: true,
-    cell: ({ state, failed_elsewhere }) =>
+    cell: ({ state, not_started, failed_elsewhere }) =>
       state && (
         <>
-          <Badge state={state} /> {failed_elsewhere && <span className="quiet small">failed elsewhere</span>}
+          <Badge state={state} /> {not_started && <span className="quiet small">could not start</span>}
+          {failed_elsewhere && <span className="quiet small">failed elsewhere</span>}
         </>
       ),
   },

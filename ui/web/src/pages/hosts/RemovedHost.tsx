@@ -1,6 +1,7 @@
-import { queryOptions, useQuery } from "@tanstack/react-query";
+import { queryOptions, useInfiniteQuery, useQuery } from "@tanstack/react-query";
 import { Link, Navigate } from "react-router";
 import { all, type Schemas } from "../../api/client";
+import { hostHistory } from "../../api/history";
 import { PlaceGraphs } from "../../components/graph/PlaceGraphs";
 import { RangeBar } from "../../components/graph/RangeBar";
 import { useView } from "../../components/graph/view";
@@ -14,7 +15,7 @@ import { History } from "./History";
 export const CRUMBS = [{ to: "/", text: "Fleet" }];
 
 const HOUR = 3_600_000;
-const CHANGES_SHOWN = 50;
+export const CHANGES_SHOWN = 50;
 
 /** The hosts of this name that were removed, and still have samples. */
 export function formerHosts(name: string) {
@@ -28,16 +29,24 @@ export function formerHosts(name: string) {
 export function RemovedHost({ name }: { name: string }) {
   const query = useQuery(formerHosts(name));
   const last = query.data?.toSorted((a, b) => b.number - a.number)[0];
+  const history = useInfiniteQuery(hostHistory(name, CHANGES_SHOWN));
+  const hasHistory = Boolean(history.data?.length);
+  const isKnown = Boolean(last) || hasHistory;
   return (
     <>
-      <Head title={name} crumbs={CRUMBS} actions={last && <HistoryButton kind="node" name={name} />}>
-        {last && <Badge state="removed" />}
+      <Head title={name} crumbs={CRUMBS} actions={isKnown && <HistoryButton kind="node" name={name} />}>
+        {isKnown && <Badge state="removed" />}
       </Head>
       <Loaded query={query}>
         {() =>
           last ? (
             <Past host={last} />
-          ) : (
+          ) : hasHistory ? (
+            <>
+              <p className="prose">No samples of this host are kept.</p>
+              <History node={name} limit={CHANGES_SHOWN} />
+            </>
+          ) : history.isLoading ? null : (
             <Empty title="There is no such host, and no samples of it are kept.">
               <Link to="/">All hosts</Link>
             </Empty>
