@@ -100,16 +100,21 @@ fn find_in_code(text: &str, wanted: char) -> Option<usize> {
 /// The latest value of a measure on each host; that of its highest part, if it has several. A rate is that between the last two
 /// readings within `window`.
 pub fn latest(name: &str, window: &str) -> String {
-    latest_in(CATALOGUE, name, window)
+    latest_of(name, window, "")
+}
+
+/// Like [`latest`], for the hosts that `matchers` choose, such as `node="web01"`.
+pub fn latest_of(name: &str, window: &str, matchers: &str) -> String {
+    latest_in(CATALOGUE, name, window, matchers)
 }
 
 /// Like [`latest`], for scaling. The CPU is a share of the time that all processors have counted.
 pub(crate) fn latest_for_scaling(name: &str, window: &str) -> String {
-    latest_in(&CATALOGUE.replace("$elapsed", "$counted"), name, window)
+    latest_in(&CATALOGUE.replace("$elapsed", "$counted"), name, window, "")
 }
 
-fn latest_in(catalogue: &str, name: &str, window: &str) -> String {
-    expand_for(catalogue, &format!("max by (node) (${name})"), window, "").replace("rate(", "irate(")
+fn latest_in(catalogue: &str, name: &str, window: &str, matchers: &str) -> String {
+    expand_for(catalogue, &format!("max by (node) (${name})"), window, matchers).replace("rate(", "irate(")
 }
 
 #[cfg(test)]

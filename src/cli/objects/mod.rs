@@ -10,6 +10,7 @@ pub(super) mod files;
 pub(super) mod get;
 pub(super) mod history;
 pub(super) mod kind;
+mod last_reading;
 pub(super) mod live;
 pub(super) mod pack_updates;
 pub(super) mod projects;

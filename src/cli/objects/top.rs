@@ -1,13 +1,14 @@
 //! `top`: how busy and how full the hosts are now, and who uses a single one. With `--columns`, a [summary] of each.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use clap::Args;
 use rscaler_client::{Client, node_summary};
 use rscaler_model::measures;
-use rscaler_types::{Kind, Name, PromqlResult};
+use rscaler_types::{Kind, Name, PromqlResult, Standing, Time};
 use serde_json::{Value, json};
 
+use super::last_reading::last_reading;
 use super::selection::{Selection, Subject, SubjectParser};
 use super::{live, summary};
 use crate::failure::{Done, Failure};
@@ -17,16 +18,20 @@ use crate::period::Period;
 use crate::{complete, csv};
 
 /// The fields of a row that are named measures.
-const USAGES: [&str; 3] = ["cpu", "memory", "disk"];
+pub(super) const USAGES: [&str; 3] = ["cpu", "memory", "disk"];
 
 const COLUMNS: &[Column<Value>] = &[
     ("name", |it| field(it, "name")),
     ("cluster", |it| field(it, "cluster")),
-    ("state", |it| field(it, "state") + &live::remark(it)),
-    ("cpu", |it| percent(&it["cpu"])),
-    ("memory", |it| percent(&it["memory"])),
-    ("disk", |it| percent(&it["disk"])),
+    ("state", state),
+    ("cpu", |it| percent(it, "cpu")),
+    ("memory", |it| percent(it, "memory")),
+    ("disk", |it| percent(it, "disk")),
 ];
+/// How many firing triggers the state of a host names.
+const TRIGGERS_NAMED: usize = 3;
+/// Each silent host takes queries of its own for its last reading, so only the first ones get it.
+const SILENT_MAX: usize = 20;
 
 /// The lists of who uses a host: the field, and the title of the first column.
 const USERS: [(&str, &str); 3] = [("programs", "program"), ("units", "unit"), ("containers", "container")];
@@ -56,8 +61,37 @@ pub struct TopArgs {
     options: ListOptions,
 }
 
-fn percent(value: &Value) -> String {
-    value.as_f64().map_or_else(|| "-".to_string(), |percent| format!("{percent:.0}%"))
+fn percent(row: &Value, usage: &str) -> String {
+    let reading = row.get("last_reading").unwrap_or(row);
+    reading[usage].as_f64().map_or_else(|| "-".to_string(), |percent| format!("{percent:.0}%"))
+}
+
+/// The field `state` only says whether a host can be read. As on the web page, a firing outranks all but `unreachable`.
+fn worst_state(row: &Value) -> &str {
+    match row["state"].as_str().unwrap_or("-") {
+        state if state == "unreachable" || row["firing"][0].is_null() => state,
+        _ => "firing",
+    }
+}
+
+/// Such as `firing: disk-full`, or `unreachable, last read 8h ago`.
+fn state(row: &Value) -> String {
+    let mut firing = Vec::from_iter(row["firing"].as_array().into_iter().flatten().map(output::cell));
+    if firing.len() > TRIGGERS_NAMED {
+        firing.truncate(TRIGGERS_NAMED);
+        firing.push("…".to_string());
+    }
+    let mut parts = Vec::new();
+    if row["state"] != "ok" || firing.is_empty() {
+        parts.push(field(row, "state"));
+    }
+    if let Some(reading) = row.get("last_reading") {
+        parts.push(format!("last read {} ago", output::ago(&reading["at"])));
+    }
+    if !firing.is_empty() {
+        parts.push(format!("firing: {}", firing.join(", ")));
+    }
+    parts.join(", ") + live::remark(row).as_str()
 }
 
 pub(crate) async fn top(client: &Client, format: Format, mut args: TopArgs) -> Done {
@@ -83,16 +117,22 @@ pub(crate) async fn top(client: &Client, format: Format, mut args: TopArgs) -> D
         live::add(client, Kind::Node, &mut hosts).await?;
         let row = |it: &Value| json!({"name": it["name"], "cluster": it["cluster"], "state": it["state"], "stage": it["status"]["stage"], "out_of_service": it["status"]["out_of_service"]});
         let mut rows: Vec<Value> = hosts.iter().map(row).collect();
+        add_firing(client, &mut rows).await?;
         for usage in USAGES {
             let values = by_label(client, &measures::latest(usage, "3m"), "node").await?;
             for row in &mut rows {
                 row[usage] = json!(values.get(&field(row, "name")));
             }
         }
-        // These change all the time, and a watch prints each change.
-        if let ([(_, host)], [row], false) = (&named[..], &mut rows[..], args.options.watch) {
+        // Ages and programs change all the time, and a watch prints each change. In a CSV, an old value would pass for a new one.
+        if args.options.watch || args.csv {
+            return Ok(rows);
+        }
+        add_last_readings(client, &mut rows).await?;
+        if let ([(_, host)], [row]) = (&named[..], &mut rows[..]) {
+            let last_read = serde_json::from_value::<Time>(row["last_reading"]["at"].clone()).ok();
             for (list, kind) in USERS {
-                row[list] = users(client, host.as_str(), kind).await?.into();
+                row[list] = users(client, host.as_str(), kind, last_read).await?.into();
             }
         }
         Ok(rows)
@@ -112,10 +152,48 @@ pub(crate) async fn top(client: &Client, format: Format, mut args: TopArgs) -> D
     Ok(())
 }
 
+/// Adds the names of the triggers that fire on each host.
+async fn add_firing(client: &Client, rows: &mut [Value]) -> Done {
+    let mut firing = HashMap::<String, BTreeSet<Name>>::new();
+    for alert in client.alerts(None, None).await? {
+        if let (Some(host), Standing::Firing | Standing::Recovering) = (alert.node, alert.state) {
+            firing.entry(host.to_string()).or_default().insert(alert.trigger);
+        }
+    }
+    for row in rows {
+        row["firing"] = json!(firing.remove(&field(row, "name")).unwrap_or_default());
+    }
+    Ok(())
+}
+
+/// The fields of the usages stay as they are, so that no script takes an old value for a new one.
+async fn add_last_readings(client: &Client, rows: &mut [Value]) -> Done {
+    let is_single = rows.len() == 1;
+    let is_silent = |row: &Value| match row["state"].as_str() {
+        Some("unreachable" | "not-read") => true,
+        // Many healthy hosts may have no counter of type `linux` at all.
+        Some("ok") if !is_single => false,
+        _ => row["memory"].is_null(),
+    };
+    let mut silent = rows.iter_mut().filter(|row| is_silent(row));
+    for row in silent.by_ref().take(SILENT_MAX) {
+        if let Some(reading) = last_reading(client, &field(row, "name")).await? {
+            row["last_reading"] = reading;
+        }
+    }
+    if silent.next().is_some() {
+        eprintln!("only {SILENT_MAX} silent hosts show their last reading: name a host to see its own");
+    }
+    Ok(())
+}
+
 fn print_csv(rows: &[Value], options: &ListOptions) -> Done {
     let facts = ["name", "cluster", "state"];
     let titles = facts.map(String::from).into_iter().chain(USAGES.map(|usage| format!("{usage} (percent)")));
-    let cells = |row: &Value| facts.iter().chain(&USAGES).map(|field| row[field].clone()).collect();
+    let cells = |row: &Value| {
+        let facts = [row["name"].clone(), row["cluster"].clone(), worst_state(row).into()];
+        facts.into_iter().chain(USAGES.map(|usage| row[usage].clone())).collect()
+    };
     csv::print_table(titles.collect(), rows.iter().map(cells).collect(), options.header())
 }
 
@@ -149,7 +227,7 @@ async fn sum_up(client: &Client, format: Format, args: TopArgs, named: &[(Kind, 
 }
 
 /// The programs, units or containers of a host, the busiest first. Their `cpu_cores` are the processors that they keep busy.
-async fn users(client: &Client, host: &str, kind: &str) -> Result<Vec<Value>, Failure> {
+async fn users(client: &Client, host: &str, kind: &str, at: Option<Time>) -> Result<Vec<Value>, Failure> {
     let (label, cores, bytes) = if kind == "program" {
         let of_host = format!(r#"{{node="{host}"}}"#);
         ("program", format!("node_program_cpu_cores{of_host}"), format!("node_program_memory_bytes{of_host}"))
@@ -160,7 +238,7 @@ async fn users(client: &Client, host: &str, kind: &str) -> Result<Vec<Value>, Fa
     };
     let mut all = BTreeMap::<String, [Option<f64>; 2]>::new();
     for (column, expression) in [cores, bytes].iter().enumerate() {
-        for (name, value) in by_label(client, expression, label).await? {
+        for (name, value) in by_label_at(client, expression, label, at).await? {
             all.entry(name).or_default()[column] = Some(value);
         }
     }
@@ -201,11 +279,47 @@ pub(crate) async fn by_label(
     expression: &str,
     label: &str,
 ) -> Result<HashMap<String, f64>, Failure> {
-    let PromqlResult::Vector(samples) = client.promql(expression, None).await?.data else {
+    by_label_at(client, expression, label, None).await
+}
+
+async fn by_label_at(
+    client: &Client,
+    expression: &str,
+    label: &str,
+    at: Option<Time>,
+) -> Result<HashMap<String, f64>, Failure> {
+    let PromqlResult::Vector(samples) = client.promql(expression, at.map(|at| at.0.0)).await?.data else {
         return Ok(HashMap::new());
     };
     Ok(samples
         .into_iter()
         .filter_map(|it| Some((it.metric.get(label)?.clone(), it.value.1.parse().ok()?)))
         .collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_host_is_not_ok_while_a_trigger_fires_on_it() {
+        for (reading, firing, cell, word) in [
+            ("ok", json!([]), "ok", "ok"),
+            ("ok", json!(["disk-full"]), "firing: disk-full", "firing"),
+            ("failing", json!(["a", "b", "c", "d"]), "failing, firing: a, b, c, …", "firing"),
+            ("unreachable", json!(["host-down"]), "unreachable, firing: host-down", "unreachable"),
+        ] {
+            let row = json!({"state": reading, "firing": firing});
+            assert_eq!(state(&row), cell);
+            assert_eq!(worst_state(&row), word);
+        }
+    }
+
+    #[test]
+    fn a_dead_host_shows_its_last_reading_with_its_age() {
+        let at = jiff::Timestamp::now() - jiff::SignedDuration::from_mins(8 * 60 + 1);
+        let row = json!({"state": "unreachable", "last_reading": {"at": at.to_string(), "memory": 40.2}});
+        assert_eq!(state(&row), "unreachable, last read 8h ago");
+        assert_eq!(USAGES.map(|usage| percent(&row, usage)), ["-", "40%", "-"]);
+    }
 }
