@@ -65,8 +65,9 @@ fn text<'a>(row: &'a SummaryRow, column: &SummaryColumn) -> &'a str {
 }
 
 fn notes(row: &SummaryRow) -> String {
-    let removed = row.removed.map(|at| format!("removed {}", moment(&at)));
-    Vec::from_iter(removed.into_iter().chain(row.cells.values().filter_map(|it| it.note.clone()))).join("; ")
+    // It may have moved to a cluster that the table does not cover.
+    let left = row.removed.map(|at| format!("left cluster {} at {}", row.cluster, moment(&at)));
+    Vec::from_iter(left.into_iter().chain(row.cells.values().filter_map(|it| it.note.clone()))).join("; ")
 }
 
 pub(super) fn print(summary: &NodeSummary, format: Format, options: &ListOptions) -> Done {
@@ -140,6 +141,13 @@ fn explain(NodeSummary { from, to, columns, notes, .. }: &NodeSummary) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_host_that_may_have_moved_is_not_called_removed() {
+        let row = json!({"node": "a", "cluster": "web", "removed": "2026-06-15T00:00:00Z", "labels": {}, "cells": {}});
+        let note = notes(&serde_json::from_value(row).expect("a row"));
+        assert!(note.starts_with("left cluster web at 2026-06-1"), "{note}");
+    }
 
     #[test]
     fn kernels_are_sorted_as_versions() {

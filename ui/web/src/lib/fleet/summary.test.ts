@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { sorted } from "../sort";
-import { type SummaryRow, summaryCsv, summaryFile, valueIn } from "./summary";
+import { removedHosts, type SummaryRow, summaryCsv, summaryFile, valueIn } from "./summary";
 
 const KERNEL = { name: "kernel", title: "Kernel", descending: false };
 const DOWN = { name: "down", title: "Down", unit: "seconds", descending: true };
@@ -13,6 +13,11 @@ test("kernels are sorted as versions, and unknown ones come last", () => {
   const kernels = ["4.18.0-553.el8", "5.4.0-9-generic", "5.4.0-100-generic", "5.15.0", "6.1.0-9-amd64", "6.12.1", ""];
   const rows = kernels.toReversed().map((text) => row(text, { kernel: { text } }));
   expect(sorted(rows, (one) => valueIn(one, KERNEL), false).map(({ node }) => node)).toEqual(kernels);
+});
+
+test("a host that may have moved is not called removed", () => {
+  const rows = [row("here", {}), { ...row("gone", {}), removed: "2026-01-01T00:00:00Z" }];
+  expect(removedHosts({ rows } as never)).toMatchObject([{ node: { name: "gone" }, health: { states: ["former"] } }]);
 });
 
 test("a file has numbers in their units, and says why a value is missing", () => {

@@ -22,7 +22,7 @@ export function removedHosts({ rows }: Summary): Host[] {
     .map(({ node, cluster, labels }) => ({
       node: { name: node, cluster, labels, hostname: "" },
       stand: undefined,
-      health: { states: ["removed"], why: "removed" },
+      health: { states: ["former"], why: "removed, or moved to another cluster" },
     }));
 }
 

@@ -28,6 +28,19 @@ it.each([
   },
 );
 
+it("calls a host silent once its readings have stopped, also beside one that was never read", () => {
+  const nodes = [{ name: "agent1" }, { name: "box1" }];
+  const stands = [
+    { node: "agent1", state: "not-read", last_contact: "2026-01-01T00:00:00Z" },
+    { node: "box1", state: "not-read" },
+  ];
+  const gaps = gapsOf({ nodes, stands, counters: [] } as never, Date.parse("2026-01-01T08:00:00Z"));
+  expect(gaps.map(({ text }) => text)).toEqual([
+    "agent1 is silent: the last reading was 8 h ago.",
+    "box1 is not monitored yet.",
+  ]);
+});
+
 const UNHEARD = aTrouble({ check: "receivers", trigger: null, message: "nobody hears of busy" });
 
 it.each([

@@ -6,6 +6,7 @@ import { listText } from "../graphs/value";
 import type { Trouble } from "../incidents/troubles";
 import { usesDefault } from "../receivers/users";
 import { watchPath } from "../setup/paths";
+import { agoText } from "../time";
 import { watchesHost } from "../triggers/clusters";
 import { hasSteps } from "../triggers/form/brakes";
 
@@ -30,21 +31,33 @@ interface Fleet {
 const CHOOSE_RECEIVER = { text: "Choose a receiver", to: "/notifications" };
 
 /** Hosts of which nothing is read, clusters that no trigger watches, and messages that reach nobody, in this order. */
-export function gapsOf(fleet: Fleet): Gap[] {
-  return [unreadHosts(fleet), unwatchedClusters(fleet), ...unheard(fleet)].filter((gap) => gap !== null);
+export function gapsOf(fleet: Fleet, now = Date.now()): Gap[] {
+  const gaps = [silentHosts(fleet, now), unreadHosts(fleet), unwatchedClusters(fleet), ...unheard(fleet)];
+  return gaps.filter((gap) => gap !== null);
+}
+
+function who(hosts: readonly { name: string }[]): string {
+  const names = hosts.map(({ name }) => name);
+  return `${listText(names, 2)} ${names.length === 1 ? "is" : "are"}`;
+}
+
+/** The hosts whose readings have stopped, such as those whose agent no longer sends. */
+function silentHosts({ nodes, stands }: Fleet, now: number): Gap | null {
+  const contacts = new Map(stands.map(({ node, state, last_contact }) => [node, state === "not-read" && last_contact]));
+  const silent = nodes.filter(({ name }) => contacts.get(name));
+  if (silent.length === 0) {
+    return null;
+  }
+  const last = Math.max(...silent.map(({ name }) => Date.parse(contacts.get(name) || "")));
+  return { text: `${who(silent)} silent: the last reading was ${agoText(last, now)}.` };
 }
 
 function unreadHosts({ nodes, stands, counters }: Fleet): Gap | null {
-  const silent = new Map(stands.filter(({ state }) => state === "not-read").map((stand) => [stand.node, stand]));
-  const unread = nodes.filter(({ name }) => silent.has(name));
-  const who = (some: typeof unread) =>
-    `${listText(
-      some.map(({ name }) => name),
-      2,
-    )} ${some.length === 1 ? "is" : "are"}`;
+  const neverRead = stands.filter(({ state, last_contact }) => state === "not-read" && !last_contact);
+  const names = new Set(neverRead.map(({ node }) => node));
+  const unread = nodes.filter(({ name }) => names.has(name));
   const lacking = unread.filter(
-    ({ name, cluster, ssh_profile }) =>
-      !silent.get(name)?.last_contact &&
+    ({ cluster, ssh_profile }) =>
       !(ssh_profile && counters.some((one) => one.type !== "record" && isReadOn(one, cluster))),
   );
   const [first] = lacking;
