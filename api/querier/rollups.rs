@@ -2,7 +2,7 @@
 
 use rscaler_labels::is_stale;
 use rscaler_promql::{Rollup, Samples};
-use rscaler_series::{BlockSource, Edges, Error, RawPlan};
+use rscaler_series::{BlockSource, Edges, Error, RawPlan, read_minima};
 
 /// Replaces `out` with the rollups and samples of a plan.
 pub(crate) fn read(
@@ -27,6 +27,24 @@ pub(crate) fn read(
         end_before(rollups, *first_ms);
     }
     Ok(())
+}
+
+/// Like [`read`], but each rollup becomes a sample: its minimum, at its start. That is several times as fast.
+pub(crate) fn read_as_minima(
+    plan: &RawPlan,
+    blocks: &dyn BlockSource,
+    scratch: &mut Vec<u8>,
+    out: &mut Samples,
+) -> Result<(), Error> {
+    let Samples { times, values, rollups } = out;
+    times.clear();
+    values.clear();
+    rollups.clear();
+    read_minima(plan, blocks, &mut |start, min| {
+        times.push(start);
+        values.push(min);
+    })?;
+    plan.read(blocks, scratch, times, values)
 }
 
 #[inline]

@@ -344,3 +344,21 @@ fn a_graph_shows_the_peaks_that_rollups_hold_and_invents_none() {
         }
     }
 }
+
+#[test]
+fn the_minima_are_those_of_the_whole_rollups() {
+    let mut store = generated();
+    store.add("random", "", |number| Some(noise(number)));
+    store.add("ending", "", |number| Some(if number % 1_000 < 600 { STALE } else { (number % 7) as f64 }));
+    store.keep(6 * HOUR, DAY);
+    for (labels, id) in &store.series {
+        let plan = store.store.plan_with_rollups(*id, START + 3 * HOUR, END, 0);
+        let mut whole = Samples::default();
+        read(&plan, &store.blocks, &mut Vec::new(), &mut whole).unwrap();
+        let mut minima = Samples::default();
+        read_as_minima(&plan, &store.blocks, &mut Vec::new(), &mut minima).unwrap();
+        let expected = whole.rollups.iter().map(|rollup| rollup.min).chain(whole.values).map(f64::to_bits);
+        assert!(minima.values.into_iter().map(f64::to_bits).eq(expected), "{labels:?}");
+        assert!(whole.rollups.len() > 20 && minima.times.is_sorted(), "{labels:?}");
+    }
+}

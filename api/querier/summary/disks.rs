@@ -6,11 +6,12 @@ use rscaler_model::measures;
 use rscaler_promql::{Query, StorageError, Value};
 use rscaler_types::SummaryCell;
 
+use super::DAY_MS;
 use super::cells::{self, Column};
-use super::forecast::{DAYS, DAYS_MIN, Days, Forecast, forecast};
+use super::forecast::{DAYS, DAYS_MIN, Days, Doubt, Forecast, forecast};
 use super::hosts::Host;
+use super::last_reading::{LastReading, not_read_for};
 use super::series::{ByHost, Reader, Series, failed, for_each_host};
-use super::{DAY_MS, HOUR_MS};
 use crate::Querier;
 
 const FULL: Column = Column::of_numbers("days-until-full", "Days until full", "days").ascending();
@@ -19,8 +20,8 @@ const USED: Column = Column::of_numbers("used", "Used", "percent");
 pub(super) const COLUMNS: [Column; 3] = [FULL, MOUNT_POINT, USED];
 
 pub(super) const METHOD: &str = "Days until full go by how the fullest moment of each day has grown in the last week, or by faster growth \
-    that has lasted for 12 hours. A resize, and a cleanup or a large copy that does not recur, are left out. A disk that lasts for more \
-    than a year is not filling.";
+    that has lasted for 12 hours. A resize, and a cleanup or a large copy that does not recur, are left out. A first cleanup of a week's \
+    growth counts as a weekly one. A disk that lasts for more than a year is not filling.";
 
 /// A file system refuses writes while it still has some blocks. From here on, the table shows 100 %.
 const FULL_PERCENT: f64 = 99.5;
@@ -32,6 +33,7 @@ struct Disk<'a> {
     mount_point: &'a str,
     percent: f64,
     forecast: Forecast,
+    doubt: Option<Doubt>,
 }
 
 impl Disk<'_> {
@@ -43,36 +45,29 @@ impl Disk<'_> {
     }
 }
 
+/// How full the disks of a host are, by mount point.
+type Percents = BTreeMap<String, f64>;
+
 pub(super) fn fill(querier: &Querier, hosts: &mut [Host], now_ms: i64) -> Result<(), StorageError> {
-    let mounted = mounted(querier, now_ms)?;
-    let time = now_ms - DAYS as i64 * DAY_MS..=now_ms;
-    let free = ByHost::select(querier, "node_filesystem_avail_bytes", time.clone())?;
-    let sizes = ByHost::select(querier, "node_filesystem_size_bytes", time.clone())?;
-    let read = |reader: &mut Reader<'_>, all: &[&Series], mount_point: &str| {
-        let mut days = Days::until(now_ms);
-        for series in all.iter().filter(|it| it.labels.get("mountpoint") == mount_point) {
-            days.add(reader.read(series.part.id, time.clone(), HOUR_MS)?);
-        }
-        Ok::<_, StorageError>(days)
-    };
+    let mounted = mounted(querier, "", now_ms)?;
+    let free = ByHost::select(querier, "node_filesystem_avail_bytes", 0..=now_ms)?;
+    let sizes = ByHost::select(querier, "node_filesystem_size_bytes", 0..=now_ms)?;
     for_each_host(querier, hosts, &|reader, host| {
         if host.last_stay().left.is_some() {
             return Ok(());
         }
-        let own = free.of(host);
-        let mut disks = Vec::new();
-        for (mount_point, &percent) in mounted.get(host.name.as_str()).into_iter().flatten() {
-            let free = read(reader, &own, mount_point)?;
-            let size =
-                free.may_be_resized().then(|| read(reader, &sizes.of(host), mount_point)).transpose()?;
-            let forecast = if percent >= FULL_PERCENT {
-                Forecast::FullIn { days: 0.0 }
-            } else {
-                forecast(&free, size.as_ref())
-            };
-            disks.push(Disk { mount_point, percent, forecast });
+        let free = free.of(host);
+        let sizes = sizes.of(host);
+        if let Some(percents) = mounted.get(host.name.as_str()) {
+            describe(host, disks(reader, percents, &free, &sizes, now_ms)?);
+        } else if let Some((read_ms, percents)) = last_mounted(querier, reader, host, &free)? {
+            describe(host, disks(reader, &percents, &free, &sizes, read_ms)?);
+            if let Some(used) = host.cells.get_mut(USED.name) {
+                used.note = Some(not_read_for(now_ms - read_ms));
+            }
+        } else {
+            host.set(FULL, cells::unknown("no disk that can be written has been read"));
         }
-        describe(host, disks);
         Ok(())
     })?;
     // This decides among the many disks without a number of days.
@@ -81,12 +76,14 @@ pub(super) fn fill(querier: &Querier, hosts: &mut [Host], now_ms: i64) -> Result
     Ok(())
 }
 
-/// How full the disks are now, by host and mount point.
-fn mounted(querier: &Querier, now_ms: i64) -> Result<HashMap<String, BTreeMap<String, f64>>, StorageError> {
-    let expression = measures::expand("($disk) unless on (node, mountpoint) node_filesystem_duplicate", "");
-    let answer = Query::parse(&expression).and_then(|it| it.instant(querier, now_ms, &querier.options()));
-    let mut hosts = HashMap::<String, BTreeMap<String, f64>>::new();
-    if let Value::Vector(_, disks) = answer.map_err(failed)?.value {
+/// The disks of each host that fits the `matchers`, which are written as in a selector.
+fn mounted(querier: &Querier, matchers: &str, at_ms: i64) -> Result<HashMap<String, Percents>, StorageError> {
+    let expression =
+        format!("$disk{{{matchers}}} unless on (node, mountpoint) node_filesystem_duplicate{{{matchers}}}");
+    let query = Query::parse(&measures::in_condition(&expression)).map_err(failed)?;
+    let mut hosts = HashMap::<String, Percents>::new();
+    if let Value::Vector(_, disks) = query.instant(querier, at_ms, &querier.options()).map_err(failed)?.value
+    {
         for (labels, percent) in disks {
             let own = hosts.entry(labels.get("node").to_string()).or_default();
             own.insert(labels.get("mountpoint").to_string(), percent);
@@ -95,21 +92,64 @@ fn mounted(querier: &Querier, now_ms: i64) -> Result<HashMap<String, BTreeMap<St
     Ok(hosts)
 }
 
+/// The time of the last reading of a host, and the disks that it had then.
+fn last_mounted(
+    querier: &Querier,
+    reader: &mut Reader<'_>,
+    host: &Host,
+    free: &[&Series],
+) -> Result<Option<(i64, Percents)>, StorageError> {
+    let Some(reading) = LastReading::of(querier, free.to_vec())? else { return Ok(None) };
+    let Some((read_ms, _)) = reading.sample(reader)? else { return Ok(None) };
+    let name = host.name.as_str();
+    let percents = mounted(querier, &format!("node={name:?}"), read_ms)?.remove(name);
+    Ok(percents.map(|percents| (read_ms, percents)))
+}
+
+/// The forecasts as of the time `at_ms`.
+fn disks<'a>(
+    reader: &mut Reader<'_>,
+    percents: &'a Percents,
+    free: &[&Series],
+    sizes: &[&Series],
+    at_ms: i64,
+) -> Result<Vec<Disk<'a>>, StorageError> {
+    let mut read = |all: &[&Series], mount_point: &str| {
+        let mut days = Days::until(at_ms);
+        for series in all.iter().filter(|it| it.labels.get("mountpoint") == mount_point) {
+            days.add(reader.minima(series.part.id, at_ms - DAYS as i64 * DAY_MS..=at_ms)?);
+        }
+        Ok::<_, StorageError>(days)
+    };
+    let mut disks = Vec::new();
+    for (mount_point, &percent) in percents {
+        let (forecast, doubt) = if percent >= FULL_PERCENT {
+            (Forecast::FullIn { days: 0.0 }, None)
+        } else {
+            let free = read(free, mount_point)?;
+            let size = free.may_be_resized().then(|| read(sizes, mount_point)).transpose()?;
+            forecast(&free, size.as_ref())
+        };
+        disks.push(Disk { mount_point, percent, forecast, doubt });
+    }
+    Ok(disks)
+}
+
 /// The cells are about the disk that is full first, or else about the fullest one. The note has the others.
 fn describe(host: &mut Host, mut disks: Vec<Disk<'_>>) {
     let days = |disk: &Disk<'_>| disk.days().unwrap_or(f64::INFINITY);
     disks.sort_by(|one, other| days(one).total_cmp(&days(other)).then(other.percent.total_cmp(&one.percent)));
-    let Some((first, others)) = disks.split_first() else {
-        return host.set(FULL, cells::unknown("its disks have no recent reading"));
-    };
-    let mut remarks: Vec<String> = others
-        .iter()
-        .filter_map(|disk| match disk.forecast {
-            Forecast::TooLittleHistory if first.forecast == disk.forecast => None,
-            Forecast::TooLittleHistory => Some(format!("{}: too little history", disk.mount_point)),
-            _ => disk.days().map(|days| format!("{}: {} days", disk.mount_point, days_text(days))),
-        })
-        .collect();
+    let Some((first, others)) = disks.split_first() else { return };
+    let of_others = others.iter().filter_map(|disk| match disk.forecast {
+        Forecast::TooLittleHistory if first.forecast == disk.forecast => None,
+        Forecast::TooLittleHistory => Some(format!("{}: too little history", disk.mount_point)),
+        _ => disk.days().map(|days| format!("{}: {} days", disk.mount_point, days_text(days))),
+    });
+    let is_unproven = first.doubt == Some(Doubt::NoWholeWeek) && first.days().is_some();
+    let unproven = is_unproven.then(|| "unless it is cleaned up weekly".to_string());
+    let cleaned = disks.iter().filter(|disk| disk.doubt == Some(Doubt::OneCleanup));
+    let cleaned = cleaned.map(|disk| format!("{}: if its cleanup is weekly", disk.mount_point));
+    let mut remarks: Vec<String> = unproven.into_iter().chain(of_others).chain(cleaned).collect();
     if remarks.len() > NAMED_MAX {
         let more = remarks.split_off(NAMED_MAX).len();
         remarks.push(format!("{more} more"));

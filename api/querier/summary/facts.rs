@@ -2,13 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use rscaler_labels::is_stale;
 use rscaler_promql::StorageError;
 use rscaler_types::SummaryCell;
 
-use super::DAY_MS;
 use super::cells::{self, Column};
 use super::hosts::Host;
+use super::last_reading::{LastReading, not_read_for};
 use super::series::{ByHost, Reader, Series};
 use crate::{LOOKBACK_MS, Querier};
 
@@ -69,15 +68,6 @@ struct Facts<'a> {
     now_ms: i64,
 }
 
-/// The series of a host that were written last.
-struct LastReading<'a> {
-    /// There is at least one.
-    series: Vec<&'a Series>,
-    time: i64,
-    /// `None` if a stale marker was written last.
-    value: Option<f64>,
-}
-
 impl Facts<'_> {
     fn of_labels(
         &mut self,
@@ -97,10 +87,7 @@ impl Facts<'_> {
     ) -> Result<(), StorageError> {
         let mut reader = Reader::new(self.querier);
         self.fill(column, selector, &mut |reading| {
-            let sample = match reading.value {
-                Some(value) => Some((reading.time, value)),
-                None => before_marker(&mut reader, reading)?,
-            };
+            let sample = reading.sample(&mut reader)?;
             Ok(sample.filter(|(_, value)| value.is_finite()).map(|(time, value)| cell(time, value)))
         })
     }
@@ -114,44 +101,15 @@ impl Facts<'_> {
         let all = ByHost::select(self.querier, selector, 0..=i64::MAX)?;
         let is_first_of_set = [KERNEL.name, SECURITY_UPDATES.name].contains(&column.name);
         for host in self.hosts.iter_mut() {
-            let Some(reading) = last_reading(self.querier, all.of(host))? else { continue };
+            let Some(reading) = LastReading::of(self.querier, all.of(host))? else { continue };
             let Some(mut cell) = cell_of(&reading)? else { continue };
-            let age_ms = (self.now_ms - reading.time).max(1000);
+            let age_ms = self.now_ms - reading.time;
             let is_old = reading.value.is_none() || age_ms > LOOKBACK_MS + reading.series[0].part.longer_ms;
             if is_old && is_first_of_set {
-                cell.note = Some(format!("not read for {}", cells::duration_text(age_ms / 1000)));
+                cell.note = Some(not_read_for(age_ms));
             }
             host.set(column, cell);
         }
         Ok(())
     }
-}
-
-/// A new kernel begins a new series, at the time at which a marker ends the old one.
-fn last_reading<'a>(
-    querier: &Querier,
-    series: Vec<&'a Series>,
-) -> Result<Option<LastReading<'a>>, StorageError> {
-    let latest: Vec<(&Series, (i64, f64))> = querier.step(|state| {
-        series.into_iter().filter_map(|it| Some((it, state.series().latest(it.part.id)?))).collect()
-    })?;
-    let rank = |(time, value): (i64, f64)| (time, !is_stale(value));
-    let Some(last) = latest.iter().map(|(_, sample)| *sample).max_by_key(|sample| rank(*sample)) else {
-        return Ok(None);
-    };
-    let series =
-        latest.into_iter().filter(|(_, sample)| rank(*sample) == rank(last)).map(|(it, _)| it).collect();
-    let (time, value) = last;
-    Ok(Some(LastReading { series, time, value: (!is_stale(value)).then_some(value) }))
-}
-
-fn before_marker(
-    reader: &mut Reader<'_>,
-    reading: &LastReading<'_>,
-) -> Result<Option<(i64, f64)>, StorageError> {
-    let part = reading.series[0].part;
-    let read = reader.read(part.id, reading.time - DAY_MS - part.longer_ms..=reading.time, 0)?;
-    let sample =
-        read.times.iter().copied().zip(read.values.iter().copied()).rfind(|(_, value)| !is_stale(*value));
-    Ok(sample.or(read.rollups.last().map(|rollup| (rollup.last_ms, rollup.last))))
 }

@@ -15,6 +15,8 @@ pub(super) const DAYS_MIN: usize = 3;
 const WEEK: usize = 7;
 /// A change is a jump if it is so many times larger than the usual one.
 const JUMP: f64 = 3.0;
+/// A weekly rotation frees the growth of at most so many days. It is more than seven, because days differ.
+const ROTATED_DAYS_MAX: f64 = 10.0;
 /// A disk that has only just begun to fill shows in parts of a day.
 const SLICE_MS: i64 = 4 * HOUR_MS;
 const SLICES_PER_DAY: usize = (DAY_MS / SLICE_MS) as usize;
@@ -27,25 +29,22 @@ pub(super) struct Days {
     lows: [f64; DAYS],
     /// The same for each slice of the last eight days.
     slice_lows: [f64; (WEEK + 1) * SLICES_PER_DAY],
-    /// The last value of each day, with its time.
-    lasts: [Option<(i64, f64)>; DAYS],
+    /// The last value, with its time.
+    last: Option<(i64, f64)>,
     first_ms: i64,
 }
 
 impl Days {
     pub(super) fn until(now_ms: i64) -> Days {
-        Days { now_ms, lows: [f64::NAN; _], slice_lows: [f64::NAN; _], lasts: [None; DAYS], first_ms: now_ms }
+        Days { now_ms, lows: [f64::NAN; _], slice_lows: [f64::NAN; _], last: None, first_ms: now_ms }
     }
 
-    /// A mount point has several series if its device was renamed.
-    pub(super) fn add(&mut self, Samples { times, values, rollups }: &Samples) {
-        for rollup in rollups {
-            self.note(rollup.first_ms, rollup.min, (rollup.last_ms, rollup.last));
-        }
+    /// The minimum of a rollup must be among the samples. A mount point has several series if its device was renamed.
+    pub(super) fn add(&mut self, Samples { times, values, .. }: &Samples) {
         let mut end = times.len();
         while end > 0 {
             let slice_begins = self.now_ms - (self.slice_of(times[end - 1]) as i64 + 1) * SLICE_MS;
-            let begin = times[..end].partition_point(|time| *time <= slice_begins);
+            let begin = times[..end].partition_point(|time| *time <= slice_begins).min(end - 1);
             if let Some(last) = (begin..end).rfind(|at| !is_stale(values[*at])) {
                 let low =
                     values[begin..end].iter().fold(values[last], |low, it| if *it < low { *it } else { low });
@@ -69,12 +68,11 @@ impl Days {
         if let Some(lowest) = self.slice_lows.get_mut(slice) {
             *lowest = lowest.min(low);
         }
-        let day = self.day_of(last.0);
-        if day < DAYS {
-            self.lows[day] = self.lows[day].min(low);
-            if self.lasts[day].is_none_or(|(time, _)| time < last.0) {
-                self.lasts[day] = Some(last);
-            }
+        if let Some(lowest) = self.lows.get_mut(slice / SLICES_PER_DAY) {
+            *lowest = lowest.min(low);
+        }
+        if self.last.is_none_or(|(time, _)| time < last.0) {
+            self.last = Some(last);
         }
     }
 
@@ -88,7 +86,8 @@ impl Days {
     /// Whether free space has jumped up, so that the size of the disk matters.
     pub(super) fn may_be_resized(&self) -> bool {
         let losses = self.losses();
-        losses.iter().flatten().filter(|loss| **loss < -JUMP * usual(&losses)).count() > 1
+        let limit = -JUMP * usual(&losses);
+        losses.iter().flatten().any(|loss| *loss < limit)
     }
 
     /// The loss per day that each of the last three slices has had beyond the same hours three days and a week earlier. A copy has
@@ -106,10 +105,14 @@ impl Days {
         least * SLICES_PER_DAY as f64
     }
 
-    /// How far the value usually falls within a day, from where it stands at this time of day.
-    fn usual_dip(&self) -> f64 {
-        let dips = (0..WEEK).filter_map(|day| Some(self.lasts[day + 1]?.1 - self.lows[day]));
-        lower_median(dips.filter(|dip| dip.is_finite()).collect())
+    /// How far the value usually moves within a day.
+    fn usual_range(&self) -> f64 {
+        let highs = self
+            .slice_lows
+            .chunks(SLICES_PER_DAY)
+            .map(|day| day.iter().fold(f64::NAN, |high, it| high.max(*it)));
+        let ranges = highs.zip(self.lows).map(|(high, low)| high - low);
+        lower_median(ranges.filter(|range| range.is_finite()).collect())
     }
 }
 
@@ -120,38 +123,69 @@ pub(super) enum Forecast {
     TooLittleHistory,
 }
 
+/// What the history can't tell yet.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(super) enum Doubt {
+    /// A weekly cleanup may still come in time.
+    NoWholeWeek,
+    /// The forecast takes a cleanup for a weekly one, though it has happened only once.
+    OneCleanup,
+}
+
 /// `free` has the available bytes of a disk, and `size` its size if it [may be resized](Days::may_be_resized).
-pub(super) fn forecast(free: &Days, size: Option<&Days>) -> Forecast {
-    let Some((_, free_now)) = free.lasts[0] else { return Forecast::TooLittleHistory };
+pub(super) fn forecast(free: &Days, size: Option<&Days>) -> (Forecast, Option<Doubt>) {
+    const UNKNOWN: (Forecast, Option<Doubt>) = (Forecast::TooLittleHistory, None);
+    let Some((_, free_now)) = free.last else { return UNKNOWN };
     if free_now <= 0.0 {
-        return Forecast::FullIn { days: 0.0 };
+        return (Forecast::FullIn { days: 0.0 }, None);
     }
     let mut losses = free.losses();
     if losses.iter().take(WEEK).flatten().count() < DAYS_MIN - 1 {
-        return Forecast::TooLittleHistory;
+        return UNKNOWN;
     }
     for day in resizes(&losses, &size.map(Days::losses).unwrap_or_default()) {
         leave_out(&mut losses, day);
     }
-    for day in single_jumps(&losses) {
+    let (rotations, jumps): (Vec<usize>, Vec<usize>) =
+        single_jumps(&losses).into_iter().partition(|day| is_first_rotation(&losses, *day, free_now));
+    for day in jumps {
         leave_out(&mut losses, day);
     }
-    let week: Vec<f64> = losses.iter().take(WEEK).flatten().copied().collect();
-    if week.is_empty() {
-        return Forecast::TooLittleHistory;
-    }
-    let mean = week.iter().sum::<f64>() / week.len() as f64;
+    let Some(mean) = mean(losses.iter().take(WEEK)) else { return UNKNOWN };
     let mut pace = mean.max(new_pace(&losses));
     // Half a day says too little about a time that is further away.
     if free.sudden_pace() * WEEK as f64 > free_now {
         pace = pace.max(free.sudden_pace());
     }
+    let one_cleanup = (!rotations.is_empty()).then_some(Doubt::OneCleanup);
     if pace <= 0.0 {
-        return Forecast::NotFilling;
+        return (Forecast::NotFilling, one_cleanup);
     }
-    // The disk is full at its fullest moment, which comes before the trend gets there.
-    let dip = (free.usual_dip() - pace).max(0.0);
-    Forecast::FullIn { days: (free_now - dip).max(0.0) / pace }
+    // The disk is full at its fullest moment. That of the last day says too little if space was gained since.
+    let dip = (free.usual_range() - pace).max(0.0);
+    let days = (free_now - dip).max(free.lows[0]).max(0.0) / pace;
+    let unseen_days = WEEK.saturating_sub(losses.len());
+    let no_whole_week = (unseen_days > 0 && days > unseen_days as f64).then_some(Doubt::NoWholeWeek);
+    (Forecast::FullIn { days }, one_cleanup.or(no_whole_week))
+}
+
+/// Whether a jump has freed about a week's growth at most, and the disk lasts until the next one. A weekly rotation would not have let
+/// the disk grow in the week before that, too.
+fn is_first_rotation(losses: &[Option<f64>], day: usize, free_now: f64) -> bool {
+    let Some(gain) = losses[day].map(|loss| -loss) else { return false };
+    let earlier = || losses.iter().skip(day + 2);
+    let Some(pace) = mean(losses[..day].iter().chain(earlier().take(WEEK - 2))) else { return false };
+    let has_grown_for_longer = mean(earlier().skip(WEEK - 1)).is_some_and(|before| before > pace / 2.0);
+    day < WEEK
+        && gain > 0.0
+        && gain <= pace * ROTATED_DAYS_MAX
+        && free_now > pace * (WEEK - 1 - day) as f64
+        && !has_grown_for_longer
+}
+
+fn mean<'a>(losses: impl Iterator<Item = &'a Option<f64>>) -> Option<f64> {
+    let known: Vec<f64> = losses.flatten().copied().collect();
+    (!known.is_empty()).then(|| known.iter().sum::<f64>() / known.len() as f64)
 }
 
 /// The days on which free space has grown because the size has.
@@ -217,7 +251,7 @@ mod tests {
     }
 
     fn outcome(free: &Days, size: Option<&Days>) -> String {
-        match forecast(free, size) {
+        match forecast(free, size).0 {
             Forecast::FullIn { days } if days < 365.0 => format!("{days:.0}"),
             Forecast::TooLittleHistory => "unknown".to_string(),
             _ => "never".to_string(),
@@ -251,6 +285,42 @@ mod tests {
         ] {
             assert_eq!(outcome(&free, None), expected, "{case}");
         }
+    }
+
+    #[test]
+    fn a_weekly_rotation_is_no_growth_from_its_first_time_on() {
+        for rotated in [1.5, 3.2, 6.5] {
+            let logs = move |ago: f64| 5.0 * (rotated - ago).rem_euclid(7.0);
+            let new_host = days(rotated + 5.0, |ago| 100.0 - logs(ago));
+            let new_service = days(30.0, |ago| 100.0 - step(ago < rotated + 7.0, logs(ago)));
+            for free in [new_host, new_service] {
+                assert_eq!(outcome(&free, None), "never", "{rotated}");
+                assert_eq!(forecast(&free, None).1, Some(Doubt::OneCleanup), "{rotated}");
+            }
+        }
+    }
+
+    #[test]
+    fn other_cleanups_do_not_hide_growth() {
+        let cleaned = |history, free_now: f64, freed| {
+            days(history, |ago| free_now + 5.0 * ago - step(ago > 2.5, freed))
+        };
+        for (case, free, expected) in [
+            ("it has grown for weeks", cleaned(30.0, 100.0, 35.0), "20"),
+            ("more than a week's growth", cleaned(8.0, 100.0, 90.0), "20"),
+            ("it is full before the next", cleaned(8.0, 20.0, 30.0), "4"),
+        ] {
+            assert_eq!(outcome(&free, None), expected, "{case}");
+        }
+        let size = days(8.0, |ago| 1000.0 - step(ago > 2.5, 35.0));
+        assert!(cleaned(8.0, 100.0, 35.0).may_be_resized());
+        assert_eq!(outcome(&cleaned(8.0, 100.0, 35.0), Some(&size)), "20");
+    }
+
+    #[test]
+    fn growth_is_in_doubt_until_a_whole_week_is_seen() {
+        let doubt = |history| forecast(&days(history, |ago| 100.0 + 5.0 * ago), None).1;
+        assert_eq!([doubt(5.0), doubt(8.0)], [Some(Doubt::NoWholeWeek), None]);
     }
 
     #[test]

@@ -9,6 +9,7 @@ mod disks;
 mod facts;
 mod forecast;
 mod hosts;
+mod last_reading;
 mod maintenance;
 mod periods;
 mod series;

@@ -7,8 +7,9 @@ use std::{panic, thread};
 use rscaler_labels::Labels;
 use rscaler_model::SeriesId;
 use rscaler_promql::{Samples, StorageError};
-use rscaler_series::{Error, plan_coarsest};
+use rscaler_series::{BlockSource, Error, RawPlan, plan_coarsest};
 
+use super::HOUR_MS;
 use super::hosts::Host;
 use crate::read::Part;
 use crate::select::Selection;
@@ -85,6 +86,8 @@ pub(super) fn for_each_host(
     })
 }
 
+type Decode = fn(&RawPlan, &dyn BlockSource, &mut Vec<u8>, &mut Samples) -> Result<(), Error>;
+
 /// Reads one series after another into the same buffers.
 pub(super) struct Reader<'a> {
     querier: &'a Querier,
@@ -104,11 +107,29 @@ impl<'a> Reader<'a> {
         time: RangeInclusive<i64>,
         width_ms: i64,
     ) -> Result<&Samples, StorageError> {
+        self.read_with(rollups::read, id, time, width_ms)
+    }
+
+    /// The coarsest data, with the minimum of each rollup as a sample.
+    pub(super) fn minima(
+        &mut self,
+        id: SeriesId,
+        time: RangeInclusive<i64>,
+    ) -> Result<&Samples, StorageError> {
+        self.read_with(rollups::read_as_minima, id, time, HOUR_MS)
+    }
+
+    fn read_with(
+        &mut self,
+        decode: Decode,
+        id: SeriesId,
+        time: RangeInclusive<i64>,
+        width_ms: i64,
+    ) -> Result<&Samples, StorageError> {
         let (from, to) = time.into_inner();
         for _ in 0..PLANS_MAX {
             let plan = self.querier.step(|state| plan_coarsest(state.series(), id, from, to, width_ms))?;
-            match rollups::read(&plan, &**self.querier.handle.blocks(), &mut self.scratch, &mut self.samples)
-            {
+            match decode(&plan, &**self.querier.handle.blocks(), &mut self.scratch, &mut self.samples) {
                 Ok(()) => return Ok(&self.samples),
                 Err(Error::Gone(_)) => {}
                 Err(error) => {

@@ -16,11 +16,12 @@ const FLEET: &str = "[{kind: cluster, name: web}, {kind: cluster, name: db},
     {kind: node, name: web01, cluster: web, hostname: 127.0.0.1}, {kind: node, name: web02, cluster: web, hostname: 127.0.0.2},
     {kind: node, name: db01, cluster: db, hostname: 127.0.0.3}, {kind: counter, name: agents, type: remote-write}]";
 
-/// A fleet, and the present time.
+/// A fleet, and the control plane's time. On a busy machine, that is seconds behind the machine's.
 async fn fleet() -> (Fixture, i64) {
     let fixture = start().await;
     fixture.apply(FLEET).await;
-    (fixture, jiff::Timestamp::now().as_millisecond())
+    let now = fixture.handle.read(|state| state.clock().wall.0);
+    (fixture, now)
 }
 
 /// Sends a sample a minute. The minutes count from `zero`.
@@ -130,6 +131,23 @@ async fn a_dead_host_keeps_its_last_facts() {
     let all = rows(&fixture, ADMIN, "columns=system&cluster=web").await;
     assert_eq!(texts(&all, &["kernel", "ram"]), ["web01: 6.1.0, 1.0 GiB", "web02: , -"]);
     assert!(all.iter().all(|row| row["cells"]["kernel"]["note"].is_string()));
+}
+
+#[tokio::test]
+async fn a_dead_host_keeps_its_last_disks_with_their_age() {
+    let (fixture, now) = fleet().await;
+    let stale = f64::from_bits(0x7ff0_0000_0000_0002);
+    // The counter `linux` ends the series of a dead host. An agent only falls silent.
+    for (node, markers) in [("web01", 20..21), ("web02", 0..0)] {
+        for (metric, bytes) in [("avail", 100.0), ("free", 100.0), ("size", 1000.0)] {
+            let metric = format!("node_filesystem_{metric}_bytes");
+            let labels = [("__name__", metric.as_str()), ("node", node), ("mountpoint", "/var")];
+            send(&fixture, &labels, now - 3019 * MINUTE, &[(0..20, bytes), (markers.clone(), stale)]).await;
+        }
+    }
+    let all = rows(&fixture, ADMIN, "columns=disks&cluster=web").await;
+    assert_eq!(texts(&all, &["mount-point", "used"]), ["web01: /var, 90%", "web02: /var, 90%"]);
+    assert!(all.iter().all(|row| row["cells"]["used"]["note"] == "not read for 2d 2h"), "{all:?}");
 }
 
 #[tokio::test]
