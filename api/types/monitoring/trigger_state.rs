@@ -198,9 +198,8 @@ pub struct TriggerTest {
     pub to: Time,
     /// How many stored samples were used.
     pub samples: u64,
-    /// Before this time, only the smallest and the largest value of each interval are stored. Firings there are
-    /// reported only if these values prove them, so some may be missing. Absent if single samples are stored for the
-    /// whole time range.
+    /// Before this time, firings may be missing: only rollups are stored, or a long range was evaluated in coarse steps.
+    /// Absent if the whole time range was tested in full.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rolled_up_before: Option<Time>,
     /// The firings, oldest first.

@@ -1,7 +1,6 @@
 //! `trigger`: shows states, runs steps by hand, and tests triggers against stored samples.
 
 use std::path::PathBuf;
-use std::time::Duration;
 
 use clap::Subcommand;
 use rscaler_client::{Client, RunFilter, TaskFilter};
@@ -20,9 +19,6 @@ use crate::output;
 use crate::output::{Column, Format, ago, cell, coloured, moment, printable};
 use crate::runs::run::Waiting;
 use crate::values;
-
-/// A peer tests an expression at a limited number of times. Beyond about this range, it skips some of the usual evaluations.
-const FINELY_TESTED_MAX: Duration = Duration::from_secs(24 * 3600);
 
 /// What can be done with triggers.
 #[derive(Subcommand, Debug)]
@@ -254,18 +250,10 @@ pub(crate) async fn run(client: &Client, format: Format, command: TriggerCommand
                 return output::object(format, &test);
             }
             eprintln!("{} samples since {}", test.samples, moment(&test.from));
-            if Duration::from(since) > FINELY_TESTED_MAX
-                && client.get::<Value>(Kind::Trigger, name.as_str()).await?["expr"].is_string()
-            {
-                eprintln!(
-                    "a long range is tested in coarse steps, about one minute for a week, so shorter peaks may be missing"
-                );
-            }
             if test.rolled_up_before.is_some() {
                 let before = moment(&test.rolled_up_before);
                 eprintln!(
-                    "samples before {before} are kept only as the minimum and maximum of every 5 minutes or hour, so some \
-                     firings may be missing"
+                    "the time before {before} was tested only on rollups or in coarse steps, so some firings may be missing"
                 );
             }
             if test.firings.is_empty() && test.samples == 0 {

@@ -1,4 +1,4 @@
-//! Finds out when the alerts of an expression would have fired, from one query over the time range.
+//! Finds out when the alerts of an expression would have fired.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use rscaler_promql::{Error, Samples};
 use rscaler_querier::attribution::{Evaluated, attribute};
 use rscaler_types::{Problem, TestFiring, TriggerTest};
 
-use super::computed_past::evaluate_past;
+use super::evaluated_past::{Steps, evaluate_past};
 use crate::blocking;
 use crate::request::Request;
 use crate::routes::endpoint::Answer;
@@ -40,10 +40,17 @@ pub(super) async fn test(
     let tested = blocking::spawn(move || {
         let querier = querier.within_any(&expression.clusters);
         let _turn = turn;
-        let past = evaluate_past(&querier, &expression.rule.expr, expression.interval, from - hold, to)?;
+        let past = evaluate_past(
+            &querier,
+            &querier.options(),
+            &expression.rule.expr,
+            expression.interval,
+            from - hold,
+            to,
+        )?;
         let mut all = Vec::new();
         for (position, (_, samples)) in past.series.iter().enumerate() {
-            let own = firings(hold, expression.keep_firing, samples, past.step_ms, to.0).into_iter();
+            let own = firings(hold, expression.keep_firing, samples, past.steps, to.0).into_iter();
             all.extend(own.filter(|it| it.recovered.is_none_or(|at| at >= from.0)).map(|it| (position, it)));
         }
         all.sort_by_key(|(position, firing)| (firing.at, *position));
@@ -58,7 +65,7 @@ pub(super) async fn test(
             clusters: expression.clusters,
             from_ms: first_ms.unwrap_or(to.0),
             to_ms: to.0,
-            step_ms: past.step_ms,
+            step_ms: past.steps.coarse_ms,
         };
         let results = Vec::from_iter(all.iter().map(|(position, _)| &past.series[*position].0));
         let locations = attribute(&querier, &evaluated, &results)
@@ -84,6 +91,7 @@ pub(super) async fn test(
             }
         };
         let firings = all.into_iter().zip(locations.into_iter().map(|(node, _)| node)).map(show).collect();
+        let rolled_up_before = past.coarse_before.filter(|before| *before > from).map(Into::into);
         let from = from.into();
         let to = to.into();
         Ok::<_, Problem>(TriggerTest {
@@ -91,7 +99,7 @@ pub(super) async fn test(
             from,
             to,
             samples: past.samples_read,
-            rolled_up_before: None,
+            rolled_up_before,
             firings,
             truncated,
         })
@@ -104,7 +112,7 @@ fn firings(
     hold: Duration,
     keep_firing: Duration,
     samples: &Samples,
-    step_ms: i64,
+    steps: Steps,
     to_ms: i64,
 ) -> Vec<Firing> {
     let mut all = Vec::<Firing>::new();
@@ -120,7 +128,7 @@ fn firings(
             (true, false, Some(last)) => last.recovered = Some(at),
             _ => {}
         }
-        next = if phase == Phase::Ok { results.peek().map(|(at, _)| **at) } else { Some(at + step_ms) };
+        next = if phase == Phase::Ok { results.peek().map(|(at, _)| **at) } else { Some(steps.after(at)) };
     }
     all
 }
@@ -137,7 +145,8 @@ mod tests {
             values: vec![1.0; 8],
             rollups: Vec::new(),
         };
-        let found = firings(Duration::from_millis(20), Duration::ZERO, &samples, 10, 100);
+        let steps = Steps { fine_ms: 10, coarse_ms: 20, fine_since: 0 };
+        let found = firings(Duration::from_millis(20), Duration::ZERO, &samples, steps, 100);
         assert_eq!(
             found,
             [

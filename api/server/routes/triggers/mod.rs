@@ -3,6 +3,7 @@
 pub(super) mod alerts;
 mod computed_past;
 pub(super) mod deliveries;
+mod evaluated_past;
 mod expression_past;
 pub(super) mod incidents;
 mod measures;

@@ -58,12 +58,14 @@ pub(crate) async fn test(mut request: Request) -> Answer {
     // Held until the end of the test, because the samples stay in memory until then.
     let place = Arc::new(request.ctx.queries().acquire(&request.caller()?.actor).await?);
     let mut stored = past.stored(&request.ctx, &place).await?;
-    past.compute(&request, &conditions.cluster, &place, &mut stored).await?;
+    let coarse_before = past.compute(&request, &conditions.cluster, &place, &mut stored).await?;
     let kept_from = |(_, _, kept): &(_, _, Vec<Kept>)| kept.iter().filter(|one| one.at() >= from).count();
     let count: usize = stored.iter().map(kept_from).sum();
     let is_rolled_up =
         stored.iter().any(|(_, _, kept)| kept.first().is_some_and(|one| one.at() < past.rolled_up_before()));
-    let rolled_up_before = is_rolled_up.then(|| past.rolled_up_before().into());
+    let rolled_up_before = is_rolled_up.then(|| past.rolled_up_before());
+    let rolled_up_before =
+        rolled_up_before.max(coarse_before.filter(|before| *before > from)).map(Into::into);
     let replayed = blocking::spawn(move || {
         let _place = place;
         replay_kept_stays(&trigger, &stored, &past.stays, past.rolled_up, past.begin, to)
@@ -162,14 +164,15 @@ impl Past {
         Timestamp(self.rolled_up[1].0)
     }
 
-    /// Adds what the query counters would have stored.
+    /// Adds what the query counters would have stored. Returns the time before which that is only an estimate.
     async fn compute(
         &self,
         request: &Request,
         cluster: &Name,
         place: &Arc<FairPermit>,
         all: &mut Vec<(SeriesKey, Duration, Vec<Kept>)>,
-    ) -> Result<(), Problem> {
+    ) -> Result<Option<Timestamp>, Problem> {
+        let mut coarse_before = None;
         let deadline = Instant::now() + prometheus::TIMEOUT_MAX;
         for (name, counter) in &self.computed {
             let CounterSource::Query(query) = &counter.source else { continue };
@@ -187,9 +190,11 @@ impl Past {
             let handle = request.ctx.handle().clone();
             let place = Arc::clone(place);
             let series = blocking::spawn(move || (past.series(&handle, querier, room), place).0);
-            all.extend(series.await.map_err(|error| Problem::internal(&error))??);
+            let computed = series.await.map_err(|error| Problem::internal(&error))??;
+            all.extend(computed.series);
+            coarse_before = coarse_before.max(computed.coarse_before);
         }
-        Ok(())
+        Ok(coarse_before)
     }
 
     /// Reads the stored samples of all counters on these nodes. Each series comes with the interval of its counter.

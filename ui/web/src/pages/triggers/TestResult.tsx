@@ -34,7 +34,7 @@ export function TestResult({ trigger, result }: { trigger: Trigger; result: Sche
       </p>
       {rolledUpBefore && (
         <p className="quiet small">
-          Before <When at={rolledUpBefore} as="moment" /> only rollups of the samples are kept, so the test may miss
+          Before <When at={rolledUpBefore} as="moment" /> the test has used only rollups or coarse steps, so it may miss
           firings from that time.
         </p>
       )}

@@ -119,7 +119,8 @@ function Verdict({ form, result }: { form: TriggerFormState; result: ReturnType<
       youngest.at > Date.parse(result.from) &&
       `${youngest.name} was created only ${agoText(youngest.at, Date.now())}.`,
     isOff && "The trigger is disabled, so it will do nothing.",
-    result?.rolled_up_before && "Older values are kept only as rollups, so some firings may be missing.",
+    result?.rolled_up_before &&
+      "Older times were tested only on rollups or in coarse steps, so some firings may be missing.",
   ];
   return (
     <div className={`trigger-verdict tone-${toneOf(verdict?.state ?? "")}`} role="status">

@@ -1,0 +1,147 @@
+//! Evaluates an expression over a past time range, as often as a trigger or a counter would have.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use rscaler_labels::Labels;
+use rscaler_model::Timestamp;
+use rscaler_promql::{Answer, Options, Query, Samples, Storage, Value};
+use rscaler_types::Problem;
+
+use crate::routes::prometheus::{TIMEOUT_MAX, problem};
+
+/// The steps of one query.
+const STEPS_MAX: i64 = 10_500;
+/// The most queries in fine steps. They cover 15 days with an interval of 10 s.
+const FINE_QUERIES_MAX: usize = 13;
+/// The most results of all fine steps.
+pub(super) const FINE_POINTS_MAX: usize = 1_000_000;
+
+/// The times of the evaluations. They are one interval apart, as far back as there are raw samples, time and memory for that.
+#[derive(Clone, Copy)]
+pub(super) struct Steps {
+    pub(super) fine_ms: i64,
+    /// One query covers the whole range with these steps.
+    pub(super) coarse_ms: i64,
+    /// The time of the first fine step.
+    pub(super) fine_since: i64,
+}
+
+impl Steps {
+    pub(super) fn after(self, at: i64) -> i64 {
+        if at < self.fine_since { (at + self.coarse_ms).min(self.fine_since) } else { at + self.fine_ms }
+    }
+}
+
+/// The results of an expression at each step of a time range.
+pub(super) struct EvaluatedPast {
+    pub(super) steps: Steps,
+    pub(super) series: Vec<(Labels, Samples)>,
+    pub(super) samples_read: u64,
+    /// Before this time, it has skipped evaluations or read rollups.
+    pub(super) coarse_before: Option<Timestamp>,
+}
+
+/// The last step is `to`, so that a test tells whether a trigger would fire now. Blocks.
+pub(super) fn evaluate_past(
+    storage: &dyn Storage,
+    options: &Options,
+    expr: &str,
+    interval: Duration,
+    begin: Timestamp,
+    to: Timestamp,
+) -> Result<EvaluatedPast, Problem> {
+    let query = Query::parse(expr).map_err(problem)?;
+    let fine_ms = (interval.as_millis() as i64).max(1);
+    let coarse_ms = fine_ms.max((to.0 - begin.0) / STEPS_MAX + 1);
+    let evaluate = |from: i64, end: i64, step_ms: i64, options: &Options| {
+        query.range(storage, from + (end - from) % step_ms, end, step_ms, options)
+    };
+    let raw_since = storage.raw_since_ms();
+    // The rest of the time is for the coarse steps.
+    let deadline = options.deadline.map(|deadline| deadline - TIMEOUT_MAX * 2 / 3);
+    let hasty = Options { deadline, ..options.clone() };
+    // The newest first.
+    let mut answers = Vec::new();
+    let mut points = 0;
+    let mut end = to.0;
+    while coarse_ms > fine_ms && answers.len() < FINE_QUERIES_MAX && end >= begin.0.max(raw_since) {
+        let from = (end - (STEPS_MAX - 1) * fine_ms).max(begin.0).max(raw_since);
+        // If the fault is not in the number of steps, the coarse query reports it.
+        let Ok(answer) = evaluate(from, end, fine_ms, &hasty) else { break };
+        points += points_of(&answer);
+        if points > FINE_POINTS_MAX {
+            break;
+        }
+        answers.push(answer);
+        end -= ((end - from) / fine_ms + 1) * fine_ms;
+    }
+    let has_rest = end >= begin.0;
+    if has_rest {
+        answers.push(evaluate(begin.0, end, coarse_ms, options).map_err(problem)?);
+    }
+    let skipped_before = (has_rest && coarse_ms > fine_ms).then_some(end);
+    let rolled_up_before = (begin.0 < raw_since).then_some(raw_since);
+    Ok(EvaluatedPast {
+        steps: Steps { fine_ms, coarse_ms, fine_since: end },
+        samples_read: answers.iter().map(|answer| answer.samples_read).sum(),
+        series: joined(answers.into_iter().rev()),
+        coarse_before: skipped_before.max(rolled_up_before).map(Timestamp),
+    })
+}
+
+fn points_of(answer: &Answer) -> usize {
+    let Value::Matrix(series) = &answer.value else { return 0 };
+    series.iter().map(|(_, samples)| samples.times.len()).sum()
+}
+
+/// The answers must be in the order of their times.
+fn joined(answers: impl Iterator<Item = Answer>) -> Vec<(Labels, Samples)> {
+    let mut all = BTreeMap::<Labels, Samples>::new();
+    for answer in answers {
+        let Value::Matrix(series) = answer.value else { continue };
+        for (labels, samples) in series {
+            let own = all.entry(labels).or_default();
+            own.times.extend(samples.times);
+            own.values.extend(samples.values);
+        }
+    }
+    all.into_iter().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use rscaler_promql::Memory;
+
+    use super::*;
+
+    const DAY_MS: i64 = 86_400_000;
+    const NOW_MS: i64 = 100 * DAY_MS;
+
+    fn past(storage: &Memory, expr: &str, days: i64) -> EvaluatedPast {
+        let begin = Timestamp(NOW_MS - days * DAY_MS);
+        evaluate_past(storage, &Options::default(), expr, Duration::from_secs(15), begin, Timestamp(NOW_MS))
+            .unwrap()
+    }
+
+    #[test]
+    fn a_week_has_each_peak_of_one_interval() {
+        let peaks = Vec::from_iter((1..70).rev().map(|at| NOW_MS - at * 8_535_000));
+        let mut storage = Memory::default();
+        let samples = peaks.iter().flat_map(|at| [(at - 1000, 9.0), (at + 14_000, 1.0)]);
+        storage.add(Labels::new([("__name__", "load")]), samples);
+        let found = past(&storage, "load > 4", 7);
+        assert_eq!(found.series[0].1.times, peaks);
+        assert_eq!(found.coarse_before, None);
+    }
+
+    #[test]
+    fn a_long_range_says_from_when_on_its_steps_are_fine() {
+        let found = past(&Memory::default(), "vector(1)", 60);
+        let times = &found.series[0].1.times;
+        assert!(times.is_sorted_by(|at, next| found.steps.after(*at) == *next));
+        assert!(times[0] < NOW_MS - 59 * DAY_MS && times.last() == Some(&NOW_MS));
+        assert!((NOW_MS - 30 * DAY_MS..NOW_MS - 15 * DAY_MS).contains(&found.coarse_before.unwrap().0));
+    }
+}
