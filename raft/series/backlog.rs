@@ -118,6 +118,7 @@ impl SeriesStore {
         }
         self.touch(id);
         self.accepted += late.len() as u64;
+        self.oldest_ms = self.oldest_ms.map(|oldest| oldest.min(late[0].0));
         self.open_samples += late.len() as u64;
         late.len()
     }

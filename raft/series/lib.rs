@@ -64,12 +64,12 @@ pub use persist::{
 };
 pub use query::execute::execute;
 pub use query::plan::QueryPlan;
-pub use query::read::{RawPlan, plan_coarsest};
+pub use query::read::{RawPlan, plan_coarsest, read_minima};
 pub use query::{Agg, Limits, Query, QueryResult, Row, Selector};
 pub use quota::index::INDEX_MAX;
 pub use quota::{MEMORY_MAX, QuotaExceeded, Quotas, Rules, SERIES_MAX, SERIES_PER_NODE, SILENT_MS};
 pub use record::SEAL_SPAN_MS;
-pub use retention::Retention;
+pub use retention::{Retention, extend_retention, track_oldest_sample};
 pub use rollup::Rollup;
 pub use rollup::edges::Edges;
 pub use sample::{AppendOutcome, At, REFUSALS, Refusal, Refused, Sample, SeriesStatus, StoreStatus};

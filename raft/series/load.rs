@@ -7,7 +7,7 @@ use super::backlog::Backlogs;
 use super::encoding::codec::{Bad, Reader, open_row};
 use super::head::{Head, Packed, Tail};
 use super::jobs::{Job, SealJob};
-use super::persist::{DICTIONARY_PREFIX, GONE, HEAD_PREFIX, INFO_PREFIX, REFUSED, RESET, SEALED};
+use super::persist::{DICTIONARY_PREFIX, GONE, HEAD_PREFIX, INFO_PREFIX, OLDEST, REFUSED, RESET, SEALED};
 use super::quota::index::Reserved;
 use super::record::{GROUP, Group, Sealed, Series};
 use super::sample::{REFUSALS, Refused};
@@ -79,6 +79,10 @@ impl SeriesStore {
         self.accepted = reader.varint()?;
         self.sealed_hash = reader.u64()?;
         self.refused = refused(&mut reader)?;
+        let rest = reader.take_rest();
+        let with_oldest = rest.strip_prefix(&[OLDEST]);
+        let mut reader = Reader::new(with_oldest.unwrap_or(rest));
+        self.oldest_ms = with_oldest.map(|_| reader.signed()).transpose()?;
         self.backlogs = Backlogs::read(&mut reader)?;
         self.persisted_global = payload.to_vec();
         Ok(())

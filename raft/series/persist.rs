@@ -106,10 +106,17 @@ impl SeriesStore {
         put_varint(&mut out, self.accepted);
         out.extend_from_slice(&self.sealed_hash.to_le_bytes());
         self.refused.0.iter().for_each(|&count| put_varint(&mut out, count));
+        if let Some(oldest_ms) = self.oldest_ms {
+            out.push(OLDEST);
+            put_signed(&mut out, oldest_ms);
+        }
         self.backlogs.put(&mut out);
         out
     }
 }
+
+/// In the global row, the time of the oldest sample follows. No backlog begins so, because its client has a name.
+pub(super) const OLDEST: u8 = 0;
 
 fn put_key(out: &mut Vec<u8>, key: KeyRef<'_>, client: Option<&str>) {
     let flags = [key.jvm.is_some(), key.instance.is_some(), client.is_some()];

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::Resolution;
+use super::{Resolution, SeriesStore};
 
 const DAY: u64 = 24 * 3600;
 
@@ -52,6 +52,23 @@ impl Floors {
     pub(super) fn raise(&mut self, to: Self) {
         for (floor, to) in self.0.iter_mut().zip(to.0) {
             *floor = (*floor).max(to);
+        }
+    }
+}
+
+/// From now on the store knows the time of its oldest sample, unless it has taken samples before. Older peers can't read that.
+pub fn track_oldest_sample(store: &mut SeriesStore) {
+    if store.accepted == 0 {
+        store.oldest_ms.get_or_insert(i64::MAX);
+    }
+}
+
+/// Lets a longer retention reach into the past, if no sample has ever expired. Otherwise it grows only with time, because peers
+/// delete expired blocks at their own pace, and would give different answers.
+pub fn extend_retention(store: &mut SeriesStore, retention: &Retention, now_ms: i64) {
+    if store.oldest_ms.is_some_and(|oldest| oldest >= store.raw_since()) {
+        for (floor, to) in store.floors.0.iter_mut().zip(retention.floors(now_ms).0) {
+            *floor = (*floor).min(to);
         }
     }
 }

@@ -81,6 +81,8 @@ pub struct SeriesStore {
     /// Sum of the hashes of all samples that were ever sealed.
     pub(super) sealed_hash: u64,
     pub(super) accepted: u64,
+    /// No sample that was ever accepted is older. Known only after [`crate::track_oldest_sample`].
+    pub(super) oldest_ms: Option<i64>,
     pub(super) refused: Refused,
     /// Series that were created since the last checkpoint, and those that were removed.
     pub(super) made: BTreeSet<SeriesId>,
@@ -359,6 +361,7 @@ impl SeriesStore {
             return added;
         }
         self.accepted += 1;
+        self.oldest_ms = self.oldest_ms.map(|oldest| oldest.min(t_ms));
         self.open_samples += 1;
         let is_held = || is_held() || series.is_labelled && series.head.awaits_sample(usual);
         if series.head.is_full(id, usual, self.rolls_up_all, is_held) {

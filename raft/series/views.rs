@@ -193,6 +193,7 @@ impl SeriesStore {
         self.floors.0.iter().for_each(|&floor| mix(floor, 0));
         self.refused.0.iter().for_each(|&count| mix(1, count));
         self.backlogs.ends().for_each(|until| mix(until, 2));
+        self.oldest_ms.into_iter().for_each(|oldest| mix(oldest, 3));
         digest
     }
 }

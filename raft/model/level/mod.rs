@@ -108,3 +108,5 @@ pub const SERVERS: u16 = 12;
 pub const HOST_HISTORY: u16 = 12;
 /// An incident keeps what its trigger was watching when it fired.
 pub const KEPT_CRITERIA: u16 = 12;
+/// A longer retention reaches into the past, until the first sample has expired.
+pub const OLDEST_SAMPLE: u16 = 12;

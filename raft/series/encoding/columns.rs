@@ -246,14 +246,7 @@ pub(crate) fn decode_samples(
     } else {
         let mut reader = Reader::new(block.payload);
         let times = times(&mut reader, start, count)?;
-        let form = Form { decimals: reader.u8()?, shift: reader.u8()? }.check()?;
-        let values = if form.is_decimal() {
-            let mut values = vec![0.0; count];
-            form.values(&column(&mut reader, count)?, &mut values);
-            values
-        } else {
-            column::<f64>(&mut reader, count)?
-        };
+        let values = values(&mut reader, count)?;
         reader.finish()?;
         match times {
             Column::Each(times) => out.take(Times::Each(&times), &values),
@@ -330,12 +323,42 @@ pub(crate) fn visit_with_edges(
     reader.finish()
 }
 
-/// Appends the rollups of a block to `out`, and returns what follows them.
-fn take_rollups<'a>(block: &Opened<'a>, out: &mut Vec<Rollup>) -> Result<Reader<'a>, Bad> {
+/// Passes on the start and the minimum of each rollup that has samples. It decodes one column, where whole rollups need nine.
+pub(crate) fn visit_minima(block: &Opened<'_>, take: &mut dyn FnMut(i64, f64)) -> Result<(), Bad> {
     let count = block.meta.count as usize;
     let width = block.meta.id.resolution.width_ms();
     let mut reader = Reader::new(block.payload);
-    let starts = match times(&mut reader, block.meta.id.start / width, count)? {
+    let starts = take_starts(block, &mut reader)?;
+    let columns = reader.take_rest();
+    let mut reader = Reader::new(columns);
+    let _counts = reader.bytes()?;
+    let minima = values(&mut reader, count)?;
+    // A rollup of nothing but stale markers has the minimum 0.
+    let counts: Vec<u32> =
+        if minima.contains(&0.0) { column(&mut Reader::new(columns), count)? } else { Vec::new() };
+    for (at, (start, min)) in starts.into_iter().zip(minima).enumerate() {
+        if counts.get(at) != Some(&0) {
+            take(start * width, min);
+        }
+    }
+    Ok(())
+}
+
+/// Decodes a form, and the column of values that follows it.
+pub(super) fn values(reader: &mut Reader<'_>, count: usize) -> Result<Vec<f64>, Bad> {
+    let form = Form { decimals: reader.u8()?, shift: reader.u8()? }.check()?;
+    if !form.is_decimal() {
+        return column(reader, count);
+    }
+    let mut values = vec![0.0; count];
+    form.values(&column(reader, count)?, &mut values);
+    Ok(values)
+}
+
+/// Decodes the starts of a block's rollups, in multiples of their width.
+fn take_starts(block: &Opened<'_>, reader: &mut Reader<'_>) -> Result<Vec<i64>, Bad> {
+    let width = block.meta.id.resolution.width_ms();
+    let starts = match times(reader, block.meta.id.start / width, block.meta.count as usize)? {
         Column::Each(starts) => starts,
         Column::Runs(runs) => {
             let run = |(first, step, length): (i64, i64, usize)| {
@@ -347,6 +370,15 @@ fn take_rollups<'a>(block: &Opened<'a>, out: &mut Vec<Rollup>) -> Result<Reader<
     if !starts.iter().all(|start| (0..=TIME_MAX / width).contains(start)) {
         return Err(Bad("a rollup begins at an impossible time"));
     }
+    Ok(starts)
+}
+
+/// Appends the rollups of a block to `out`, and returns what follows them.
+fn take_rollups<'a>(block: &Opened<'a>, out: &mut Vec<Rollup>) -> Result<Reader<'a>, Bad> {
+    let count = block.meta.count as usize;
+    let width = block.meta.id.resolution.width_ms();
+    let mut reader = Reader::new(block.payload);
+    let starts = take_starts(block, &mut reader)?;
     let counts: Vec<u32> = column(&mut reader, count)?;
     let form = Form { decimals: reader.u8()?, shift: reader.u8()? }.check()?;
     let rollup = |i: usize, [min, max, sum]: [f64; 3]| Rollup {

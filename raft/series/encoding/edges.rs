@@ -6,7 +6,7 @@
 //! The first and last value of a counter are its least and greatest, which the flags tell. So only gauges have other values.
 
 use super::codec::{Bad, Reader};
-use super::columns::{column, put_column};
+use super::columns::{self, column, put_column};
 use super::form::Form;
 use crate::{Edges, Rollup};
 
@@ -62,16 +62,7 @@ fn put_values(out: &mut Vec<u8>, values: &[f64]) {
 }
 
 fn values(reader: &mut Reader<'_>, count: usize) -> Result<Vec<f64>, Bad> {
-    if count == 0 {
-        return Ok(Vec::new());
-    }
-    let form = Form { decimals: reader.u8()?, shift: reader.u8()? }.check()?;
-    if !form.is_decimal() {
-        return column(reader, count);
-    }
-    let mut values = vec![0.0; count];
-    form.values(&column(reader, count)?, &mut values);
-    Ok(values)
+    if count == 0 { Ok(Vec::new()) } else { columns::values(reader, count) }
 }
 
 /// Passes on each of the rollups with its edges.

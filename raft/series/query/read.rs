@@ -2,7 +2,7 @@
 
 use super::plan::{Source, What};
 use crate::block::open;
-use crate::encoding::columns::{decode_rollups, decode_samples, visit_with_edges};
+use crate::encoding::columns::{decode_rollups, decode_samples, visit_minima, visit_with_edges};
 use crate::encoding::unpack::{Take, Times};
 use crate::rollup::Rollup;
 use crate::store::SeriesStore;
@@ -97,6 +97,29 @@ pub fn plan_coarsest(store: &SeriesStore, id: SeriesId, from: i64, to: i64, widt
         source.from = source.from.max(raw_from);
     }
     RawPlan(sources)
+}
+
+/// Passes on the start and the minimum of each rollup of a plan, in their order. This takes a fraction of the time of
+/// [`RawPlan::read_rollups`].
+///
+/// # Errors
+/// Those of [`crate::execute`].
+pub fn read_minima(
+    plan: &RawPlan,
+    blocks: &dyn BlockSource,
+    take: &mut dyn FnMut(i64, f64),
+) -> Result<(), Error> {
+    for source in &plan.0[..plan.rolled_up()] {
+        let What::Block(id) = &source.what else { continue };
+        let bytes = blocks.get(id)?.ok_or(Error::Gone(*id))?;
+        let mut within = |start, min| {
+            if (source.from..source.to).contains(&start) {
+                take(start, min);
+            }
+        };
+        visit_minima(&open(*id, &bytes)?, &mut within).map_err(|bad| Error::corrupt(id, bad.0))?;
+    }
+    Ok(())
 }
 
 impl RawPlan {

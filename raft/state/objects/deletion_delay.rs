@@ -143,6 +143,26 @@ mod tests {
     }
 
     #[test]
+    fn a_longer_retention_reaches_into_the_past_until_a_sample_has_expired() {
+        const KEPT_SECS: i64 = 15 * 86_400;
+        for (case, mut driver, oldest_secs, accepted) in [
+            ("no samples", Driver::with_peers(1), None, 1),
+            ("all are kept", Driver::with_peers(1), Some(100 - KEPT_SECS), 1),
+            ("one has expired", Driver::with_peers(1), Some(5 - KEPT_SECS), 0),
+            ("older peers", Driver::at_level(rscaler_model::level::INCIDENTS, 1), None, 0),
+        ] {
+            driver.fleet(&["web01", "web02"]);
+            if let Some(secs) = oldest_secs {
+                assert_eq!(driver.push(&[("web01", secs, 1.0)]), 1, "{case}");
+            }
+            driver.until(25);
+            driver.restart();
+            set(&mut driver, |it| it.keep_raw = DAY * 45);
+            assert_eq!(driver.push(&[("web02", -2 * KEPT_SECS, 1.0)]), accepted, "{case}");
+        }
+    }
+
+    #[test]
     fn a_shorter_retention_begins_after_an_hour() {
         let mut driver = begin();
         keep_for(&mut driver, secs(3 * 3600));

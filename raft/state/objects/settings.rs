@@ -109,6 +109,9 @@ impl State {
             }
             versioned::delay_deletions(self, origin, wanted);
             self.store_settings(wanted.clone());
+            if KeepLimits::of(&before).retention() != KeepLimits::of(wanted).retention() {
+                self.retention_changed();
+            }
             if before.notify.is_empty() && !wanted.notify.is_empty() {
                 let triggers: Vec<_> = self.triggers.watched().iter().map(|(name, _)| name.clone()).collect();
                 triggers.iter().for_each(|trigger| self.receivers_changed(trigger));

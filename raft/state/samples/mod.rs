@@ -81,6 +81,7 @@ impl State {
         if let SampleSource::Collector { node, epoch } = &batch.source {
             self.check_assignment(node, *epoch)?;
         }
+        versioned::track_oldest_sample(self);
         let at = self.at(index);
         let is_pushed = matches!(batch.source, SampleSource::Push | SampleSource::Backlog);
         let client = (is_pushed && actor.is_client()).then(|| actor.to_string());

@@ -62,6 +62,13 @@ impl State {
         self.room_row().cut_before.filter(|before| *before > self.globals.clock.expiry - longest)
     }
 
+    /// A new control plane can then take the history that another system has collected.
+    pub(crate) fn retention_changed(&mut self) {
+        versioned::track_oldest_sample(self);
+        let retention = self.keep_limits().retention();
+        rscaler_series::extend_retention(&mut self.series, &retention, self.globals.clock.expiry.0);
+    }
+
     pub(crate) fn follow_series_rules(&mut self) {
         self.series.follow(versioned::series_rules(self, self.wanted_retention(), self.keep_bytes()));
         versioned::pass_on_settings(self);

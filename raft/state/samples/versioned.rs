@@ -22,6 +22,7 @@ crate::versioned_rules! {
         state: &mut State, preview: &Preview, keys: &[(Kind, Name)]
     ) -> BTreeMap<Name, Vec<u64>> = former_nodes::keep_former_nodes;
     fn pass_on_settings(state: &mut State) = sample_room::pass_on_settings;
+    fn track_oldest_sample(state: &mut State) = |state| rscaler_series::track_oldest_sample(&mut state.series);
     fn series_rules(state: &State, retention: Retention, keep_bytes: Option<u64>) -> rscaler_series::Rules
         = sample_room::series_rules;
 }

@@ -147,7 +147,7 @@ impl Writer<'_> {
         let source = if self.is_backlog { SampleSource::Backlog } else { SampleSource::Push };
         let keep_ms = i64::try_from(state.settings().keep_raw.as_millis()).unwrap_or(i64::MAX);
         let oldest = self.now.saturating_sub(keep_ms);
-        let kept_since = store.kept_since();
+        let raw_since = store.raw_since();
         let batch = SampleBatch { source, keys: Vec::new(), rows: Vec::with_capacity(capacity) };
         let mut out =
             Prepared { batch, sent: Vec::with_capacity(capacity), ends: 0, left_out: NOTHING, late: None };
@@ -163,8 +163,8 @@ impl Writer<'_> {
             if is_end
                 && (id.is_none()
                     || !store.marks_ends()
-                    || !(oldest.max(kept_since)..=self.latest).contains(&row.at))
-                || self.leave_out(row, (oldest, kept_since), &mut out.left_out)
+                    || !(oldest.max(raw_since)..=self.latest).contains(&row.at))
+                || self.leave_out(row, (oldest, raw_since), &mut out.left_out)
             {
                 continue;
             }
@@ -191,7 +191,7 @@ impl Writer<'_> {
     }
 
     /// Counts a row whose time is not kept. Returns whether it is one.
-    fn leave_out(&self, row: &Row, (oldest, kept_since): (i64, i64), left_out: &mut SamplesPushed) -> bool {
+    fn leave_out(&self, row: &Row, (oldest, raw_since): (i64, i64), left_out: &mut SamplesPushed) -> bool {
         let ahead_max = if self.keys[row.series].target().is_some() { FUTURE_MS } else { AHEAD_MAX_MS };
         let hint = |hint| if self.sender == Sender::Json { hint } else { "" };
         if row.at > self.latest.saturating_add(ahead_max) {
@@ -211,7 +211,7 @@ impl Writer<'_> {
                 if is_in_seconds { "has its time in seconds" } else { "is older than samples are kept" };
             let hint = hint(": `t` is in ms since the Unix epoch");
             left_out.not_kept.get_or_insert_with(|| format!("{} {why}{hint}", self.name(row)));
-        } else if row.at < kept_since {
+        } else if row.at < raw_since {
             let why =
                 "is of a time whose samples were deleted, because of `keep_bytes` or an earlier retention";
             left_out.not_kept.get_or_insert_with(|| format!("{} {why}", self.name(row)));

@@ -246,6 +246,25 @@ async fn a_shorter_retention_says_what_it_will_delete_until_it_begins() {
 }
 
 #[tokio::test]
+async fn a_sample_of_a_time_that_has_expired_is_refused_with_that_reason() {
+    let fixture = seeded().await;
+    let now = fixture.handle.read(|state| state.clock().wall);
+    let push = async |days_ago: u32| {
+        let sample = json!({"counter": "queue", "node": "web01", "t": (now - rscaler_model::DAY * days_ago).0, "v": 3});
+        fixture.post("/api/v1/samples", json!({"samples": [sample]})).await.json()
+    };
+    assert_eq!(push(2).await["accepted"], 1);
+    fixture.send(Method::PATCH, "/api/v1/settings?now=true", json!({"keep_raw": "1d"})).await;
+    for _ in 0..6 {
+        let tick = rscaler_command::Command::Tick { term: 1, first: false, delta_ms: 2000, wall: now };
+        fixture.handle.submit(rscaler_model::Actor::System, tick).await.unwrap();
+    }
+    fixture.send(Method::PATCH, "/api/v1/settings", json!({"keep_raw": "45d"})).await;
+    let refused = push(30).await;
+    assert!(refused["not_kept"].as_str().unwrap().ends_with("an earlier retention"), "{refused}");
+}
+
+#[tokio::test]
 async fn the_last_change_may_be_one_of_the_settings_or_of_samples() {
     let fixture = seeded().await;
     fixture.send(Method::PATCH, "/api/v1/settings", json!({"keep_raw": "3h"})).await;

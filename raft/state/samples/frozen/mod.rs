@@ -13,16 +13,20 @@ pub(super) fn rules(level: u16) -> &'static Rules {
         level::PAST..level::MANY_SERIES => &BEFORE_MANY_SERIES,
         level::MANY_SERIES..level::ROLLUPS => &BEFORE_ROLLUPS,
         level::ROLLUPS..level::INCIDENTS => &BEFORE_INCIDENTS,
+        level::INCIDENTS..level::OLDEST_SAMPLE => &BEFORE_OLDEST_SAMPLE,
         _ => &TODAY,
     }
 }
+
+/// A longer retention never reaches into the past.
+const BEFORE_OLDEST_SAMPLE: Rules = Rules { track_oldest_sample: |_| {}, ..TODAY };
 
 /// Counters also measure nodes without an SSH profile, and samples expire at one pace. A series that ends leaves its place in a watch.
 const BEFORE_INCIDENTS: Rules = Rules {
     measures: |_, counter, node| counter.is_measured_on(node),
     expire_interval: |_| EXPIRE_INTERVAL,
     end_in_watches: |state, gone| state.tell_readers(gone, Watch::end_series),
-    ..TODAY
+    ..BEFORE_OLDEST_SAMPLE
 };
 
 /// Rollups and quotas have no settings, no series outlives its counter, and pushed samples belong to nodes.
