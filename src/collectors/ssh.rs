@@ -167,7 +167,8 @@ impl<'a> Visit<'a> {
             variables.export(PAUSED, &run.paused());
         }
         let script = variables.before(script)?;
-        let mut output = self.run_in_turn(job, &script, OUTPUT_BYTES_MAX, variables.has_secret).await?;
+        let secret_bytes = variables.secret_bytes(&script);
+        let mut output = self.run_in_turn(job, &script, OUTPUT_BYTES_MAX, secret_bytes).await?;
         let next_try = run.and_then(|run| run.end(&mut output));
         Ok((output, next_try))
     }
@@ -215,7 +216,7 @@ impl<'a> Visit<'a> {
         script: &str,
         kept_bytes: usize,
     ) -> Result<rscaler_ssh::CheckOutput, Option<Failure>> {
-        self.run_in_turn(job, script, kept_bytes, false).await
+        self.run_in_turn(job, script, kept_bytes, 0).await
     }
 
     async fn run_in_turn(
@@ -223,16 +224,12 @@ impl<'a> Visit<'a> {
         job: &Job,
         script: &str,
         kept_bytes: usize,
-        has_secret: bool,
+        secret_bytes: usize,
     ) -> Result<rscaler_ssh::CheckOutput, Option<Failure>> {
         let connection = self.connection(job).await?;
         let _turn = self.turn(job).await?;
         let limits = CheckLimits { kept_bytes, output_bytes_max: FLOOD_BYTES_MAX };
-        let output = match has_secret {
-            true => Box::pin(connection.run_secret_check(script, job.timeout, limits)).await,
-            false => connection.run_check(script, job.timeout, limits).await,
-        };
-        output.map_err(not_run)
+        connection.run_secret_check(script, secret_bytes, job.timeout, limits).await.map_err(not_run)
     }
 
     async fn turn(&self, job: &Job) -> Result<SemaphorePermit<'_>, Failure> {
@@ -266,6 +263,14 @@ impl Variables {
     pub(super) fn export(&mut self, name: &'static str, value: &str) {
         self.first_name.get_or_insert(name);
         self.code += &format!("export {name}={}; ", shell_word(value));
+    }
+
+    /// How many of the first bytes of a script from [`Variables::before`] may be secret.
+    fn secret_bytes(&self, script: &str) -> usize {
+        if !self.has_secret {
+            return 0;
+        }
+        script.find(&self.code).map_or(script.len(), |start| start + self.code.len())
     }
 
     /// Sets them in the first line that a shell runs.

@@ -15,13 +15,13 @@
 //! `umask`, `set`, variables, closed descriptors. Only `kill $$` ends the kept shell; then the next check gets a new one.
 //!
 //! Variables: `$_s` is the script, or code that runs the script `$_i` with its interpreter; `$_c` is its exit code, `$_p` its
-//! process group, and `$_l` tells whether it left processes behind. Functions: `_r` runs the script, `_w` waits until no
-//! process holds the pipe, `_e` reports the end.
+//! process group, and `$_l` tells whether it left processes behind. `$_k0`, `$_k1` and so on are [`Remembered`] pieces of scripts.
+//! Functions: `_r` runs the script, `_w` waits until no process holds the pipe, `_e` reports the end.
 
-use std::borrow::Cow;
-
-use super::super::quote::{self, EMPTY_ANSWERS};
+use super::super::quote::EMPTY_ANSWERS;
+use super::super::state::Remembered;
 use super::super::{interpreter, line_endings};
+use super::Script;
 use super::simple::is_plain_command;
 
 /// Begins every line in the output that is meant for this peer. Text rarely contains this byte, so few places have
@@ -73,13 +73,14 @@ printf '\036%s:%s:%s:%s\n' {nonce} $_m $$ "$_t"
 ///
 /// The script can't know the nonce: it runs in a subshell, before the shell has read the line with the nonce. The code is short
 /// because bash reads its stdin byte by byte.
-pub(super) fn check(script: &str, nonce: &str) -> String {
-    let script = &*line_endings::to_unix(script);
-    if let Some(wrapper) = interpreter::wrap_check(script) {
-        let script = quote::word(script);
-        let wrapper = quote::word(&wrapper);
-        return format!("_i={script}\n_s={wrapper}\n_r\n_i=\n_e {nonce}\n");
+pub(super) fn check(script: Script<'_>, nonce: &str, remembered: &mut Remembered) -> String {
+    // Other line endings only make it shorter, so the secret is still within its bytes.
+    let text = &*line_endings::to_unix(script.text);
+    if let Some(wrapper) = interpreter::wrap_check(text) {
+        let text = remembered.assign("_i", text, script.secret_bytes);
+        let wrapper = remembered.assign("_s", &wrapper, 0);
+        return format!("{text}{wrapper}_r\n_i=\n_e {nonce}\n");
     }
-    let script = if is_plain_command(script) { Cow::from(format!("exec {script}")) } else { script.into() };
-    format!("_s={}\n_r\n_e {nonce}\n", quote::word(&script))
+    let exec = if is_plain_command(text) { "_s=\"exec $_s\"\n" } else { "" };
+    format!("{}{exec}_r\n_e {nonce}\n", remembered.assign("_s", text, script.secret_bytes))
 }

@@ -15,10 +15,10 @@ use super::super::connection::Inner;
 use super::super::error::Error;
 use super::super::linger::Linger;
 use super::super::quote;
-use super::super::state::{Identity, Isolation, Parked};
+use super::super::state::{Identity, Isolation, Parked, Remembered};
 use super::bootstrap;
 use super::frame::Frame;
-use super::{CheckEnd, CheckLimits, CheckOutput};
+use super::{CheckEnd, CheckLimits, CheckOutput, Script};
 
 /// How long it may take until the login, including its start-up files, has started the shell.
 const START_TIMEOUT: Duration = Duration::from_secs(15);
@@ -33,6 +33,7 @@ pub(super) struct Kept {
     session: Option<Session>,
     writer: Arc<Writer>,
     pub(super) identity: Identity,
+    remembered: Remembered,
     /// Whether a check is running, or may have left something behind.
     in_doubt: bool,
 }
@@ -88,7 +89,14 @@ pub(super) type Ran = (Result<CheckOutput, Error>, Option<Kept>);
 impl Kept {
     fn new(connection: &Arc<Inner>, session: Session, identity: Identity) -> Self {
         let writer = session.writer();
-        Self { connection: connection.clone(), session: Some(session), writer, identity, in_doubt: false }
+        Self {
+            connection: connection.clone(),
+            session: Some(session),
+            writer,
+            identity,
+            remembered: Remembered::default(),
+            in_doubt: false,
+        }
     }
 
     /// Turns the login shell on `session` into a kept shell. Takes at most [`START_TIMEOUT`].
@@ -143,20 +151,22 @@ impl Kept {
             runtime: Handle::current(),
         })
         .listen();
-        Parked { session, identity, since: Instant::now() }
+        Parked { session, identity, remembered: std::mem::take(&mut self.remembered), since: Instant::now() }
     }
 
     /// Returns the parked shell, unless it ended or printed something while it waited.
-    pub(super) fn claim(connection: &Arc<Inner>, parked: Parked) -> Option<Self> {
+    pub(super) fn claim(connection: &Arc<Inner>, mut parked: Parked) -> Option<Self> {
         let session = parked.session.lock().take()?;
         let session = if_silent(connection, session, parked.identity, Waker::noop())?;
-        Some(Self::new(connection, session, parked.identity))
+        let mut kept = Self::new(connection, session, parked.identity);
+        kept.remembered = std::mem::take(&mut parked.remembered);
+        Some(kept)
     }
 
     /// Runs one check. The `permits` are returned when it has ended, or, if it must be killed, when its processes are gone.
     pub(super) async fn run(
         mut self,
-        script: &str,
+        script: Script<'_>,
         limit: Duration,
         limits: CheckLimits,
         permits: Vec<OwnedSemaphorePermit>,
@@ -176,7 +186,7 @@ impl Kept {
         let nonce = quote::nonce();
         let mut stdout = Frame::new(&nonce, limits.kept_bytes);
         let mut stderr = Frame::new(&nonce, limits.kept_bytes);
-        let text = bootstrap::check(script, &nonce);
+        let text = bootstrap::check(script, &nonce, &mut self.remembered);
         let sent = async {
             if self.writer.data_bytes(text).await.is_err() {
                 return CheckWatch::Died;

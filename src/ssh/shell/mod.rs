@@ -10,7 +10,7 @@
 //! - `bootstrap` isolates checks from each other.
 //! - `frame` finds the end of a check's output.
 //! - `kept` enforces the limits for time and output.
-//! - `shells` assigns checks to shells.
+//! - `shells` assigns checks to shells. Each remembers the pieces of its scripts, so that they are sent only once.
 //! - [`super::reap`] ends shells that could not be killed.
 //!
 //! A check runs in its own subshell of `sh`, with the environment and home directory of the login, and with empty stdin. It
@@ -34,6 +34,14 @@ use bytes::Bytes;
 
 #[cfg(any(test, feature = "fuzz"))]
 pub use frame::fuzz_shell;
+
+/// What a check runs.
+#[derive(Clone, Copy)]
+struct Script<'a> {
+    text: &'a str,
+    /// How many of its first bytes may be secret.
+    secret_bytes: usize,
+}
 
 /// Limits for the output of a check. Each applies to stdout and stderr separately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

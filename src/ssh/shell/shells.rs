@@ -17,7 +17,7 @@ use super::super::connection::{Connection, Inner, OpenError};
 use super::super::error::Error;
 use super::super::{interpreter, line_endings};
 use super::kept::{Kept, Started};
-use super::{CheckEnd, CheckLimits, CheckOutput, bootstrap, raw};
+use super::{CheckEnd, CheckLimits, CheckOutput, Script, bootstrap, raw};
 
 /// The maximum size of a check's script.
 const SCRIPT_BYTES_MAX: usize = 1024 * 1024;
@@ -42,44 +42,46 @@ impl Connection {
         limit: Duration,
         limits: CheckLimits,
     ) -> BoxFuture<'a, Result<CheckOutput, Error>> {
-        Box::pin(run(self, script, limit, limits, false))
+        Box::pin(run(self, Script { text: script, secret_bytes: 0 }, limit, limits))
     }
 
-    /// [`Connection::run_check`] for a script that contains a secret. It is only ever in the memory of the kept shell.
+    /// [`Connection::run_check`] for a script whose first `secret_bytes` contain a secret. That is only in the memory of the kept
+    /// shell, and only while the check runs.
     ///
     /// # Errors
     /// Also [`Error::Invalid`] if the script would become a command line or a file. Then it was not sent.
     pub fn run_secret_check<'a>(
         &'a self,
         script: &'a str,
+        secret_bytes: usize,
         limit: Duration,
         limits: CheckLimits,
     ) -> BoxFuture<'a, Result<CheckOutput, Error>> {
-        Box::pin(run(self, script, limit, limits, true))
+        Box::pin(run(self, Script { text: script, secret_bytes }, limit, limits))
     }
 }
 
 async fn run(
     connection: &Connection,
-    script: &str,
+    script: Script<'_>,
     limit: Duration,
     limits: CheckLimits,
-    has_secret: bool,
 ) -> Result<CheckOutput, Error> {
-    if has_secret && interpreter::wrap_check(&line_endings::to_unix(script)).is_some() {
+    let has_secret = script.secret_bytes > 0;
+    if has_secret && interpreter::wrap_check(&line_endings::to_unix(script.text)).is_some() {
         return Err(Error::Invalid(SECRET_IN_FILE.into()));
     }
-    if script.contains('\0') {
+    if script.text.contains('\0') {
         return Err(Error::Invalid("a script can't hold a NUL byte".into()));
     }
-    if script.len() > SCRIPT_BYTES_MAX {
+    if script.text.len() > SCRIPT_BYTES_MAX {
         return Err(Error::Invalid(format!("a check's script has at most {SCRIPT_BYTES_MAX} bytes")));
     }
     let inner = &connection.inner;
     let shells = &inner.shells;
     let hash = {
         let mut hasher = DefaultHasher::new();
-        script.hash(&mut hasher);
+        script.text.hash(&mut hasher);
         hasher.finish()
     };
     let (permits, way) = find(inner, hash, limit).await?;
@@ -93,7 +95,7 @@ async fn run(
         }
         Way::Raw if has_secret => return Err(Error::Invalid(SECRET_IN_COMMAND_LINE.into())),
         Way::Raw => {
-            let output = raw::run(inner, script, limit, limits, permits).await?;
+            let output = raw::run(inner, script.text, limit, limits, permits).await?;
             inner.runs_plain_checks.store(output.end == CheckEnd::Exited(0), Ordering::SeqCst);
             output
         }

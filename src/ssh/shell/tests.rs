@@ -477,7 +477,7 @@ async fn node_without_a_shell_gets_a_session_per_check() {
         assert_eq!(output.end, CheckEnd::Exited(4));
     }
     let secret =
-        node.connection.run_secret_check("a=secret", Duration::from_secs(10), CheckLimits::default());
+        node.connection.run_secret_check("a=secret", 8, Duration::from_secs(10), CheckLimits::default());
     assert!(matches!(secret.await, Err(Error::Invalid(why)) if why.contains("command line")));
     let output = node.run_for("hang", Duration::from_millis(300)).await.unwrap();
     assert_eq!(output.end, CheckEnd::TimedOut);
@@ -491,8 +491,9 @@ async fn impossible_scripts_are_refused_before_anything_is_sent() {
     let node = Node::start(Setup::default(), "/bin/dash").await;
     assert!(matches!(node.run("echo \0").await, Err(Error::Invalid(_))));
     assert!(matches!(node.run(&"x".repeat(2 << 20)).await, Err(Error::Invalid(_))));
-    let secret =
-        |script| node.connection.run_secret_check(script, Duration::from_secs(10), CheckLimits::default());
+    let secret = |script| {
+        node.connection.run_secret_check(script, 20, Duration::from_secs(10), CheckLimits::default())
+    };
     assert!(
         matches!(secret("#!/bin/bash\na=secret").await, Err(Error::Invalid(why)) if why.contains("file"))
     );

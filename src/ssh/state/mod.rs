@@ -1,6 +1,7 @@
 //! The data that a connection keeps between checks and commands. The modules `shell` and `exec` fill and use it.
 
 mod orphans;
+mod remembered;
 mod shell_identity;
 mod shells;
 mod spare;
@@ -9,6 +10,7 @@ mod verdict;
 
 pub use orphans::Marked;
 pub(super) use orphans::Orphans;
+pub(super) use remembered::Remembered;
 pub(super) use shell_identity::{Identity, Isolation};
 pub(super) use shells::{Parked, Shells};
 pub(super) use spare::{Spare, Waiting};

@@ -10,6 +10,7 @@ use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
 use super::super::channel::Session;
+use super::remembered::Remembered;
 use super::shell_identity::Identity;
 
 /// A script that takes this long is slow.
@@ -112,6 +113,7 @@ pub(crate) struct Parked {
     /// Empty if the shell has ended meanwhile.
     pub(crate) session: Arc<Mutex<Option<Session>>>,
     pub(crate) identity: Identity,
+    pub(crate) remembered: Remembered,
     pub(crate) since: Instant,
 }
 
