@@ -5,7 +5,7 @@ cd / || exit
 exec 2>/dev/null
 export LC_ALL=C
 section() { printf '\n==> %s <==\n' "$1"; }
-section system
 if [ -r proc/sys/kernel/ostype ]; then system=Linux; else system=$(uname -s); fi
-echo "$system"
+# Each write may become a packet.
+printf '\n==> system <==\n%s\n' "$system"
 [ "$system" = Linux ] || exit 0

@@ -23,7 +23,10 @@ clock_by_daemon() {
 section timex
 read -r arch </proc/sys/kernel/arch || arch=$(uname -m)
 case $arch in x86_64) call=159 ;; aarch64) call=171 ;; *) call=0 ;; esac
-# With modes of 0, the call changes nothing. The layout is that of 64 bits.
+# With modes of 0, the call changes nothing. The layout is that of 64 bits. The answer has the time, which saves starting `date`.
+# shellcheck disable=SC2034 # The commands of the group `time` use it.
 perl -e '$t = "\0" x 208; $ARGV[0] && length pack("L!") == 8 && ($r = syscall $ARGV[0], $t) >= 0 or exit 1;
-    printf "offset: %d\nmaxerror: %d\nstatus: %d\nvalue: %d\n", unpack("x8 q x8 q x8 l", $t), $r' $call ||
+    @f = unpack("x8 q x8 q x8 l x28 q q", $t);
+    printf "offset: %d\nmaxerror: %d\nstatus: %d\nvalue: %d\n", @f[0, 1, 2], $r;
+    printf "\n==> time <==\n%.6f\n", $f[3] + $f[4] / ($f[2] & 0x2000 ? 1e9 : 1e6)' $call && has_time=1 ||
     busybox adjtimex || clock_by_python python3 || clock_by_python usr/libexec/platform-python || clock_by_daemon

@@ -129,4 +129,3 @@ section statfs
     printf '%s\n' "$line"
     [ "$line" != //end ] || break
 done
-exit 0

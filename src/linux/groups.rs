@@ -46,8 +46,8 @@ static GROUPS: &[Group] = &[
     group("uname", system::uname, UNAME)
         .and("[ -r proc/sys/kernel/arch ] || { section proc/sys/kernel/arch; uname -m; }"),
     group("os", system::os, "etc/os-release usr/lib/os-release"),
-    group("time", system::time, "").and("section time; date +%s.%N"),
     group("timex", clock::parse, "").and(include_str!("clock.sh")),
+    group("time", system::time, "").and(r#"[ -n "${has_time-}" ] || { section time; date +%s.%N; }"#),
     remembered("systemd"),
     group("stat", system::stat, "proc/stat"),
     group("loadavg", system::loadavg, "proc/loadavg"),

@@ -2,6 +2,7 @@
 //! [`Plan::parse`] turns them into samples with node_exporter's names, labels and units.
 
 mod clock;
+mod compression;
 mod cpu_times;
 mod exclusions;
 mod filesystem;
@@ -87,7 +88,7 @@ pub const EXTRA_GROUPS: &[&str] = &[
     "udp_queues",
     "vmstat",
 ];
-/// The most bytes of output that [`parse`] takes.
+/// The most bytes of output that [`parse`] takes, also after decompression.
 pub const OUTPUT_BYTES_MAX: usize = 4 << 20;
 
 /// What one run of the script yields.

@@ -9,6 +9,7 @@ use crate::Error;
 
 const HEADING: &str = "\n==> ";
 const STATFS: &str = "\n==> statfs <==\n";
+pub(crate) const LAST_LINE: &str = "//end\n";
 
 /// The sections of an output.
 pub(crate) struct Output<'a> {
@@ -31,10 +32,10 @@ impl<'a> Output<'a> {
                 sections.entry(name).or_insert(content);
             }
         }
-        let output = Output { sections, statfs: statfs.strip_suffix("//end\n").unwrap_or_default() };
+        let output = Output { sections, statfs: statfs.strip_suffix(LAST_LINE).unwrap_or_default() };
         match output.text("system").lines().next() {
             None => Err(Error::NotRun),
-            Some("Linux") if !statfs.ends_with("//end\n") => Err(Error::Incomplete),
+            Some("Linux") if !statfs.ends_with(LAST_LINE) => Err(Error::Incomplete),
             Some("Linux") if output.text("proc/stat").is_empty() => Err(Error::NoProc),
             Some("Linux") => Ok(output),
             Some(other) => Err(Error::NotLinux(quote(other))),

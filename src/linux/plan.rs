@@ -4,7 +4,7 @@ use crate::exclusions::Exclusions;
 use crate::groups::{self, Group};
 use crate::output::Output;
 use crate::samples::Samples;
-use crate::{Error, History, Log, OUTPUT_BYTES_MAX, Reading, processes, text_files};
+use crate::{Error, History, Log, Reading, compression, processes, text_files};
 
 /// What is read besides the default groups, and what is left out.
 #[derive(Clone, Debug, Default)]
@@ -47,8 +47,8 @@ impl Plan {
         let groups: Vec<_> =
             groups::chosen(&options.collect).filter(|group| !options.without.contains(&group.name)).collect();
         let beginning = beginning(&groups, &options);
-        let end =
-            format!("excluded={}\n{}", quoted(&exclusions.on_host), code(include_str!("filesystem.sh")));
+        let file_systems = code(include_str!("filesystem.sh"));
+        let end = format!("excluded={}\n{file_systems}{}", quoted(&exclusions.on_host), compression::END);
         Plan { options, exclusions, groups, beginning, end }
     }
 
@@ -95,9 +95,7 @@ impl Plan {
     /// # Errors
     /// If the host is not Linux, or the output is too long or incomplete. The history is then unchanged.
     pub fn read(&self, output: &[u8], history: &mut History, now_ms: i64) -> Result<Reading, Error> {
-        if output.len() > OUTPUT_BYTES_MAX {
-            return Err(Error::TooLarge);
-        }
+        let output = &*compression::inflate(output)?;
         // The strict check is several times quicker.
         let text = str::from_utf8(output).map_or_else(|_| String::from_utf8_lossy(output), Into::into);
         let output = Output::split(&text)?;
@@ -144,12 +142,13 @@ fn beginning(groups: &[&Group], options: &Options) -> String {
     files.sort_unstable();
     files.dedup();
     let mut script = code(include_str!("begin.sh"));
-    script += &format!("head -n 50000 {}\n", files.join(" "));
     script.extend(slow.first().map(|_| code(include_str!("apart.sh"))));
     for group in slow {
         let files: Vec<_> = group.files.split_whitespace().collect();
         script += &format!("apart {} {}\n", group.name, files.join(" "));
     }
+    script += compression::BEGIN;
+    script += &format!("head -n 50000 {}\n", files.join(" "));
     for group in groups {
         script += &code(group.commands);
         if group.name == "textfile" {
@@ -159,7 +158,7 @@ fn beginning(groups: &[&Group], options: &Options) -> String {
     script + &processes::commands(&options.processes)
 }
 
-/// Shell code without its comments and indentation, because it is sent for each reading.
+/// Shell code without its comments and indentation, because the host parses it for each reading.
 pub(crate) fn code(source: &str) -> String {
     let lines = source.lines().map(str::trim_start).filter(|line| !line.is_empty() && !line.starts_with('#'));
     lines.flat_map(|line| [line, "\n"]).collect()

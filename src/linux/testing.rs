@@ -1,5 +1,6 @@
 //! Shells and trees of files for the tests.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
@@ -8,7 +9,7 @@ use std::process::{Child, Command, Stdio};
 
 use tempfile::TempDir;
 
-use crate::{History, Options, Plan, Reading, StoredSeries, parse};
+use crate::{History, Options, Plan, Reading, StoredSeries, compression, parse};
 
 /// The path of a program, or a note that the test is skipped.
 pub(crate) fn program(name: &str) -> Option<PathBuf> {
@@ -76,6 +77,12 @@ impl Shell {
     }
 
     fn run_script(&self, root: &Path, script: &str) -> Vec<u8> {
+        let output = self.run_as_sent(root, script);
+        compression::inflate(&output).map_or_else(|_| output.clone(), Cow::into_owned)
+    }
+
+    /// The output before its decompression.
+    pub(crate) fn run_as_sent(&self, root: &Path, script: &str) -> Vec<u8> {
         let script = script.replacen("cd /", &format!("cd {}", root.display()), 1);
         let others = if self.name == "busybox" { "" } else { ":/usr/bin:/bin" };
         let output = Command::new(&self.command[0])

@@ -20,14 +20,8 @@ pub(crate) const CLOCK: &str = "clock";
 /// What the scripts of the counter `linux` print.
 #[derive(Default)]
 pub(crate) struct LinuxOutput {
-    pub(crate) with_processes: String,
-    pub(crate) usual: String,
-}
-
-impl LinuxOutput {
-    fn of(&self, script: &str) -> &str {
-        if script.contains("section usage") { &self.with_processes } else { &self.usual }
-    }
+    pub(crate) with_processes: Vec<u8>,
+    pub(crate) usual: Vec<u8>,
 }
 
 /// They end when this is dropped.
@@ -80,7 +74,13 @@ pub(crate) async fn start(count: usize) -> LightHosts {
                 continue;
             };
             socket.set_nodelay(true).unwrap();
-            let shell = Shell { host, clock: clock.clone(), linux: linux.clone(), sources: HashMap::new() };
+            let shell = Shell {
+                host,
+                clock: clock.clone(),
+                linux: linux.clone(),
+                sources: HashMap::new(),
+                process_pieces: HashMap::new(),
+            };
             let config = Arc::clone(&config);
             tokio::spawn(async move { server::run_stream(config, socket, shell).await?.await });
         }
@@ -93,9 +93,23 @@ struct Shell {
     clock: watch::Sender<(usize, i64)>,
     linux: watch::Receiver<LinuxOutput>,
     sources: HashMap<usize, Source>,
+    /// For each shell, the variable with the piece of the script that looks at processes, such as `_k7`.
+    process_pieces: HashMap<ChannelId, String>,
 }
 
 impl Shell {
+    /// What the counter `linux` prints for the code of this check.
+    fn linux_output(&mut self, channel: ChannelId, code: &str) -> Vec<u8> {
+        if let Some((before, _)) = code.split_once("section usage") {
+            let assignment = before.lines().rfind(|line| line.starts_with("_k")).unwrap();
+            self.process_pieces.insert(channel, assignment.split('=').next().unwrap().to_string());
+        }
+        let mut pieces = code.lines().rfind(|line| line.starts_with("_s=")).unwrap_or_default().split('$');
+        let has_processes = self.process_pieces.get(&channel).is_some_and(|name| pieces.any(|it| it == name));
+        let linux = self.linux.borrow();
+        if has_processes { linux.with_processes.clone() } else { linux.usual.clone() }
+    }
+
     fn value(&mut self, script: &str) -> f64 {
         let digits: String = script.chars().filter(char::is_ascii_digit).collect();
         let Ok(counter) = digits.parse::<usize>() else {
@@ -154,11 +168,12 @@ impl server::Handler for Shell {
         match text.lines().last().unwrap_or_default().split(' ').collect::<Vec<_>>()[..] {
             ["printf", _, nonce, ..] => session.data(channel, format!("\x1e{nonce}:p:4242:1\n")),
             ["_e", nonce] => {
-                let mut output = self.linux.borrow().of(&text).to_string();
+                let mut output = self.linux_output(channel, &text);
                 if output.is_empty() {
-                    output = format!("{}\n", self.value(text.lines().next().unwrap_or_default()));
+                    output = format!("{}\n", self.value(text.lines().next().unwrap_or_default())).into();
                 }
-                session.data(channel, format!("{output}\x1e{nonce}:0\n"))?;
+                output.extend(format!("\x1e{nonce}:0\n").bytes());
+                session.data(channel, output)?;
                 session.extended_data(channel, 1, format!("\x1e{nonce}:0\n"))
             }
             _ => Ok(()),

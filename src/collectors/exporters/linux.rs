@@ -35,6 +35,8 @@ const COSTLY: [(&str, &[&str]); 4] = [
 ];
 /// How far before the end of a series its last samples are looked for: nearby, and after a long pause of the control plane.
 const LOOKBACKS_MS: [i64; 2] = [600_000, 30 * 86_400_000];
+/// About how many times larger an output gets when it is decompressed.
+const COMPRESSION: usize = 4;
 const RESTORE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A counter, ready to be read.
@@ -105,7 +107,7 @@ impl Linux {
             )),
             Ok(output) => {
                 let plan = Arc::clone(&self.plan);
-                let is_large = output.stdout.len() > LARGE_BYTES;
+                let is_large = output.stdout.len() > LARGE_BYTES / COMPRESSION;
                 let mut history = earlier.history.lock().take().unwrap_or_default();
                 let parse = move || (plan.read(&output.stdout, &mut history, now_ms), history);
                 let (parsed, history) =

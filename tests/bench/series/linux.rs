@@ -102,10 +102,10 @@ pub(super) async fn read_this_machine(output: watch::Sender<LinuxOutput>, expose
     loop {
         let with_processes = printed_by(&plan.script()).await;
         // A history that has just seen the processes asks for the rest.
-        plan.read(with_processes.as_bytes(), &mut history, 0).unwrap();
+        plan.read(&with_processes, &mut history, 0).unwrap();
         let usual = printed_by(&plan.next_script(&history, 0)).await;
         let mut text = String::new();
-        for (labels, value) in plan.parse(with_processes.as_bytes()).unwrap().samples {
+        for (labels, value) in plan.parse(&with_processes).unwrap().samples {
             let others = labels.iter().filter(|(name, _)| *name != "__name__");
             let others: Vec<String> = others.map(|(name, value)| format!("{name}={value:?}")).collect();
             writeln!(text, "{}{{{}}} {value}", labels.name(), others.join(",")).unwrap();
@@ -117,9 +117,8 @@ pub(super) async fn read_this_machine(output: watch::Sender<LinuxOutput>, expose
     }
 }
 
-async fn printed_by(script: &str) -> String {
-    let output = tokio::process::Command::new("sh").args(["-c", script]).output().await.unwrap();
-    String::from_utf8(output.stdout).unwrap()
+async fn printed_by(script: &str) -> Vec<u8> {
+    tokio::process::Command::new("sh").args(["-c", script]).output().await.unwrap().stdout
 }
 
 async fn export(listener: TcpListener, exposed: watch::Receiver<Arc<str>>) {
