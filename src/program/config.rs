@@ -74,7 +74,7 @@ pub const SETTINGS: &[(&str, &str)] = &[
     ),
     ("heartbeat", "time between two heartbeats of the leader [default: 50ms]"),
     ("election_timeout", "after this time without a heartbeat another leader is elected [default: 200ms]"),
-    ("renew_every", "how often this peer renews its session [default: 400ms]"),
+    ("renew_every", "how often this peer renews its session while there is work [default: 400ms]"),
     ("tasks_max", "how many tasks this peer runs at once [default: 64]"),
     ("labels", "labels of this peer, such as `zone=eu-1,net=dmz`, which hosts can require"),
     ("grace", "how long an orderly stop may take [default: 30s]"),

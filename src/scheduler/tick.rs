@@ -5,12 +5,17 @@
 //! than [`STEP_MAX`], which is part of the margin by which owners stop before their session ends
 //! (`rscaler_lease::MARGIN_PERCENT`). If a leader is late by more than that, the rest of the time is not counted. This is
 //! always safe, because it only makes leases last longer.
+//!
+//! Each write wakes all peers and syncs their disks. So while the control plane only monitors, two of three ticks are unhurried.
+//! The steps stay as small, and any other command is applied after the ticks that were proposed before it.
 
 use std::time::Duration;
 
 use rscaler_command::Command;
 use rscaler_handle::{EngineError, Handle, SubmitError};
 use rscaler_model::Actor;
+use rscaler_state::State;
+use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 use tracing::{debug, warn};
 
@@ -18,7 +23,9 @@ use super::WallClock;
 
 /// How often the clock moves if no deadline needs an earlier tick.
 pub const EVERY: Duration = Duration::from_millis(200);
-/// Unhurried commands are committed with a tick. The next one is sent this much before a later tick, which leaves time for the
+/// How many ticks share a write while the control plane only monitors.
+const TICKS_IN_QUIET_WRITE: u32 = 3;
+/// Unhurried commands are committed with a tick. The next one is sent this much before a later write, which leaves time for the
 /// answer and for the way to the leader.
 pub const LEAD: Duration = Duration::from_millis(50);
 /// The largest step. With a session lifetime of 2 s and a margin of 400 ms, 50 ms remain for clocks that run at different
@@ -31,15 +38,39 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 /// The pause after a failed tick.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
-/// Proposes ticks for `term`, one at a time. Never returns; cancel safe.
+/// The longest that an unhurried command waits for the next write.
+pub fn write_interval(state: &State) -> Duration {
+    let quiet = EVERY * TICKS_IN_QUIET_WRITE;
+    // If the leader changes, its last ticks may be committed twice.
+    let is_far = until_deadline(state).is_none_or(|until| until > quiet * 2);
+    if is_far && state.only_monitors() { quiet } else { EVERY }
+}
+
+fn until_deadline(state: &State) -> Option<Duration> {
+    state.next_deadline().map(|at| at.since(state.clock().elapsed))
+}
+
+/// Proposes ticks for `term`. Never returns; cancel safe.
 pub(crate) async fn run(handle: Handle, term: u64, wall: WallClock) {
     let mut steps = Steps::default();
+    let mut unhurried = JoinSet::new();
     loop {
         let now = Instant::now();
         let (first, step) = steps.next(now);
         let delta_ms = u32::try_from(step.as_millis()).unwrap_or(u32::MAX);
         let tick = Command::Tick { term, first, delta_ms, wall: wall() };
-        match handle.submit_within(TIMEOUT, None, Actor::System, tick).await {
+        let has_room = unhurried.len() + 1 < TICKS_IN_QUIET_WRITE as usize;
+        if !first && has_room && handle.read(write_interval) > EVERY {
+            let handle = handle.clone();
+            unhurried.spawn(async move { drop(handle.submit_unhurried(TIMEOUT, Actor::System, tick).await) });
+            steps.told(now);
+            sleep_until(now + EVERY).await;
+            continue;
+        }
+        let answer = handle.submit_within(TIMEOUT, None, Actor::System, tick).await;
+        // One that has failed must not be tried again after later ones.
+        unhurried.shutdown().await;
+        match answer {
             Ok(_) => steps.told(now),
             Err(SubmitError::Rejected(rejection)) => {
                 // Another peer leads. The watch that ends this loop does not know it yet.
@@ -56,11 +87,7 @@ pub(crate) async fn run(handle: Handle, term: u64, wall: WallClock) {
                 continue;
             }
         }
-        let until_deadline = handle.read(|state| {
-            let elapsed = state.clock().elapsed;
-            state.next_deadline().map(|at| at.since(elapsed))
-        });
-        sleep_until(now + pause(until_deadline)).await;
+        sleep_until(now + pause(handle.read(until_deadline))).await;
     }
 }
 
@@ -95,6 +122,7 @@ impl Steps {
 mod tests {
     #![allow(clippy::unwrap_used)]
     use proptest::prelude::*;
+    use rscaler_model::Capabilities;
     use rscaler_state::SESSION_TTL;
 
     use super::*;
@@ -139,6 +167,34 @@ mod tests {
                 prop_assert!(told <= now.duration_since(begun.unwrap_or(start)));
             }
         }
+    }
+
+    #[tokio::test]
+    async fn ticks_share_a_write_only_if_no_event_is_recent_and_no_deadline_is_near() {
+        let handle = rscaler_handle::in_memory::InMemoryEngine::start().await;
+        let pass = async |delta_ms: u32| {
+            let wall = handle.read(|state| state.clock().wall) + Duration::from_millis(delta_ms.into());
+            handle
+                .submit(Actor::System, Command::Tick { term: 1, first: false, delta_ms, wall })
+                .await
+                .unwrap();
+            handle.read(write_interval)
+        };
+        let peer = handle.local();
+        let api_url = String::new();
+        let wall = handle.read(|state| state.clock().wall);
+        let open =
+            Command::OpenSession { peer, boot: 1, capabilities: Capabilities::default(), api_url, wall };
+        handle.submit(Actor::Peer(peer), open).await.unwrap();
+        let epoch = handle.read(|state| state.session(peer).unwrap().epoch);
+        assert_eq!(pass(100).await, EVERY);
+        for _ in 0..12 {
+            pass(1000).await;
+            let wall = handle.read(|state| state.clock().wall);
+            handle.submit(Actor::Peer(peer), Command::RenewSession { peer, epoch, wall }).await.unwrap();
+        }
+        assert_eq!(pass(500).await, EVERY * 3);
+        assert_eq!(pass(500).await, EVERY, "the session ends in a second");
     }
 
     #[tokio::test]

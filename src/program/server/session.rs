@@ -212,7 +212,7 @@ impl Session {
                             *valid_until = sent + rscaler_lease::usable(ttl);
                             self.keeper.hold(session, *valid_until);
                             (has_begun, is_steady) = (true, true);
-                            next = Instant::now() + self.options.renew_every.saturating_sub(tick::LEAD);
+                            next = Instant::now() + self.pause();
                         }
                         Ok(other) => return End::Lapsed(format!("an unexpected answer: {other:?}")),
                         Err(SubmitError::Rejected(rejection)) => return End::Lapsed(rejection.message),
@@ -229,14 +229,16 @@ impl Session {
                 }
                 () = sleep_until(next), if renewal.is_none() => {
                     let peer = self.handle.local();
-                    // The lease must outlast the wait for a tick, and a change of leader at its end.
-                    let needed = (tick::EVERY + self.options.election_timeout) * 2;
-                    let may_wait = std::mem::take(&mut is_steady) && self.keeper.left() > needed;
+                    let may_wait = std::mem::take(&mut is_steady) && self.keeper.left() > self.needed();
+                    // A write at an odd time can make a renewal wait for most of a long interval. Then another one follows.
+                    let is_quiet = self.handle.read(tick::write_interval) > tick::EVERY;
+                    let spare = (self.keeper.left() + tick::LEAD * 2).saturating_sub(self.needed());
+                    let patience = if is_quiet { spare } else { TIMEOUT };
                     renewal = Some(Box::pin(async move {
                         let sent = self.keeper.now();
                         let command = Command::RenewSession { peer, epoch: session, wall: (self.wall)() };
                         if may_wait {
-                            (sent, self.handle.submit_unhurried(TIMEOUT, Actor::Peer(peer), command).await)
+                            (sent, self.handle.submit_unhurried(patience, Actor::Peer(peer), command).await)
                         } else {
                             (sent, self.submit(TIMEOUT, command).await)
                         }
@@ -245,6 +247,21 @@ impl Session {
                 () = &mut draining => {}
             }
         }
+    }
+
+    /// How much of the lease must be left for a renewal to be unhurried: the wait for a tick, and a change of leader at its end.
+    fn needed(&self) -> Duration {
+        (tick::EVERY + self.options.election_timeout) * 2
+    }
+
+    /// The time from an answer to the next renewal. Between rare writes it is longer, as far as the lease allows.
+    fn pause(&self) -> Duration {
+        let affordable = self.keeper.left().saturating_sub(self.needed());
+        let interval = self.handle.read(tick::write_interval).min(affordable);
+        let is_rare = interval > tick::EVERY;
+        let interval =
+            if is_rare { interval.max(self.options.renew_every) } else { self.options.renew_every };
+        interval.saturating_sub(tick::LEAD)
     }
 
     async fn close(&self, session: u64, draining: bool) {

@@ -1,15 +1,18 @@
 //! How the leader commits proposals.
 //!
 //! Each write to the log wakes all peers and syncs their disks, however small it is. So proposals that are *unhurried*, such as
-//! renewals of sessions and collected samples, wait for the next one that is not. At the latest that is the next tick of the replicated clock.
+//! renewals of sessions and collected samples, wait for the next one that is not. At the latest that is a tick of the replicated clock.
+//!
+//! Proposals enter the log in the order of their arrival. Leases rely on that: a renewal must not overtake a tick that waits.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::{StreamExt, stream};
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::ClientWriteError;
 use openraft::raft::WriteOption;
-use tokio::sync::oneshot;
+use tokio::sync::{OwnedMutexGuard, oneshot};
 
 use super::convert::to_position;
 use super::engine::{Raft, RaftEngine};
@@ -19,7 +22,10 @@ use rscaler_command::payload::Payload;
 use rscaler_model::level;
 
 /// How long an unhurried proposal waits if no tick comes.
-const WAIT_MAX: Duration = Duration::from_millis(250);
+const WAIT_MAX: Duration = Duration::from_millis(650);
+
+/// Proposals that wait for the next write, with where their results go.
+pub(super) type Unhurried = Vec<(Payload, oneshot::Sender<Proposed>)>;
 
 impl RaftEngine {
     /// Commits one payload now.
@@ -33,7 +39,7 @@ impl RaftEngine {
             return Proposed::NotLeader;
         }
         let (answer, mut answered) = oneshot::channel();
-        self.unhurried.lock().push((payload, answer));
+        self.unhurried.lock().await.push((payload, answer));
         let answer = match tokio::time::timeout(WAIT_MAX, &mut answered).await {
             Ok(answer) => answer,
             Err(_) => {
@@ -46,7 +52,8 @@ impl RaftEngine {
 
     /// Commits payloads in one write, after the unhurried ones that wait. Returns a result for each of `payloads`.
     pub(super) async fn commit_all(&self, payloads: Vec<Payload>) -> Vec<Proposed> {
-        let waiting = std::mem::take(&mut *self.unhurried.lock());
+        let mut turn = Arc::clone(&self.unhurried).lock_owned().await;
+        let waiting = std::mem::take(&mut *turn);
         let (mut all, answers): (Vec<_>, Vec<_>) =
             waiting.into_iter().filter(|(_, answer)| !answer.is_closed()).unzip();
         let count = payloads.len();
@@ -58,7 +65,7 @@ impl RaftEngine {
         };
         let refused = all.iter().map(refusal).collect();
         let is_alone = answers.is_empty();
-        let written = write(self.raft.clone(), all, refused, answers);
+        let written = write(self.raft.clone(), turn, all, refused, answers);
         if is_alone {
             return written.await;
         }
@@ -94,6 +101,7 @@ impl RaftEngine {
 /// Writes the payloads that are not `refused`. The results of the first ones go to `answers`, the others are returned.
 async fn write(
     raft: Raft,
+    turn: OwnedMutexGuard<Unhurried>,
     payloads: Vec<Payload>,
     refused: Vec<Option<Proposed>>,
     answers: Vec<oneshot::Sender<Proposed>>,
@@ -105,6 +113,7 @@ async fn write(
     } else {
         raft.client_write_many(taken, WriteOption::default()).await
     };
+    drop(turn);
     let mut written = written.unwrap_or_else(|error| stream::once(async { Err(error) }).boxed()).fuse();
     let mut answers = answers.into_iter();
     let mut own = Vec::new();

@@ -16,6 +16,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::debug;
 
+use super::commit::Unhurried;
 use super::commit_notices::Forwarded;
 use super::machine::Applier;
 use super::machine::compare::Comparison;
@@ -53,8 +54,8 @@ pub struct RaftEngine {
     pub(super) addresses: Mutex<Addresses>,
     /// Answers questions of other peers that this package only carries.
     pub(super) answerer: OnceLock<Arc<dyn Answerer>>,
-    /// Proposals that wait here, at the leader, for the next write to the log.
-    pub(super) unhurried: Mutex<Vec<(Payload, oneshot::Sender<Proposed>)>>,
+    /// Proposals that wait here, at the leader, for the next write to the log. Each write holds the lock until Raft has it.
+    pub(super) unhurried: Arc<tokio::sync::Mutex<Unhurried>>,
     pub(super) last_forwarded: Forwarded,
     pub(super) forward: mpsc::Sender<Forward>,
     pub(super) reads: mpsc::Sender<ReadRequest>,

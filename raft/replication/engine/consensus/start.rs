@@ -114,7 +114,7 @@ impl RaftEngine {
             seeds: parts.seeds,
             addresses: Mutex::default(),
             answerer: OnceLock::new(),
-            unhurried: Mutex::default(),
+            unhurried: Arc::default(),
             last_forwarded,
             forward,
             reads,
