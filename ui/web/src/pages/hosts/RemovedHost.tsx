@@ -2,6 +2,7 @@ import { queryOptions, useInfiniteQuery, useQuery } from "@tanstack/react-query"
 import { Link, Navigate } from "react-router";
 import { all, type Schemas } from "../../api/client";
 import { hostHistory } from "../../api/history";
+import { useMay } from "../../api/rights";
 import { PlaceGraphs } from "../../components/graph/PlaceGraphs";
 import { RangeBar } from "../../components/graph/RangeBar";
 import { useView } from "../../components/graph/view";
@@ -29,7 +30,9 @@ export function formerHosts(name: string) {
 export function RemovedHost({ name }: { name: string }) {
   const query = useQuery(formerHosts(name));
   const last = query.data?.toSorted((a, b) => b.number - a.number)[0];
-  const history = useInfiniteQuery(hostHistory(name, CHANGES_SHOWN));
+  // The name may be that of somebody else's host, and a refusal would enter the audit trail.
+  const seesAll = useMay("viewer");
+  const history = useInfiniteQuery({ ...hostHistory(name, CHANGES_SHOWN), enabled: seesAll, refetchInterval: false });
   const hasHistory = Boolean(history.data?.length);
   const isKnown = Boolean(last) || hasHistory;
   return (
