@@ -53,7 +53,7 @@ export function useTriggerForm(given: Edited) {
     aggregate: value["aggregate"],
     clusters: clustersOf(watched),
   });
-  const unknown = useUnknown(measured.selectors);
+  const unknown = useUnknown(expr, measured.selectors);
   // The fields of the form that is not chosen. They come back with it.
   const [aside, setAside] = useState<typeof value | null>(null);
 
