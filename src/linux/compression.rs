@@ -17,7 +17,7 @@ use crate::{Error, OUTPUT_BYTES_MAX};
 pub(crate) const BEGIN: &str = "sections() {\n";
 pub(crate) const END: &str = "}
 unset GZIP
-if command -v gzip >/dev/null; then sections | gzip -1; else sections; fi
+command -v gzip >/dev/null && sections | gzip -1 || sections
 exit 0
 ";
 
@@ -50,7 +50,7 @@ mod tests {
 
     use super::*;
     use crate::testing::{Shell, by_selector, server};
-    use crate::{Plan, parse};
+    use crate::{Options, Plan, parse};
 
     const SYSTEM: &[u8] = b"\n==> system <==\nLinux\n";
 
@@ -62,7 +62,7 @@ mod tests {
 
     #[test]
     #[ignore = "needs busybox"]
-    fn a_host_without_gzip_gives_the_same_series_in_more_bytes() {
+    fn a_host_without_a_working_gzip_gives_the_same_series_in_more_bytes() {
         let root = server();
         let shell = Shell::new("busybox").unwrap();
         let script = Plan::of_groups(&[]).script();
@@ -73,6 +73,24 @@ mod tests {
         assert!(small.len() < plain.len() * 2 / 3, "{} of {}", small.len(), plain.len());
         let series = |output: &[u8]| Vec::from_iter(by_selector(&parse(output, &[]).unwrap()).into_keys());
         assert_eq!(series(&small), series(&plain));
+        let after_failure = shell.run_as_sent(root.path(), &script.replace("gzip -1", "false"));
+        assert_eq!(series(&after_failure), series(&plain));
+    }
+
+    #[test]
+    fn a_reading_does_not_count_its_own_gzip() {
+        let shell = Shell::new("sh").unwrap();
+        let root = server();
+        let enter = |pid, parent| {
+            format!("mkdir proc/{pid}; echo {pid} '(gzip) S' {parent} $(seq 30) >proc/{pid}/stat")
+        };
+        let own = enter(901, "$PPID");
+        let other = enter(902, "1");
+        shell.install("gzip", &format!("{own}; {other}; : >entered; exec /bin/gzip"));
+        shell.install("cat", r#"until [ -e entered ]; do sleep 0.01; done; exec /bin/cat proc/[0-9]*/stat"#);
+        let plan = Plan::new(Options { processes: vec!["gzip".into()], ..Options::default() });
+        let values = by_selector(&plan.parse(&shell.run(root.path(), &plan)).unwrap());
+        assert_eq!(values[r#"namedprocess_namegroup_num_procs{groupname="gzip"}"#], 1.0);
     }
 
     #[test]

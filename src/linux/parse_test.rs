@@ -81,7 +81,11 @@ fn a_sensor_that_blocks_costs_only_its_group() {
     let sensor = root.path().join("sys/class/hwmon/hwmon0/temp9_input");
     assert!(std::process::Command::new("mkfifo").arg(sensor).status().unwrap().success());
     for shell in Shell::all() {
+        // Rates need the values of the reading's start.
+        write(root.path(), "proc/sys/fs/file-nr", "1 0 9\n");
+        shell.install("sleep", r#"echo 2 0 9 >proc/sys/fs/file-nr; exec /bin/sleep "$@""#);
         let reading = shell.read(root.path(), &["all"]);
+        assert_eq!(by_selector(&reading)["node_filefd_allocated"], 1.0, "{}", shell.name);
         assert_eq!(
             reading.trouble.as_deref(),
             Some("the files of the group `hwmon` did not answer within 2 s")

@@ -142,13 +142,19 @@ fn beginning(groups: &[&Group], options: &Options) -> String {
     files.sort_unstable();
     files.dedup();
     let mut script = code(include_str!("begin.sh"));
-    script.extend(slow.first().map(|_| code(include_str!("apart.sh"))));
+    let mut print_files = format!("head -n 50000 {}\n", files.join(" "));
+    if !slow.is_empty() {
+        // If they were read after a wait for a driver, rates would be wrong.
+        script += &format!("quick=$({print_files})\n");
+        print_files = "printf '%s\\n' \"$quick\"\n".to_string();
+        script += &code(include_str!("apart.sh"));
+    }
     for group in slow {
         let files: Vec<_> = group.files.split_whitespace().collect();
         script += &format!("apart {} {}\n", group.name, files.join(" "));
     }
     script += compression::BEGIN;
-    script += &format!("head -n 50000 {}\n", files.join(" "));
+    script += &print_files;
     for group in groups {
         script += &code(group.commands);
         if group.name == "textfile" {

@@ -36,10 +36,14 @@ pub(crate) fn commands(programs: &[String]) -> String {
     }
     let patterns =
         words(programs.iter().flat_map(|program| ["-e".to_string(), format!(" ({}) ", as_kept(program))]));
+    // The `gzip` that compresses this output has the same parent.
+    let has_gzip = programs.iter().any(|it| it == "gzip");
+    let but_own = if has_gzip { r#" | grep -v " (gzip) . $parent ""# } else { "" };
     format!(
-        "section page; grep -m 1 KernelPageSize /proc/self/smaps\n\
+        "read -r _ _ _ parent _ </proc/self/stat\n\
+         section page; grep -m 1 KernelPageSize /proc/self/smaps\n\
          [ -r proc/1/stat ] || section named/hidden\n\
-         section named; cat proc/[0-9]*/stat | grep -F {patterns}\n"
+         section named; cat proc/[0-9]*/stat | grep -F {patterns}{but_own}\n"
     )
 }
 
