@@ -16,7 +16,7 @@ pub trait Engine: Send + Sync + 'static {
     /// Commits a payload and returns its outcome. A follower forwards it to the leader. If there is no leader, the same
     /// payload is tried again until `deadline`.
     async fn propose(&self, payload: Payload, deadline: Instant) -> Result<Outcome, EngineError>;
-    /// Like [`Engine::propose`], but the payload may wait for the next tick of the clock, to share its write to the log.
+    /// Like [`Engine::propose`], but the payload may wait for a tick of the clock, to share its write to the log.
     async fn propose_unhurried(&self, payload: Payload, deadline: Instant) -> Result<Outcome, EngineError> {
         self.propose(payload, deadline).await
     }

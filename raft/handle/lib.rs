@@ -101,7 +101,7 @@ impl Handle {
         self.commit(proposal, &|payload| self.engine.propose(payload, deadline)).await
     }
 
-    /// Like [`Handle::submit_within`] without a request id, for periodic commands. The command may wait for the next tick of the
+    /// Like [`Handle::submit_within`] without a request id, for periodic commands. The command may wait for a tick of the
     /// clock, so that all of them share one write to the log.
     ///
     /// # Errors

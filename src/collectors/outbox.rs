@@ -1,4 +1,4 @@
-//! Sends samples and reports to the log: those of all nodes together, with each tick of the clock.
+//! Sends samples and reports to the log: those of all nodes together, with the ticks of the clock.
 //!
 //! A node is in at most one of the entries in flight, so that its samples arrive in order. While the log is slow, entries get
 //! larger, and nodes take turns. If too many samples of a node wait, the oldest are dropped and counted. Before that happens,
@@ -29,9 +29,6 @@ use super::status::join;
 use rscaler_metrics::Metrics;
 use rscaler_scheduler::tick;
 
-/// How long samples are gathered after an entry was committed. That happens with a tick, so the next entry is at the leader just
-/// before the next tick.
-const LINGER: Duration = tick::EVERY.saturating_sub(tick::LEAD);
 /// So many entries can wait for the same tick, and share its write to the log.
 const IN_FLIGHT_MAX: usize = 6;
 /// How many samples of one node can wait.
@@ -300,18 +297,29 @@ impl Outbox {
     /// Sends until `stop`, and then for at most [`END_TIMEOUT`] what is left.
     pub(super) async fn run(mut self, stop: CancellationToken) {
         let sending = async {
-            let mut next = Instant::now();
+            let mut committed = None;
             while let Some(Some(item)) = stop.run_until_cancelled(self.items.recv()).await {
                 self.queue.add(item);
-                stop.run_until_cancelled(sleep_until(next)).await;
+                if let Some(committed) = committed {
+                    stop.run_until_cancelled(self.gather(committed)).await;
+                }
                 self.send_all().await;
-                next = Instant::now() + LINGER;
+                committed = Some(Instant::now());
             }
             self.send_all().await;
         };
         tokio::select! {
             () = sending => {}
             _ = async { (stop.cancelled().await, sleep(END_TIMEOUT).await) } => {}
+        }
+    }
+
+    /// Gathers samples until shortly before the leader's next write. The last entry was `committed` with an earlier one.
+    async fn gather(&mut self, committed: Instant) {
+        let until = Instant::now() + linger(committed.elapsed(), self.handle.read(tick::write_interval));
+        while Instant::now() < until {
+            sleep_until(until.min(Instant::now() + RETRY_PAUSE)).await;
+            self.receive();
         }
     }
 
@@ -382,6 +390,16 @@ impl Outbox {
         }
         true
     }
+}
+
+/// How long it is until the next entry should be sent, `since` a write.
+fn linger(since: Duration, write_interval: Duration) -> Duration {
+    let mut due = write_interval.saturating_sub(tick::LEAD);
+    // Rare writes are regular. An entry that is sent long before one would make later samples miss it.
+    if write_interval > tick::EVERY {
+        due += write_interval.mul_f64(since.saturating_sub(due).div_duration_f64(write_interval).ceil());
+    }
+    due.saturating_sub(since)
 }
 
 async fn submit(handle: &Handle, batch: Batch, may_wait: bool) -> (Batch, Result<Reply, SubmitError>) {
@@ -468,6 +486,13 @@ mod tests {
             (ROWS_PER_NODE_MAX as u64 + 1, 20_000 - ROWS_PER_NODE_MAX as u64)
         );
         assert_eq!(sizes(&queue.take()), [[SampleBatch::ROWS_MAX], [1]]);
+    }
+
+    #[test]
+    fn an_entry_is_sent_shortly_before_a_rare_write_however_long_the_last_one_is_ago() {
+        let ms = Duration::from_millis;
+        assert_eq!([0, 100, 900].map(|since| linger(ms(since), tick::EVERY)), [150, 50, 0].map(ms));
+        assert_eq!([0, 550, 700, 6100].map(|since| linger(ms(since), ms(600))), [550, 0, 450, 450].map(ms));
     }
 
     fn sizes(batches: &[Batch]) -> Vec<Vec<usize>> {

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use rscaler_command::Command;
 use rscaler_handle::{EngineError, Handle, SubmitError};
-use rscaler_model::Actor;
+use rscaler_model::{Actor, level};
 use rscaler_state::State;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
@@ -43,7 +43,8 @@ pub fn write_interval(state: &State) -> Duration {
     let quiet = EVERY * TICKS_IN_QUIET_WRITE;
     // If the leader changes, its last ticks may be committed twice.
     let is_far = until_deadline(state).is_none_or(|until| until > quiet * 2);
-    if is_far && state.only_monitors() { quiet } else { EVERY }
+    let is_expected = state.check_level(level::RARE_WRITES).is_ok();
+    if is_far && is_expected && state.only_monitors() { quiet } else { EVERY }
 }
 
 fn until_deadline(state: &State) -> Option<Duration> {
@@ -54,13 +55,14 @@ fn until_deadline(state: &State) -> Option<Duration> {
 pub(crate) async fn run(handle: Handle, term: u64, wall: WallClock) {
     let mut steps = Steps::default();
     let mut unhurried = JoinSet::new();
+    let mut is_steady = false;
     loop {
         let now = Instant::now();
         let (first, step) = steps.next(now);
         let delta_ms = u32::try_from(step.as_millis()).unwrap_or(u32::MAX);
         let tick = Command::Tick { term, first, delta_ms, wall: wall() };
         let has_room = unhurried.len() + 1 < TICKS_IN_QUIET_WRITE as usize;
-        if !first && has_room && handle.read(write_interval) > EVERY {
+        if is_steady && has_room && handle.read(write_interval) > EVERY {
             let handle = handle.clone();
             unhurried.spawn(async move { drop(handle.submit_unhurried(TIMEOUT, Actor::System, tick).await) });
             steps.told(now);
@@ -70,6 +72,7 @@ pub(crate) async fn run(handle: Handle, term: u64, wall: WallClock) {
         let answer = handle.submit_within(TIMEOUT, None, Actor::System, tick).await;
         // One that has failed must not be tried again after later ones.
         unhurried.shutdown().await;
+        is_steady = answer.is_ok();
         match answer {
             Ok(_) => steps.told(now),
             Err(SubmitError::Rejected(rejection)) => {

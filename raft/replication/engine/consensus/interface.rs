@@ -75,7 +75,11 @@ impl RaftEngine {
         if bytes > limits::COMMAND_BYTES_MAX {
             return Err(EngineError::Refused(limits::too_large(bytes).message));
         }
-        let units = u32::try_from(bytes / KIB + 1).unwrap_or(u32::MAX);
+        // Unhurried proposals are few and small, and a tick among them must not be overtaken while it waits for room.
+        let units = match batching {
+            Batching::Now => u32::try_from(bytes / KIB + 1).unwrap_or(u32::MAX),
+            Batching::Unhurried => 0,
+        };
         let Ok(Ok(_room)) = tokio::time::timeout_at(deadline, self.room.acquire_many(units)).await else {
             return Err(EngineError::Unavailable("too many proposals are in progress".to_string()));
         };
