@@ -1,6 +1,5 @@
 //! Ticks: they move the replicated clock, and do what is due by then. Deadlines are checked here and nowhere else.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use super::{Notice, State};
@@ -8,7 +7,7 @@ use crate::history::NewFact;
 use rscaler_command::{Outcome, Rejection, Reply};
 pub(super) use rscaler_model::facts::released::duration_in_words as in_words;
 use rscaler_model::wall_clock::{News, expiry};
-use rscaler_model::{Actor, Elapsed, Event, FactDetail, FactType, PeerId, PeerRole, SeriesId, Timestamp};
+use rscaler_model::{Actor, Elapsed, FactDetail, FactType, PeerId, PeerRole, SeriesId, Timestamp};
 
 /// The most that one tick moves the clock, in ms. So when a suspended leader continues, its first tick does not expire
 /// all sessions and tasks.
@@ -17,8 +16,6 @@ const DELTA_MAX_MS: u32 = 2_000;
 const PAUSE: Duration = Duration::from_secs(5);
 /// The pause between ticks if work is left that was too much for one entry.
 const WORK_PAUSE: Duration = Duration::from_millis(100);
-/// For this long after an event, the control plane may have more to do than to monitor.
-const QUIET_AFTER: Duration = Duration::from_secs(10);
 
 impl State {
     pub(super) fn tick(
@@ -177,12 +174,6 @@ impl State {
             || !self.triggers.forgetting().is_empty()
             || self.has_startable_runs()
             || self.has_waiting_triggers()
-    }
-
-    /// Whether no peer has a task, and no event is recent enough to have consequences yet.
-    pub fn only_monitors(&self) -> bool {
-        let is_recent = |event: &Arc<Event>| self.globals.clock.wall.since(event.at) < QUIET_AFTER;
-        self.tasks.deadlines().is_empty() && !self.events_before(None).next().is_some_and(is_recent)
     }
 
     /// When the next deadline passes. The leader ticks then at the latest.

@@ -101,6 +101,7 @@ pub use objects::config::{After, Before, Preview};
 use objects::deletion_delay::DeletionDelay;
 pub use objects::deletion_delay::KeepLimits;
 pub use peers::opinions;
+pub use peers::pace::only_monitors;
 pub use runs::jobs::StepPreview;
 pub use runs::jobs::placement::batch_target_of;
 pub use runs::jobs::queue as job_queue;

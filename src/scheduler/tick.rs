@@ -13,8 +13,8 @@ use std::time::Duration;
 
 use rscaler_command::Command;
 use rscaler_handle::{EngineError, Handle, SubmitError};
-use rscaler_model::{Actor, level};
-use rscaler_state::State;
+use rscaler_model::Actor;
+use rscaler_state::{State, only_monitors};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 use tracing::{debug, warn};
@@ -43,8 +43,7 @@ pub fn write_interval(state: &State) -> Duration {
     let quiet = EVERY * TICKS_IN_QUIET_WRITE;
     // If the leader changes, its last ticks may be committed twice.
     let is_far = until_deadline(state).is_none_or(|until| until > quiet * 2);
-    let is_expected = state.check_level(level::RARE_WRITES).is_ok();
-    if is_far && is_expected && state.only_monitors() { quiet } else { EVERY }
+    if is_far && only_monitors(state) { quiet } else { EVERY }
 }
 
 fn until_deadline(state: &State) -> Option<Duration> {
@@ -183,6 +182,7 @@ mod tests {
                 .unwrap();
             handle.read(write_interval)
         };
+        crate::levels::run(handle.clone()).await;
         let peer = handle.local();
         let api_url = String::new();
         let wall = handle.read(|state| state.clock().wall);

@@ -110,5 +110,3 @@ pub const HOST_HISTORY: u16 = 12;
 pub const KEPT_CRITERIA: u16 = 12;
 /// A longer retention reaches into the past, until the first sample has expired.
 pub const OLDEST_SAMPLE: u16 = 12;
-/// Peers renew their sessions in step with rare writes.
-pub const RARE_WRITES: u16 = 12;

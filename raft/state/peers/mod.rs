@@ -3,6 +3,7 @@
 mod frozen;
 pub(super) mod levels;
 pub mod opinions;
+pub(super) mod pace;
 pub(super) mod rotation;
 pub(super) mod sessions;
 pub(super) mod stalls;

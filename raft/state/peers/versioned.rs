@@ -1,6 +1,6 @@
 //! The rules for peers that depend on the feature level. [`super::frozen`] has their earlier versions.
 
-use super::{sessions, stalls};
+use super::{pace, sessions, stalls};
 use crate::State;
 use rscaler_command::Rejection;
 use rscaler_model::PeerId;
@@ -12,6 +12,7 @@ crate::versioned_rules! {
     fn lose_session(state: &mut State, peer: PeerId, why: &str) = stalls::lose_session;
     fn close_dead_session(state: &mut State, peer: PeerId) -> Result<(), Rejection>
         = stalls::close_dead_session;
+    fn only_monitors(state: &State) -> bool = pace::has_no_work;
     fn keep_queued_messages(state: &mut State) = crate::messages::unsent::keep_queued_messages;
     fn doubt_machines(state: &mut State) = crate::ownership::ask_after_recovery;
 }

@@ -15,7 +15,7 @@ use openraft::raft::WriteOption;
 use tokio::sync::{OwnedMutexGuard, oneshot};
 
 use super::convert::to_position;
-use super::engine::{Raft, RaftEngine};
+use super::engine::{Raft, RaftEngine, Unhurried};
 use super::wire::Proposed;
 use crate::engine::store::{Space, SpaceWatch};
 use rscaler_command::payload::Payload;
@@ -23,9 +23,6 @@ use rscaler_model::level;
 
 /// How long an unhurried proposal waits if no tick comes.
 const WAIT_MAX: Duration = Duration::from_millis(650);
-
-/// Proposals that wait for the next write, with where their results go.
-pub(super) type Unhurried = Vec<(Payload, oneshot::Sender<Proposed>)>;
 
 impl RaftEngine {
     /// Commits one payload now.

@@ -16,7 +16,6 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::debug;
 
-use super::commit::Unhurried;
 use super::commit_notices::Forwarded;
 use super::machine::Applier;
 use super::machine::compare::Comparison;
@@ -65,6 +64,9 @@ pub struct RaftEngine {
     pub(super) stop: CancellationToken,
     pub(super) loops: TaskTracker,
 }
+
+/// Proposals that wait for the next write, with where their results go.
+pub(super) type Unhurried = Vec<(Payload, oneshot::Sender<Proposed>)>;
 
 /// Addresses that are not recorded.
 #[derive(Default)]

@@ -16,8 +16,9 @@ pub(super) fn rules(level: u16) -> &'static Rules {
     }
 }
 
-/// A surviving peer trusts its list of machines, and a restore drops the queued messages.
-const BEFORE_PLANS: Rules = Rules { doubt_machines: |_| {}, keep_queued_messages: |_| {}, ..TODAY };
+/// A surviving peer trusts its list of machines, a restore drops the queued messages, and peers expect a write with each tick.
+const BEFORE_PLANS: Rules =
+    Rules { doubt_machines: |_| {}, keep_queued_messages: |_| {}, only_monitors: |_| false, ..TODAY };
 
 /// A session ends when its lease runs out, and no other peer resumes its commands.
 const BEFORE_STALLS: Rules = Rules {

@@ -1,0 +1,20 @@
+//! When the peers may write and renew their sessions less often.
+
+use std::time::Duration;
+
+use super::versioned;
+use crate::State;
+
+/// For this long, an event may have consequences that wait for a tick.
+const RECENT: Duration = Duration::from_secs(10);
+
+/// Whether no peer has a task, and no event is recent.
+pub fn only_monitors(state: &State) -> bool {
+    versioned::only_monitors(state)
+}
+
+pub(super) fn has_no_work(state: &State) -> bool {
+    let last_event = state.events_before(None).next();
+    state.tasks.deadlines().is_empty()
+        && last_event.is_none_or(|it| state.clock().wall.since(it.at) >= RECENT)
+}
