@@ -80,11 +80,13 @@ async fn unhurried_proposals_wait_for_others_but_not_for_ever() {
     let fleet = Fleet::start(3, |_| {}).await;
     for number in 1..=3 {
         let began = Instant::now();
-        let name = format!("c{number}");
-        handle(&fleet, number).submit_unhurried(TIMEOUT, Actor::System, put(&name)).await.unwrap();
+        for nth in 0..4 {
+            let command = put(&format!("c{number}-{nth}"));
+            handle(&fleet, number).submit_unhurried(TIMEOUT, Actor::System, command).await.unwrap();
+        }
         // A slow machine can only make this longer.
-        assert!(began.elapsed() > Duration::from_millis(400), "it did not wait at peer {number}");
-        assert!(fleet.has(1, &name).await);
+        assert!(began.elapsed() > Duration::from_millis(400), "they did not wait at peer {number}");
+        assert!(fleet.has(1, &format!("c{number}-3")).await);
     }
 }
 
