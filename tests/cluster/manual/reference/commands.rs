@@ -135,8 +135,11 @@ fn arguments<'a>(arguments: impl Iterator<Item = &'a Arg>) -> String {
 }
 
 fn item(arg: &Arg) -> String {
-    let short = arg.get_short().filter(|_| arg.get_long().is_some()).map(|short| format!("`-{short}`, "));
-    format!("- {}`{arg}`: {}\n", short.unwrap_or_default(), one_line(&meaning(arg)))
+    let short = match arg.get_short() {
+        Some(short) if arg.get_long().is_some() => format!("`-{short}`, "),
+        _ => String::new(),
+    };
+    format!("- {short}`{arg}`: {}\n", one_line(&meaning(arg)))
 }
 
 fn meaning(arg: &Arg) -> String {
