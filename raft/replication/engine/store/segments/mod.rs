@@ -24,7 +24,7 @@ pub(crate) use self::format::fuzz_segments;
 #[cfg(test)]
 pub(super) use self::format::golden;
 use self::format::{HEAD_BYTES, Index, List};
-use self::slots::Slot;
+use self::slots::{Slot, Slots};
 pub(super) use self::upgrade::are_in_sled;
 use super::volume::{File, Mode, Volume};
 use super::{BlockInfo, BlockKey, Error, NewBlock};
@@ -101,12 +101,15 @@ impl Segments {
             puts: list.puts,
             durable: list.clone(),
         };
+        let mut slots = Vec::new();
         for (number, length) in list.lengths {
             if !unlisted.remove(&file_name(number)) {
                 return Err(Error::corrupt(format!("segment {number}"), "its file is missing"));
             }
-            all.load(number, length)?;
+            slots.push(all.load(number, length)?);
         }
+        // Inserting them one by one would rewrite a page for each.
+        all.catalog.0.write().slots = Slots::merge(slots);
         // Without a list they may be all that is left of the blocks. The caller finds that out, and sets them aside.
         for name in unlisted.iter().filter(|name| name.ends_with(".segment") && list.puts > 0) {
             volume.remove_file(&all.dir.join(name))?;
@@ -114,7 +117,8 @@ impl Segments {
         Ok(all)
     }
 
-    fn load(&mut self, number: u32, length: u32) -> Result<(), Error> {
+    /// Opens a segment, and returns the slots of its blocks.
+    fn load(&mut self, number: u32, length: u32) -> Result<Slots, Error> {
         let mut segment = Segment::new(self.volume.open(&self.dir.join(file_name(number)), Mode::Update)?);
         let failed = |error| Error::io("reading a segment", error);
         let damaged = |at: u32| {
@@ -147,14 +151,13 @@ impl Segments {
             segment.dead_bytes += deleted.map(|info| u64::from(info.bytes)).sum::<u64>();
         }
         segment.live_bytes = blocks.values().map(|info| u64::from(info.bytes)).sum();
-        let mut entries = self.catalog.0.write();
-        for (offset, info) in blocks {
-            entries.slots.insert(Slot { info, segment: number, offset });
-        }
-        entries.files.insert(number, Arc::clone(&segment.file));
+        self.catalog.0.write().files.insert(number, Arc::clone(&segment.file));
         self.segments.insert(number, segment);
         self.last_number = self.last_number.max(number);
-        Ok(())
+        let mut slots: Vec<Slot> =
+            blocks.into_iter().map(|(offset, info)| Slot { info, segment: number, offset }).collect();
+        slots.sort_by_key(|slot| slot.info.key);
+        Ok(Slots::of_sorted(slots))
     }
 
     pub(super) fn catalog(&self) -> &Arc<Catalog> {

@@ -1,7 +1,8 @@
 //! The descriptions and places of all blocks, sorted by key. A peer has tens of millions, so they are kept in pages, each
 //! as its differences to the one before. That takes about 28 bytes for each.
 
-use std::collections::BTreeMap;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BinaryHeap};
 use std::ops::Bound;
 
 use rscaler_series::encoding::deltas;
@@ -13,6 +14,8 @@ use crate::engine::store::{BlockInfo, BlockKey};
 const PAGE_BYTES_MAX: usize = 1024;
 /// A shorter page is added to the one before it.
 const PAGE_BYTES_MIN: usize = PAGE_BYTES_MAX / 4;
+/// Sorted slots fill a page to this length, which leaves room for later ones.
+const PAGE_BYTES_FILLED: usize = PAGE_BYTES_MAX * 7 / 8;
 /// What the tree and the allocator need for a page, on average.
 const PAGE_OVERHEAD_BYTES: usize = 112;
 const LOWEST: BlockKey = BlockKey([0; BlockKey::BYTES]);
@@ -33,8 +36,8 @@ fn order(key: &BlockKey) -> [i64; 2] {
     [i64::from_be_bytes([0, 0, 0, a, b, c, d, e]), i64::from_be_bytes([0, 0, f, g, h, i, j, k])]
 }
 
-/// Appends slots to a page whose last one has the numbers `before`.
-fn put(page: &mut Vec<u8>, mut before: Numbers, slots: impl IntoIterator<Item = Slot>) {
+/// Appends slots to a page whose last one has the numbers `before`. Returns the numbers of its new last one.
+fn put(page: &mut Vec<u8>, mut before: Numbers, slots: impl IntoIterator<Item = Slot>) -> Numbers {
     for Slot { info, segment, offset } in slots {
         let [owner, start] = order(&info.key);
         let [.., span, count, sealed_at, bytes] = format::numbers(&info);
@@ -43,6 +46,7 @@ fn put(page: &mut Vec<u8>, mut before: Numbers, slots: impl IntoIterator<Item = 
         page.extend_from_slice([info.digest.to_be_bytes(), info.crc.to_be_bytes()].as_flattened());
         before = numbers;
     }
+    before
 }
 
 /// The rest of a page.
@@ -96,6 +100,47 @@ pub(super) struct Slots {
 }
 
 impl Slots {
+    /// Takes slots in the order of their keys. Of several with one key, the last one counts.
+    pub(super) fn of_sorted(sorted: impl IntoIterator<Item = Slot>) -> Slots {
+        let mut all = Slots::default();
+        let mut lowest = LOWEST;
+        let mut page = Vec::with_capacity(PAGE_BYTES_MAX);
+        let mut before = Numbers::default();
+        let mut sorted = sorted.into_iter().peekable();
+        while let Some(slot) = sorted.next() {
+            let next = sorted.peek().map(|next| next.info.key);
+            if next == Some(slot.info.key) {
+                continue;
+            }
+            before = put(&mut page, before, [slot]);
+            if page.len() >= PAGE_BYTES_FILLED || next.is_none() {
+                all.store(lowest, &page);
+                page.clear();
+                before = Numbers::default();
+                lowest = next.unwrap_or(lowest);
+            }
+        }
+        all
+    }
+
+    /// Joins the slots of all parts. For a key that several have, the last part counts. Each page is freed once it is read.
+    pub(super) fn merge(parts: Vec<Slots>) -> Slots {
+        let mut parts: Vec<_> = parts.into_iter().map(|part| part.into_sorted().peekable()).collect();
+        let first_keys = parts.iter_mut().enumerate();
+        let mut next_keys: BinaryHeap<_> =
+            first_keys.filter_map(|(at, part)| Some(Reverse((order(&part.peek()?.info.key), at)))).collect();
+        Slots::of_sorted(std::iter::from_fn(|| {
+            let Reverse((_, at)) = next_keys.pop()?;
+            let slot = parts[at].next();
+            next_keys.extend(parts[at].peek().map(|next| Reverse((order(&next.info.key), at))));
+            slot
+        }))
+    }
+
+    fn into_sorted(self) -> impl Iterator<Item = Slot> {
+        self.pages.into_values().flat_map(|page| Cursor::new(&page).slots().collect::<Vec<_>>())
+    }
+
     fn page_of(&self, key: &BlockKey) -> (BlockKey, &[u8]) {
         self.pages.range(..=key).next_back().map_or((LOWEST, &[]), |(lowest, page)| (*lowest, page))
     }
@@ -171,20 +216,45 @@ mod tests {
 
     use super::*;
 
+    fn any_key(random: &mut Random) -> BlockKey {
+        BlockKey([(); 11].map(|()| [0, 255][random.next() as usize % 2]))
+    }
+
+    fn any_slot(key: BlockKey, random: &mut Random) -> Slot {
+        let info = BlockInfo { key, ..BlockInfo::decode(&std::array::from_fn(|_| random.next() as u8)) };
+        Slot { info, segment: random.next() as u32, offset: random.next() as u32 }
+    }
+
+    #[test]
+    fn merged_parts_are_what_inserting_their_slots_gives() {
+        let mut random = Random(2);
+        let mut tree = BTreeMap::new();
+        let parts = [300, 0, 1, 900, 40].map(|count| {
+            let mut part: Vec<_> = (0..count).map(|_| any_slot(any_key(&mut random), &mut random)).collect();
+            tree.extend(part.iter().map(|slot| (slot.info.key, *slot)));
+            part.sort_by_key(|slot| slot.info.key);
+            Slots::of_sorted(part)
+        });
+        let mut slots = Slots::merge(parts.into());
+        assert!(slots.after(None).eq(tree.values().copied()));
+        assert!(slots.pages.values().all(|page| page.len() <= PAGE_BYTES_MAX));
+        for (key, slot) in tree {
+            assert_eq!(slots.remove(&key), Some(slot));
+        }
+        assert_eq!(slots.heap_bytes(), PAGE_OVERHEAD_BYTES);
+    }
+
     #[test]
     fn it_behaves_like_a_b_tree_while_it_grows_and_shrinks() {
         let mut random = Random(1);
         let mut slots = Slots::default();
         let mut tree = BTreeMap::new();
-        let mut keys: Vec<_> =
-            (0..400).map(|_| BlockKey([(); 11].map(|()| [0, 255][random.next() as usize % 2]))).collect();
+        let mut keys: Vec<_> = (0..400).map(|_| any_key(&mut random)).collect();
         keys.push(LOWEST);
         for share_inserted in [0.9, 0.1, 0.6, 0.0] {
             for _ in 0..4000 {
                 let key = keys[random.next() as usize % keys.len()];
-                let info =
-                    BlockInfo { key, ..BlockInfo::decode(&std::array::from_fn(|_| random.next() as u8)) };
-                let slot = Slot { info, segment: random.next() as u32, offset: random.next() as u32 };
+                let slot = any_slot(key, &mut random);
                 assert_eq!(slots.get(&key), tree.get(&key).copied());
                 if random.even() < share_inserted {
                     assert_eq!(slots.insert(slot), tree.insert(key, slot));
