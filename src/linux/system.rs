@@ -191,9 +191,10 @@ pub(crate) fn processes(output: &Output<'_>, samples: &mut Samples<'_>) {
 pub(crate) fn os(output: &Output<'_>, samples: &mut Samples<'_>) {
     let files = ["etc/os-release", "usr/lib/os-release"].map(|file| output.text(file));
     let Some(text) = files.into_iter().find(|text| !text.is_empty()) else { return };
+    let pairs: Vec<_> = text.lines().filter_map(|line| line.split_once('=')).collect();
     let field = |label: &'static str| {
-        let mut pairs = text.lines().filter_map(|line| line.split_once('='));
-        let value = pairs.rfind(|(key, _)| key.eq_ignore_ascii_case(label)).map_or("", |(_, value)| value);
+        let pair = pairs.iter().rfind(|(key, _)| key.eq_ignore_ascii_case(label));
+        let value = pair.map_or("", |(_, value)| *value);
         (label, value.trim().trim_matches(['"', '\'']))
     };
     let labels = [

@@ -92,14 +92,16 @@ fn whole_lines(text: &str, bytes: usize) -> usize {
 /// The length of the first piece. It takes along a rest that is too short to be one.
 fn piece_bytes(text: &str) -> usize {
     let mut bytes = 0;
-    for line in text.split_inclusive('\n') {
-        bytes += line.len();
-        let is_cut = bytes >= PIECE_BYTES_MAX || bytes >= PIECE_BYTES_MIN && line.len() % CUT_EVERY == 0;
+    // This search is several times quicker than that of `str::split`.
+    for newline in memchr::memchr_iter(b'\n', text.as_bytes()) {
+        let line_bytes = newline + 1 - bytes;
+        bytes += line_bytes;
+        let is_cut = bytes >= PIECE_BYTES_MAX || bytes >= PIECE_BYTES_MIN && line_bytes % CUT_EVERY == 0;
         if is_cut && text.len() - bytes >= PIECE_BYTES_MIN {
-            break;
+            return bytes;
         }
     }
-    bytes
+    text.len()
 }
 
 #[cfg(test)]
