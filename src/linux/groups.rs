@@ -61,7 +61,7 @@ static GROUPS: &[Group] = &[
     remembered("programs"),
     remembered("cgroups"),
     group("meminfo", system::meminfo, "proc/meminfo"),
-    group("vmstat", system::vmstat, "proc/vmstat"),
+    group("vmstat", system::vmstat, "").and(VMSTAT),
     group("entropy", system::entropy, "proc/sys/kernel/random/entropy_avail proc/sys/kernel/random/poolsize"),
     group("processes", system::processes, "proc/sys/kernel/pid_max proc/sys/kernel/threads-max")
         .and(PROCESSES),
@@ -114,6 +114,8 @@ const ZFS_CACHE: &str =
     "if [ -r proc/spl/kstat/zfs/arcstats ] && ! grep -q ' /proc/meminfo ' proc/self/mounts; then
     section arcstats; grep -E '^(size|c_min|c_max) ' proc/spl/kstat/zfs/arcstats
 fi";
+/// The fields that node_exporter has. The others would be two fifths of a reading's bytes.
+const VMSTAT: &str = "section vmstat; grep -E '^(oom_kill|pgpg|pswp|pg[a-z_]*fault)' proc/vmstat";
 
 /// Where the link `device` of each chip leads. `cd` finds that without a process for each.
 const HWMON_DEVICES: &str = r#"(

@@ -38,6 +38,18 @@ fn extra_groups_come_only_on_request() {
 
 #[test]
 #[ignore = "needs busybox"]
+fn the_host_sends_only_the_fields_of_vmstat_that_become_series() {
+    for shell in Shell::all() {
+        let output = shell.print(server().path(), &["vmstat"]);
+        assert!(!String::from_utf8_lossy(&output).contains("nr_dirty"));
+        let series = by_selector(&parse(&output, &["vmstat"]).unwrap());
+        let fields: Vec<_> = series.keys().filter_map(|name| name.strip_prefix("node_vmstat_")).collect();
+        assert_eq!(fields, ["oom_kill", "pgmajfault", "pgpgin", "pswpout"]);
+    }
+}
+
+#[test]
+#[ignore = "needs busybox"]
 fn the_host_counts_processes_and_sockets() {
     let root = server();
     for (id, name, state, threads) in [(1, "init", "S", 1), (2, "a) R (b", "S", 4), (3, "c) Z\nd", "D", 2)] {

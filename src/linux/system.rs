@@ -133,11 +133,8 @@ fn memory_fields(output: &Output<'_>, samples: &mut Samples<'_>, main: bool) {
 }
 
 pub(crate) fn vmstat(output: &Output<'_>, samples: &mut Samples<'_>) {
-    for (key, mut words) in rows(output.text("proc/vmstat")) {
-        let is_fault = key.starts_with("pg") && key.contains("fault");
-        if is_fault || ["oom_kill", "pgpg", "pswp"].iter().any(|prefix| key.starts_with(prefix)) {
-            samples.add(&format!("vmstat_{key}"), &[], words.next().and_then(number));
-        }
+    for (key, mut words) in rows(output.text("vmstat")) {
+        samples.add(&format!("vmstat_{key}"), &[], words.next().and_then(number));
     }
 }
 
