@@ -14,8 +14,9 @@ use crate::engine::store::{BlockInfo, BlockKey};
 const PAGE_BYTES_MAX: usize = 1024;
 /// A shorter page is added to the one before it.
 const PAGE_BYTES_MIN: usize = PAGE_BYTES_MAX / 4;
-/// Sorted slots fill a page to this length, which leaves room for later ones.
-const PAGE_BYTES_FILLED: usize = PAGE_BYTES_MAX * 7 / 8;
+/// Sorted slots fill a page until it has this length. That leaves room for later ones, and a usual page stays within the
+/// allocator's size of 896 bytes.
+const PAGE_BYTES_FILLED: usize = 860;
 /// What the tree and the allocator need for a page, on average.
 const PAGE_OVERHEAD_BYTES: usize = 112;
 const LOWEST: BlockKey = BlockKey([0; BlockKey::BYTES]);
