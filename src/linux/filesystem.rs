@@ -1,12 +1,33 @@
 //! The sizes of mounted file systems, as `filesystem.sh` prints them.
 
 use std::collections::{BTreeSet, HashMap};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use crate::output::{Output, number, quote};
 use crate::samples::Samples;
 
 /// How many mounts a message names.
 const NAMED_MAX: usize = 3;
+
+/// Whether all mounts have answered the last script. The next one then asks local file systems without a timer, which saves
+/// the host four processes.
+#[derive(Default, Debug)]
+pub(crate) struct Mounts {
+    have_answered: AtomicBool,
+}
+
+impl Mounts {
+    pub(crate) fn commands(&self, script: &mut String) {
+        // A script that hangs has no output which could clear this.
+        if self.have_answered.swap(false, Ordering::Relaxed) {
+            script.push_str("have_answered=1\n");
+        }
+    }
+
+    pub(crate) fn read(&mut self, output: &Output<'_>) {
+        *self.have_answered.get_mut() = !output.statfs.contains("//hangs ");
+    }
+}
 
 pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples<'_>) {
     let mut sizes = HashMap::new();

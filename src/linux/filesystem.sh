@@ -2,7 +2,8 @@
 # The end of the script: lists the mounts, and asks each for its size.
 #
 # A mount may never answer, and the `stat` that asks it may not even die of SIGKILL. So nothing waits for a `stat` for more than
-# a second, none gets the script's own output, and a mount on which one is still stuck is not asked again.
+# a second, none gets the script's own output, and a mount on which one is still stuck is not asked again. Only local file
+# systems that have answered the last reading are asked without these guards. If one of them hangs, one reading is lost.
 #
 # Each record of the section `statfs` begins with `//`, which no mount point contains.
 
@@ -48,16 +49,21 @@ find_stuck() {
     done
 }
 
-# The usual way, with one process for all mounts. Fails if that takes more than a second.
+# Starts one `stat` for all mounts.
 ask_all() {
     for mount in $mounts; do
         unescape "$mount"
         set -- "$@" "$path"
     done
+    ask "$@"
+}
+
+# Fails if that takes more than a second.
+ask_all_in_time() {
     sleep 1 &
     timer=$!
     {
-        ask "$@"
+        ask_all
         trap 'kill -s KILL $!; exit' TERM
         wait
         kill -s KILL $timer
@@ -116,16 +122,22 @@ read -r load _ <proc/loadavg
 case $load in ?.*) ;; *) may_hang=1 ;; esac
 
 section statfs
-{
-    stuck=
-    IFS=" $newline"
-    [ -z "$may_hang" ] || find_stuck
-    case $stuck in
-    *"$format"*) ask_each ;;
-    *) [ -z "$mounts" ] || ask_all || ask_each ;;
-    esac
+if [ -n "${have_answered-}" ] && [ -z "$may_hang" ] && [ -n "$mounts" ]; then
+    ask_all
+    wait $!
     echo //end
-} | while IFS= read -r line; do
-    printf '%s\n' "$line"
-    [ "$line" != //end ] || break
-done
+else
+    {
+        stuck=
+        IFS=" $newline"
+        [ -z "$may_hang" ] || find_stuck
+        case $stuck in
+        *"$format"*) ask_each ;;
+        *) [ -z "$mounts" ] || ask_all_in_time || ask_each ;;
+        esac
+        echo //end
+    } | while IFS= read -r line; do
+        printf '%s\n' "$line"
+        [ "$line" != //end ] || break
+    done
+fi

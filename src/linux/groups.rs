@@ -11,13 +11,15 @@ pub(crate) struct Group {
     pub(crate) files: &'static str,
     /// Whether its files are answered by drivers, which ask their devices.
     pub(crate) may_block: bool,
+    /// Shell code that prints parts of files with counters. It runs directly after the quick files are read.
+    pub(crate) excerpts: &'static str,
     /// Shell code that prints further sections.
     pub(crate) commands: &'static str,
     pub(crate) parse: fn(&Output<'_>, &mut Samples<'_>),
 }
 
 const fn group(name: &'static str, parse: fn(&Output<'_>, &mut Samples<'_>), files: &'static str) -> Group {
-    Group { name, files, may_block: false, commands: "", parse }
+    Group { name, files, may_block: false, excerpts: "", commands: "", parse }
 }
 
 /// A group whose commands and samples depend on earlier readings. The plan leaves it to the [`crate::History`].
@@ -28,6 +30,10 @@ const fn remembered(name: &'static str) -> Group {
 impl Group {
     const fn and(self, commands: &'static str) -> Group {
         Group { commands, ..self }
+    }
+
+    const fn with_excerpts(self, excerpts: &'static str) -> Group {
+        Group { excerpts, ..self }
     }
 
     const fn of_devices(self) -> Group {
@@ -61,7 +67,7 @@ static GROUPS: &[Group] = &[
     remembered("programs"),
     remembered("cgroups"),
     group("meminfo", system::meminfo, "proc/meminfo"),
-    group("vmstat", system::vmstat, "").and(VMSTAT),
+    group("vmstat", system::vmstat, "").with_excerpts(VMSTAT),
     group("entropy", system::entropy, "proc/sys/kernel/random/entropy_avail proc/sys/kernel/random/poolsize"),
     group("processes", system::processes, "proc/sys/kernel/pid_max proc/sys/kernel/threads-max")
         .and(PROCESSES),
@@ -88,7 +94,7 @@ static GROUPS: &[Group] = &[
     .of_devices(),
     group("hwmon", hwmon::parse, HWMON).of_devices().and(HWMON_DEVICES),
     group("cpufreq", hardware::cpufreq, "sys/devices/system/cpu/cpu[0-9]*/cpufreq/*_freq").of_devices(),
-    group("schedstat", system::schedstat, "").and("section schedstat; grep ^cpu proc/schedstat"),
+    group("schedstat", system::schedstat, "").with_excerpts("section schedstat; grep ^cpu proc/schedstat"),
     group("softnet", network::softnet, "proc/net/softnet_stat"),
     group("netclass", network::netclass, NETCLASS).of_devices(),
     group("interrupts", hardware::interrupts, "proc/interrupts"),

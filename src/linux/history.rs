@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use rscaler_labels::Labels;
 
+use crate::filesystem::Mounts;
 use crate::logs::{self, Logs};
 use crate::units::required::HAS_RUN;
 use crate::units::{self, Units};
@@ -15,6 +16,7 @@ pub struct History {
     pub(crate) units: Units,
     pub(crate) usage: Usage,
     pub(crate) logs: Logs,
+    pub(crate) mounts: Mounts,
 }
 
 /// A series that the counter has stored for the host.
@@ -61,6 +63,7 @@ impl History {
             units: Units::restored(stored, now_ms),
             usage: Usage::restored(stored, now_ms),
             logs: Logs::restored(stored),
+            mounts: Mounts::default(),
         }
     }
 }

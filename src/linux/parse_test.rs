@@ -44,7 +44,7 @@ fn the_host_sends_only_the_fields_of_vmstat_that_become_series() {
         assert!(!String::from_utf8_lossy(&output).contains("nr_dirty"));
         let series = by_selector(&parse(&output, &["vmstat"]).unwrap());
         let fields: Vec<_> = series.keys().filter_map(|name| name.strip_prefix("node_vmstat_")).collect();
-        assert_eq!(fields, ["oom_kill", "pgmajfault", "pgpgin", "pswpout"]);
+        assert_eq!(fields, ["oom_kill", "pgfault", "pgmajfault", "pgpgin", "pswpout"]);
     }
 }
 
@@ -95,9 +95,13 @@ fn a_sensor_that_blocks_costs_only_its_group() {
     for shell in Shell::all() {
         // Rates need the values of the reading's start.
         write(root.path(), "proc/sys/fs/file-nr", "1 0 9\n");
-        shell.install("sleep", r#"echo 2 0 9 >proc/sys/fs/file-nr; exec /bin/sleep "$@""#);
+        write(root.path(), "proc/vmstat", "pgpgin 1\n");
+        let go_on = "echo 2 0 9 >proc/sys/fs/file-nr; echo pgpgin 2 >proc/vmstat";
+        shell.install("sleep", &format!(r#"{go_on}; exec /bin/sleep "$@""#));
         let reading = shell.read(root.path(), &["all"]);
-        assert_eq!(by_selector(&reading)["node_filefd_allocated"], 1.0, "{}", shell.name);
+        for metric in ["node_filefd_allocated", "node_vmstat_pgpgin"] {
+            assert_eq!(by_selector(&reading)[metric], 1.0, "{metric} in {}", shell.name);
+        }
         assert_eq!(
             reading.trouble.as_deref(),
             Some("the files of the group `hwmon` did not answer within 2 s")

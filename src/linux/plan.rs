@@ -79,6 +79,7 @@ impl Plan {
             history.usage.commands(self.has("cgroups"), now_ms, &mut script);
         }
         history.logs.commands(&self.options.logs, &mut script);
+        history.mounts.commands(&mut script);
         script + &self.end
     }
 
@@ -101,6 +102,7 @@ impl Plan {
         let output = Output::split(&text)?;
         let mut samples = Samples::new(&self.exclusions);
         history.usage.read(&output, self.has("cgroups"), now_ms);
+        history.mounts.read(&output);
         for group in &self.groups {
             samples.group(group.name, |samples| match group.name {
                 "systemd" => history.units.read(&output, &self.options, now_ms, samples),
@@ -143,6 +145,7 @@ fn beginning(groups: &[&Group], options: &Options) -> String {
     files.dedup();
     let mut script = code(include_str!("begin.sh"));
     let mut print_files = format!("head -n 50000 {}\n", files.join(" "));
+    print_files.extend(groups.iter().map(|group| code(group.excerpts)));
     if !slow.is_empty() {
         // If they were read after a wait for a driver, rates would be wrong.
         script += &format!("quick=$({print_files})\n");
