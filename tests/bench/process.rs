@@ -96,7 +96,7 @@ const SETTLED_MAX: Duration = Duration::from_secs(180);
 /// In five seconds, the heartbeats and ticks of three peers need less CPU time than this.
 const IDLE_CPU: f64 = 0.5;
 
-/// Makes each peer write a checkpoint and a snapshot, which it otherwise does every ten minutes. A backup begins with them.
+/// Makes each peer write a checkpoint and a snapshot, which it otherwise does at least every hour. A backup begins with them.
 pub(crate) async fn checkpoint(plane: &Plane) {
     let http = reqwest::Client::new();
     for peer in &plane.peers {

@@ -37,7 +37,7 @@ async fn with(count: usize, time: Duration, table: &mut Table) {
         if (0.99..1.02).contains(&share) { Ok(()) } else { Err(share) }
     })
     .await;
-    // The new configuration is written only once. This does not move the periodic checkpoint, so ten minutes include one.
+    // The new configuration is written only once, so it does not count.
     checkpoint(&plane).await;
 
     let before = (stored(&plane).await, missed(&plane).await, term(&plane).await, Usage::of(&pids));

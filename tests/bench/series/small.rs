@@ -2,7 +2,7 @@
 //! while Prometheus scrapes a real node exporter at as many addresses, and evaluates the same rules.
 //!
 //! All hosts are this machine. Prometheus scrapes every 15 s, uses no TLS, has no series of programs, and keeps one copy. Peers
-//! write a checkpoint and a snapshot every ten minutes, so a shorter run shows too few writes.
+//! write a checkpoint and a snapshot every hour, so a run without `--minutes 60` shows too few writes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

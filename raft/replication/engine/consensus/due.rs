@@ -10,7 +10,7 @@ const SMALL_SNAPSHOT_BYTES: u64 = 8 << 20;
 /// A checkpoint writes about 100 bytes for each series. So it is due later by `checkpoint_bytes` for each so many.
 const SERIES_A_CHECKPOINT: usize = 1 << 17;
 /// Checkpoints come this many times as often while more blocks wait than one deletes. They take memory and disk until then.
-const HURRY: u32 = 10;
+const HURRY: u32 = 60;
 /// How often snapshots are made to release deleted blocks while the disk is nearly full.
 const RELEASE_EVERY: Duration = Duration::from_secs(5);
 
@@ -37,10 +37,10 @@ pub struct UpkeepConfig {
 impl Default for UpkeepConfig {
     fn default() -> Self {
         UpkeepConfig {
-            checkpoint_every: Duration::from_secs(600),
+            checkpoint_every: Duration::from_secs(3600),
             checkpoint_bytes: 16 << 20,
             snapshot_bytes: 64 << 20,
-            snapshot_every: Duration::from_secs(600),
+            snapshot_every: Duration::from_secs(3600),
             snapshot_entries_min: 1000,
             digest_every: 10_000,
         }
@@ -128,9 +128,9 @@ mod tests {
         let since = |entries, bytes| Since { entries, bytes, ..Since::default() };
         let second = Duration::from_secs(1);
         let half = Duration::from_secs(30);
-        let ten = Duration::from_secs(600);
+        let hour = Duration::from_secs(3600);
         for (name, since, elapsed, checkpoint, snapshot) in [
-            ("nothing was applied", since(0, 0), ten, false, false),
+            ("nothing was applied", since(0, 0), hour, false, false),
             ("little, just now", since(5, 500), second, false, false),
             ("little, half a minute ago", since(5, 500), half, false, false),
             ("a checkpoint's worth", since(5, 16 << 20), second, true, false),
@@ -144,8 +144,9 @@ mod tests {
             ("many blocks to delete", Since { deletions: 1 << 20, ..since(5, 500) }, 2 * half, true, false),
             ("few blocks to delete", Since { deletions: 1000, ..since(5, 500) }, 2 * half, false, false),
             ("a snapshot's worth", since(5, 64 << 20), second, true, true),
-            ("too few for a snapshot", since(999, 1 << 20), ten, true, false),
-            ("enough, ten minutes ago", since(1000, 1 << 20), ten, true, true),
+            ("too few for a snapshot", since(999, 1 << 20), hour, true, false),
+            ("enough, an hour ago", since(1000, 1 << 20), hour, true, true),
+            ("a small fleet's ten minutes", since(1000, 1 << 20), hour / 6, false, false),
             ("enough, but recently", since(1000, 1 << 20), half, false, false),
         ] {
             assert_eq!(config.is_checkpoint_due(&since, elapsed), checkpoint, "{name}");
@@ -155,7 +156,7 @@ mod tests {
         assert!(!config.is_snapshot_due(&large, second, 300 << 20, Space::Ok), "the last one was longer");
         assert!(config.is_snapshot_due(&large, second, 50 << 20, Space::Ok), "the last one was shorter");
         let is_due = |elapsed| config.is_snapshot_due(&since(1000, 1 << 20), elapsed, 300 << 20, Space::Ok);
-        assert_eq!([is_due(ten * 5), is_due(ten * 6)], [false, true], "a large one is written once an hour");
+        assert_eq!([is_due(hour * 5), is_due(hour * 6)], [false, true], "a large one is written more rarely");
     }
 
     #[test]
