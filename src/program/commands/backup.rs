@@ -79,7 +79,7 @@ pub(crate) struct RestoreArgs {
     /// For a declared peer: all peers, for the start command that is printed
     #[arg(long, value_name = "HOST:PORT,...", env = "RSCALER_SERVER_PEERS")]
     peers: Option<String>,
-    /// With --peers: the file with their secret, which is not read here
+    /// With --peers: the file with their secret, only for the printed start command
     #[arg(long, value_name = "FILE", env = "RSCALER_SERVER_PEERS_SECRET_FILE")]
     peers_secret_file: Option<String>,
     /// Let the copy contact no host, cloud, store or receiver until `rscaler resume`
