@@ -1,31 +1,44 @@
 //! The sizes of mounted file systems, as `filesystem.sh` prints them.
 
 use std::collections::{BTreeSet, HashMap};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicU32, Ordering};
 
 use crate::output::{Output, number, quote};
 use crate::samples::Samples;
 
 /// How many mounts a message names.
 const NAMED_MAX: usize = 3;
+/// How many readings in a row must have found no mount that hangs, before the timer is left out.
+pub(crate) const STREAK_MIN: u32 = 20;
+/// With longer intervals, one lost reading could be enough for an alert.
+const INTERVAL_MAX_MS: i64 = 35_000;
 
-/// Whether all mounts have answered the last script. The next one then asks local file systems without a timer, which saves
-/// the host four processes.
+/// Whether all mounts keep answering. The script then asks local file systems without a timer, which saves the host four processes.
 #[derive(Default, Debug)]
 pub(crate) struct Mounts {
-    have_answered: AtomicBool,
+    /// The scripts since the last reading. A script that hangs has no output, so only this shows it.
+    scripts: AtomicU32,
+    streak: u32,
+    read_ms: i64,
 }
 
 impl Mounts {
-    pub(crate) fn commands(&self, script: &mut String) {
-        // A script that hangs has no output which could clear this.
-        if self.have_answered.swap(false, Ordering::Relaxed) {
+    pub(crate) fn commands(&self, now_ms: i64, script: &mut String) {
+        let lost = self.scripts.fetch_add(1, Ordering::Relaxed);
+        if self.streak >= STREAK_MIN && self.goes_on(lost, now_ms) {
             script.push_str("have_answered=1\n");
         }
     }
 
-    pub(crate) fn read(&mut self, output: &Output<'_>) {
-        *self.have_answered.get_mut() = !output.statfs.contains("//hangs ");
+    pub(crate) fn read(&mut self, statfs: &str, now_ms: i64) {
+        let lost = std::mem::take(self.scripts.get_mut()).saturating_sub(1);
+        let is_fine = self.goes_on(lost, now_ms) && !statfs.contains("//hangs ");
+        self.streak = if is_fine { self.streak.saturating_add(1) } else { 0 };
+        self.read_ms = now_ms;
+    }
+
+    fn goes_on(&self, lost: u32, now_ms: i64) -> bool {
+        lost == 0 && now_ms - self.read_ms <= INTERVAL_MAX_MS
     }
 }
 
@@ -119,4 +132,40 @@ fn unescape(text: &str) -> String {
     }
     let escapes = [("\\040", " "), ("\\011", "\t"), ("\\012", "\n"), ("\\043", "#"), ("\\134", "\\")];
     escapes.iter().fold(text.to_string(), |text, (escape, plain)| text.replace(escape, plain))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Sends the next script after `wait_ms`, and returns whether it has a timer.
+    fn has_timer(mounts: &mut Mounts, wait_ms: i64, statfs: Option<&str>) -> bool {
+        let now_ms = mounts.read_ms + wait_ms;
+        let mut script = String::new();
+        mounts.commands(now_ms, &mut script);
+        if let Some(statfs) = statfs {
+            mounts.read(statfs, now_ms);
+        }
+        script.is_empty()
+    }
+
+    fn readings_with_timer(mounts: &mut Mounts) -> u32 {
+        (0..100).take_while(|_| has_timer(mounts, 15_000, Some(""))).count() as u32
+    }
+
+    #[test]
+    fn the_timer_is_left_out_only_after_many_readings_in_a_row() {
+        let mounts = &mut Mounts::default();
+        assert_eq!(readings_with_timer(mounts), STREAK_MIN, "a new host");
+
+        assert!(has_timer(mounts, 60_000, Some("")));
+        assert_eq!(readings_with_timer(mounts), STREAK_MIN, "after a long interval");
+
+        assert!(!has_timer(mounts, 15_000, None));
+        assert!(has_timer(mounts, 30_000, Some("")));
+        assert_eq!(readings_with_timer(mounts), STREAK_MIN, "after a script without an answer");
+
+        has_timer(mounts, 15_000, Some("//hangs /mnt\n"));
+        assert_eq!(readings_with_timer(mounts), STREAK_MIN, "after a mount has hung");
+    }
 }

@@ -10,8 +10,9 @@ use std::process::{Command, Stdio};
 
 use tempfile::TempDir;
 
+use crate::filesystem::STREAK_MIN;
 use crate::testing::{Peer, Process, Shell, by_selector, program, server, write};
-use crate::{Options, Plan, Reading};
+use crate::{Options, Reading};
 
 fn value(reading: &Reading, name: &str, point: &str) -> Option<f64> {
     let name = format!("node_filesystem_{name}");
@@ -102,7 +103,7 @@ fn a_mount_that_hangs_until_stat_is_killed_costs_only_its_own_series() {
 
 #[test]
 #[ignore = "slow"]
-fn only_local_mounts_that_have_answered_the_last_script_are_asked_without_a_timer() {
+fn only_local_mounts_that_keep_answering_are_asked_without_a_timer() {
     for shell in ["dash", "bash"].into_iter().filter_map(Shell::new) {
         let root = server();
         write(root.path(), "proc/loadavg", "0.1 0.1 0.1 1/9 9\n");
@@ -111,26 +112,21 @@ fn only_local_mounts_that_have_answered_the_last_script_are_asked_without_a_time
         shell.install("sleep", r#": >timer; [ -e hang ] || set -- 60; exec /bin/sleep "$@""#);
         shell.install("stat", r#"[ ! -e hang ] || exec /bin/sleep 20; exec /usr/bin/stat "$@""#);
         let mut peer = Peer::new(&shell, root.path(), Options::default());
-        peer.read("");
+        for _ in 0..STREAK_MIN {
+            peer.read("");
+        }
         let _ = fs::remove_file(root.path().join("timer"));
         peer.read("");
         assert!(!root.path().join("timer").exists(), "{}", shell.name);
         assert_eq!(value(peer.last.as_ref().unwrap(), "device_error", "/"), Some(0.0));
 
-        let assert_guarded = |peer: &mut Peer<'_>| {
-            write(root.path(), "hang", "");
+        write(root.path(), "hang", "");
+        // NFS always has a timer. After it has hung, the local disk has one, too.
+        for mounts in ["a:/ / nfs rw 0 0\n", "a / ext4 rw 0 0\n"] {
+            write(root.path(), "proc/self/mounts", mounts);
             peer.read("");
-            fs::remove_file(root.path().join("hang")).unwrap();
             assert_eq!(peer.trouble(), "no answer from the file system at /", "{}", shell.name);
-        };
-        // This script gets no answer.
-        Plan::of_groups(&[]).next_script(&peer.history, peer.now_ms);
-        assert_guarded(&mut peer);
-        // The mount was seen to hang.
-        assert_guarded(&mut peer);
-        peer.read("");
-        write(root.path(), "proc/self/mounts", "a:/ / nfs rw 0 0\n");
-        assert_guarded(&mut peer);
+        }
     }
 }
 

@@ -79,7 +79,7 @@ impl Plan {
             history.usage.commands(self.has("cgroups"), now_ms, &mut script);
         }
         history.logs.commands(&self.options.logs, &mut script);
-        history.mounts.commands(&mut script);
+        history.mounts.commands(now_ms, &mut script);
         script + &self.end
     }
 
@@ -102,7 +102,7 @@ impl Plan {
         let output = Output::split(&text)?;
         let mut samples = Samples::new(&self.exclusions);
         history.usage.read(&output, self.has("cgroups"), now_ms);
-        history.mounts.read(&output);
+        history.mounts.read(output.statfs, now_ms);
         for group in &self.groups {
             samples.group(group.name, |samples| match group.name {
                 "systemd" => history.units.read(&output, &self.options, now_ms, samples),
