@@ -2,7 +2,7 @@
 //! while Prometheus scrapes a real node exporter at as many addresses, and evaluates the same rules.
 //!
 //! All hosts are this machine. Prometheus scrapes every 15 s, uses no TLS, has no series of programs, and keeps one copy. Peers
-//! write a checkpoint and a snapshot every hour, so a run without `--minutes 60` shows too few writes.
+//! write a checkpoint and a snapshot every hour, so a run without `--minutes 60` misses these writes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -102,7 +102,8 @@ async fn with(count: usize, asked: &Asked, table: &mut Table) {
     table.at_most(ROW, &work("closed connections of peers, not fully counted"), &[closed], "", 0.0);
     let of_peers = |figure: &dyn Fn(&Usage) -> f64| Vec::from_iter(measured.peers.iter().map(figure));
     let written = of_peers(&|used| measured.a_day(used.written));
-    table.note(ROW, &work("a peer's writes to disk"), &written, "MB a day");
+    let remark = if asked.minutes < 60 { ", without checkpoints" } else { "" };
+    table.note(ROW, &work(&format!("a peer's writes to disk{remark}")), &written, "MB a day");
     for (thread, bytes) in measured.threads.iter().filter(|(_, bytes)| **bytes > 0) {
         let mean = measured.a_day(*bytes) / measured.peers.len() as f64;
         table.note(ROW, &work(&format!("of that by the thread `{thread}`")), &[mean], "MB a day");

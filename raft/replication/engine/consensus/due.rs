@@ -6,13 +6,14 @@ use rscaler_series::DELETIONS_MAX;
 
 use crate::engine::store::Space;
 
-const SMALL_SNAPSHOT_BYTES: u64 = 8 << 20;
 /// A checkpoint writes about 100 bytes for each series. So it is due later by `checkpoint_bytes` for each so many.
 const SERIES_A_CHECKPOINT: usize = 1 << 17;
 /// Checkpoints come this many times as often while more blocks wait than one deletes. They take memory and disk until then.
 const HURRY: u32 = 60;
 /// How often snapshots are made to release deleted blocks while the disk is nearly full.
 const RELEASE_EVERY: Duration = Duration::from_secs(5);
+/// While the disk is nearly full, this fraction of `snapshot_bytes` is worth a snapshot. Later there may be no room for one.
+const LOW_SPACE_DIVISOR: u64 = 16;
 
 /// When checkpoints, snapshots and digests are due.
 #[derive(Clone, Debug)]
@@ -25,8 +26,7 @@ pub struct UpkeepConfig {
     /// A snapshot is due after this much was applied, in bytes of the log, but at least as much as the size of the last
     /// snapshot, since writing one costs as much.
     pub snapshot_bytes: u64,
-    /// A snapshot is due after this long, if at least [`UpkeepConfig::snapshot_entries_min`] entries were applied. After a large
-    /// snapshot it is up to six times as long.
+    /// A snapshot is due after this long, if at least [`UpkeepConfig::snapshot_entries_min`] entries were applied.
     pub snapshot_every: Duration,
     /// How many entries must have been applied before [`UpkeepConfig::snapshot_every`] makes a snapshot due.
     pub snapshot_entries_min: u64,
@@ -105,13 +105,12 @@ impl UpkeepConfig {
     ) -> bool {
         match space {
             Space::Ok => {
-                let every = self.snapshot_every * (last_bytes / SMALL_SNAPSHOT_BYTES).clamp(1, 6) as u32;
                 since.bytes >= self.snapshot_bytes.max(last_bytes)
-                    || since.entries >= self.snapshot_entries_min && elapsed >= every
+                    || since.entries >= self.snapshot_entries_min && elapsed >= self.snapshot_every
             }
             Space::Low { free_bytes, .. } => {
-                let frees_space =
-                    since.bytes >= self.snapshot_bytes || since.deletions > 0 && elapsed >= RELEASE_EVERY;
+                let frees_space = since.bytes >= self.snapshot_bytes / LOW_SPACE_DIVISOR
+                    || since.deletions > 0 && elapsed >= RELEASE_EVERY;
                 frees_space && free_bytes > last_bytes + since.bytes
             }
         }
@@ -156,7 +155,7 @@ mod tests {
         assert!(!config.is_snapshot_due(&large, second, 300 << 20, Space::Ok), "the last one was longer");
         assert!(config.is_snapshot_due(&large, second, 50 << 20, Space::Ok), "the last one was shorter");
         let is_due = |elapsed| config.is_snapshot_due(&since(1000, 1 << 20), elapsed, 300 << 20, Space::Ok);
-        assert_eq!([is_due(hour * 5), is_due(hour * 6)], [false, true], "a large one is written more rarely");
+        assert_eq!([is_due(hour / 2), is_due(hour)], [false, true], "a large one is also written every hour");
     }
 
     #[test]
@@ -165,7 +164,8 @@ mod tests {
         for (name, mebibytes, free, due) in [
             ("it gives much and has room", 70, 400, true),
             ("it would fill the disk", 70, 360, false),
-            ("it gives little", 60, 400, false),
+            ("it gives a small fleet's hour", 20, 400, true),
+            ("it gives little", 3, 400, false),
         ] {
             let since = Since { entries: 5, bytes: mebibytes << 20, ..Since::default() };
             let space = Space::Low { free_bytes: free << 20, needed_bytes: 500 << 20 };
