@@ -12,7 +12,7 @@ const SERIES_A_CHECKPOINT: usize = 1 << 17;
 const HURRY: u32 = 60;
 /// How often snapshots are made to release deleted blocks while the disk is nearly full.
 const RELEASE_EVERY: Duration = Duration::from_secs(5);
-/// While the disk is nearly full, this fraction of `snapshot_bytes` is worth a snapshot. Later there may be no room for one.
+/// While the disk is nearly full, this fraction of `snapshot_bytes` is worth a small snapshot. Later there may be no room for one.
 const LOW_SPACE_DIVISOR: u64 = 16;
 
 /// When checkpoints, snapshots and digests are due.
@@ -109,8 +109,8 @@ impl UpkeepConfig {
                     || since.entries >= self.snapshot_entries_min && elapsed >= self.snapshot_every
             }
             Space::Low { free_bytes, .. } => {
-                let frees_space = since.bytes >= self.snapshot_bytes / LOW_SPACE_DIVISOR
-                    || since.deletions > 0 && elapsed >= RELEASE_EVERY;
+                let worth = last_bytes.clamp(self.snapshot_bytes / LOW_SPACE_DIVISOR, self.snapshot_bytes);
+                let frees_space = since.bytes >= worth || since.deletions > 0 && elapsed >= RELEASE_EVERY;
                 frees_space && free_bytes > last_bytes + since.bytes
             }
         }
@@ -161,15 +161,16 @@ mod tests {
     #[test]
     fn on_a_full_disk_a_snapshot_is_made_for_the_room_that_the_log_gives_back() {
         let config = UpkeepConfig::default();
-        for (name, mebibytes, free, due) in [
-            ("it gives much and has room", 70, 400, true),
-            ("it would fill the disk", 70, 360, false),
-            ("it gives a small fleet's hour", 20, 400, true),
-            ("it gives little", 3, 400, false),
+        for (name, mebibytes, last, free, due) in [
+            ("it gives much and has room", 70, 300, 400, true),
+            ("it would fill the disk", 70, 300, 360, false),
+            ("it gives little for its size", 60, 300, 400, false),
+            ("it gives a small fleet's hour", 20, 2, 400, true),
+            ("it gives little", 3, 2, 400, false),
         ] {
             let since = Since { entries: 5, bytes: mebibytes << 20, ..Since::default() };
             let space = Space::Low { free_bytes: free << 20, needed_bytes: 500 << 20 };
-            assert_eq!(config.is_snapshot_due(&since, Duration::ZERO, 300 << 20, space), due, "{name}");
+            assert_eq!(config.is_snapshot_due(&since, Duration::ZERO, last << 20, space), due, "{name}");
         }
     }
 
