@@ -61,7 +61,11 @@ inspect() {
 
 # Only the events tell who has stopped a container, and how one has ended that was then restarted or removed.
 list_events() {
-    if [ "$kind" = docker ]; then set -- --until 0s --filter event=die --filter event=oom; else set -- --stream=false --filter event=died; fi
+    if [ "$kind" = docker ]; then
+        set -- --until 0s --filter event=die --filter event=oom --filter event=start
+    else
+        set -- --stream=false --filter event=died
+    fi
     ask events --since 10m --format '{{json .}}' --filter event=stop --filter event=kill "$@"
 }
 
@@ -140,10 +144,13 @@ judge() {
     function count_kill(name, reason, time) {
         if (now - time > KILL_SECONDS) return
         kill[name] = reason
-        # With version 1 of cgroups, Docker has two events for one kill.
+        kills[name] = kills[name] sprintf("kill %.3f\n", time)
+    }
+    # With version 1 of cgroups, Docker may have two events for one kill. No start lies between those.
+    function count_oom_event(name, time) {
         if (time - killed_at[name] < 0.2) return
         killed_at[name] = time
-        kills[name] = kills[name] sprintf("kill %.3f\n", time)
+        count_kill(name, KILLED, time)
     }
     function count_exit(n, name, id) {
         name = exit_name[n]; id = exit_id[n]
@@ -302,8 +309,9 @@ judge() {
         if (!time) time = seconds(text("Time"))
         if (name == "" || id == "") next
         if (action == "stop" || action == "kill") { asked_at[id] = asked_at[id] sprintf(" %.0f", time); next }
+        if (action == "start") { delete killed_at[name]; next }
         add(name)
-        if (action == "oom") { count_kill(name, KILLED, exact_time(time)); next }
+        if (action == "oom") { count_oom_event(name, exact_time(time)); next }
         if (!(name in ids)) note_labels(name)
         exit_name[++ended] = name; exit_id[ended] = id; exit_time[ended] = time; exit_moment[ended] = exact_time(time)
         exit_oom[ended] = /"OOMKilled":true/

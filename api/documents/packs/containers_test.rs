@@ -64,3 +64,40 @@ fn only_the_kills_that_no_container_reports_are_counted() {
         );
     }
 }
+
+/// How many kills for memory the script finds in the events of a container `shop` that restarts itself.
+fn count_kills(kind: &str, events: &[String]) -> usize {
+    let code = r#"engine=$kind
+        {
+            echo 'container 1 /shop 3 8388608 {"Name":"always"} {"Status":"running"} {}'
+            echo 'kernel cpuset=libpod-1'
+            printf '%s\n' "$EVENTS"
+        } | judge"#;
+    let series = run(code, &[("kind", kind), ("EVENTS", &events.join("\n"))]);
+    series.lines().filter(|line| line.starts_with("kill ")).count()
+}
+
+#[test]
+fn each_kill_counts_however_soon_podman_restarts_the_container() {
+    let death = |millis: u16| {
+        let time = format!("2200-01-01T00:00:00.{millis}Z");
+        format!(r#"{{"ContainerExitCode":137,"ID":"1","Name":"shop","Status":"died","Time":"{time}"}}"#)
+    };
+    assert_eq!(count_kills("podman", &[100, 190, 280].map(death)), 3);
+}
+
+#[test]
+fn two_events_of_docker_are_one_kill_unless_a_restart_lies_between_them() {
+    let event = |(action, millis): &(&str, u16)| {
+        let actor = r#""Actor":{"ID":"1","Attributes":{"exitCode":"137","name":"shop"}}"#;
+        format!(r#"{{"Action":"{action}",{actor},"time":9000000000,"timeNano":9000000000{millis}000000}}"#)
+    };
+    for (events, kills) in [
+        (&[("oom", 100), ("oom", 120), ("die", 130)][..], 1),
+        (&[("oom", 100), ("die", 110), ("oom", 120)], 1),
+        (&[("oom", 100), ("oom", 900)], 2),
+        (&[("oom", 100), ("die", 110), ("start", 250), ("oom", 270), ("die", 280)], 2),
+    ] {
+        assert_eq!(count_kills("docker", &events.iter().map(event).collect::<Vec<_>>()), kills, "{events:?}");
+    }
+}
