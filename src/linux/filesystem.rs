@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::Duration;
 
 use crate::output::{Output, number, quote};
 use crate::samples::Samples;
@@ -12,6 +13,8 @@ const NAMED_MAX: usize = 3;
 pub(crate) const STREAK_MIN: u32 = 20;
 /// With longer intervals, one lost reading could be enough for an alert.
 const INTERVAL_MAX_MS: i64 = 35_000;
+/// How long the script's timer waits for the mounts.
+const TIMER: Duration = Duration::from_secs(1);
 
 /// Whether all mounts keep answering. The script then asks local file systems without a timer, which saves the host four processes.
 #[derive(Default, Debug)]
@@ -27,6 +30,13 @@ impl Mounts {
         let lost = self.scripts.fetch_add(1, Ordering::Relaxed);
         if self.streak >= STREAK_MIN && self.goes_on(lost, now_ms) {
             script.push_str("have_answered=1\n");
+        }
+    }
+
+    /// Without the timer, a slow mount shows only in the time that the whole script takes.
+    pub(crate) fn note_duration(&mut self, duration: Duration) {
+        if duration > TIMER {
+            self.streak = 0;
         }
     }
 
@@ -167,5 +177,10 @@ mod tests {
 
         has_timer(mounts, 15_000, Some("//hangs /mnt\n"));
         assert_eq!(readings_with_timer(mounts), STREAK_MIN, "after a mount has hung");
+
+        mounts.note_duration(TIMER / 2);
+        assert_eq!(readings_with_timer(mounts), 0, "after a quick reading");
+        mounts.note_duration(TIMER * 2);
+        assert_eq!(readings_with_timer(mounts), STREAK_MIN, "after a slow reading");
     }
 }

@@ -3,7 +3,7 @@
 #
 # A mount may never answer, and the `stat` that asks it may not even die of SIGKILL. So nothing waits for a `stat` for more than
 # a second, none gets the script's own output, and a mount on which one is still stuck is not asked again. Only local file
-# systems that have answered the last readings are asked without these guards. If one of them hangs, one reading is lost.
+# systems that have answered the last readings are asked without these guards. If one of them hangs, one reading is late or lost.
 #
 # Each record of the section `statfs` begins with `//`, which no mount point contains.
 

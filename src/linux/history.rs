@@ -1,6 +1,7 @@
 //! What the readings of one host remember of each other. A peer that takes the host over restores it from the stored series.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use rscaler_labels::Labels;
 
@@ -55,6 +56,11 @@ impl History {
     /// Takes the present labels of the host, which say which units are gone for good.
     pub fn note_labels(&mut self, labels: &BTreeMap<String, String>) {
         self.units.required.note_labels(labels);
+    }
+
+    /// Takes how long the host has needed for the last script.
+    pub fn note_duration(&mut self, duration: Duration) {
+        self.mounts.note_duration(duration);
     }
 
     /// Goes on where the stored readings have ended.

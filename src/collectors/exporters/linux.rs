@@ -109,6 +109,7 @@ impl Linux {
                 let plan = Arc::clone(&self.plan);
                 let is_large = output.stdout.len() > LARGE_BYTES / COMPRESSION;
                 let mut history = earlier.history.lock().take().unwrap_or_default();
+                history.note_duration(output.duration);
                 let parse = move || (plan.read(&output.stdout, &mut history, now_ms), history);
                 let (parsed, history) =
                     if is_large { tokio::task::spawn_blocking(parse).await.ok()? } else { parse() };
