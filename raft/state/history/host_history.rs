@@ -8,15 +8,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rscaler_model::{
-    Argument, Arguments, Attempt, Cause, DAY, Event, HostRun, HostState, Incident, JobRun, Kind, Name,
-    NodeSelector, RolloutHost, Run, RunId, RunState, RunStep, SourceKind, StepPart, Target, Task, TaskId,
-    TaskState, Timestamp, short_line, step_title,
+    ActionKind, Argument, Arguments, Attempt, Cause, DAY, Event, HostRun, HostState, Incident, JobRun, Kind,
+    Name, NodeSelector, RolloutHost, Run, RunId, RunState, RunStep, SourceKind, StepPart, Target, Task,
+    TaskId, TaskState, Timestamp, short_line, step_title,
 };
 
 pub use super::stays::{Stay, Stays};
 use super::subjects::only_cluster;
 use crate::State;
-use crate::task_facts::failed_hosts;
+use crate::task_facts::{checkpoint, failed_hosts};
 
 /// An incident keeps so many runs, from among the last few of each person, schedule or trigger.
 const KEPT_RUNS: usize = 10;
@@ -337,7 +337,14 @@ fn has_failed_to_start(state: &State, task: &Task, host: &Name) -> bool {
         return failed.nodes.contains(host) && task.history.iter().all(Attempt::ran_nothing);
     }
     // A refused login or host key has no type of its own. A script that was ended for too much output has no exit code either.
-    task.node.is_some() && task.output.next == 0 && state.has_run_nothing(task)
+    let has_run_nothing = state.has_run_nothing(task) || is_unrequested_reboot(state, task);
+    task.node.is_some() && task.output.next == 0 && has_run_nothing
+}
+
+/// A reboot stores its checkpoint before it asks the host for anything.
+fn is_unrequested_reboot(state: &State, task: &Task) -> bool {
+    let is_reboot = state.action_of(task.id).is_some_and(|it| matches!(it.kind, ActionKind::Reboot(_)));
+    is_reboot && checkpoint(state, task).is_none()
 }
 
 /// Such as `service stop nginx`.

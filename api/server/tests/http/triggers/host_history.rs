@@ -5,7 +5,7 @@ use std::time::Duration;
 use reqwest::Method;
 use rscaler_command::{Ending, EndingResult, Progress};
 use rscaler_handle::in_memory::InMemoryEngine;
-use rscaler_model::{TaskFailure, Timestamp};
+use rscaler_model::{TaskCheckpoint, TaskFailure, Timestamp};
 use rscaler_types::Time;
 use serde_json::{Value, json};
 
@@ -74,6 +74,10 @@ async fn mute(fixture: &Fixture, name: &str, hours: i64, fields: &str) {
 async fn fail_to_start(fixture: &Fixture, failure: TaskFailure) {
     let id = fixture.handle.read(|state| state.open_tasks().next().unwrap().id.0);
     report(fixture, id, Progress::Started).await;
+    fail(fixture, id, failure).await;
+}
+
+async fn fail(fixture: &Fixture, id: u64, failure: TaskFailure) {
     let failure = Some(failure);
     let ending =
         Ending { result: EndingResult::Failed, exit_code: None, reason: None, added_node: None, failure };
@@ -246,6 +250,27 @@ async fn a_command_or_repair_that_could_not_start_is_not_said_to_have_run() {
     let timeline = fixture.get(&incident).await.json()["timeline"].to_string();
     assert!(!timeline.contains("ran, and failed"), "{timeline}");
     assert_eq!(timeline.matches("could not start on this host").count(), 2, "{timeline}");
+}
+
+#[tokio::test]
+async fn a_reboot_whose_login_has_failed_is_not_said_to_have_run() {
+    let fixture = fleet().await;
+    fixture.apply("{kind: job, name: restart, cluster: db, steps: [{reboot: true}]}").await;
+    for failure in [TaskFailure::Unreachable(vec!["db01".parse().unwrap()]), TaskFailure::Other] {
+        begin(&fixture, "jobs/restart/run", json!({})).await;
+        fail_to_start(&fixture, failure).await;
+        let history = fixture.get("/api/v1/nodes/db01/history").await;
+        assert_eq!(history.each("not_started")[0], true, "{}", history.text());
+    }
+
+    // The host has refused the request for the reboot.
+    begin(&fixture, "jobs/restart/run", json!({})).await;
+    let id = fixture.handle.read(|state| state.open_tasks().next().unwrap().id.0);
+    report(&fixture, id, Progress::Started).await;
+    report(&fixture, id, Progress::Checkpoint(TaskCheckpoint::Rebooting { boot_id: "4f".to_string() })).await;
+    fail(&fixture, id, TaskFailure::Other).await;
+    let history = fixture.get("/api/v1/nodes/db01/history").await;
+    assert!(history.each("text")[0].as_str().unwrap().ends_with("; it failed"), "{}", history.text());
 }
 
 #[tokio::test]
