@@ -11,10 +11,7 @@ pub(crate) fn read(
     scratch: &mut Vec<u8>,
     out: &mut Samples,
 ) -> Result<(), Error> {
-    let Samples { times, values, rollups } = out;
-    times.clear();
-    values.clear();
-    rollups.clear();
+    let Samples { times, values, rollups } = emptied(out);
     plan.read_rollups(blocks, &mut |stored, edges, width_ms| {
         if stored.count > 0 {
             append(rollups, convert(&stored, edges, width_ms));
@@ -36,15 +33,19 @@ pub(crate) fn read_as_minima(
     scratch: &mut Vec<u8>,
     out: &mut Samples,
 ) -> Result<(), Error> {
-    let Samples { times, values, rollups } = out;
-    times.clear();
-    values.clear();
-    rollups.clear();
+    let Samples { times, values, .. } = emptied(out);
     read_minima(plan, blocks, &mut |start, min| {
         times.push(start);
         values.push(min);
     })?;
     plan.read(blocks, scratch, times, values)
+}
+
+fn emptied(samples: &mut Samples) -> &mut Samples {
+    samples.times.clear();
+    samples.values.clear();
+    samples.rollups.clear();
+    samples
 }
 
 #[inline]
