@@ -48,6 +48,7 @@ test("a trigger in PromQL and its receiver are made and tested on one screen", a
   await expect(page.getByRole("region", { name: "Preview" })).toContainText("but its condition holds now");
   await page.getByLabel("Pending for").fill("");
   await expect(page.getByRole("region", { name: "Preview" })).toContainText(/fires now on \d+ hosts?/);
+  await page.getByLabel("Description").fill("A host has more than 1000 bytes.");
 
   await page.getByRole("button", { name: "New receiver" }).click();
   const dialog = page.getByRole("dialog");
@@ -81,6 +82,11 @@ test("a trigger in PromQL and its receiver are made and tested on one screen", a
 
   await page.getByRole("link", { name: "Edit" }).click();
   await expect(page.getByLabel("Threshold")).toHaveValue("1000");
+  const reminder = page.getByText("Check the numbers in the description");
+  await page.getByLabel("Threshold").fill("2000");
+  await expect(reminder).toBeVisible();
+  await page.getByLabel("Threshold").fill("1000");
+  await expect(reminder).toBeHidden();
   await page.getByLabel("Summary").fill("{{ $labels.node }} has <b>memory</b>");
   await page.getByRole("button", { name: "Save" }).click();
   await expect(page).toHaveURL(`${peer(0)}/triggers/al-up`);

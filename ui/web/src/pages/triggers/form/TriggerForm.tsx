@@ -9,6 +9,7 @@ import { valueAt } from "../../../lib/forms/pointer";
 import { ALL_CLUSTERS } from "../../../lib/triggers/clusters";
 import { hasRepair, hasSteps, withBrakes } from "../../../lib/triggers/form/brakes";
 import { fitsForm } from "../../../lib/triggers/form/conditions";
+import { isDescriptionBehind } from "../../../lib/triggers/form/description";
 import { isUnusual } from "../../../lib/triggers/form/unusual";
 import { ObjectForm } from "../../admin/edit/ObjectForm";
 import { Work } from "../../schedules/form/Work";
@@ -83,6 +84,11 @@ export function TriggerForm({ form }: Props) {
           autosize
           {...text("description")}
         />
+        {isDescriptionBehind(edited.start, value) && (
+          <p className="notice" role="status">
+            You have changed the condition. Check the numbers in the description, because messages quote it.
+          </p>
+        )}
         {form.parts && (
           <TextInput label="Runbook (optional)" placeholder="https://" {...text("annotations", "runbook_url")} />
         )}
