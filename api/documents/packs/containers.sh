@@ -61,12 +61,8 @@ inspect() {
 
 # Only the events tell who has stopped a container, and how one has ended that was then restarted or removed.
 list_events() {
-    if [ "$kind" = docker ]; then
-        set -- --until 0s --filter event=die --filter event=oom --filter event=start
-    else
-        set -- --stream=false --filter event=died
-    fi
-    ask events --since 10m --format '{{json .}}' --filter event=stop --filter event=kill "$@"
+    if [ "$kind" = docker ]; then set -- --until 0s --filter event=die --filter event=oom; else set -- --stream=false --filter event=died; fi
+    ask events --since 10m --format '{{json .}}' --filter event=start --filter event=stop --filter event=kill "$@"
 }
 
 # Prints the links by which systemd starts the owner's services, each with the files that override it.
@@ -131,9 +127,9 @@ judge() {
     function add(name) { if (!(name in status)) { status[name] = "removed"; names[++count] = name } }
     function put(metric, value, more) { printf "container_%s{%s%s} %.0f\n", metric, labels, more, value }
 
-    # Whether somebody has stopped or killed the container through its engine at about that time.
-    function was_asked(id, time, times, n) {
-        for (n = split(asked_at[id], times, " "); n; n--) if (times[n] - time <= 5 && time - times[n] <= 5) return 1
+    # Whether somebody has stopped or killed that run of a container through its engine at about that time.
+    function was_asked(run, time, times, n) {
+        for (n = split(asked_at[run], times, " "); n; n--) if (times[n] - time <= 5 && time - times[n] <= 5) return 1
     }
     # Whether a kill with SIGKILL was for memory, as far as that is known.
     function cause_of_kill(n, name, id) {
@@ -146,15 +142,15 @@ judge() {
         kill[name] = reason
         kills[name] = kills[name] sprintf("kill %.3f\n", time)
     }
-    # With version 1 of cgroups, Docker may have two events for one kill. No start lies between those.
-    function count_oom_event(name, time) {
-        if (time - killed_at[name] < 0.2) return
-        killed_at[name] = time
+    # With version 1 of cgroups, Docker may have two events for one kill.
+    function count_oom_event(name, run, time) {
+        if (time - killed_at[run] < 0.2) return
+        killed_at[run] = time
         count_kill(name, KILLED, time)
     }
     function count_exit(n, name, id) {
         name = exit_name[n]; id = exit_id[n]
-        is_last_asked[name] = was_asked(id, exit_time[n]); last_code[name] = exit_code[n]; last_time[name] = exit_time[n]
+        is_last_asked[name] = was_asked(exit_run[n], exit_time[n]); last_code[name] = exit_code[n]; last_time[name] = exit_time[n]
         last_kill[name] = is_last_asked[name] ? "" : cause_of_kill(n, name, id)
         if (is_last_asked[name]) return
         if (last_kill[name] != "") count_kill(name, last_kill[name], exit_moment[n])
@@ -308,12 +304,14 @@ judge() {
         id = text("ID"); time = number("time")
         if (!time) time = seconds(text("Time"))
         if (name == "" || id == "") next
-        if (action == "stop" || action == "kill") { asked_at[id] = asked_at[id] sprintf(" %.0f", time); next }
-        if (action == "start") { delete killed_at[name]; next }
+        if (action == "start") { starts[id]++; next }
+        # Runs of a container can follow each other within 100 ms, so times do not tell them apart.
+        run = id "/" starts[id]
+        if (action == "stop" || action == "kill") { asked_at[run] = asked_at[run] sprintf(" %.0f", time); next }
         add(name)
-        if (action == "oom") { count_oom_event(name, exact_time(time)); next }
+        if (action == "oom") { count_oom_event(name, run, exact_time(time)); next }
         if (!(name in ids)) note_labels(name)
-        exit_name[++ended] = name; exit_id[ended] = id; exit_time[ended] = time; exit_moment[ended] = exact_time(time)
+        exit_name[++ended] = name; exit_id[ended] = id; exit_run[ended] = run; exit_time[ended] = time; exit_moment[ended] = exact_time(time)
         exit_oom[ended] = /"OOMKilled":true/
         exit_code[ended] = kind == "docker" ? text("exitCode") + 0 : number("ContainerExitCode")
     }

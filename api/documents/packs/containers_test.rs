@@ -65,39 +65,55 @@ fn only_the_kills_that_no_container_reports_are_counted() {
     }
 }
 
-/// How many kills for memory the script finds in the events of a container `shop` that restarts itself.
-fn count_kills(kind: &str, events: &[String]) -> usize {
+/// The series of a container `shop`. `facts` are its restart policy, its state and its labels; the times of `events` are in ms.
+fn judge(kind: &str, facts: &str, events: &[(&str, u16)]) -> String {
+    let line = |(action, millis): &(&str, u16)| match kind {
+        "docker" => {
+            let actor = r#""Actor":{"ID":"1","Attributes":{"exitCode":"137","name":"shop"}}"#;
+            format!(
+                r#"{{"Action":"{action}",{actor},"time":9000000000,"timeNano":9000000000{millis:03}000000}}"#
+            )
+        }
+        _ => {
+            let time = format!("2200-01-01T00:00:00.{millis:03}Z");
+            format!(
+                r#"{{"ContainerExitCode":137,"ID":"1","Name":"shop","Status":"{action}","Time":"{time}"}}"#
+            )
+        }
+    };
+    let events = events.iter().map(line).collect::<Vec<_>>().join("\n");
     let code = r#"engine=$kind
-        {
-            echo 'container 1 /shop 3 8388608 {"Name":"always"} {"Status":"running"} {}'
-            echo 'kernel cpuset=libpod-1'
-            printf '%s\n' "$EVENTS"
-        } | judge"#;
-    let series = run(code, &[("kind", kind), ("EVENTS", &events.join("\n"))]);
-    series.lines().filter(|line| line.starts_with("kill ")).count()
+        export RSCALER_SERVICES="service_info{server=\"$kind/shop\"}"
+        printf '%s\n' "container 1 /shop 3 8388608 $FACTS" 'kernel cpuset=libpod-1' "$EVENTS" | judge"#;
+    run(code, &[("kind", kind), ("FACTS", facts), ("EVENTS", &events)])
 }
 
 #[test]
-fn each_kill_counts_however_soon_podman_restarts_the_container() {
-    let death = |millis: u16| {
-        let time = format!("2200-01-01T00:00:00.{millis}Z");
-        format!(r#"{{"ContainerExitCode":137,"ID":"1","Name":"shop","Status":"died","Time":"{time}"}}"#)
-    };
-    assert_eq!(count_kills("podman", &[100, 190, 280].map(death)), 3);
-}
-
-#[test]
-fn two_events_of_docker_are_one_kill_unless_a_restart_lies_between_them() {
-    let event = |(action, millis): &(&str, u16)| {
-        let actor = r#""Actor":{"ID":"1","Attributes":{"exitCode":"137","name":"shop"}}"#;
-        format!(r#"{{"Action":"{action}",{actor},"time":9000000000,"timeNano":9000000000{millis}000000}}"#)
-    };
-    for (events, kills) in [
-        (&[("oom", 100), ("oom", 120), ("die", 130)][..], 1),
-        (&[("oom", 100), ("die", 110), ("oom", 120)], 1),
-        (&[("oom", 100), ("oom", 900)], 2),
-        (&[("oom", 100), ("die", 110), ("start", 250), ("oom", 270), ("die", 280)], 2),
+fn each_kill_for_memory_counts_once_however_soon_the_container_restarts() {
+    for (kind, events, kills) in [
+        ("podman", &[("died", 100), ("start", 150), ("died", 190), ("start", 240), ("died", 280)][..], 3),
+        ("podman", &[("died", 100), ("stop", 110), ("start", 150), ("died", 190)], 1),
+        ("docker", &[("oom", 100), ("oom", 120), ("die", 130)], 1),
+        ("docker", &[("oom", 100), ("die", 110), ("oom", 120)], 1),
+        ("docker", &[("oom", 100), ("oom", 900)], 2),
+        ("docker", &[("oom", 100), ("die", 110), ("start", 250), ("oom", 270), ("die", 280)], 2),
     ] {
-        assert_eq!(count_kills("docker", &events.iter().map(event).collect::<Vec<_>>()), kills, "{events:?}");
+        let series = judge(kind, r#"{"Name":"always"} {"Status":"running"} {}"#, events);
+        assert_eq!(series.lines().filter(|line| line.starts_with("kill ")).count(), kills, "{events:?}");
+    }
+}
+
+#[test]
+fn a_crash_right_after_a_restart_is_no_manual_stop() {
+    let state = r#"{"Status":"exited","ExitCode":3,"StartedAt":"2200-01-01T00:00:00Z"}"#;
+    let facts = format!(r#"{{"Name":"no"}} {state} {{"com.docker.compose.service":"shop"}}"#);
+    for (kind, exit) in [("docker", "die"), ("podman", "died")] {
+        let restart = [("kill", 100), (exit, 110), ("stop", 120), ("start", 300), (exit, 400)];
+        let stop = [("start", 50), ("kill", 100), (exit, 110), ("stop", 120)];
+        for (events, is_stopped) in [(&restart[..], 1), (&stop, 0)] {
+            let series = judge(kind, &facts, events);
+            let expected = format!(r#"container_stopped{{engine="{kind}",name="shop"}} {is_stopped}"#);
+            assert!(series.contains(&expected), "{events:?}\n{series}");
+        }
     }
 }

@@ -93,6 +93,16 @@ start weak 'exit 2' --restart on-failure:3
 expect containers-stopped "$(is_stopped weak 'exited with code 2')" "$(of stopped weak 1)"
 $engine rm weak
 
+# A restart with a wrong configuration.
+start typo "[ ! -e /wrong ] || exit 3; $idle" --label com.docker.compose.service=typo
+expect '' "$(of running typo 1)"
+$engine exec typo sh -c 'echo >/wrong'
+$engine restart --time 0 typo
+# Docker lists no events of the present second.
+sleep 1
+expect containers-stopped "$(is_stopped typo 'exited with code 3')"
+$engine rm typo
+
 if [ "$engine" = docker ]; then
     start db "$idle" --restart unless-stopped
     expect '' "$(of running db 1)"
