@@ -15,7 +15,8 @@ const TIMEOUT: Duration = Duration::from_secs(150);
 const CREATE: &str = r#"cd "$RSCALER_DIR"; echo "$RSCALER_TYPE" >>asked; [ "$RSCALER_TYPE" = large ] || exit 75
 while [ -e slow ]; do sleep 1; done
 echo "{\"id\": $$, \"token\": \"$RSCALER_TOKEN\", \"address\": \"127.0.9.$(wc -l <asked)\"}" >new.$$; mv new.$$ "machines/$$""#;
-const LIST: &str = r#"cd "$RSCALER_DIR"; echo "[$(awk 1 machines/* 2>/dev/null | paste -sd,)]""#;
+/// Unlike awk, grep goes on after a file that was just deleted.
+const LIST: &str = r#"cd "$RSCALER_DIR"; echo "[$(grep -hs . machines/* | paste -sd,)]""#;
 
 /// The cluster `web` without nodes, and the node `lb` beside it.
 pub(super) async fn start(peers: usize) -> (Plane, Host) {

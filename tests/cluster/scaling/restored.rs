@@ -9,8 +9,7 @@ use rscaler_test_support::plane::Plane;
 /// A provider with a folder for each owner, and a file in it for each machine.
 const CREATE: &str = r#"cd "$RSCALER_DIR"; echo >>asked; mkdir -p "machines/$RSCALER_OWNER"
 echo "{\"id\": $$, \"token\": \"$RSCALER_TOKEN\", \"address\": \"127.0.9.$(wc -l <asked)\"}" >new.$$; mv new.$$ "machines/$RSCALER_OWNER/$$""#;
-const LIST: &str =
-    r#"cd "$RSCALER_DIR"; echo "[$(awk 1 "machines/$RSCALER_OWNER"/* 2>/dev/null | paste -sd,)]""#;
+const LIST: &str = r#"cd "$RSCALER_DIR"; echo "[$(grep -hs . "machines/$RSCALER_OWNER"/* | paste -sd,)]""#;
 const DELETE: &str = r#"rm "$RSCALER_DIR/machines/$RSCALER_OWNER/$RSCALER_ID""#;
 
 /// How many machines each owner has, in ascending order.
