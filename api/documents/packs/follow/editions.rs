@@ -9,8 +9,11 @@ use serde_json::Value;
 use crate::packs::{self, Pack, VERSION};
 
 /// Recorded from the releases, the oldest first, and never edited.
-pub(super) const RECORDED: &[(&str, &str)] =
-    &[("0.2.0", include_str!("0.2.0.jsonl")), ("0.3.0", include_str!("0.3.0.jsonl"))];
+pub(super) const RECORDED: &[(&str, &str)] = &[
+    ("0.2.0", include_str!("0.2.0.jsonl")),
+    ("0.3.0", include_str!("0.3.0.jsonl")),
+    ("0.4.0", include_str!("0.4.0.jsonl")),
+];
 
 /// The recorded editions, and then today's.
 pub(super) static EDITIONS: LazyLock<Vec<Edition>> = LazyLock::new(|| {
