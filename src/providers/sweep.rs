@@ -331,3 +331,7 @@ pub(super) async fn report(handle: &Handle, seen: &[MachineSeen]) -> bool {
 #[cfg(all(test, feature = "aws", feature = "testing"))]
 #[path = "sweep_test.rs"]
 mod tests;
+
+#[cfg(test)]
+#[path = "sweep_scripts_test.rs"]
+mod scripts_tests;

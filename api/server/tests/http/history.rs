@@ -1,5 +1,7 @@
 //! Slips and their undoing: the history of objects, deleted counters, and shorter retention.
 
+mod promises;
+
 use reqwest::Method;
 use rscaler_command::Command;
 use rscaler_handle::in_memory::InMemoryEngine;

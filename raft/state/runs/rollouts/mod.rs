@@ -12,6 +12,8 @@ mod batches;
 mod drain;
 mod outcomes;
 #[cfg(test)]
+mod promises_test;
+#[cfg(test)]
 mod rollouts_test;
 mod strict;
 

@@ -4,6 +4,8 @@ mod observe;
 #[cfg(test)]
 mod planning_test;
 mod premise;
+#[cfg(test)]
+mod promises_test;
 mod rows;
 mod store;
 

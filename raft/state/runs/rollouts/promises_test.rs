@@ -1,0 +1,296 @@
+//! What the manual promises that a rollout, a rollback or a promotion never does. `tests/promises/safety.txt` names these tests.
+#![allow(clippy::unwrap_used)]
+
+use std::sync::Arc;
+
+use rscaler_command::{Command, EndingResult, MachineState, Reply};
+use rscaler_model::*;
+
+use crate::scaling::application_test::{
+    balanced, cluster_of, fail, only, put_command, put_playbook, read, see, start_release, work,
+};
+use crate::scaling::scaling_test::{nodes, open};
+use crate::scaling::service::service_test::{cordon, hosts, listed};
+use crate::testing::*;
+
+const NOTHING: [&str; 0] = [];
+
+const ONE_BY_ONE: Pace = Pace {
+    batch: Some(HostCount::Hosts(1)),
+    canary: 0,
+    max_failures: HostCount::Hosts(0),
+    drains: false,
+    stops_on_alert: false,
+};
+
+const DRAINED: Pace = Pace { drains: true, ..ONE_BY_ONE };
+
+fn on_hosts(action: &str) -> Step {
+    step(action, Target::Cluster, |_| ())
+}
+
+fn edit_release(driver: &mut Driver, change: impl FnOnce(&mut Job)) {
+    let mut release = driver.state.job(&name("release")).unwrap().clone();
+    change(&mut release);
+    driver.put("release", Spec::Job(Box::new(release)));
+}
+
+/// The hosts `a` to `c` behind a balancer. The job `release` runs `install` on them, and they have version 1.
+fn released(pace: Pace) -> Driver {
+    let mut driver = hosts(&["a", "b", "c"]);
+    put_command(&mut driver, "undo", None);
+    edit_release(&mut driver, |job| job.steps = vec![on_hosts("install")]);
+    start_release(&mut driver, "1");
+    finish(&mut driver);
+    edit_release(&mut driver, |job| job.pace = Some(pace));
+    driver
+}
+
+/// Does all tasks except those whose description has `words`, while every host reads as healthy. Returns their descriptions.
+fn work_except(driver: &mut Driver, words: &str) -> Vec<String> {
+    let mut done = Vec::new();
+    for _ in 0..6 {
+        done.extend(work(driver, words));
+        read(driver, Purpose::Unhealthy, &[]);
+    }
+    done
+}
+
+fn finish(driver: &mut Driver) -> Vec<String> {
+    work_except(driver, "nothing")
+}
+
+fn start(driver: &mut Driver, command: Command) -> RunId {
+    let started = driver.apply(command);
+    let Ok(Reply::Run(run)) = started else { panic!("{started:?}") };
+    run
+}
+
+/// Installs the first release of `cluster` on `web`.
+fn reuse_first_release(driver: &mut Driver, cluster: &str, kind: SourceKind) -> RunId {
+    let command = start_job("release", |start| {
+        start.scope.cluster = Some(name("web"));
+        start.choices.source = Some(ReleaseSource { cluster: name(cluster), number: 1, kind });
+    });
+    start(driver, command)
+}
+
+/// Lets the job serve any cluster, and releases version 7 to a new cluster `staging`.
+fn release_to_staging(driver: &mut Driver) {
+    driver.put("staging", cluster());
+    driver.put("s", node("staging"));
+    edit_release(driver, |job| job.cluster = None);
+    let command = start_job("release", |start| {
+        start.scope.cluster = Some(name("staging"));
+        start.with = [("version".to_string(), Argument::Text("7".to_string()))].into();
+    });
+    start(driver, command);
+    finish(driver);
+}
+
+fn members(driver: &Driver) -> Vec<&str> {
+    driver.state.members_of(&name("web")).into_iter().map(Name::as_str).collect()
+}
+
+/// Starts a job that is no release, and that drains each host for the action `patch`.
+fn start_patching(driver: &mut Driver) -> RunId {
+    put_command(driver, "patch", None);
+    let patch = job(|job| {
+        job.steps = vec![on_hosts("patch")];
+        job.pace = Some(DRAINED);
+    });
+    driver.put("patch", patch);
+    start(driver, start_job("patch", |_| ()))
+}
+
+#[test]
+fn a_batch_that_would_drain_all_serving_hosts_leaves_one_in_service() {
+    let one_batch = Pace { batch: Some(HostCount::Hosts(3)), ..DRAINED };
+    let only_canaries = Pace { canary: 3, ..DRAINED };
+    for pace in [one_batch, only_canaries] {
+        let mut driver = released(pace);
+        start_release(&mut driver, "2");
+        work_except(&mut driver, "install");
+        assert_eq!(members(&driver), ["c"], "{pace:?}");
+    }
+}
+
+#[test]
+fn a_step_fails_without_running_while_a_balancer_keeps_its_host() {
+    let mut driver = released(DRAINED);
+    let run = start_release(&mut driver, "2");
+    let (update, ..) = open(&driver)[0];
+    driver.begin(update);
+
+    driver.pass(290_000);
+    assert_eq!(work(&mut driver, "balance"), NOTHING);
+    assert_eq!(driver.run_state(run), RunState::Running);
+
+    driver.pass(10_000);
+    assert_eq!(only(&finish(&mut driver), "install"), NOTHING);
+    assert_eq!(driver.run_state(run), RunState::Failed);
+}
+
+#[test]
+fn a_rollback_step_does_not_wait_for_a_balancer_that_is_down() {
+    let mut driver = released(DRAINED);
+    let condition = VerifyAction { expression: "up".to_string(), ..VerifyAction::default() };
+    let verify =
+        Step { inline: Some(Arc::new(Action::of(ActionKind::Verify(condition)))), ..on_hosts("unused") };
+    let undo = step("undo", Target::Cluster, |options| options.when = When::Failed);
+    edit_release(&mut driver, |job| job.steps.extend([verify, undo]));
+    start_release(&mut driver, "2");
+    work_except(&mut driver, "verify");
+
+    fail(&mut driver, "verify");
+    assert_eq!(work(&mut driver, "balance"), NOTHING);
+    fail(&mut driver, "balance");
+    assert_eq!(work(&mut driver, "balance"), ["a: undo 2"]);
+}
+
+#[test]
+fn a_drained_machine_is_neither_repaired_nor_replaced_nor_substituted() {
+    let mut driver = cluster_of(2, balanced);
+    let repair = trigger(|trigger| {
+        trigger.hold = secs(0);
+        trigger.steps = vec![step("migrate", Target::FiringNode, |_| ())];
+    });
+    driver.put("hot", repair);
+    start_patching(&mut driver);
+    work(&mut driver, "patch");
+    assert_eq!(members(&driver), ["web-2"]);
+
+    see(&mut driver, "web-1", MachineState::Impaired);
+    let now = driver.state.clock().wall.0 / 1000 - BEGIN;
+    driver.push(&[("web-1", now, 99.0), ("web-2", now, 99.0)]);
+    assert_eq!(work(&mut driver, "patch"), ["web-2: migrate"]);
+    assert_eq!(nodes(&driver), ["web-1", "web-2"]);
+}
+
+#[test]
+fn a_full_rollback_stops_when_it_fails_on_a_host_that_was_working() {
+    let mut driver = released(ONE_BY_ONE);
+    let undo = step("undo", Target::Cluster, |options| {
+        options.when = When::Failed;
+        options.is_full_rollback = true;
+    });
+    edit_release(&mut driver, |job| job.steps.push(undo));
+    let run = start_release(&mut driver, "2");
+    work_except(&mut driver, "c: install");
+    fail(&mut driver, "c: install");
+    assert_eq!(only(&work_except(&mut driver, "b: undo"), "undo"), ["c: undo 2"]);
+
+    fail(&mut driver, "b: undo");
+    assert_eq!(only(&finish(&mut driver), "undo"), NOTHING);
+    assert_eq!(driver.run_state(run), RunState::Failed);
+}
+
+#[test]
+fn a_cancel_starts_neither_a_rollback_step_nor_an_automatic_rollback() {
+    let mut driver = released(ONE_BY_ONE);
+    edit_release(&mut driver, |job| {
+        job.rolls_back = true;
+        job.steps.push(step("undo", Target::Cluster, |options| options.when = When::Failed));
+    });
+    let run = start_release(&mut driver, "2");
+    assert_eq!(work(&mut driver, "b: install"), ["a: install 2"]);
+    let (install, ..) = open(&driver)[0];
+    driver.begin(install);
+
+    driver.apply(Command::CancelRun(run)).unwrap();
+    driver.finish(install, EndingResult::Cancelled);
+    assert_eq!(finish(&mut driver), NOTHING);
+    assert_eq!(driver.run_state(run), RunState::Cancelled);
+}
+
+#[test]
+fn a_check_drains_no_host_becomes_no_release_and_starts_no_rollback() {
+    for (result, state) in
+        [(EndingResult::Succeeded, RunState::Succeeded), (EndingResult::Failed, RunState::Failed)]
+    {
+        let mut driver = released(DRAINED);
+        let wanted = driver.state.releases_of(&name("web"))[0].run;
+        let work = ["ssh", Capabilities::PYTHON].map(String::from).into();
+        driver.open_with(1, 2, Capabilities { work, tasks_max: 64, version: "0".to_string() });
+        put_playbook(&mut driver, "site");
+        edit_release(&mut driver, |job| {
+            job.rolls_back = true;
+            job.steps.push(on_hosts("site"));
+        });
+        let check = start_job("release", |start| {
+            start.with = [("version".to_string(), Argument::Text("2".to_string()))].into();
+            start.choices.check = true;
+        });
+        let run = start(&mut driver, check);
+        assert_eq!(members(&driver), ["a", "b", "c"]);
+
+        let (playbook, ..) = open(&driver)[0];
+        driver.carry_out(playbook, result);
+        assert_eq!(only(&finish(&mut driver), "install"), NOTHING);
+        assert_eq!(driver.run_state(run), state);
+        assert_eq!(driver.state.releases_of(&name("web"))[0].run, wanted);
+    }
+}
+
+#[test]
+fn a_step_that_runs_once_leaves_out_a_cordoned_host() {
+    let mut driver = released(ONE_BY_ONE);
+    let once = step("migrate", Target::Cluster, |options| options.runs = Some(StepRuns::Once));
+    edit_release(&mut driver, |job| job.steps.insert(0, once));
+    cordon(&mut driver, "b", None);
+    start_release(&mut driver, "2");
+    assert_eq!(only(&finish(&mut driver), "migrate"), ["a: migrate 2", "c: migrate 2"]);
+}
+
+#[test]
+fn a_host_that_was_cordoned_during_a_rollback_or_promotion_gets_that_release_before_it_serves() {
+    for (source, kind, version) in [("web", SourceKind::Rollback, 1), ("staging", SourceKind::Promotion, 7)] {
+        let mut driver = released(ONE_BY_ONE);
+        start_release(&mut driver, "2");
+        finish(&mut driver);
+        release_to_staging(&mut driver);
+        cordon(&mut driver, "b", None);
+
+        reuse_first_release(&mut driver, source, kind);
+        let expected = [format!("a: install {version}"), format!("c: install {version}")];
+        assert_eq!(only(&finish(&mut driver), "install"), expected);
+
+        driver.apply(Command::Uncordon(name("b"))).unwrap();
+        work_except(&mut driver, "install");
+        assert_eq!(members(&driver), ["a", "c"]);
+        assert_eq!(only(&finish(&mut driver), "install"), [format!("b: install {version}")]);
+        assert_eq!(listed(&mut driver), ["a", "b", "c"]);
+    }
+}
+
+#[test]
+fn a_failed_rollback_runs_no_step_that_could_bring_back_the_bad_version() {
+    let mut driver = hosts(&["a", "b"]);
+    put_command(&mut driver, "undo", None);
+    edit_release(&mut driver, |job| {
+        job.pace = Some(ONE_BY_ONE);
+        job.steps =
+            vec![on_hosts("install"), step("undo", Target::Cluster, |options| options.when = When::Failed)];
+    });
+    for version in ["1", "2"] {
+        start_release(&mut driver, version);
+        finish(&mut driver);
+    }
+
+    reuse_first_release(&mut driver, "web", SourceKind::Rollback);
+    fail(&mut driver, "a: install 1");
+    assert_eq!(only(&finish(&mut driver), "undo"), NOTHING);
+}
+
+#[test]
+fn a_promotion_waits_for_the_approval_that_the_job_has_now() {
+    let mut driver = released(ONE_BY_ONE);
+    release_to_staging(&mut driver);
+    let approval = Approval { role: Role::Admin, within: secs(600) };
+    edit_release(&mut driver, |job| job.steps[0].options.approval = Some(approval));
+
+    let run = reuse_first_release(&mut driver, "staging", SourceKind::Promotion);
+    assert_eq!(finish(&mut driver), NOTHING);
+    driver.apply(Command::DecideStep { run, step: 0, approved: true }).unwrap();
+    assert_eq!(finish(&mut driver), ["a: install 7", "b: install 7", "c: install 7"]);
+}
