@@ -3,6 +3,9 @@
 //! Every request carries `Authorization: Bearer TOKEN` or the cookie of a browser session. Of a token only a MAC is
 //! stored. Browsers send cookies even with requests that another site caused. So requests that change something also need a
 //! header whose value only the UI's own page knows.
+//!
+//! Behind a proxy with basic authentication, a browser sends the proxy's password with every request. [`resolve_basic`]
+//! removes it first, so that all checks of a session apply as they do without the proxy.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -30,24 +33,72 @@ pub(crate) fn token_text(headers: &HeaderMap) -> Option<&str> {
 
 /// Turns basic authentication into the bearer token that is its password. `promtool` can send nothing else.
 pub(crate) fn accept_basic(headers: &mut HeaderMap) {
-    let bearer = || {
-        let (scheme, encoded) = headers.get(AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
-        let decoded =
-            BASE64_STANDARD.decode(encoded.trim()).ok().filter(|_| scheme.eq_ignore_ascii_case("basic"))?;
-        let (_, token) = str::from_utf8(&decoded).ok()?.split_once(':')?;
-        HeaderValue::from_str(&format!("Bearer {token}")).ok()
-    };
-    if let Some(bearer) = bearer() {
+    let password = basic_password(headers);
+    if let Some(bearer) = password.and_then(|token| HeaderValue::from_str(&format!("Bearer {token}")).ok()) {
         headers.insert(AUTHORIZATION, bearer);
     }
+}
+
+/// What the password of basic authentication can be on a route.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum BasicPassword {
+    /// It is never a token.
+    OfProxy,
+    /// The clients of the route may send their token in this way.
+    TokenOrOfProxy,
+}
+
+/// Decides whom basic authentication is meant for. Beside a session cookie, it is a proxy's and is removed, unless the route
+/// takes a token in this way and the password is one.
+pub(crate) fn resolve_basic(ctx: &Context, headers: &mut HeaderMap, password: BasicPassword) {
+    if !has_only_basic(headers) {
+        return;
+    }
+    let has_session = session_cookie(headers).is_some();
+    if password == BasicPassword::TokenOrOfProxy && (!has_session || has_token_as_password(ctx, headers)) {
+        accept_basic(headers);
+    } else if has_session {
+        headers.remove(AUTHORIZATION);
+    }
+}
+
+fn has_token_as_password(ctx: &Context, headers: &HeaderMap) -> bool {
+    let Some(password) = basic_password(headers) else { return false };
+    let hashes = ctx.handle().keyring().token_hashes(password.trim());
+    ctx.handle().read(|state| hashes.iter().any(|hash| state.token_by_hash(hash).is_some()))
+}
+
+/// Whether the request has the header `Authorization`, and only with the scheme `Basic`.
+fn has_only_basic(headers: &HeaderMap) -> bool {
+    headers.contains_key(AUTHORIZATION)
+        && headers.get_all(AUTHORIZATION).iter().all(|value| basic_credentials(value).is_some())
+}
+
+/// The user and password in a header `Authorization: Basic`, still in Base64.
+fn basic_credentials(value: &HeaderValue) -> Option<&str> {
+    let (scheme, encoded) = value.to_str().ok()?.split_once(' ')?;
+    scheme.eq_ignore_ascii_case("basic").then_some(encoded.trim())
+}
+
+fn basic_password(headers: &HeaderMap) -> Option<String> {
+    let decoded = BASE64_STANDARD.decode(basic_credentials(headers.get(AUTHORIZATION)?)?).ok()?;
+    let (_, password) = str::from_utf8(&decoded).ok()?.split_once(':')?;
+    Some(password.to_string())
+}
+
+fn missing_token(headers: &HeaderMap) -> Problem {
+    Problem::unauthenticated(if has_only_basic(headers) {
+        "this needs a token, but the header `Authorization` has basic authentication, such as a proxy's password: \
+         send `Authorization: Bearer TOKEN` in its place, or log in on the web page"
+    } else {
+        "this needs a token: send the header `Authorization: Bearer TOKEN`"
+    })
 }
 
 /// Returns the token of a request. If it comes from the session cookie, all methods except GET also need the CSRF
 /// header.
 fn credentials<'a>(method: &Method, headers: &'a HeaderMap) -> Result<&'a str, Problem> {
-    let token = token_text(headers).ok_or_else(|| {
-        Problem::unauthenticated("this needs a token: send the header `Authorization: Bearer TOKEN`")
-    })?;
+    let token = token_text(headers).ok_or_else(|| missing_token(headers))?;
     if headers.contains_key(AUTHORIZATION) || *method == Method::GET {
         return Ok(token);
     }
@@ -107,8 +158,9 @@ pub(crate) async fn authenticate(
     address: IpAddr,
 ) -> Result<Caller, Problem> {
     let caller = identify(ctx, method, headers, address).await.inspect_err(|problem| {
-        // A browser whose session has ended is no attempt to get in.
-        if problem.status == 403 || problem.status == 401 && headers.contains_key(AUTHORIZATION) {
+        // A browser whose session has ended is no attempt to get in, even if it sends a proxy's password.
+        let offers_token = headers.contains_key(AUTHORIZATION) && !has_only_basic(headers);
+        if problem.status == 403 || problem.status == 401 && offers_token {
             ctx.login_failures().count(address, None);
         }
     })?;

@@ -324,9 +324,6 @@ pub(super) async fn answer(endpoint: &Endpoint, mut request: Request, name: Opti
     // see.
     let mut reader: Option<rscaler_access::caller::Caller> = None;
     let path = request.path.clone();
-    if endpoint.is_of_prometheus {
-        auth::accept_basic(&mut request.headers);
-    }
     let work = async {
         match endpoint.access {
             // Health checks must not fail because another client at the same address sends too many requests.
@@ -335,6 +332,12 @@ pub(super) async fn answer(endpoint: &Endpoint, mut request: Request, name: Opti
             }
             Access::Public => {}
             Access::Needs(..) => {
+                let password = if endpoint.is_of_prometheus {
+                    auth::BasicPassword::TokenOrOfProxy
+                } else {
+                    auth::BasicPassword::OfProxy
+                };
+                auth::resolve_basic(&ctx, &mut request.headers, password);
                 request.caller =
                     Some(auth::authenticate(&ctx, &request.method, &request.headers, request.address).await?);
                 let origin = request.origin()?;

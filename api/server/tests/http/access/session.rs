@@ -289,3 +289,53 @@ fn the_description_that_the_ui_is_typed_from_is_this_one() {
     let kept: Value = serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap();
     assert!(kept == now, "ui/web/openapi.json is stale: run this test with UPDATE_GOLDEN=1");
 }
+
+#[tokio::test]
+async fn a_session_works_beside_the_password_of_a_proxy_and_keeps_all_its_checks() {
+    let fixture = start().await;
+    fixture.seed().await;
+    let session = begin(&fixture, &json!({"token": ADMIN})).await;
+    let cookie = cookie(&session);
+    let csrf = session.json()["csrf"].as_str().unwrap().to_string();
+    let proxied = |method, path| by_cookie(&fixture, method, path, &cookie).basic_auth("gate", Some("open"));
+
+    let shown = Answer::read(proxied(Method::GET, "/api/v1/session").send().await.unwrap()).await;
+    assert_eq!(shown.json()["csrf"], csrf, "{}", shown.text());
+    assert_eq!(status(proxied(Method::GET, "/api/v1/watch")).await, 200);
+    assert_eq!(status(proxied(Method::GET, "/prometheus/api/v1/query?query=1")).await, 200);
+    let change = proxied(Method::POST, "/api/v1/clusters").json(&json!({"name": "shop"}));
+    assert_eq!(status(change.try_clone().unwrap()).await, 403);
+    assert_eq!(status(change.header("x-csrf-token", &csrf)).await, 201);
+    for (origin, expected) in [(fixture.url(), 101), ("https://other.example".to_string(), 403)] {
+        let terminal = proxied(Method::GET, "/api/v1/nodes/web01/terminal")
+            .header(ORIGIN, origin)
+            .header("connection", "upgrade")
+            .header("upgrade", "websocket")
+            .header("sec-websocket-version", "13")
+            .header("sec-websocket-key", "dGhlIHNhbXBsZSBub25jZQ==");
+        assert_eq!(status(terminal).await, expected);
+    }
+
+    let whoami = by_cookie(&fixture, Method::GET, "/api/v1/whoami", &cookie);
+    assert_eq!(status(whoami.bearer_auth("wrong")).await, 401);
+    assert_eq!(status(proxied(Method::GET, "/api/v1/whoami").bearer_auth("wrong")).await, 401);
+}
+
+#[tokio::test]
+async fn only_the_routes_of_prometheus_take_a_token_as_a_password() {
+    let fixture = start().await;
+    for (path, password, expected) in [
+        ("/prometheus/api/v1/query?query=1", VIEWER, 200),
+        ("/prometheus/api/v1/query?query=1", "open", 401),
+        ("/api/v1/whoami", VIEWER, 401),
+    ] {
+        let without_cookie = http().get(format!("{}{path}", fixture.url()));
+        let with_ended_session = by_cookie(&fixture, Method::GET, path, "rscaler_session=ended");
+        for request in [without_cookie, with_ended_session] {
+            assert_eq!(status(request.basic_auth("gate", Some(password))).await, expected, "{path}");
+        }
+    }
+    let request = http().get(format!("{}/api/v1/whoami", fixture.url())).basic_auth("gate", Some("open"));
+    let refusal = Answer::read(request.send().await.unwrap()).await.text();
+    assert!(refusal.contains("a proxy's password"), "{refusal}");
+}
