@@ -7,12 +7,25 @@ use rscaler_util::errors::{causes, root_cause};
 use rustls::pki_types::UnixTime;
 use rustls::{AlertDescription, CertificateError};
 
+use super::refusal::without_password;
+
 /// Why a peer was not reached.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct NotReached {
     pub(super) why: String,
     /// Whether every further try would fail in the same way.
     pub(super) lasts: bool,
+}
+
+/// Replaces the last failure of an endpoint in `failures`. Returns each failed endpoint with its reason, for an error.
+pub(super) fn note_failure(
+    failures: &mut Vec<(String, NotReached)>,
+    endpoint: &str,
+    failure: NotReached,
+) -> Vec<(String, String)> {
+    failures.retain(|(known, _)| known != endpoint);
+    failures.push((endpoint.to_string(), failure));
+    failures.iter().map(|(endpoint, failure)| (without_password(endpoint), failure.why.clone())).collect()
 }
 
 /// Explains an error by the most useful of its causes.

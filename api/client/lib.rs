@@ -1,6 +1,7 @@
 //! The typed client of the API, which the command line uses for every request.
 //!
 //! A client knows several peers. It tries the next one if a peer does not answer, or ends in the middle of its answer.
+//! The status 502, 503 or 504 from a proxy counts as such a lost connection.
 //! Every write carries an `Idempotency-Key`, so that a repeated request is carried out once. Every request carries the
 //! highest log index that an answer has shown, so that a peer that lags behind does not answer with older data. Start
 //! reading at [`Client`]; `calls` has one method for each endpoint.
@@ -15,9 +16,11 @@ pub mod json;
 pub mod packs;
 pub mod releases;
 
+mod body;
 mod calls;
 mod failure;
 mod fingerprint;
+mod refusal;
 mod stall;
 mod stream;
 mod trust;
@@ -50,7 +53,9 @@ pub use stream::fuzz_events;
 pub use stream::{ByteStream, FollowedOutput, WatchEvent, WatchStream};
 pub use trust::Trust;
 
-use failure::{NotReached, not_reached, speaks_no_http};
+use body::{ANSWER_BYTES_MAX, Unread, read_bytes};
+use failure::{NotReached, not_reached, note_failure, speaks_no_http};
+use refusal::{Refusal, without_password};
 use rscaler_types::List;
 use rscaler_types::Problem;
 use rscaler_types::{APPLIED, READABLE};
@@ -63,9 +68,10 @@ const CONNECT_MAX: Duration = Duration::from_secs(3);
 const ANSWER_MAX: Duration = Duration::from_secs(45);
 /// How long a streamed answer may take to begin. A backup begins after a snapshot was made.
 const BEGIN_MAX: Duration = Duration::from_secs(130);
-const ANSWER_BYTES_MAX: usize = 256 << 20;
 /// The most items that are requested at once.
 const PAGE_MAX: usize = 500;
+/// How often a proxy is asked, however little patience is left. It may choose another peer for each request.
+const PROXY_TRIES_MIN: usize = 3;
 const PAUSE_FIRST: Duration = Duration::from_millis(50);
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
@@ -153,11 +159,15 @@ impl Error {
     /// something may have changed outweighs a peer's refusal, and a refusal outweighs a peer that was not reached.
     fn weight(&self) -> u8 {
         match self {
-            Error::Broken { .. } => 2,
-            Error::Problem(problem) if problem.code == "unknown" => 2,
+            _ if self.may_have_changed() => 2,
             Error::Problem(_) => 1,
             _ => 0,
         }
+    }
+
+    fn may_have_changed(&self) -> bool {
+        matches!(self, Error::Broken { .. })
+            || self.problem().is_some_and(|problem| problem.code == "unknown")
     }
 }
 
@@ -273,6 +283,8 @@ pub(crate) struct Call {
     body: Option<Bytes>,
     /// Whether the answer is streamed, so that nobody knows how long it takes.
     streams: bool,
+    /// Whether it may be sent again although a peer may have carried it out.
+    is_repeatable: bool,
 }
 
 impl Call {
@@ -284,7 +296,15 @@ impl Call {
                 headers.insert("idempotency-key", value);
             }
         }
-        Call { method, path: path.into(), query: Vec::new(), headers, body: None, streams: false }
+        Call {
+            method,
+            path: path.into(),
+            query: Vec::new(),
+            headers,
+            body: None,
+            streams: false,
+            is_repeatable: true,
+        }
     }
 
     pub(crate) fn get(path: impl Into<String>) -> Call {
@@ -350,9 +370,15 @@ impl Call {
         self
     }
 
+    /// Marks a write whose route ignores the idempotency key, and would refuse a second try after a successful first one.
+    pub(crate) fn unrepeatable(mut self) -> Call {
+        self.is_repeatable = false;
+        self
+    }
+
     /// The error for a connection that broke after this request was sent.
     fn broken(&self, endpoint: &str, why: String) -> Error {
-        let endpoint = endpoint.to_string();
+        let endpoint = without_password(endpoint);
         if self.method == Method::GET {
             Error::Interrupted { endpoint, why }
         } else {
@@ -424,12 +450,14 @@ impl Client {
         let mut rounds = 1;
         let mut failures: Vec<(String, NotReached)> = Vec::new();
         let mut tries = 0usize;
+        let mut proxy_failures = 0;
         let mut told: Option<Error> = None;
         loop {
             let index = self.current.load(Ordering::Relaxed) % self.endpoints.len();
             let endpoint = &self.endpoints[index];
             tries += 1;
             let mut wait = None;
+            let mut has_untried_peers = tries < self.endpoints.len();
             let last = match self.try_once(endpoint, &call).await {
                 AttemptResult::Answered(response)
                     if response.status().is_success()
@@ -438,23 +466,37 @@ impl Client {
                 {
                     return Ok(Answer { response, from: index });
                 }
-                AttemptResult::Answered(response) => {
-                    let is_busy = response.status() == StatusCode::TOO_MANY_REQUESTS;
-                    let after = retry_after(&response)
-                        .filter(|_| is_busy || response.status() == StatusCode::SERVICE_UNAVAILABLE);
-                    let error = read_problem(endpoint, response).await;
-                    let Some(after) = after else { return Err(error) };
-                    wait = is_busy.then_some(after);
-                    error
-                }
-                AttemptResult::NotReached(why) => {
-                    failures.retain(|(known, _)| known != endpoint);
-                    failures.push((endpoint.clone(), why));
-                    let told = failures.iter().map(|(known, not)| (known.clone(), not.why.clone())).collect();
-                    if failures.iter().filter(|(_, not)| not.lasts).count() == self.endpoints.len() {
-                        return Err(Error::Untrusted(told));
+                AttemptResult::Answered(response) => match refusal::read(endpoint, &call, response).await {
+                    // Only a peer can say what has become of an earlier try.
+                    Refusal::Final(error @ Error::Unexpected { .. }) => {
+                        return Err(told.filter(Error::may_have_changed).unwrap_or(error));
                     }
-                    Error::Unreachable(told)
+                    Refusal::Final(error) => return Err(error),
+                    Refusal::Temporary { error, retry_after, is_rate_limit } => {
+                        wait = is_rate_limit.then_some(retry_after);
+                        error
+                    }
+                    Refusal::NoPeerBehindProxy(status) => {
+                        proxy_failures += 1;
+                        has_untried_peers |= proxy_failures < PROXY_TRIES_MIN;
+                        let why = format!("a proxy reports {status}");
+                        if call.method == Method::GET {
+                            Error::Unreachable(note_failure(
+                                &mut failures,
+                                endpoint,
+                                NotReached { why, lasts: false },
+                            ))
+                        } else {
+                            call.broken(endpoint, why)
+                        }
+                    }
+                },
+                AttemptResult::NotReached(why) => {
+                    let tried = note_failure(&mut failures, endpoint, why);
+                    if failures.iter().filter(|(_, not)| not.lasts).count() == self.endpoints.len() {
+                        return Err(Error::Untrusted(tried));
+                    }
+                    Error::Unreachable(tried)
                 }
                 AttemptResult::Broken(why) => {
                     // A peer that wakes from a stall closes the connections that have waited for it, and then answers again.
@@ -464,6 +506,9 @@ impl Client {
                     call.broken(endpoint, why)
                 }
             };
+            if last.may_have_changed() && !call.is_repeatable {
+                return Err(last);
+            }
             let error = match told.take() {
                 Some(before) if before.weight() > last.weight() => before,
                 _ => last,
@@ -471,7 +516,7 @@ impl Client {
             let pause = backoff::pause(rounds, PAUSE_FIRST, PAUSE_MAX);
             let is_late = Instant::now() + wait.unwrap_or(pause).min(PAUSE_MAX) >= deadline;
             // Every peer is tried at least once, even if one of them has used up all the time.
-            if is_late && (wait.is_some() || tries >= self.endpoints.len()) {
+            if is_late && (wait.is_some() || !has_untried_peers) {
                 return Err(error);
             }
             told = Some(error);
@@ -536,7 +581,7 @@ impl Client {
             let mut tries = 0;
             loop {
                 let Answer { response, from } = self.send(call.clone()).await?;
-                let endpoint = self.endpoints[from].clone();
+                let endpoint = without_password(&self.endpoints[from]);
                 let status = response.status();
                 let warnings = warnings(&response);
                 match read_bytes(response).await {
@@ -547,7 +592,7 @@ impl Client {
                         return Err(Error::Unexpected { endpoint, why });
                     }
                     // The peer ended in the middle of its answer. Another one gives the same answer to the same idempotency key.
-                    Err(Unread::Lost(_)) if tries < self.endpoints.len() => {
+                    Err(Unread::Lost(_)) if call.is_repeatable && tries < self.endpoints.len() => {
                         tries += 1;
                         self.leave(from);
                     }
@@ -605,44 +650,6 @@ fn applied(response: &Response) -> Option<u64> {
 fn warnings(response: &Response) -> Vec<String> {
     let headers = response.headers().get_all(reqwest::header::WARNING).iter();
     headers.filter_map(|header| Some(header.to_str().ok()?.split('"').nth(1)?.to_string())).collect()
-}
-
-fn retry_after(response: &Response) -> Option<Duration> {
-    let text = response.headers().get(reqwest::header::RETRY_AFTER)?.to_str().ok()?;
-    text.parse().ok().map(Duration::from_secs)
-}
-
-async fn read_problem(endpoint: &str, response: Response) -> Error {
-    let status = response.status();
-    let body = read_bytes(response).await.unwrap_or_default();
-    match serde_json::from_slice(&body).ok().or_else(|| Problem::of_prometheus(status, &body)) {
-        Some(problem) => Error::Problem(Box::new(problem)),
-        None => Error::Unexpected {
-            endpoint: endpoint.to_string(),
-            why: format!("status {status} without a problem"),
-        },
-    }
-}
-
-/// Why the body of an answer could not be read.
-enum Unread {
-    TooLarge,
-    /// The connection broke.
-    Lost(String),
-}
-
-async fn read_bytes(mut response: Response) -> Result<Vec<u8>, Unread> {
-    if response.content_length().is_some_and(|length| length > ANSWER_BYTES_MAX as u64) {
-        return Err(Unread::TooLarge);
-    }
-    let mut body = Vec::new();
-    while let Some(chunk) = response.chunk().await.map_err(|error| Unread::Lost(chain(&error)))? {
-        if body.len() + chunk.len() > ANSWER_BYTES_MAX {
-            return Err(Unread::TooLarge);
-        }
-        body.extend_from_slice(&chunk);
-    }
-    Ok(body)
 }
 
 #[cfg(test)]

@@ -9,6 +9,7 @@ use futures::{Stream, StreamExt, stream};
 use reqwest::header::{ACCEPT, HeaderName};
 use rscaler_util::errors::chain;
 
+use super::refusal::without_password;
 use super::{Answer, Call, Client, Error, applied};
 use rscaler_types::Problem;
 use rscaler_types::{Changes, Output};
@@ -263,7 +264,7 @@ impl Client {
     }
 
     fn as_it_comes(&self, answer: Answer) -> ByteStream {
-        let endpoint = self.endpoints[answer.from].clone();
+        let endpoint = without_password(&self.endpoints[answer.from]);
         let body = answer.response.bytes_stream();
         Box::pin(body.map(move |chunk| {
             chunk.map_err(|error| Error::Interrupted { endpoint: endpoint.clone(), why: chain(&error) })

@@ -200,7 +200,7 @@ impl Client {
 
     /// Changes the password of the user who is logged in. This client's token keeps working; the user's other logins end.
     pub async fn change_password(&self, change: &PasswordChange) -> Result<(), Error> {
-        self.tell(Call::post("/api/v1/password").json(change)?).await
+        self.tell(Call::post("/api/v1/password").json(change)?.unrepeatable()).await
     }
 
     /// Revokes the token that this client uses, if a login created it.

@@ -1,7 +1,8 @@
-//! Peers behind a real nginx, with the configuration of the manual.
+//! Peers behind a real nginx, with the configuration of the manual, and behind a real HAProxy.
 
+use std::io::{BufRead, BufReader};
 use std::net::{IpAddr, TcpStream};
-use std::process::{Child, Command};
+use std::process::{Child, Command, Stdio};
 
 use serde_json::{Value, json};
 
@@ -22,20 +23,27 @@ impl Nginx {
 
     /// Leaves out the lines that contain one of these texts.
     async fn without(plane: &Plane, forgotten: &[&str]) -> Nginx {
+        Nginx::start(plane, forgotten, &[]).await
+    }
+
+    /// Also adds directives to the block `http`.
+    async fn start(plane: &Plane, forgotten: &[&str], directives: &[String]) -> Nginx {
         let manual = include_str!("../../../docs/operate/configuration.md");
         let example = manual.split("```nginx").nth(1).and_then(|rest| rest.split("```").next()).unwrap();
         let address = free_address();
         let mut example = example.replace("443 ssl", &address).replace("https://", "http://");
-        for place in 0..3 {
-            let peer = &plane.peers[place % plane.peers.len()];
+        for (place, peer) in plane.peers.iter().enumerate() {
             example = example.replace(&format!("10.0.0.{}:7700", place + 1), &peer.api);
         }
         let mut lines: Vec<String> =
             example.lines().filter(|it| !it.contains("ssl_")).map(Into::into).collect();
+        // The manual has three peers, and the control plane may have fewer.
+        lines.retain(|line| !line.contains("server 10.0.0."));
         lines.retain(|line| !forgotten.iter().any(|text| line.contains(text)));
         lines.extend(
             ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(|it| format!("{it}_temp_path {it};")),
         );
+        lines.extend_from_slice(directives);
         let dir = plane.path("nginx");
         std::fs::create_dir(&dir).unwrap();
         let main = "daemon off; master_process off; pid pid; events {}";
@@ -53,6 +61,106 @@ impl Drop for Nginx {
     fn drop(&mut self) {
         let _ = self.process.kill();
         let _ = self.process.wait();
+    }
+}
+
+/// Without `option redispatch`, so it answers 503 for a stopped peer until the health check has failed.
+struct Haproxy {
+    process: Child,
+    url: String,
+}
+
+impl Haproxy {
+    async fn before(plane: &Plane) -> Haproxy {
+        let address = free_address();
+        let mut config = format!(
+            "defaults\n mode http\n retries 0\n timeout connect 2s\n timeout client 1h\n timeout server 1h\n\
+             listen rscaler\n bind {address}\n option httpchk GET /readyz\n"
+        );
+        for peer in &plane.peers {
+            config += &format!(" server {} {} check\n", peer.name, peer.api);
+        }
+        let path = plane.path("haproxy.cfg");
+        std::fs::write(&path, config).unwrap();
+        let process = Command::new("haproxy").args(["-db", "-f"]).arg(path).spawn();
+        let haproxy =
+            Haproxy { process: process.expect("haproxy is there"), url: format!("http://{address}") };
+        eventually("HAProxy to listen", STARTING, || TcpStream::connect(&address).is_ok()).await;
+        haproxy
+    }
+}
+
+impl Drop for Haproxy {
+    fn drop(&mut self) {
+        let _ = self.process.kill();
+        let _ = self.process.wait();
+    }
+}
+
+/// Starts a job through a proxy, and kills and restarts the first peer while the command waits for the job's approval.
+async fn follow_a_run_through_a_restart(plane: &mut Plane, proxy_url: &str) {
+    plane.apply(
+        "- {kind: action, name: wait, type: pause}\n- {kind: job, name: release, steps: [{action: wait, approve: true}]}",
+    );
+    let mut command = plane.cli_command(&["jobs", "run", "release"]);
+    let mut follower = command.env("RSCALER_API", proxy_url).stderr(Stdio::piped()).spawn().unwrap();
+    let mut messages = BufReader::new(follower.stderr.take().unwrap()).lines().map(Result::unwrap);
+    assert!(messages.any(|line| line.contains("needs approval")));
+
+    plane.peers[0].kill();
+    // This is the outage. The command asks the proxy several times during it.
+    tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+    plane.peers[0].restart();
+    plane.ready(0).await;
+    plane.cli_ok(&["runs", "approve", "1"]);
+    let messages: Vec<String> = messages.collect();
+    assert_eq!(follower.wait().unwrap().code(), Some(0), "{messages:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs haproxy"]
+async fn a_command_follows_its_run_while_one_of_three_peers_restarts_behind_haproxy() {
+    let mut plane = Plane::start(3).await;
+    let haproxy = Haproxy::before(&plane).await;
+    follow_a_run_through_a_restart(&mut plane, &haproxy.url).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs nginx"]
+async fn a_command_follows_its_run_while_the_only_peer_restarts_behind_nginx() {
+    let mut plane = Plane::start(1).await;
+    let nginx = Nginx::before(&plane).await;
+    follow_a_run_through_a_restart(&mut plane, &nginx.url).await;
+
+    plane.peers[0].kill();
+    // Unlike most commands, `doctor` does not wait for a peer to return.
+    let output = plane.cli_command(&["doctor"]).env("RSCALER_API", &nginx.url).output().unwrap();
+    assert_eq!(output.status.code(), Some(3), "{output:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, needs nginx"]
+async fn a_browser_logs_in_behind_basic_authentication_and_the_command_line_says_why_it_can_not() {
+    let plane = Plane::start(1).await;
+    let users = plane.path("users");
+    std::fs::write(&users, "gate:{PLAIN}sesame\n").unwrap();
+    let directives = format!("auth_basic ops; auth_basic_user_file {};", users.display());
+    let nginx = Nginx::start(&plane, &[], &[directives]).await;
+
+    let browser = http_client().build().unwrap();
+    let login = browser.post(format!("{}/api/v1/session", nginx.url)).basic_auth("gate", Some("sesame"));
+    let session = login.json(&json!({"token": plane.token})).send().await.unwrap();
+    let cookie = session.headers()["set-cookie"].to_str().unwrap().split(';').next().unwrap();
+    for path in ["api/v1/whoami", "api/v1/watch", "prometheus/api/v1/query?query=1"] {
+        let request = browser.get(format!("{}/{path}", nginx.url)).basic_auth("gate", Some("sesame"));
+        assert_eq!(request.header("cookie", cookie).send().await.unwrap().status(), 200, "{path}");
+    }
+
+    for url in [nginx.url.clone(), nginx.url.replace("://", "://gate:sesame@")] {
+        let output = plane.cli_command(&["whoami"]).env("RSCALER_API", url).output().unwrap();
+        let message = String::from_utf8_lossy(&output.stderr);
+        assert!(!output.status.success() && message.contains("basic authentication"), "{message}");
+        assert!(!message.contains("RSCALER_TOKEN") && !message.contains("sesame"), "{message}");
     }
 }
 

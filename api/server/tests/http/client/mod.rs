@@ -1,5 +1,7 @@
 //! Tests how the client handles peers that fail.
 
+mod proxy;
+
 use std::net::SocketAddr;
 use std::time::Duration;
 
