@@ -55,7 +55,29 @@ export function noteApplied(index: string | null | undefined): void {
   }
 }
 
+/** Whether a proxy reports that it has no answer from a peer. Peers use these statuses too, such as for a JVM that is slow. */
+async function isProxyFailure(response: Response): Promise<boolean> {
+  if (![502, 503, 504].includes(response.status)) {
+    return false;
+  }
+  const body: Partial<Problem> | null = await response
+    .clone()
+    .json()
+    .catch(() => null);
+  const hasPeerType = String(body?.type).startsWith("urn:rscaler:problem:");
+  return !hasPeerType && !(body && response.headers.has(APPLIED));
+}
+
 async function ask(input: Request | string, init?: RequestInit): Promise<Response> {
+  const response = await exchange(input, init);
+  if (await isProxyFailure(response)) {
+    const detail = `The peer does not answer: a proxy reports the status ${response.status}.`;
+    throw new ApiError({ status: 0, code: "silent", detail });
+  }
+  return response;
+}
+
+async function exchange(input: Request | string, init?: RequestInit): Promise<Response> {
   try {
     const isRequest = input instanceof Request;
     if (isRequest && Date.now() < news.until) {

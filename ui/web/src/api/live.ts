@@ -389,7 +389,9 @@ export function useLiveUpdates(): void {
       if (live.get().phase === "live" && document.visibilityState === "visible") {
         const response = await fetch(`${BASE_PATH}/readyz`, { signal: AbortSignal.timeout(4000) }).catch(() => null);
         if (response) {
-          const problem: Partial<Schemas["Problem"]> = response.status === 503 ? await response.json() : {};
+          // A proxy answers 503 with a page of its own.
+          const problem: Partial<Schemas["Problem"]> =
+            response.status === 503 ? await response.json().catch(() => ({})) : {};
           become({ unready: problem.errors?.map((error) => error.detail).join("; ") ?? null });
           if (response.status === 503) {
             void askOthers();
