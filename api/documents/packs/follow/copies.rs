@@ -53,6 +53,11 @@ pub(super) fn is_copy_of(own: Option<&Value>, shipped: Option<&Value>) -> bool {
     }
 }
 
+/// Whether a value is a script with the line `as_of`.
+pub(super) fn keeps_old_metrics(value: Option<&Value>) -> bool {
+    value.and_then(Value::as_str).is_some_and(|script| split_as_of(script).0.is_some())
+}
+
 /// The document with today's scripts in place of those of earlier editions. `None` if nothing changes.
 pub(super) fn with_fixed_scripts(editions: &[Edition], document: &Value) -> Option<Value> {
     let mut fixed = document.clone();

@@ -10,7 +10,7 @@ use serde_json::Value;
 const IDENTITY: [&str; 5] = ["kind", "name", "version", "created", "updated"];
 
 /// The first lines of the scripts in a pack's steps. They tell these steps from a person's own.
-pub(super) type Titles<'a> = BTreeSet<&'a str>;
+pub(super) type Titles = BTreeSet<String>;
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Field {
@@ -34,7 +34,7 @@ impl Field {
     }
 
     /// Sets the field in a document, or with `None` removes it.
-    pub(super) fn set(&self, document: &mut Value, value: Option<&Value>, titles: &Titles<'_>) {
+    pub(super) fn set(&self, document: &mut Value, value: Option<&Value>, titles: &Titles) {
         match self {
             Field::Whole(name) => set_entry(document, name, value),
             Field::Entry { map, key } => set_entry(&mut document[map], key, value),
@@ -56,7 +56,7 @@ impl Field {
 pub(super) struct Fields(BTreeMap<Field, Value>);
 
 impl Fields {
-    pub(super) fn of(document: &Value, titles: &Titles<'_>) -> Fields {
+    pub(super) fn of(document: &Value, titles: &Titles) -> Fields {
         let mut fields = BTreeMap::new();
         for (name, value) in entries(document).filter(|(name, _)| !IDENTITY.contains(&name.as_str())) {
             if name == "labels" || name == "annotations" {
@@ -107,12 +107,12 @@ pub(super) fn titles_of_steps(document: &Value) -> impl Iterator<Item = &str> {
 }
 
 /// Whether a trigger does more than its pack has set up.
-pub(super) fn has_further_steps(document: &Value, titles: &Titles<'_>) -> bool {
+pub(super) fn has_further_steps(document: &Value, titles: &Titles) -> bool {
     !document["job"].is_null()
         || steps_of(document).iter().any(|step| !is_of_pack(step, titles) && !is_thread_dump(step))
 }
 
-fn is_of_pack(step: &Value, titles: &Titles<'_>) -> bool {
+fn is_of_pack(step: &Value, titles: &Titles) -> bool {
     // A person may have put lines above the title.
     let mut lines = step["script"].as_str().unwrap_or_default().lines();
     step["evidence"] == true && lines.any(|line| titles.contains(line))

@@ -12,6 +12,7 @@
 mod copies;
 mod editions;
 mod fields;
+mod reverts;
 #[cfg(test)]
 mod tests;
 
@@ -23,7 +24,8 @@ use rscaler_types::{PackEdits, PackObject, PackStanding};
 use serde_json::Value;
 
 use self::editions::{EDITIONS, Edition};
-use self::fields::{Field, Fields};
+use self::fields::{Field, Fields, Titles};
+pub use self::reverts::reverted_fields;
 use super::{FIRST_LINE, LABEL, TRIGGER_LABEL, VERSION};
 
 /// The kinds of objects that packs have.
@@ -131,59 +133,119 @@ fn update_document(editions: &[Edition], document: &Value) -> Option<Value> {
     compared.update
 }
 
+/// A document beside all versions of it that its pack has shipped.
+struct Lineage<'a> {
+    pack: &'static str,
+    /// Its name in the pack.
+    member: &'a str,
+    has_reference: bool,
+    has_job: bool,
+    titles: Titles,
+    own: Fields,
+    /// Ordered by age, and never empty. The last one is today's.
+    versions: Vec<(&'a Edition, Fields)>,
+    /// The position in `versions` of the one that the document was made from, or last updated to.
+    base: usize,
+}
+
+impl<'a> Lineage<'a> {
+    /// `None` if the document is of no shipped pack.
+    fn of(editions: &'a [Edition], document: &'a Value) -> Option<Lineage<'a>> {
+        let kind = document["kind"].as_str()?;
+        let name = document["name"].as_str()?;
+        let reference = document["labels"][REFERENCE].as_str().and_then(Reference::parse);
+        let member = match &reference {
+            Some(reference) => reference.member,
+            None => copies::member_of(document).or_else(|| copies::origin_of_script(editions, document))?,
+        };
+        let pack = pack_of(kind, member)?;
+        let shipped: Vec<_> = editions
+            .iter()
+            .filter_map(|edition| Some((edition, edition.document(kind, member, name)?)))
+            .collect();
+        let (_, newest) = shipped.last()?;
+        // Somebody has made it a counter of another type, or a trigger without an expression.
+        if document["type"] != newest["type"] || document["expr"].is_null() != newest["expr"].is_null() {
+            return None;
+        }
+
+        let titles: Titles = shipped
+            .iter()
+            .flat_map(|(_, version)| fields::titles_of_steps(version))
+            .map(String::from)
+            .collect();
+        let own = Fields::of(document, &titles);
+        let versions: Vec<_> =
+            shipped.iter().map(|(edition, version)| (*edition, Fields::of(version, &titles))).collect();
+        let base = match &reference {
+            Some(reference) => {
+                versions.iter().position(|(edition, _)| edition.version == reference.version)?
+            }
+            None => copies::closest_edition(&versions, &own)?,
+        };
+        let has_job = !document["job"].is_null();
+        Some(Lineage {
+            pack,
+            member,
+            has_reference: reference.is_some(),
+            has_job,
+            titles,
+            own,
+            versions,
+            base,
+        })
+    }
+
+    fn since_base(&self) -> Vec<&Fields> {
+        self.versions[self.base..].iter().map(|(_, fields)| fields).collect()
+    }
+
+    fn today(&self) -> &(&'a Edition, Fields) {
+        &self.versions[self.versions.len() - 1]
+    }
+
+    fn merge(&self) -> Merge {
+        let mut merge = merge(&self.own, &self.since_base(), &self.today().1);
+        // A trigger with a job can't have steps.
+        merge.outdated.retain(|field| *field != Field::Steps || !self.has_job);
+        merge
+    }
+}
+
 /// `editions` are ordered by age, and the last one is today's.
 fn compare_document(editions: &[Edition], document: &Value, edits: Option<PackEdits>) -> Option<PackObject> {
     let kind = document["kind"].as_str()?;
     let name = document["name"].as_str()?;
-    let reference = document["labels"][REFERENCE].as_str().and_then(Reference::parse);
-    let member = match &reference {
-        Some(reference) => reference.member,
-        None => copies::member_of(document).or_else(|| copies::origin_of_script(editions, document))?,
-    };
-    let pack = pack_of(kind, member)?;
-    let shipped: Vec<_> =
-        editions.iter().filter_map(|it| Some((it, it.document(kind, member, name)?))).collect();
-    let (today, newest) = shipped.last()?;
-    // Somebody has made it a counter of another type, or a trigger without an expression.
-    if document["type"] != newest["type"] || document["expr"].is_null() != newest["expr"].is_null() {
-        return None;
-    }
-
-    let titles: BTreeSet<&str> = shipped.iter().flat_map(|(_, it)| fields::titles_of_steps(it)).collect();
-    let own = Fields::of(document, &titles);
-    let versions: Vec<_> = shipped.iter().map(|(edition, it)| (*edition, Fields::of(it, &titles))).collect();
-    let base = match &reference {
-        Some(reference) => versions.iter().position(|(edition, _)| edition.version == reference.version)?,
-        None => copies::closest_edition(&versions, &own)?,
-    };
-    let since_base: Vec<&Fields> = versions[base..].iter().map(|(_, fields)| fields).collect();
-    let wanted = *since_base.last()?;
-    let Merge { mut outdated, conflicts } = merge(&own, &since_base, wanted);
-    // A trigger with a job can't have steps.
-    outdated.retain(|field| *field != Field::Steps || document["job"].is_null());
+    let lineage = Lineage::of(editions, document)?;
+    let Lineage { pack, member, titles, own, versions, base, .. } = &lineage;
+    let (today, wanted) = lineage.today();
+    let Merge { outdated, conflicts } = lineage.merge();
 
     let mut update = document.clone();
     let replaced: &[Field] = if edits == Some(PackEdits::Replace) { &conflicts } else { &[] };
     for field in outdated.iter().chain(replaced) {
-        field.set(&mut update, wanted.get(field), &titles);
+        field.set(&mut update, wanted.get(field), titles);
     }
     // The older version stays in the label until a person has decided about the conflicts, so that they stay known.
     let version =
-        if conflicts.is_empty() || edits.is_some() { today.version } else { versions[base].0.version };
+        if conflicts.is_empty() || edits.is_some() { today.version } else { versions[*base].0.version };
     update["labels"][REFERENCE] = format!("{pack}/{member}@{version}").into();
 
-    let has_edited_steps = own.get(&Field::Steps).is_some() && is_edited(&own, &since_base, &Field::Steps);
-    let standing = match reference {
-        _ if document["labels"][PINNED] == "true" => PackStanding::Pinned,
-        Some(_) => PackStanding::Follows,
-        None => PackStanding::Copy,
+    let has_edited_steps =
+        own.get(&Field::Steps).is_some() && is_edited(own, &lineage.since_base(), &Field::Steps);
+    let standing = if document["labels"][PINNED] == "true" {
+        PackStanding::Pinned
+    } else if lineage.has_reference {
+        PackStanding::Follows
+    } else {
+        PackStanding::Copy
     };
     Some(PackObject {
         pack: pack.to_string(),
         kind: kind.to_string(),
         name: name.to_string(),
         standing,
-        has_own_steps: has_edited_steps || fields::has_further_steps(document, &titles),
+        has_own_steps: has_edited_steps || fields::has_further_steps(document, titles),
         outdated: outdated.iter().map(Field::pointer).collect(),
         conflicts: conflicts.iter().map(|field| own.difference(wanted, field)).collect(),
         update: (update != *document).then_some(update),

@@ -134,3 +134,39 @@ async fn a_trigger_gets_a_thread_dump_and_never_another_action_of_that_name() {
         assert_eq!(documents[1]["name"], json!(is_new.then_some(action)));
     }
 }
+
+/// The warnings that name an object, after an apply of these documents.
+async fn warnings_for(fixture: &Fixture, query: &str, documents: &[Value], name: &str) -> String {
+    let applied = fixture.post(&format!("/api/v1/apply{query}"), json!(documents)).await.json();
+    let changes = applied["changes"].as_array().unwrap();
+    changes.iter().find(|change| change["name"] == name).unwrap()["warnings"].to_string()
+}
+
+#[tokio::test]
+async fn an_old_file_that_takes_back_an_update_is_warned_of_until_it_is_exported_again() {
+    let fixture = upgraded().await;
+    let trigger = "certificates-ending";
+    let updates = fixture.get("/api/v1/pack-objects").await.each("update");
+    assert_eq!(warnings_for(&fixture, "", &updates, trigger).await, "null");
+    let of_counter = warnings_for(&fixture, "?dry_run=true", &old_pack(), "certificates").await;
+    assert!(of_counter.contains("takes back its pack's fix of `description`, `script`"), "{of_counter}");
+    for query in ["?dry_run=true", ""] {
+        let warnings = warnings_for(&fixture, query, &old_pack(), trigger).await;
+        assert!(warnings.contains("takes back") && warnings.contains("`expr`"), "{warnings}");
+        assert!(warnings.contains("`rscaler packs update trigger/certificates-ending`"), "{warnings}");
+        assert!(!warnings.contains("with this release's fixes"), "{warnings}");
+    }
+    let of_counter = warnings_for(&fixture, "", &old_pack(), "certificates").await;
+    assert!(of_counter.contains("stays outdated in `description`, `script`"), "{of_counter}");
+
+    let updates = fixture.get("/api/v1/pack-objects").await.each("update");
+    assert_eq!(fixture.post("/api/v1/apply", json!(updates)).await.status, 200);
+    let mut exported = fixture.get("/api/v1/triggers/certificates-ending").await.json();
+    exported["kind"] = json!("trigger");
+    assert_eq!(warnings_for(&fixture, "", &[exported], trigger).await, "null");
+
+    let mut edited = old_pack().into_iter().find(|document| document["name"] == trigger).unwrap();
+    edited["expr"] = json!("up == 7");
+    let warnings = warnings_for(&fixture, "", &[edited], trigger).await;
+    assert!(warnings.contains("--edits replace`, which drops your edit of `expr`"), "{warnings}");
+}
