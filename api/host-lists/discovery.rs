@@ -6,7 +6,7 @@ use crate::address;
 use crate::files::File;
 use crate::host::{Host, check_count};
 use crate::notes::Notes;
-use crate::pasted::content;
+use crate::pasted::{check_hostname, content};
 
 /// Prometheus keeps such labels only for relabelling. NetBox and others say all about a host in them.
 const META: &str = "__meta_";
@@ -48,8 +48,12 @@ pub(super) fn read(file: &File, notes: &mut Notes) -> Result<Vec<Host>, String> 
             }
         }
         for target in targets.as_array().into_iter().flatten() {
-            let Ok(address) = address::parse(target.as_str().ok_or_else(wrong)?) else {
-                notes.leave_out(&place, "a target is not `host` or `host:port`");
+            let target = target.as_str().ok_or_else(wrong)?;
+            let Ok(address) = address::parse(target) else {
+                match host_of_url(target) {
+                    Some(host) => notes.leave_out(&host, "its target is a URL, not `host` or `host:port`"),
+                    None => notes.leave_out_line(&place, "a target is not `host` or `host:port`"),
+                }
                 continue;
             };
             entries += labels.len();
@@ -64,6 +68,13 @@ pub(super) fn read(file: &File, notes: &mut Notes) -> Result<Vec<Host>, String> 
         }
     }
     Ok(hosts.into_iter().map(|(name, labels)| host(name, labels, notes)).collect())
+}
+
+/// The host in a target of the blackbox exporter, such as `https://example.org/health`.
+fn host_of_url(target: &str) -> Option<String> {
+    let (_, rest) = target.split_once("://")?;
+    let host = address::parse(rest.split(['/', '?', '#']).next()?).ok()?.host;
+    check_hostname(&host).is_ok().then_some(host)
 }
 
 /// A value that is too long for a label stays too long, but is not copied whole for each target.

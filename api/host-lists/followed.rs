@@ -1,5 +1,8 @@
 //! Reads the inventory that a cluster follows. No person looks at it first, and a host that it lacks is deleted. So a text that
 //! may be an error message is refused, and the answer says what could not be read.
+//!
+//! One rule holds for all formats: a skipped entry deletes no host. If its name can be read, it is in [`Answer::unusable`], which
+//! protects that host. Otherwise it sets [`Answer::is_partial`], which protects all hosts.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,6 +12,9 @@ use crate::files::File;
 use crate::host::{GROUP_LABEL, Host, LABEL_VALUE_BYTES_MAX, LABELS_MAX};
 use crate::notes::{Notes, SubjectKind};
 use crate::pasted::{Listing, Wanted, check_hostname, read_any_format};
+
+/// What scripts print for a missing value. These are valid host names, so only a whole address is compared with them.
+const MISSING_VALUES: [&str; 3] = ["none", "null", "undefined"];
 
 /// What a cluster takes from its inventory.
 #[derive(Default)]
@@ -68,8 +74,9 @@ pub fn read(bytes: &[u8], choice: &Choice) -> Result<Answer, String> {
     let mut of_chosen = Notes::default();
     let mut readable = 0;
     for (place, mut host) in listing.hosts {
-        if let Err(why) = check_hostname(&host) {
-            notes.classify(&place, listing.known_by);
+        if let Err(why) = check_address(&host) {
+            let is_garbled = listing.known_by == SubjectKind::Name && is_named_by_address(&host);
+            notes.classify(&place, if is_garbled { SubjectKind::GarbledName } else { listing.known_by });
             notes.leave_out_of(host.groups().into_iter().chain(host.cluster.as_deref()), &place, why);
             continue;
         }
@@ -78,6 +85,8 @@ pub fn read(bytes: &[u8], choice: &Choice) -> Result<Answer, String> {
             // Ansible tells such groups apart, so the host is not added. But a typing error must not delete it.
             if choice.differs_only_in_case(&host) {
                 of_chosen.leave_out(&host.name, "its group differs from `group` in upper and lower case");
+            } else if notes.possibly_listed().contains(&host.name.to_lowercase()) {
+                of_chosen.leave_out(&place, "its group can't be read");
             }
             continue;
         }
@@ -99,13 +108,14 @@ pub fn read(bytes: &[u8], choice: &Choice) -> Result<Answer, String> {
     for (subject, why) in of_chosen.subjects_left_out() {
         notes.leave_out_of(choice.group.as_deref(), subject, why);
     }
+    answer.unusable.clone_from(notes.possibly_listed());
     let mut unreadable = 0;
     for (subject, _) in notes.subjects_left_out() {
         match notes.kind_of(subject) {
             SubjectKind::Name => {
                 answer.unusable.insert(subject.to_lowercase());
             }
-            SubjectKind::Line => unreadable += 1,
+            SubjectKind::Line | SubjectKind::GarbledName => unreadable += 1,
             SubjectKind::Comment => {}
         }
     }
@@ -120,16 +130,34 @@ pub fn read(bytes: &[u8], choice: &Choice) -> Result<Answer, String> {
     Ok(answer)
 }
 
+/// OpenSSH turns an address into lower case, but not a name.
+fn is_named_by_address(host: &Host) -> bool {
+    host.alias().is_none_or(|alias| alias.eq_ignore_ascii_case(&host.hostname))
+}
+
+fn check_address(host: &Host) -> Result<(), &'static str> {
+    if is_named_by_address(host) && MISSING_VALUES.iter().any(|word| host.hostname.eq_ignore_ascii_case(word))
+    {
+        return Err("this word stands for a missing value, not for a host");
+    }
+    check_hostname(&host.hostname)
+}
+
 /// The viewers of the cluster read these, and other groups may be other people's.
 fn remarks_for(group: &str, notes: &Notes) -> Vec<String> {
     let mut shown = Notes::default();
     for (subject, why) in notes.subjects_left_out() {
         if notes.concerns(subject, group) {
             shown.leave_out(subject, why);
-        } else if notes.kind_of(subject) == SubjectKind::Line {
-            // Such a line holds back deletions, so it is named. Its reason may quote it.
-            shown.leave_out(subject, "it can't be read, and may belong to another group");
+            continue;
         }
+        // An unreadable entry holds back deletions, so it is mentioned. Its reason, and a garbled name, may quote it.
+        let place = match notes.kind_of(subject) {
+            SubjectKind::Line => subject,
+            SubjectKind::GarbledName => "An entry",
+            SubjectKind::Name | SubjectKind::Comment => continue,
+        };
+        shown.leave_out(place, "it can't be read, and may belong to another group");
     }
     shown.left_out_briefly()
 }

@@ -148,3 +148,85 @@ fn the_remarks_for_a_group_name_nothing_of_other_groups() {
         assert!(remarks.starts_with(expected) && !remarks.contains("db0"), "{remarks}");
     }
 }
+
+/// Whether the answer makes its cluster keep the host with this name.
+fn keeps(answer: &Answer, name: &str) -> bool {
+    answer.hosts.contains_key(name) || answer.unusable.contains(name) || answer.is_partial
+}
+
+#[test]
+fn an_entry_that_can_not_be_read_deletes_no_host_in_any_format() {
+    let formats = [
+        r#"[{"targets": ["web01:9100", "web02:9100", "web03:9100", "ENTRY"]}]"#,
+        "- targets: [web01, web02, web03]\n- targets: ['ENTRY']\n",
+        "[web]\nweb01\nweb02\nweb03\nENTRY\n",
+        "web:\n  hosts:\n    web01:\n    web02:\n    web03:\n    'ENTRY':\n",
+        r#"{"web": {"hosts": ["web01", "web02", "web03", "ENTRY"]}}"#,
+        "Host web01\nHost web02\nHost web03\nHost ENTRY\n",
+        "hostname,rack\nweb01,a\nweb02,a\nweb03,a\n\"ENTRY\",a\n",
+        "web01\nweb02\nweb03\nENTRY\n",
+    ];
+    let entries = [
+        "web04:None",
+        "web04:",
+        "web04:99999",
+        "web04/metrics",
+        "web04;",
+        "web04]",
+        "web04,web05",
+        "http://web04/",
+        "None",
+    ];
+    let mut deleting = Vec::new();
+    for format in formats {
+        assert!(!keeps(&answer(&format.replace("ENTRY", "web05")), "web04"), "{format}");
+        for entry in entries {
+            let text = format.replace("ENTRY", entry);
+            // An answer that is refused as a whole changes nothing.
+            let Ok(answer) = read(text.as_bytes(), &Choice::default()) else { continue };
+            let is_reported = answer.hosts.contains_key("web04") || !answer.remarks.is_empty();
+            if !keeps(&answer, "web04") || !is_reported {
+                deleting.push(text);
+            }
+        }
+    }
+    assert!(deleting.is_empty(), "{deleting:#?}");
+}
+
+#[test]
+fn a_damaged_keyword_row_or_group_deletes_no_host() {
+    for (text, group) in [
+        ("Host web01\nHost web02\nHots web04\n  HostName 10.0.0.4\n", None),
+        ("name,ip\nweb01,10.0.0.1\nweb02,10.0.0.2\n#REF!,10.0.0.4\n", None),
+        ("web04,web04.example.org\nname,fqdn\nweb01,web01.example.org\n", None),
+        ("name,ip,group\nweb01,10.0.0.1,web\nweb04,10.0.0.4,#N/A\n", Some("web")),
+        ("name,ip,group\nweb01,10.0.0.1,web\nweb04,10.0.0.4\n", Some("web")),
+        ("[web]\nweb01\n[db]\ndb01\nweb]\nweb04\n", Some("web")),
+    ] {
+        let choice = Choice { group: group.map(String::from), ..Choice::default() };
+        let answer = read(text.as_bytes(), &choice).unwrap();
+        assert!(keeps(&answer, "web04") && !answer.remarks.is_empty(), "{text}: {answer:?}");
+    }
+}
+
+#[test]
+fn what_is_skipped_on_purpose_holds_back_no_deletion() {
+    for (text, group) in [
+        (r#"[{"targets": ["web01:9100", "https://example.org/health"]}]"#, None),
+        ("[all]\nweb01\n'Mail server' ansible_host=10.0.0.9 ansible_connection=winrm\n", None),
+        ("Host *.example.org\n  ForwardAgent no\nHost web01\n", None),
+        ("Our servers,2026\nname,ip\nweb01,10.0.0.1\n#web04,10.0.0.4\n", None),
+        ("name,ip,group\nweb01,10.0.0.1,web\nweb04,10.0.0.4,\n", Some("web")),
+    ] {
+        let choice = Choice { group: group.map(String::from), ..Choice::default() };
+        let answer = read(text.as_bytes(), &choice).unwrap();
+        assert!(!keeps(&answer, "web04"), "{text}: {answer:?}");
+    }
+}
+
+#[test]
+fn a_garbled_name_in_another_group_is_reported_but_not_quoted() {
+    let choice = Choice { group: Some("web".to_string()), ..Choice::default() };
+    let answer = read(b"[web]\nweb01\nweb02\n[db]\ndb01:None\n", &choice).unwrap();
+    assert_eq!(answer.remarks, ["An entry: it can't be read, and may belong to another group"]);
+}

@@ -14,6 +14,8 @@ pub(crate) enum SubjectKind {
     Name,
     /// An unreadable line. It may list any host.
     Line,
+    /// An entry whose name is also its address, but is no valid one, such as `web01:None`. It may stand for any host, too.
+    GarbledName,
     /// A line that lists no host, such as a comment or the title of a table.
     Comment,
 }
@@ -26,6 +28,8 @@ pub struct Notes {
     /// The groups of the subjects that were left out, as far as they are known.
     groups: BTreeMap<String, BTreeSet<String>>,
     kinds: BTreeMap<String, SubjectKind>,
+    /// The names, in lower case, of hosts that a skipped or incomplete row may list.
+    possibly_listed: BTreeSet<String>,
 }
 
 impl Notes {
@@ -44,6 +48,15 @@ impl Notes {
     pub(crate) fn leave_out_comment(&mut self, place: &str, why: &str) {
         self.classify(place, SubjectKind::Comment);
         self.leave_out(place, why);
+    }
+
+    /// Records that a row may list the host with this name, although it does not say so clearly.
+    pub(crate) fn note_possibly_listed(&mut self, name: &str) {
+        self.possibly_listed.insert(name.to_lowercase());
+    }
+
+    pub(crate) fn possibly_listed(&self) -> &BTreeSet<String> {
+        &self.possibly_listed
     }
 
     pub(crate) fn classify(&mut self, subject: &str, kind: SubjectKind) {

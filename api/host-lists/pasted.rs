@@ -164,21 +164,17 @@ fn check_count(hosts: usize) -> Result<(), String> {
     Ok(())
 }
 
-pub(super) fn check_hostname(host: &Host) -> Result<(), &'static str> {
-    let hostname = host.hostname.strip_suffix('.').unwrap_or(&host.hostname);
+pub(super) fn check_hostname(text: &str) -> Result<(), &'static str> {
+    let hostname = text.strip_suffix('.').unwrap_or(text);
     // A name needs a letter, because resolvers read `010.0.0.1` as an address in octal.
     let is_name = hostname.len() <= HOSTNAME_BYTES_MAX
         && hostname.split('.').all(|label| is_word(label, "-"))
         && hostname.contains(char::is_alphabetic);
-    if is_name || is_ip(&host.hostname) {
-        Ok(())
-    } else {
-        Err("this is neither a host name nor an IP address")
-    }
+    if is_name || is_ip(text) { Ok(()) } else { Err("this is neither a host name nor an IP address") }
 }
 
 fn check(host: &Host) -> Result<(), &'static str> {
-    check_hostname(host)?;
+    check_hostname(&host.hostname)?;
     if host.login.user.as_ref().is_some_and(|user| !is_word(user, ".@\\$-")) {
         Err("the user's name is not valid")
     } else if host.login.jump.is_some() {

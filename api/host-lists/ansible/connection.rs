@@ -41,6 +41,11 @@ pub(super) fn is_of_address(name: &str) -> bool {
     [CONNECTION, HOST, PORT, USER, ARGUMENTS].iter().any(|names| names.contains(&name))
 }
 
+/// Whether the address of a host comes from a variable, so that its name may be any text.
+pub(super) fn has_address_variable(scope: &Scope<'_>) -> bool {
+    scope.get(HOST).is_some()
+}
+
 /// A host with its address and login. The error says why it is left out.
 pub(super) fn host(scope: &Scope<'_>, origin: Origin, notes: &mut Notes) -> Result<Host, String> {
     if let Some(plugin) = scope.text(CONNECTION)?

@@ -20,8 +20,8 @@ pub(crate) use self::sources::begins_like_yaml;
 use self::sources::{Found, Sources};
 use super::files::{File, Origin};
 use super::host::{GROUP_LABEL, Host, link_jumps};
-use super::notes::Notes;
-use super::pasted::Wanted;
+use super::notes::{Notes, SubjectKind};
+use super::pasted::{Wanted, check_hostname};
 
 /// The most variables that are tried as labels by default.
 const LABEL_VARIABLES_MAX: usize = 256;
@@ -168,6 +168,9 @@ impl<'a> Importer<'a> {
         match connection::host(&scope, self.origin, self.notes) {
             Ok(host) => Ok(Some(self.with_groups_and_labels(host, membership, &scope))),
             Err(why) => {
+                if !connection::has_address_variable(&scope) && check_hostname(&member.name).is_err() {
+                    self.notes.classify(&member.name, SubjectKind::GarbledName);
+                }
                 self.notes.leave_out_of(groups.iter().map(|(name, _)| *name), &member.name, &why);
                 Ok(None)
             }

@@ -7,12 +7,14 @@ use wildmatch::WildMatch;
 
 use crate::files::{File, Origin, Reader};
 use crate::host::check_count;
-use crate::notes::Notes;
+use crate::notes::{Notes, SubjectKind};
 use crate::proxy::split_keyword;
 use crate::{address, local};
 
 /// How deep files may include each other, as in OpenSSH.
 const INCLUDE_DEPTH_MAX: usize = 16;
+/// OpenSSH's only keywords up to this length are `Host`, `Match`, `Port`, `Tag` and `User`.
+const SHORT_KEYWORD_BYTES_MAX: usize = 5;
 /// The options that have an effect on the documents.
 const OPTIONS: [&str; 17] = [
     "hostname",
@@ -159,6 +161,12 @@ impl Parser<'_> {
                         let value = value(option, rest, words).map_err(here)?;
                         self.config.blocks[block].options.push((option, value));
                     }
+                    None if keyword.len() <= SHORT_KEYWORD_BYTES_MAX => {
+                        self.notes.leave_out_line(
+                            &place,
+                            "OpenSSH has no such option; it may be a mistyped `Host`",
+                        );
+                    }
                     None => self.notes.leave_out(written, "this option is not imported"),
                 },
             }
@@ -179,6 +187,7 @@ impl Parser<'_> {
                     "a pattern names no host; its options count for the hosts that it matches",
                 );
             } else if pattern.contains(',') {
+                self.notes.classify(pattern, SubjectKind::GarbledName);
                 self.notes.leave_out(
                     pattern,
                     "`Host` takes blanks between names; with commas, OpenSSH matches nothing",

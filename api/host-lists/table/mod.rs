@@ -31,6 +31,8 @@ pub(super) fn read(
     let mut rows = sheet.rows();
     for row in rows.by_ref().take(above).filter(|row| !row.cells[0].starts_with('#')) {
         notes.leave_out_comment(&file.place(row.line), "it is above the header");
+        // Sorting a file moves its header below some hosts.
+        row.cells.iter().for_each(|cell| notes.note_possibly_listed(cell));
     }
     let titles = titles.map(<[String]>::to_vec).or_else(|| rows.next().map(|row| row.cells));
     let header = Header::new(titles.unwrap_or_default()).map_err(|why| format!("{}: {why}", file.name))?;
@@ -41,17 +43,32 @@ pub(super) fn read(
         if row.has_open_quote {
             return Err(format!("{place}: a quote is not closed"));
         }
+        if is_formula_error(&row.cells[0]) {
+            notes.leave_out_line(&place, "its first cell is the error of a formula");
+            continue;
+        }
         if row.cells[0].starts_with('#') {
             notes.leave_out_comment(&place, "it begins with `#`");
             continue;
         }
         match header.host(&row, &place, notes) {
-            Ok(host) => hosts.push((place.clone(), host)),
+            Ok(host) => {
+                if header.has_unreadable_group(&row) {
+                    notes.note_possibly_listed(&host.name);
+                }
+                hosts.push((place.clone(), host));
+            }
             Err(why) => notes.leave_out_line(&place, &why),
         }
         check_count(hosts.len(), &place)?;
     }
     Ok(Some(hosts))
+}
+
+/// Whether a spreadsheet has written the cell in place of a value, as in `#N/A`, `#REF!` and `#NAME?`.
+fn is_formula_error(cell: &str) -> bool {
+    let is_code = cell.starts_with('#') && !cell.contains(|c: char| c.is_lowercase() || c.is_whitespace());
+    is_code && (cell == "#N/A" || cell.ends_with(['!', '?']))
 }
 
 pub(super) fn is_known_title(title: &str) -> bool {
@@ -96,6 +113,14 @@ impl Header {
         let name = &self.titles[self.name];
         let address = &self.titles[self.addresses[0]];
         format!("names come from the column `{name}`, and addresses from `{address}`")
+    }
+
+    /// Whether a row ends before the column with its group, or has an error there. An empty cell means no group.
+    fn has_unreadable_group(&self, row: &Row) -> bool {
+        let Some(position) = self.columns.iter().position(|column| *column == Column::Cluster) else {
+            return false;
+        };
+        position >= row.width || row.cells.get(position).is_some_and(|cell| is_formula_error(cell))
     }
 
     fn host(&self, row: &Row, place: &str, notes: &mut Notes) -> Result<Host, String> {

@@ -13,6 +13,8 @@ pub(super) struct Row {
     pub(super) line: usize,
     /// Without surrounding blanks, and without the empty ones at the end.
     pub(super) cells: Vec<String>,
+    /// The number of its cells, with the empty ones.
+    pub(super) width: usize,
     /// If so, the row has swallowed the ones after it.
     pub(super) has_open_quote: bool,
 }
@@ -95,7 +97,12 @@ impl<'a> Sheet<'a> {
             let mut cells: Vec<String> =
                 record.iter().map(|cell| unquoted(cell.trim()).to_string()).collect();
             while cells.pop_if(|cell| cell.is_empty()).is_some() {}
-            Some(Row { line: start.line() as usize + empty_lines, cells, has_open_quote })
+            Some(Row {
+                line: start.line() as usize + empty_lines,
+                cells,
+                width: record.len(),
+                has_open_quote,
+            })
         });
         rows.filter(|row| !row.cells.is_empty())
     }
