@@ -29,8 +29,11 @@ pub(super) fn warnings(state: &State, changes: &[Change]) -> Vec<Vec<String>> {
         let ((kind, name), after) = parts(change);
         let before = state.spec(kind, name);
         if before == after {
-            let Some(Spec::Job(job)) = after else { return Vec::new() };
-            let warnings = super::job_warnings::of_unchanged(&future, job);
+            let warnings = match after {
+                Some(Spec::Job(job)) => super::job_warnings::of_unchanged(&future, job),
+                Some(other) => super::job_warnings::of_schedule_or_trigger(&future, other),
+                None => Vec::new(),
+            };
             return Vec::from_iter(warnings.iter().map(|warning| format!("{kind} `{name}`: {warning}")));
         }
         let of_edit = before.and_then(|before| match (before, after) {
@@ -66,7 +69,8 @@ pub(super) fn warnings(state: &State, changes: &[Change]) -> Vec<Vec<String>> {
         let of_steps = match after {
             Some(Spec::Job(job)) => future.of_job(job, before.and_then(Spec::get)),
             Some(Spec::Action(action)) => future.of_action(name, action),
-            _ => Vec::new(),
+            Some(other) => super::job_warnings::of_schedule_or_trigger(&future, other),
+            None => Vec::new(),
         };
         all.into_iter()
             .flatten()

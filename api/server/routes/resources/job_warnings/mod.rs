@@ -1,7 +1,9 @@
 //! Warns of jobs and actions that are valid, but would not go from host to host as their authors expect.
 
+mod automatic;
 mod placement;
 mod runs;
+mod selectors;
 
 use std::borrow::Cow;
 
@@ -10,6 +12,7 @@ use rscaler_model::{
     Value, measures,
 };
 
+pub(super) use self::automatic::of_schedule_or_trigger;
 use self::placement::PlacedJob;
 pub(super) use self::placement::of_unchanged;
 pub(crate) use self::placement::{of_start, unstopped_batches};

@@ -1,21 +1,16 @@
 //! Warns of steps that would not run where, how often, or with which values their authors think. Jobs of earlier releases keep
 //! their meaning, so none of this is refused. `apply`, the plan and the start of a run all use [`PlacedJob::warnings`].
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use rscaler_command::StartJob;
 use rscaler_model::target_template::{self, TargetValues, Variable};
 use rscaler_model::{
-    Action, Argument, Arguments, Job, Kind, Name, Node, NodeSelector, Pace, Run, Step, StepPart, Target,
-    Value, When,
+    Action, Argument, Arguments, Job, Kind, Name, NodeSelector, Pace, Run, Step, StepPart, Target, Value,
+    When,
 };
 use rscaler_state::{State, StepPreview, job_queue};
 
 use super::Future;
-use crate::routes::reply::and_more;
-
-/// The most clusters that a warning names.
-const NAMED_MAX: usize = 5;
+use super::selectors::{self, HostsByCluster, RunCluster};
 
 /// The warnings for the start of a job that would have these steps.
 pub(crate) fn of_start(state: &State, start: &StartJob, previews: &[StepPreview]) -> Vec<String> {
@@ -37,7 +32,13 @@ pub(crate) fn of_start(state: &State, start: &StartJob, previews: &[StepPreview]
         let on_cluster = previews.iter().find(|preview| preview.step.target == Target::Cluster)?;
         Some(&state.node(on_cluster.nodes.as_ref().ok()?.first()?)?.cluster)
     });
-    let placed = PlacedJob { future: &Future::after(state, &[]), job, cluster, steps: steps.collect() };
+    let placed = PlacedJob {
+        future: &Future::after(state, &[]),
+        job,
+        cluster,
+        is_cluster_chosen: true,
+        steps: steps.collect(),
+    };
     let of_steps =
         (0..previews.len()).flat_map(|position| super::in_step(position, placed.warnings(position)));
     let conflicts = job_queue::open_runs(state, start).conflicts;
@@ -66,8 +67,9 @@ pub(super) fn of_steps(state: &State, run: &Run) -> Option<Vec<String>> {
             is_narrowed_away: false,
         });
     }
-    let placed =
-        PlacedJob { future: &Future::after(state, &[]), job, cluster: run.scope.cluster.as_ref(), steps };
+    let is_cluster_chosen = started.choices.hosts.cluster.is_some() || uses_run_cluster(&steps);
+    let cluster = run.scope.cluster.as_ref();
+    let placed = PlacedJob { future: &Future::after(state, &[]), job, cluster, is_cluster_chosen, steps };
     let positions = 0..placed.steps.len();
     Some(positions.flat_map(|position| super::in_step(position, placed.warnings(position))).collect())
 }
@@ -78,6 +80,8 @@ pub(super) struct PlacedJob<'a> {
     job: &'a Job,
     /// `None` if it is not known yet, or if the job needs none.
     cluster: Option<&'a Name>,
+    /// Whether `cluster` was chosen for the job. A schedule or a trigger chooses it only if a step needs it.
+    is_cluster_chosen: bool,
     steps: Vec<PlacedStep<'a>>,
 }
 
@@ -94,6 +98,16 @@ struct PlacedStep<'a> {
 impl<'a> PlacedJob<'a> {
     /// The job as a start without options would run it. `None` if it is invalid.
     pub(super) fn of(future: &'a Future<'a>, job: &'a Job) -> Option<PlacedJob<'a>> {
+        PlacedJob::of_call(future, job, None, &Arguments::new())
+    }
+
+    /// The job as a schedule or a trigger with this cluster and these values would run it. `None` if it is invalid.
+    pub(super) fn of_call(
+        future: &'a Future<'a>,
+        job: &'a Job,
+        caller_cluster: Option<&'a Name>,
+        with: &Arguments,
+    ) -> Option<PlacedJob<'a>> {
         let mut with_actions = Vec::new();
         for step in &job.steps {
             with_actions.push((step, step.action_in(|name| future.stored_action(name))?));
@@ -102,9 +116,9 @@ impl<'a> PlacedJob<'a> {
             Some(_) => Pace::parts(&with_actions).ok()?,
             None => vec![StepPart::Once; job.steps.len()],
         };
-        let cluster = job.cluster.as_ref();
+        let cluster = job.cluster.as_ref().or(caller_cluster);
         let values = TargetValues {
-            with: &job.values(&Arguments::new()),
+            with: &job.values(with),
             cluster: cluster.and_then(|name| Some((name, future.labels(Kind::Cluster, name)?))),
         };
         let mut steps = Vec::new();
@@ -122,7 +136,7 @@ impl<'a> PlacedJob<'a> {
                 is_narrowed_away: false,
             });
         }
-        Some(PlacedJob { future, job, cluster, steps })
+        Some(PlacedJob { future, job, cluster, is_cluster_chosen: uses_run_cluster(&steps), steps })
     }
 
     pub(super) fn warnings(&self, position: usize) -> Vec<String> {
@@ -136,8 +150,8 @@ impl<'a> PlacedJob<'a> {
         let mut warnings = Vec::new();
         if step.action.kind.works_on_nodes() {
             warnings.extend(self.all_at_once(step));
-            warnings.extend(self.other_clusters(step));
         }
+        warnings.extend(self.other_clusters(position));
         if step.part == StepPart::Once && step.target.is_many() {
             warnings.extend(unstopped_batches(step.action));
         }
@@ -170,35 +184,27 @@ impl<'a> PlacedJob<'a> {
         ))
     }
 
-    fn other_clusters(&self, step: &PlacedStep<'_>) -> Option<String> {
+    pub(super) fn other_clusters(&self, position: usize) -> Option<String> {
+        let step = &self.steps[position];
         let Target::Selected(selector) = &step.target else { return None };
         let is_confined = step.part != StepPart::Once && self.batch_target() != Some(&step.target);
-        let is_for_one_cluster =
-            self.cluster.is_some() || self.job.steps.iter().any(target_template::needs_cluster);
-        if is_explicit(selector) || is_confined || !is_for_one_cluster {
+        if is_confined || !step.action.kind.works_on_nodes() {
             return None;
         }
-        let reached = self.hosts(&step.target);
         let has_variables = step.written.is_some_and(|written| written.options.target_template.is_some());
-        let condition = match self.cluster {
-            Some(_) if reached.len() > 1 => "",
-            Some(chosen)
-                if self.job.cluster.is_none() && !has_variables && reached.keys().any(|it| *it != chosen) =>
-            {
-                ""
+        selectors::other_clusters(self.future, selector, self.run_cluster()?, has_variables)
+    }
+
+    /// `None` if the job is not meant for one cluster.
+    fn run_cluster(&self) -> Option<RunCluster<'a>> {
+        match self.cluster {
+            Some(_) if self.job.cluster.is_some() => Some(RunCluster::OfJob),
+            Some(cluster) if self.is_cluster_chosen => Some(RunCluster::Chosen(cluster)),
+            Some(cluster) => Some(RunCluster::Inherited(cluster)),
+            None => {
+                self.job.steps.iter().any(target_template::needs_cluster).then_some(RunCluster::NotChosenYet)
             }
-            None if reached.len() > 1 && reached.len() < self.hosts(&Target::Cluster).len() => {
-                " if the run's cluster has no such host"
-            }
-            _ => return None,
-        };
-        let named: Vec<String> = reached.keys().take(NAMED_MAX).map(|name| format!("`{name}`")).collect();
-        let named = named.join(", ") + &and_more(reached.len().saturating_sub(NAMED_MAX));
-        let noun = if reached.len() == 1 { "cluster" } else { "clusters" };
-        Some(format!(
-            "the selector reaches hosts of the {noun} {named}{condition}: give the target a `cluster`, \
-             such as `${{cluster.labels.KEY}}`, or `nodes: ['*']` to confirm all clusters"
-        ))
+        }
     }
 
     /// Unlike a script, a playbook or a Fabric script gets only the parameters that its action declares.
@@ -258,31 +264,20 @@ impl<'a> PlacedJob<'a> {
     }
 
     /// The hosts of a target for several hosts, by cluster, in service or not.
-    fn hosts(&self, target: &Target) -> BTreeMap<&'a Name, BTreeSet<&'a Name>> {
+    fn hosts(&self, target: &Target) -> HostsByCluster<'a> {
         let selector = match target {
             Target::Selected(selector) => (**selector).clone(),
             Target::Cluster | Target::OtherNodes => {
                 NodeSelector { cluster: self.cluster.cloned(), ..NodeSelector::default() }
             }
-            _ => return BTreeMap::new(),
+            _ => return HostsByCluster::new(),
         };
-        let has_name = selector.name_filter();
-        let mut hosts = BTreeMap::<&Name, BTreeSet<&Name>>::new();
-        for (name, spec) in self.future.named(Kind::Node) {
-            if let Some(node) = spec.get::<Node>()
-                && selector.cluster.as_ref().is_none_or(|cluster| *cluster == node.cluster)
-                && has_name(name)
-                && self.future.labels(Kind::Node, name).is_some_and(|labels| selector.labels.matches(labels))
-            {
-                hosts.entry(&node.cluster).or_default().insert(name);
-            }
-        }
-        // A selector stays in the cluster that the start has chosen, if it matches hosts there.
-        if self.job.cluster.is_none() && self.cluster.is_some_and(|chosen| hosts.contains_key(chosen)) {
-            hosts.retain(|cluster, _| Some(*cluster) == self.cluster);
-        }
-        hosts
+        selectors::hosts(self.future, &selector, self.run_cluster())
     }
+}
+
+fn uses_run_cluster(steps: &[PlacedStep<'_>]) -> bool {
+    steps.iter().any(|step| step.target.needs_run_cluster())
 }
 
 /// The `batch` of a job stops at the first failure, but that of an action does not. Fabric and Ansible stop by themselves.
@@ -293,12 +288,6 @@ pub(crate) fn unstopped_batches(action: &Action) -> Option<String> {
         "the action's `batch` goes on after failures: add `max_failures: 0%` to stop at the first, or use a job with `batch`"
             .to_string()
     })
-}
-
-/// Whether a selector names its cluster, each of its hosts, or all hosts.
-fn is_explicit(selector: &NodeSelector) -> bool {
-    let is_exact = selector.included().all(|name| name == "*" || !name.contains(['*', '?']));
-    selector.cluster.is_some() || is_exact && selector.included().next().is_some()
 }
 
 /// The text of a playbook or a Fabric script, which is empty if a file has it. `None` for other actions.

@@ -1,10 +1,10 @@
-//! The warnings that a run of a job shows.
+//! The warnings that a run shows.
 
 use rscaler_model::{Cause, Name, ReleaseConflict, Run, RunId, RunState, StepPart, StepState, When};
 use rscaler_state::{State, job_queue};
 
 pub(crate) fn of_run(state: &State, run: &Run) -> Vec<String> {
-    let Some(job) = &run.job else { return Vec::new() };
+    let Some(job) = &run.job else { return super::automatic::of_run_without_job(state, run) };
     let mut warnings = Vec::new();
     // A person has got these at the start, and a host that catches up takes only some of the steps.
     if !matches!(run.cause, Cause::Person(_) | Cause::Scaling { .. }) {

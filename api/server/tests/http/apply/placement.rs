@@ -217,3 +217,43 @@ async fn the_run_of_a_schedule_shows_its_warnings() {
         assert!(run["warnings"].to_string().contains(words), "{run}");
     }
 }
+
+#[tokio::test]
+async fn a_schedule_and_a_trigger_get_the_warning_of_a_job_whose_selector_leaves_its_cluster() {
+    let fixture = stages().await;
+    let wide = "{script: flush, target: {labels: role=db}}";
+    fixture
+        .apply(&format!(
+            "- {{kind: job, name: anywhere, steps: [{wide}]}}
+- {{kind: job, name: of-db, cluster: db, steps: [{wide}]}}
+- {{kind: job, name: per-cluster, steps: [{wide}, {{script: reload, target: cluster}}]}}"
+        ))
+        .await;
+    for (work, is_warned) in [
+        (format!("steps: [{wide}]"), true),
+        ("steps: [{script: flush, target: {labels: role=db, cluster: db}}]".to_string(), false),
+        ("steps: [{script: flush, target: {labels: role=db, nodes: ['*']}}]".to_string(), false),
+        ("steps: [{script: flush, target: {labels: stage=web}}]".to_string(), false),
+        ("job: anywhere".to_string(), true),
+        ("job: of-db".to_string(), true),
+        ("job: per-cluster".to_string(), false),
+    ] {
+        let schedule = format!(
+            "{{kind: schedule, name: flush, cluster: db, cron: '0 3 1 1 *', overlap: allow, {work}}}"
+        );
+        let trigger = format!("{{kind: trigger, name: flush, clusters: [db], expr: 'up == 7', {work}}}");
+        let mut answers = Vec::new();
+        // The second time, the document is unchanged.
+        for document in [&schedule, &schedule, &trigger, &trigger] {
+            answers.push(apply(&fixture, "", document).await);
+        }
+        let run = fixture.post("/api/v1/schedules/flush/run", json!({})).await.json()["run"].clone();
+        answers.push(fixture.get(&format!("/api/v1/runs/{run}")).await);
+        for answer in answers {
+            let text = answer.text();
+            assert_eq!(answer.status, 200, "{work}: {text}");
+            let has_warning = text.contains("the selector reaches hosts of the clusters `db`, `staging-db`");
+            assert_eq!(has_warning, is_warned, "{work}: {text}");
+        }
+    }
+}

@@ -1,0 +1,78 @@
+//! Warns of the selectors in what a schedule or a trigger runs: its own steps, or those of the job that it names.
+
+use rscaler_model::{Action, Cause, Job, JobCall, Kind, Name, Run, Spec, Step, Target};
+use rscaler_state::State;
+
+use super::placement::PlacedJob;
+use super::selectors::{self, RunCluster};
+use super::{Future, in_step};
+
+/// The warnings for a schedule or a trigger that is applied, changed or not. Other objects have none.
+pub(in crate::routes::resources) fn of_schedule_or_trigger<'a>(
+    future: &'a Future<'a>,
+    spec: &'a Spec,
+) -> Vec<String> {
+    match spec {
+        Spec::Schedule(schedule) => match (&schedule.job, &schedule.cluster) {
+            (Some(call), cluster) => of_job_call(future, call, cluster.as_ref()),
+            (None, Some(_)) => of_own_steps(future, &schedule.steps),
+            (None, None) => Vec::new(),
+        },
+        Spec::Trigger(trigger) => match &trigger.job {
+            Some(call) => of_job_call(future, call, trigger.only_cluster()),
+            None => of_own_steps(future, &trigger.steps),
+        },
+        _ => Vec::new(),
+    }
+}
+
+/// The warnings for a run of the own steps of a schedule or a trigger, with the hosts as they are now.
+pub(super) fn of_run_without_job(state: &State, run: &Run) -> Vec<String> {
+    let is_of_schedule_or_trigger = matches!(
+        run.cause,
+        Cause::Schedule { .. }
+            | Cause::ExecuteSchedule { .. }
+            | Cause::Trigger { .. }
+            | Cause::Execute { .. }
+    );
+    if !is_of_schedule_or_trigger || run.scope.cluster.is_none() {
+        return Vec::new();
+    }
+    let future = Future::after(state, &[]);
+    let mut warnings = Vec::new();
+    for (position, step) in run.steps.iter().filter(|step| !step.is_inner).enumerate() {
+        let Some(action) = state.plan(&step.plan) else { continue };
+        warnings.extend(in_step(position, of_own_step(&future, action, &step.target)));
+    }
+    warnings
+}
+
+fn of_own_steps<'a>(future: &Future<'a>, steps: &'a [Step]) -> Vec<String> {
+    let mut warnings = Vec::new();
+    for (position, step) in steps.iter().enumerate() {
+        let Some(action) = step.action_in(|name| future.stored_action(name)) else { continue };
+        warnings.extend(in_step(position, of_own_step(future, action, &step.target)));
+    }
+    warnings
+}
+
+fn of_own_step(future: &Future<'_>, action: &Action, target: &Target) -> Vec<String> {
+    match target {
+        Target::Selected(selector) if action.kind.works_on_nodes() => Vec::from_iter(
+            selectors::other_clusters(future, selector, RunCluster::OfScheduleOrTrigger, false),
+        ),
+        _ => Vec::new(),
+    }
+}
+
+fn of_job_call<'a>(future: &'a Future<'a>, call: &JobCall, cluster: Option<&'a Name>) -> Vec<String> {
+    let Some(job) = future.spec(Kind::Job, &call.name).and_then(Spec::get::<Job>) else { return Vec::new() };
+    let Some(placed) = PlacedJob::of_call(future, job, cluster, &call.with) else { return Vec::new() };
+    let mut warnings = Vec::new();
+    for position in 0..job.steps.len() {
+        if let Some(warning) = placed.other_clusters(position) {
+            warnings.push(format!("in step {} of job `{}`, {warning}", position + 1, call.name));
+        }
+    }
+    warnings
+}
