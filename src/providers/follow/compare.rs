@@ -289,7 +289,8 @@ impl<'a> Comparison<'a> {
             let key = by_name.get(member.name).or_else(|| by_address.get(&self.address_of(member.node)));
             match key.copied() {
                 Some(key) if !sorted.listed.contains_key(key) => _ = sorted.listed.insert(key, member),
-                None if !self.answer.unusable.contains(member.name.as_str()) => sorted.missing.push(member),
+                // An entry that can't be used may have this host's address.
+                None if self.answer.unusable.is_empty() => sorted.missing.push(member),
                 Some(_) | None => {}
             }
         }
