@@ -18,7 +18,7 @@ pub struct Balancers {
     /// The first [`HOSTS_MAX`] hosts of the entries, beginning with the smallest targets.
     pub hosts: BTreeMap<Name, BalancerHost>,
     pub members: Members,
-    /// Whether all listed hosts are deleted, but their machines may be about to serve under other names.
+    /// Whether the balancers keep their list for now, because listed machines may have got other names, and their keys will tell.
     pub awaits_renamed_hosts: bool,
     pub records: Vec<Arc<BalancerRecord>>,
     /// Set after an upgrade, until the planner has taken over.

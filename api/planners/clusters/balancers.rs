@@ -35,7 +35,7 @@ pub fn plan(cluster: &Cluster) -> Option<PlannedChange> {
     if observed.entries.is_empty() || observed.handover == Some(Handover::Running) {
         return None;
     }
-    // The old list probably still works, and the present one would take the site down.
+    // The old list probably still works. The present one could take the site down, or name a machine that lacks the application.
     if observed.awaits_renamed_hosts {
         return None;
     }

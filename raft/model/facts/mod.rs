@@ -62,7 +62,7 @@ pub enum FactDetail {
     Window(Name),
     /// The peer's name at that time.
     PeerName(String),
-    /// The peer's name before it was renamed.
+    /// The name of a peer before it was renamed, or of the host that a new machine has replaced.
     FormerName(String),
     /// The step of the run, counted from 1.
     Step(u64),

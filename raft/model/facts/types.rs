@@ -5,7 +5,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::level::FACTS;
+use crate::level::{FACTS, HOST_IDENTITY};
 use crate::stored;
 
 /// What happened.
@@ -153,6 +153,8 @@ pub enum FactType {
     HostDrained,
     #[since(FACTS)]
     HostUndrained,
+    #[since(HOST_IDENTITY)]
+    HostReplaced,
 }
 
 /// Why it happened. For a firing: why the trigger started no run.

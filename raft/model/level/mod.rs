@@ -7,7 +7,7 @@
 pub(crate) mod leveled;
 
 /// The highest level that this version supports. Increase it by one in each release that puts something new into the log.
-pub const FEATURE_LEVEL: u16 = PACKS;
+pub const FEATURE_LEVEL: u16 = HOST_IDENTITY;
 /// The level that every version supports.
 pub const FIRST: u16 = 1;
 /// Samples may be compressed, and proposals may wait at the leader for its next write.
@@ -110,3 +110,5 @@ pub const HOST_HISTORY: u16 = 12;
 pub const KEPT_CRITERIA: u16 = 12;
 /// A longer retention reaches into the past, until the first sample has expired.
 pub const OLDEST_SAMPLE: u16 = 12;
+/// Only its SSH host key makes a host the same machine as a former one, whoever has changed the list of hosts.
+pub const HOST_IDENTITY: u16 = 13;

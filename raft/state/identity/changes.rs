@@ -3,11 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use rscaler_model::{
-    FollowedInventory, FollowedTag, HostKeyPolicy, HostPath, Kind, Name, Node, Object, Origin,
-};
+use rscaler_model::{FollowedInventory, FollowedTag, HostPath, Kind, Name, Node, Object, Origin};
 
-use super::{Arrival, CANDIDATES_MAX, Departure, DepartureCause, KEY_WAIT, Lookup, mutes};
+use super::arrivals::pinned_keys;
+use super::{Arrival, CANDIDATES_MAX, Departure, DepartureCause, KEY_WAIT, Lookup, mutes, versioned};
 use crate::messages::detached;
 use crate::objects::belongings::KEPT_FOR;
 use crate::scaling::service::{Host, balancers, inheritance};
@@ -16,22 +15,24 @@ use crate::{Preview, State};
 /// The hosts that one request deletes, creates, or gives another address.
 #[derive(Default)]
 pub(crate) struct HostChanges {
-    is_by_person: bool,
+    pub(super) is_by_person: bool,
     /// By the numbers of their departures.
-    departed: BTreeMap<u64, DepartedHost>,
-    arrived: Vec<ArrivedHost>,
+    pub(super) departed: BTreeMap<u64, DepartedHost>,
+    pub(super) arrived: Vec<ArrivedHost>,
 }
 
-struct DepartedHost {
+pub(super) struct DepartedHost {
     object: Arc<Object>,
     /// `None` if a job was working on the host.
-    service: Option<Host>,
+    pub(super) service: Option<Host>,
+    /// The keys that its SSH profile pinned before the request.
+    pub(super) pinned_keys: Option<Vec<String>>,
 }
 
-struct ArrivedHost {
-    name: Name,
-    object: Arc<Object>,
-    is_created: bool,
+pub(crate) struct ArrivedHost {
+    pub(super) name: Name,
+    pub(super) object: Arc<Object>,
+    pub(super) is_created: bool,
 }
 
 /// What a host has in common with a departure. The strongest match comes first.
@@ -73,10 +74,17 @@ pub(crate) fn note_departures(state: &mut State, origin: &Origin, preview: &Prev
     }
     let mut all_mutes = mutes::by_host(state, preview);
     for (name, object, cause) in leaving {
-        let unproven = state.identity.end_arrival(name);
+        let are_keys_revoked =
+            state.identity.arrivals.get(name).is_some_and(|arrival| arrival.are_keys_revoked);
+        let mut unproven = state.identity.end_arrival(name);
+        if are_keys_revoked {
+            unproven = None;
+        }
         let mutes = all_mutes.remove(name).unwrap_or_default();
-        let has_orders = !mutes.is_empty() || inheritance::has_orders(state, name);
-        if cause == DepartureCause::Deleted && !has_orders && changes.arrived.is_empty() {
+        if cause == DepartureCause::Deleted
+            && mutes.is_empty()
+            && !versioned::may_have_heir(state, name, &changes)
+        {
             continue;
         }
         let Some(departure) = departure_of(state, name, object, cause, unproven.as_deref()) else { continue };
@@ -85,7 +93,8 @@ pub(crate) fn note_departures(state: &mut State, origin: &Origin, preview: &Prev
         }
         let number = state.identity.add(Departure { mutes, ..departure });
         let service = inheritance::settled_service(state, name);
-        changes.departed.insert(number, DepartedHost { object: Arc::clone(object), service });
+        let pinned_keys = pinned_keys(state, name).cloned();
+        changes.departed.insert(number, DepartedHost { object: Arc::clone(object), service, pinned_keys });
     }
     changes
 }
@@ -94,12 +103,6 @@ pub(crate) fn note_departures(state: &mut State, origin: &Origin, preview: &Prev
 fn is_missing(state: &State, host: &Name) -> bool {
     let report = state.node(host).and_then(|it| state.follow_report(&it.cluster));
     report.is_some_and(|it| it.missing.contains(host))
-}
-
-/// No key of such a host is recorded, but a machine with a new key could not log in.
-fn has_pinned_key(state: &State, host: &Name) -> bool {
-    let profile = state.node(host).and_then(|it| state.ssh_profile(it.ssh_profile.as_ref()?));
-    profile.is_some_and(|it| matches!(it.host_key, HostKeyPolicy::Pinned(_)))
 }
 
 fn address_of(object: Option<&Object>) -> Option<(&str, Option<u16>)> {
@@ -148,7 +151,7 @@ pub(super) fn cluster_uid_of(state: &State, node: &Name) -> Option<u64> {
 }
 
 impl HostChanges {
-    fn is_by_inventory(&self, host: &Object) -> bool {
+    pub(super) fn is_by_inventory(&self, host: &Object) -> bool {
         !self.is_by_person && host.meta.labels.contains_key(FollowedInventory::HOST)
     }
 
@@ -176,8 +179,7 @@ impl HostChanges {
             if heir.is_none()
                 && let Some(copy) = recent_copy(state, &departure, &host.object)
             {
-                mutes::give(state, index, &departure, &copy);
-                inheritance::give_orders(state, &copy, &departure.stay);
+                versioned::pass_to_copy(state, index, *number, &departure, &copy);
             }
         }
         let mut renamed = BTreeMap::new();
@@ -186,7 +188,11 @@ impl HostChanges {
             if departure.name != heir.name {
                 renamed.insert(departure.name.clone(), heir.name.clone());
             }
-            self.inherit(state, index, *number, &departure, &heir.name);
+            // A host that has only changed its address has never lost its cordon and mutes.
+            if departure.name != heir.name || !self.departed.contains_key(number) {
+                departure.give_orders(state, index, &heir.name);
+            }
+            versioned::await_proof(state, &self, *number, &departure, &heir.name);
         }
         self.await_keys_of_others(state, &heirs);
         detached::detach(state, &unwatched);
@@ -237,72 +243,37 @@ impl HostChanges {
         departure: &Departure,
         host: &ArrivedHost,
     ) -> bool {
-        let instance = host.object.meta.labels.get(FollowedTag::INSTANCE);
-        if instance.zip(departure.instance.as_ref()).is_some_and(|(new, old)| new != old) {
+        if departure.is_other_instance_than(&host.object) {
             return false;
         }
         if self.departed.contains_key(&number) {
             return true;
         }
-        // A person deletes a host and creates it again to start afresh.
-        let is_reset = departure.cause == DepartureCause::Deleted && departure.name == host.name;
         // The admin of one cluster must not get the facts of another. Only global admins choose inventories.
         let is_allowed = cluster_uid_of(state, &host.name) == Some(departure.stay.cluster_uid)
             || departure.cause == DepartureCause::Unlisted && self.is_by_inventory(&host.object);
-        host.is_created && !is_reset && is_allowed
-    }
-
-    fn inherit(&self, state: &mut State, index: u64, number: u64, departure: &Departure, heir: &Name) {
-        let just_departed = self.departed.get(&number);
-        let is_renamed = departure.name != *heir;
-        if is_renamed || just_departed.is_none() {
-            mutes::give(state, index, departure, heir);
-            inheritance::give_orders(state, heir, &departure.stay);
-        }
-        if is_renamed && let Some(old) = just_departed {
-            // Its address is in the balancers already, so it goes on serving. Its key corrects a wrong guess of an inventory.
-            let is_checked = self.is_by_person
-                || departure.is_trusted()
-                || has_pinned_key(state, heir)
-                || departure.stay.releases.is_empty();
-            if is_checked && let Some(service) = &old.service {
-                inheritance::continue_service(state, heir, &departure.stay, service);
-            }
-            if departure.cause == DepartureCause::Unlisted {
-                // If this is a new machine at a reused address, the old keys would lock it out.
-                let keys = state.take_host_keys_of(heir);
-                state.pass_on_host_keys(keys.filter(|it| it.path != departure.path));
-            }
-        }
-        let is_settled =
-            departure.cause == DepartureCause::Deleted && (just_departed.is_some() || !is_renamed);
-        if is_settled || departure.keys.is_empty() {
-            state.identity.remove(number);
-        } else {
-            if let Some(departure) = state.identity.departures.get_mut(&number) {
-                departure.heir = Some(heir.clone());
-            }
-            await_key(state, heir, Some(number));
-        }
+        host.is_created && !departure.is_reset_by(&host.name) && is_allowed
     }
 
     /// A machine may have both a new name and a new address. Then only its key identifies it.
     fn await_keys_of_others(&self, state: &mut State, heirs: &BTreeMap<u64, &ArrivedHost>) {
         let matched: BTreeSet<&Name> = heirs.values().map(|heir| &heir.name).collect();
         for host in self.arrived.iter().filter(|host| !matched.contains(&host.name)) {
-            if (!host.is_created || self.is_by_inventory(&host.object))
-                && let Some(cluster) = cluster_uid_of(state, &host.name)
-                && state.identity.find(Lookup::TrustedIn(cluster)).count() > 0
-            {
+            if versioned::may_be_former_machine(state, self, host) {
                 await_key(state, &host.name, None);
             }
         }
     }
 }
 
+/// Asks for the key check of a host. With a `departure`, the host is presumed to be that machine meanwhile.
 pub(super) fn await_key(state: &mut State, node: &Name, departure: Option<u64>) {
+    if let Some(departure) = departure.and_then(|number| state.identity.departures.get_mut(&number)) {
+        departure.heir = Some(node.clone());
+    }
     let at = state.globals.clock.elapsed;
-    state.identity.arrivals.insert(node.clone(), Arrival { at, departure });
+    let are_keys_revoked = state.identity.arrivals.get(node).is_some_and(|earlier| earlier.are_keys_revoked);
+    state.identity.arrivals.insert(node.clone(), Arrival { at, departure, are_keys_revoked });
     inheritance::catch_up_from(state, node, at + KEY_WAIT);
 }
 

@@ -10,8 +10,10 @@ use crate::storage::prefix;
 use crate::testing::name;
 
 pub(crate) fn rows() -> Vec<Entry> {
-    let arrival = Arrival { at: Elapsed(2), departure: Some(3) };
+    let arrival = Arrival { at: Elapsed(2), departure: Some(3), are_keys_revoked: false };
     let mut rows = vec![row("arrival", prefix::ARRIVALS, name("web02"), arrival)];
+    let revoked = Arrival { are_keys_revoked: true, ..arrival };
+    rows.push(row("arrival-with-revoked-keys", prefix::ARRIVALS, name("web02"), revoked));
     let causes = [DepartureCause::Unlisted, DepartureCause::Deleted, DepartureCause::Moved];
     for (position, cause) in causes.into_iter().enumerate() {
         let departure = Departure {

@@ -11,11 +11,11 @@ use crate::scaling::application_test::{cluster_of, fail, only, start_release, wo
 use crate::scaling::service::service_test::{cordon, log_in};
 use crate::testing::*;
 
-const ALL: &str = "cordon mute trust release";
-const ORDERS: &str = "cordon mute";
-const SERVING: &str = "trust release";
+pub(super) const ALL: &str = "cordon mute trust release";
+pub(super) const ORDERS: &str = "cordon mute";
+pub(super) const SERVING: &str = "trust release";
 
-fn listed(host: &str, address: u8) -> Change {
+pub(super) fn listed(host: &str, address: u8) -> Change {
     let node = Node { hostname: format!("10.0.0.{address}"), ..node("web").get::<Node>().unwrap().clone() };
     Change::Put {
         name: name(host),
@@ -26,33 +26,33 @@ fn listed(host: &str, address: u8) -> Change {
     }
 }
 
-fn dropped(host: &str) -> Change {
+pub(super) fn dropped(host: &str) -> Change {
     delete(Kind::Node, host)
 }
 
-fn by_inventory(driver: &mut Driver, changes: &[Change]) {
+pub(super) fn by_inventory(driver: &mut Driver, changes: &[Change]) {
     driver.configure(changes.to_vec()).unwrap();
     driver.restart();
 }
 
-fn by_person(driver: &mut Driver, changes: &[Change]) {
+pub(super) fn by_person(driver: &mut Driver, changes: &[Change]) {
     let command = Command::Configure(changes.to_vec());
     driver.propose(Proposal { request: None, origin: Actor::User(name("ada")).into(), command }).unwrap();
     driver.restart();
 }
 
-fn shows(driver: &mut Driver, host: &str, key: &str) {
+pub(super) fn shows(driver: &mut Driver, host: &str, key: &str) {
     let path = driver.state.host_path(&name(host)).unwrap();
     driver.apply(Command::IdentifyHost { node: name(host), path, key: key.to_string() }).unwrap();
     driver.restart();
 }
 
-fn trust(driver: &mut Driver, host: &str, key: &str) {
+pub(super) fn trust(driver: &mut Driver, host: &str, key: &str) {
     driver.apply(Command::SetHostKeys { node: name(host), keys: vec![key.to_string()] }).unwrap();
 }
 
 /// Hosts `a` and `b` have a release, and `a` is cordoned and muted.
-fn site() -> Driver {
+pub(super) fn site() -> Driver {
     let mut driver = cluster_of(0, |_| ());
     driver.try_delete(Kind::ScalingPolicy, "web").unwrap();
     by_inventory(&mut driver, &[listed("a", 1), listed("b", 2)]);
@@ -67,7 +67,7 @@ fn site() -> Driver {
     driver
 }
 
-fn facts(driver: &Driver, host: &str) -> String {
+pub(super) fn facts(driver: &Driver, host: &str) -> String {
     let state = &driver.state;
     let host = name(host);
     let mute = state.maintenance_windows().find(|(_, it)| it.scope == WindowScope::Node(host.clone()));
@@ -84,7 +84,7 @@ fn facts(driver: &Driver, host: &str) -> String {
 fn the_host_key_decides_what_a_returning_host_gets() {
     for (case, host, address, key, before, after) in [
         ("unchanged", "a", 1, "k1", ORDERS, ALL),
-        ("installed anew", "a", 1, "k9", ORDERS, ORDERS),
+        ("installed anew", "a", 1, "k9", ORDERS, ""),
         ("renamed", "c", 1, "k1", ORDERS, ALL),
         ("its address is reused", "c", 1, "k9", ORDERS, ""),
         ("renamed and moved", "c", 3, "k1", "", ALL),
@@ -121,7 +121,7 @@ fn another_machine_under_an_old_name_gets_the_release_before_it_serves() {
     }
 }
 
-fn is_confirmed(driver: &Driver, host: &str) -> bool {
+pub(super) fn is_confirmed(driver: &Driver, host: &str) -> bool {
     crate::releases::unconfirmed(&driver.state, &name(host), &name("release")).is_none()
 }
 
@@ -233,7 +233,7 @@ fn renamed_hosts_go_on_as_they_were() {
 #[test]
 fn a_rename_in_two_requests_keeps_the_cordon_and_a_reset_does_not() {
     for (first, second, host, expected) in [
-        (dropped("a"), listed("c", 1), "c", ORDERS),
+        (dropped("a"), listed("c", 1), "c", "cordon mute release"),
         (listed("c", 1), dropped("a"), "c", "cordon mute trust"),
         (dropped("a"), listed("a", 1), "a", ""),
     ] {
@@ -278,7 +278,7 @@ fn a_key_that_several_machines_share_identifies_none() {
 }
 
 /// Host `a` has incident 1, of which the receiver was told.
-fn alerting() -> Driver {
+pub(super) fn alerting() -> Driver {
     let mut driver = Driver::with_peers(1);
     driver.fleet(&[]);
     by_inventory(&mut driver, &[listed("a", 1), listed("b", 2)]);
@@ -295,12 +295,12 @@ fn alerting() -> Driver {
     driver
 }
 
-fn messages(driver: &mut Driver, seconds: u64) -> Vec<(Status, Occasion)> {
+pub(super) fn messages(driver: &mut Driver, seconds: u64) -> Vec<(Status, Occasion)> {
     driver.deliver(seconds).iter().map(|(_, message, _)| (message.status, message.occasion)).collect()
 }
 
 /// The messages of 50 seconds in which a host has this value.
-fn messages_while(driver: &mut Driver, host: &str, value: f64) -> Vec<(Status, Occasion)> {
+pub(super) fn messages_while(driver: &mut Driver, host: &str, value: f64) -> Vec<(Status, Occasion)> {
     let mut all = Vec::new();
     for _ in 0..5 {
         driver.push_instances(&[(host, "/", value)]);
@@ -454,7 +454,7 @@ fn pruned_site(others: u32) -> Driver {
     driver
 }
 
-fn last_list(driver: &mut Driver) -> Vec<String> {
+pub(super) fn last_list(driver: &mut Driver) -> Vec<String> {
     work(driver, "nothing");
     let records = crate::scaling::service::balancers::records(&driver.state, &name("web"));
     records.flat_map(|record| record.sent.keys()).map(Name::to_string).collect()

@@ -5,37 +5,44 @@
 //!                                                │ a host appears at that address, or returns under that name
 //!                                                v
 //!                  it is the heir, and gets the cordon, the stranding, the mutes and the open incidents
-//!                    │ it shows the same host key               │ it shows another key
-//!                    v                                          v
-//!       it also gets the trust and the releases      it is new. Under another name, it gives everything back
+//!                    │ it shows the same key        │ the key is shared, or none was recorded     │ it shows another key
+//!                    v                              v                                             v
+//!       it also gets the releases          it installs the releases again             it is new, and gives everything back
 //! ```
 //!
 //! The first step needs no proof, because a cordoned machine must not serve even briefly, and a dead one shows no key.
-//! `changes` takes that step, and `proof` the second. Machines that scaling has launched keep their names, and are left out.
+//! `changes` finds the heirs, `arrivals` asks for their keys, and `proof` judges these. Machines that scaling has launched keep their
+//! names, and are left out.
 
+mod arrivals;
 pub(crate) mod changes;
+mod frozen;
 #[cfg(test)]
 pub(crate) mod golden;
 #[cfg(test)]
 mod identity_test;
 pub(crate) mod mutes;
 mod proof;
+#[cfg(test)]
+mod replacement_test;
 mod tables;
+pub(crate) mod versioned;
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use rscaler_model::{Elapsed, HostPath, Name, stored};
+use rscaler_model::{Elapsed, FollowedTag, HostPath, Name, Object, level, stored};
 use serde::{Deserialize, Serialize};
 
 use self::mutes::Mute;
-pub use self::proof::{awaits_key, expected_keys, hosts_to_probe};
-pub(crate) use self::proof::{may_be_rebuilt, may_have_orders, note_key};
+pub use self::proof::{awaits_key, expected_keys, expects_key_soon, hosts_to_probe};
+pub(crate) use self::proof::{is_being_identified, may_be_rebuilt, may_have_orders, note_key};
 pub(super) use self::tables::Tables;
 use crate::State;
 use crate::limits::DEPARTURES_BYTES;
 use crate::objects::belongings::KEPT_FOR;
 use crate::scaling::belongings::Stay;
+use crate::scaling::service::inheritance;
 pub use crate::scaling::service::inheritance::is_worked_on;
 
 /// How long the installation of a release waits for the key of a host that may have the release already.
@@ -81,6 +88,9 @@ pub(crate) struct Arrival {
     at: Elapsed,
     /// The number of the departure whose heir it is.
     departure: Option<u64>,
+    /// Whether a person has deleted the host's keys since.
+    #[since(level::HOST_IDENTITY)]
+    are_keys_revoked: bool,
 }
 
 /// The keys of the index of departures.
@@ -88,7 +98,10 @@ pub(crate) struct Arrival {
 pub(crate) enum Lookup {
     Host(Name, u64),
     Path(HostPath),
-    /// By the uid of the cluster. It has only the departures whose keys are still trusted.
+    /// By the uid of the cluster. It has only the departures with recorded keys.
+    Cluster(u64),
+    Key(String),
+    /// Like the two before, for the departures whose keys are still trusted. Only earlier feature levels use these.
     TrustedIn(u64),
     TrustedKey(String),
 }
@@ -98,8 +111,33 @@ impl Departure {
         self.cause != DepartureCause::Deleted && !self.keys.is_empty()
     }
 
+    fn has_key(&self, key: &str) -> bool {
+        self.keys.iter().any(|known| known == key)
+    }
+
+    /// Whether EC2 says that `host` is another machine.
+    fn is_other_instance_than(&self, host: &Object) -> bool {
+        let instance = host.meta.labels.get(FollowedTag::INSTANCE);
+        instance.zip(self.instance.as_ref()).is_some_and(|(new, old)| new != old)
+    }
+
+    /// Whether a person has deleted the host and created it again, which starts it afresh.
+    fn is_reset_by(&self, host: &Name) -> bool {
+        self.cause == DepartureCause::Deleted && self.name == *host
+    }
+
+    /// Gives a host the mutes, the cordon and the stranding of this machine.
+    fn give_orders(&self, state: &mut State, index: u64, host: &Name) {
+        mutes::give(state, index, self, host);
+        inheritance::give_orders(state, host, &self.stay);
+    }
+
     fn lookups(&self) -> Vec<Lookup> {
         let mut lookups = vec![Lookup::Host(self.name.clone(), self.uid), Lookup::Path(self.path.clone())];
+        if !self.keys.is_empty() {
+            lookups.push(Lookup::Cluster(self.stay.cluster_uid));
+            lookups.extend(self.keys.iter().cloned().map(Lookup::Key));
+        }
         if self.is_trusted() {
             lookups.push(Lookup::TrustedIn(self.stay.cluster_uid));
             lookups.extend(self.keys.iter().cloned().map(Lookup::TrustedKey));

@@ -1,13 +1,16 @@
 //! Decides by its host key which departed machine a host is.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
-use rscaler_model::{Actor, FactType, HostPath, Name};
+use rscaler_model::{Actor, FactDetail, FactType, HostPath, Kind, Name};
 
 use super::changes::{await_key, cluster_uid_of};
-use super::{Departure, KEY_WAIT, Lookup, mutes};
+use super::{Departure, DepartureCause, KEY_WAIT, Lookup, mutes, versioned};
 use crate::history::NewFact;
 use crate::messages::detached;
+use crate::objects::belongings::KEPT_FOR;
+use crate::releases::key_changes;
 use crate::scaling::service::inheritance;
 use crate::{Notice, State};
 
@@ -16,10 +19,24 @@ pub fn awaits_key(state: &State, node: &Name) -> bool {
     state.identity.arrivals.contains(node)
 }
 
-/// The hosts that have just arrived, and await their keys. The leader connects to them, because no counter may do so.
+/// The hosts whose key check has no answer yet. Peers connect to them for this purpose, because no counter may do so.
 pub fn hosts_to_probe(state: &State) -> impl Iterator<Item = &Name> {
     let now = state.globals.clock.elapsed;
-    state.identity.arrivals.iter().filter(move |(_, it)| now.since(it.at) < KEY_WAIT).map(|(node, _)| node)
+    let arrivals = state.identity.arrivals.iter();
+    arrivals.filter(move |(_, arrival)| now.since(arrival.at) < KEPT_FOR).map(|(host, _)| host)
+}
+
+/// Whether the key check of a host began so recently that its answer is worth waiting for.
+pub fn expects_key_soon(state: &State, host: &Name) -> bool {
+    let now = state.globals.clock.elapsed;
+    state.identity.arrivals.get(host).is_some_and(|arrival| now.since(arrival.at) < KEY_WAIT)
+}
+
+/// Whether a host may be about to turn out as a new machine, and so to leave service until it has the releases.
+pub(crate) fn is_being_identified(state: &State, host: &Name) -> bool {
+    let now = state.globals.clock.wall;
+    expects_key_soon(state, host)
+        || key_changes::changed_at(state, host).is_some_and(|at| now.since(at) < KEY_WAIT)
 }
 
 /// Whether a host with a new name and a new address has yet to show that it is no cordoned or stranded machine.
@@ -29,7 +46,7 @@ pub(crate) fn may_have_orders(state: &State, node: &Name) -> bool {
         return false;
     }
     let Some(cluster) = cluster_uid_of(state, node) else { return false };
-    let mut departures = state.identity.find(Lookup::TrustedIn(cluster));
+    let mut departures = state.identity.find(versioned::candidates_in(state, cluster));
     departures.any(|(_, it)| it.heir.is_none() && (it.stay.cordon.is_some() || it.stay.stranding.is_some()))
 }
 
@@ -44,9 +61,9 @@ pub(crate) fn may_be_rebuilt(state: &State, node: &Name) -> bool {
 
 /// The keys that are trusted again as soon as this host shows one of them.
 pub fn expected_keys<'a>(state: &'a State, node: &Name) -> &'a [String] {
-    let number = state.identity.arrivals.get(node).and_then(|arrival| arrival.departure);
-    match number.and_then(|number| state.identity.departures.get(&number)) {
-        Some(departure) if departure.is_trusted() => &departure.keys,
+    let Some(arrival) = state.identity.arrivals.get(node) else { return &[] };
+    match arrival.departure.and_then(|number| state.identity.departures.get(&number)) {
+        Some(departure) if departure.is_trusted() && !arrival.are_keys_revoked => &departure.keys,
         _ => &[],
     }
 }
@@ -54,77 +71,129 @@ pub fn expected_keys<'a>(state: &'a State, node: &Name) -> &'a [String] {
 /// Does nothing unless the host awaits its key, and is still at `path`.
 pub(crate) fn note_key(state: &mut State, index: u64, node: &Name, path: &HostPath, key: &str) {
     if awaits_key(state, node) && state.host_path(node).as_ref() == Some(path) {
-        identify(state, index, node, path, key);
+        versioned::identify(state, index, node, path, key);
         state.settle_triggers();
         state.dispatch();
     }
 }
 
-fn identify(state: &mut State, index: u64, node: &Name, path: &HostPath, key: &str) {
-    let presumed = state.identity.arrivals.get(node).and_then(|arrival| arrival.departure);
-    let confirmed = presumed.filter(|number| {
-        state.identity.departures.get(number).is_some_and(|it| it.keys.iter().any(|known| known == key))
-    });
-    let found = confirmed.or_else(|| find_by_key(state, node, path, key));
-    if confirmed.is_none() {
-        let mut renamed = BTreeMap::new();
-        for number in presumed.into_iter().chain(found) {
-            renamed.extend(disinherit(state, number, found));
+/// Ends the key check of a host: it gets the facts of the departure that has this key, and loses those of any other.
+pub(super) fn identify(state: &mut State, index: u64, host: &Name, path: &HostPath, key: &str) {
+    let Some(arrival) = state.identity.arrivals.get(host).map(|arrival| **arrival) else { return };
+    let is_confirmed = arrival
+        .departure
+        .and_then(|number| state.identity.departures.get(&number))
+        .is_some_and(|departure| departure.has_key(key));
+    let found = if is_confirmed { arrival.departure } else { find_by_key(state, host, path, key) };
+    if !is_confirmed {
+        correct_presumptions(state, arrival.departure, found);
+        for departure in former_machines_at(state, path, key) {
+            forget_keys_of(state, &departure, host);
         }
-        detached::rename(state, &renamed);
     }
-    state.identity.arrivals.remove(node);
-    inheritance::catch_up_from(state, node, state.globals.clock.elapsed);
+    state.identity.arrivals.remove(host);
+    inheritance::catch_up_from(state, host, state.globals.clock.elapsed);
+
     let Some(departure) = found.and_then(|number| state.identity.remove(number)) else { return };
-    if confirmed.is_none() {
-        mutes::give(state, index, &departure, node);
-        inheritance::give_orders(state, node, &departure.stay);
-        detached::rename(state, &[(departure.name.clone(), node.clone())].into());
-    }
-    if !departure.is_trusted() {
+    if departure.is_reset_by(host) {
         return;
     }
-    if departure.name == *node || !is_cloned(state, &departure, path, key) {
-        inheritance::give_releases(state, node, &departure.stay);
+    if !is_confirmed {
+        departure.give_orders(state, index, host);
+        detached::rename(state, &[(departure.name.clone(), host.clone())].into());
     }
-    if state.host_keys_at(path).is_empty() {
-        state.put_host_keys(node, path.clone(), departure.keys.clone());
-        state.record(Actor::System, NewFact::new(FactType::HostKeyRecorded).host(node));
-        state.notify(Notice::HostKeys(node.clone()));
+    if is_shared(state, key, path, &departure) {
+        key_changes::assume_rebuild(state, host);
+    } else {
+        inheritance::give_releases(state, host, &departure.stay);
+    }
+    if departure.is_trusted() && !arrival.are_keys_revoked && state.host_keys_at(path).is_empty() {
+        state.put_host_keys(host, path.clone(), departure.keys.clone());
+        state.record(Actor::System, NewFact::new(FactType::HostKeyRecorded).host(host));
+        state.notify(Notice::HostKeys(host.clone()));
     }
 }
 
 /// The departure from the host's cluster that has this key, if no other machine has it.
-fn find_by_key(state: &State, node: &Name, path: &HostPath, key: &str) -> Option<u64> {
-    let mut found = state.identity.find(Lookup::TrustedKey(key.to_string()));
-    let (number, departure) = found.next()?;
-    let is_unique = found.next().is_none() && !is_cloned(state, departure, path, key);
-    (is_unique && cluster_uid_of(state, node) == Some(departure.stay.cluster_uid)).then_some(number)
+fn find_by_key(state: &State, host: &Name, path: &HostPath, key: &str) -> Option<u64> {
+    let (number, departure) = state.identity.find(Lookup::Key(key.to_string())).next()?;
+    let is_same_machine = cluster_uid_of(state, host) == Some(departure.stay.cluster_uid)
+        && !departure.is_other_instance_than(state.object(Kind::Node, host)?)
+        && !is_shared(state, key, path, departure);
+    is_same_machine.then_some(number)
 }
 
-/// Machines that were made from one image may share a key.
-fn is_cloned(state: &State, departure: &Departure, path: &HostPath, key: &str) -> bool {
-    state.paths_with_key(key).any(|other| other != path && *other != departure.path)
+/// Whether a third address has the key that `departure` had, and that `path` shows. Machines from one image may share their keys.
+fn is_shared(state: &State, key: &str, path: &HostPath, departure: &Departure) -> bool {
+    let is_third = |other: &HostPath| other != path && *other != departure.path;
+    // A host that has moved still holds the keys of its old address, which no longer stand for a machine.
+    state.paths_with_key(key).any(|other| is_third(other) && hosts_at(state, other).next().is_some())
+        || state.identity.find(Lookup::Key(key.to_string())).any(|(_, other)| is_third(&other.path))
 }
 
-/// Takes the facts of a departure from an heir that is another machine. `found` is the departure that the reported key belongs to.
-/// Returns the heir's name and the departed name, if the incidents must move back.
-fn disinherit(state: &mut State, number: u64, found: Option<u64>) -> Option<(Name, Name)> {
-    let heir = state.identity.departures.get_mut(&number)?.heir.take()?;
-    let departure = state.identity.departures.get(&number).cloned()?;
-    if heir == departure.name && found.is_none() {
-        // The machine was installed anew. The person who has cordoned or muted it may still be working on it.
-        if !state.releases_on(&heir).is_empty() {
-            crate::releases::installed::note_rebuild(state, &heir);
+fn hosts_at<'a>(state: &'a State, path: &'a HostPath) -> impl Iterator<Item = &'a Name> {
+    let nearby = path.0.last().into_iter().flat_map(|(hostname, _)| state.nodes_at_host(hostname));
+    nearby.filter(move |host| state.host_path(host).as_ref() == Some(path))
+}
+
+/// The departures from this address that had other keys.
+fn former_machines_at(state: &State, path: &HostPath, key: &str) -> Vec<Arc<Departure>> {
+    let departures = state.identity.find(Lookup::Path(path.clone())).map(|(_, departure)| departure);
+    departures.filter(|departure| !departure.has_key(key)).cloned().collect()
+}
+
+/// A host has not shown the key of its `presumed` departure, but that of `found`, if of any. So both have had the wrong heir.
+fn correct_presumptions(state: &mut State, presumed: Option<u64>, found: Option<u64>) {
+    let mut former_names = BTreeMap::new();
+    let mut unwatched = None;
+    for number in presumed.into_iter().chain(found) {
+        let Some(heir) =
+            state.identity.departures.get_mut(&number).and_then(|departure| departure.heir.take())
+        else {
+            continue;
+        };
+        let Some(departure) = state.identity.departures.get(&number).cloned() else { continue };
+        disinherit(state, &departure, &heir);
+        if found.is_none() {
+            let former_name = FactDetail::FormerName(departure.name.to_string());
+            state.record(Actor::System, NewFact::new(FactType::HostReplaced).host(&heir).with(former_name));
         }
-        return None;
+        // The incidents of a dropped host wait for its return, unless another machine has taken its name.
+        if Some(number) == presumed && (departure.cause == DepartureCause::Deleted || departure.name == heir)
+        {
+            unwatched = Some(departure.name.clone());
+        }
+        former_names.insert(heir, departure.name.clone());
     }
-    mutes::take(state, &departure, &heir);
-    inheritance::take_orders(state, &heir, &departure.stay);
-    inheritance::take_releases(state, &heir);
-    if found.is_some() && state.host_keys(&heir) == departure.keys {
-        state.forget_host_keys(&heir);
+    detached::rename(state, &former_names);
+    if let Some(host) = unwatched {
+        detached::end(state, &host);
     }
-    await_key(state, &heir, None);
-    Some((heir, departure.name.clone()))
+}
+
+/// Takes the facts of a departure from an heir that is another machine. The heir starts as a new host, and awaits its own key.
+fn disinherit(state: &mut State, departure: &Departure, heir: &Name) {
+    let mut inherited = departure.stay.clone();
+    if departure.cause == DepartureCause::Moved && departure.name == *heir {
+        // The host has only changed its address. Its cordon and mutes are its own, and a person may be setting its machine up.
+        inherited.cordon = None;
+    } else {
+        mutes::take(state, departure, heir);
+    }
+    // The host must be out of service for its releases before its cordon ends.
+    inheritance::start_as_new(state, heir);
+    inheritance::take_orders(state, heir, &inherited);
+    forget_keys_of(state, departure, heir);
+    await_key(state, heir, None);
+}
+
+/// Deletes the keys of a departed machine if they are still recorded for the address of `host`, where they would lock out the new
+/// machine. They stay if another host has had this address all along, because for that host the key has simply changed.
+fn forget_keys_of(state: &mut State, departure: &Departure, host: &Name) {
+    let Some(path) = state.host_path(host) else { return };
+    let is_in_use = hosts_at(state, &path).any(|other| other != host && !awaits_key(state, other));
+    if !is_in_use && !departure.keys.is_empty() && state.host_keys_at(&path) == departure.keys {
+        state.forget_host_keys(host);
+        state.notify(Notice::HostKeys(host.clone()));
+    }
 }

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use rscaler_decide::hold::FRESH_INTERVALS;
 use rscaler_decide::watch::AlarmKey;
-use rscaler_model::{Alert, Elapsed, Name, Subject, Trigger, key_for, stored};
+use rscaler_model::{Alert, Elapsed, Name, Subject, Timestamp, Trigger, key_for, stored};
 use serde::{Deserialize, Serialize};
 
 use super::alerts::{AlertRow, Phase};
@@ -96,6 +96,21 @@ pub(crate) fn rename(state: &mut State, names: &BTreeMap<Name, Name>) {
     state.move_incidents(&incidents);
 }
 
+/// Ends the detached alerts of a host as no longer watched.
+pub(crate) fn end(state: &mut State, host: &Name) {
+    for (trigger, mut row) in take_rows(state, |node, row| node == host && row.detached.is_some()) {
+        mark_unwatched(&mut row, state.globals.clock.wall);
+        let Some(series) = &row.series else { continue };
+        state.messages.alerts.insert((trigger, key_of(&series.subject, &series.alert)), row);
+    }
+}
+
+fn mark_unwatched(row: &mut AlertRow, now: Timestamp) {
+    row.phase = Phase::Ok;
+    row.is_unwatched = true;
+    row.series.iter_mut().for_each(|series| series.ended = Some(now));
+}
+
 /// Replaces the name of an alert's host, also in its labels.
 pub(crate) fn set_host(alert: &mut Alert, host: &Name) {
     let Some(old) = alert.node.replace(host.clone()) else { return };
@@ -141,9 +156,7 @@ pub(super) fn review(state: &mut State, name: &Name) {
             }
             _ => {
                 if let Some(row) = state.messages.alerts.get_mut(&row_key) {
-                    row.phase = Phase::Ok;
-                    row.is_unwatched = true;
-                    row.series.iter_mut().for_each(|series| series.ended = Some(clock.wall));
+                    mark_unwatched(row, clock.wall);
                 }
                 continue;
             }

@@ -80,7 +80,7 @@ impl State {
         self.forget_host_keys(node);
         let kind = if keys.is_empty() {
             // Otherwise the host could bring back a revoked key by showing it.
-            self.identity.end_arrival(node);
+            crate::identity::versioned::revoke_keys(self, node);
             FactType::HostKeyForgotten
         } else {
             self.put_host_keys(node, path, keys.to_vec());

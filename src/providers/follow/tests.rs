@@ -248,6 +248,8 @@ async fn the_hosts_of_people_stay_theirs_until_they_hand_them_over() {
     assert!(remarks.contains("web2: it is a host of another cluster"), "{remarks}");
 
     site.put("mine", site.node("mine"), "inventory-host=true").await;
+    site.follow(&body.replace("env=a", "ansible_port=none")).await;
+    assert_eq!(site.names(), ["mine", "unlisted", "web3-2"], "the entry that can't be used may be this host");
     site.follow(body).await;
     assert_eq!(site.labels("mine"), "env=a inventory-host=web1");
     assert_eq!(site.names(), ["mine", "unlisted", "web3-2"]);
@@ -365,9 +367,39 @@ async fn under_strict_a_returning_host_is_trusted_only_with_its_old_key() {
     for (server, trusted) in servers.iter().zip([keys, Vec::new()]) {
         site.follow("web[1:2]").await;
         site.follow(&with(server)).await;
-        super::probes::probe(&handle, &site.providers).await;
+        super::probes::probe(&handle, &site.providers, name("web3")).await;
         assert!(!handle.read(|state| rscaler_state::identity::awaits_key(state, &name("web3"))));
         assert_eq!(handle.read(|state| state.host_keys(&name("web3"))), trusted);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
+async fn the_key_of_a_new_machine_at_an_old_address_is_checked_without_any_counter() {
+    let site = Site::start().await;
+    let old_machine = Sshd::start(Setup::default());
+    let new_machine = Sshd::start(Setup::default());
+    site.put_ssh_profile("ops", None).await;
+    let address = Node {
+        port: Some(new_machine.port),
+        ssh_profile: Some(name("ops")),
+        ..node("web", &new_machine.host)
+    };
+    site.put("web3", address.clone(), "").await;
+    let handle = &site.world.handle;
+    let keys = vec![old_machine.host_key(KeyKind::Ed25519)];
+    handle.submit(Actor::System, Command::SetHostKeys { node: name("web3"), keys }).await.unwrap();
+
+    let replacement = vec![
+        Change::Delete { kind: Kind::Node, name: name("web3"), expect: Expect::Any },
+        rscaler_state::testing::put("web4", Spec::Node(address)),
+    ];
+    handle.submit(Actor::User(name("ada")), Command::Configure(replacement)).await.unwrap();
+    let recorded = || handle.read(|state| state.host_keys(&name("web4")));
+    let is_new_key = || recorded() == [new_machine.host_key(KeyKind::Ed25519)];
+    tokio::select! {
+        () = super::probes::run(handle, &site.providers) => unreachable!("it probes for ever"),
+        () = rscaler_inventory::testing::until("the new key is recorded", is_new_key, recorded) => {}
     }
 }
 

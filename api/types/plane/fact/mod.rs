@@ -58,7 +58,7 @@ pub struct Fact {
     pub window: Option<Name>,
     /// The peer's name at that time.
     pub peer_name: Option<String>,
-    /// The peer's name before it was renamed.
+    /// The name of a peer before it was renamed, or of the host that a new machine has replaced.
     pub former_name: Option<String>,
     /// The step of the run, counted from 1.
     pub step: Option<u64>,

@@ -78,6 +78,7 @@ pub(super) fn of(kind: FactType, cause: Option<FactCause>) -> (EventSeverity, &'
         HostKeyRecorded => (Info, "the SSH key of host `{host}` was recorded"),
         HostKeySet => (Info, "the SSH key of host `{host}` was set"),
         HostKeyForgotten => (Info, "the SSH key of host `{host}` was forgotten"),
+        HostReplaced => (Warning, "host `{host}` is a new machine: it has another SSH key than `{former_name}` had"),
         HostUnreachable => (Error, "host `{host}` cannot be reached: {reason}"),
         HostReachable => (Ok, "host `{host}` is reachable again"),
         HostInService => (Ok, "host `{host}` is in service"),

@@ -91,6 +91,7 @@ pub const FORMS: &[(FactType, Option<FactCause>, &str)] = &[
     (HostKeyRecorded, None, "host key of node `{host}` recorded"),
     (HostKeySet, None, "host key of node `{host}` set"),
     (HostKeyForgotten, None, "host key of node `{host}` forgotten"),
+    (HostReplaced, None, "node `{host}` has another host key than `{former_name}` had"),
     (HostUnreachable, None, "node `{host}` cannot be collected: {reason}"),
     (HostReachable, None, "node `{host}` is collected again"),
     (HostInService, None, "node `{host}` is in service"),

@@ -62,7 +62,9 @@ pub fn kind_of(fact: &Fact, evidence: Vec<Evidence>) -> Option<EventKind> {
         TaskLost => EventKind::TaskLost(fact.task?),
         TaskCancelRequested | TaskAnswered => EventKind::TaskChanged(fact.task?),
         ScheduleSkipped => EventKind::ScheduleSkipped(name?),
-        HostKeyRecorded | HostKeySet | HostKeyForgotten => EventKind::HostKey(fact.host.clone()?),
+        HostKeyRecorded | HostKeySet | HostKeyForgotten | HostReplaced => {
+            EventKind::HostKey(fact.host.clone()?)
+        }
         HostUnreachable | HostReachable => EventKind::NodeReachability(fact.host.clone()?),
         HostInService
         | HostCordoned

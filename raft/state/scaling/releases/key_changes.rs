@@ -44,6 +44,17 @@ pub(super) fn compare_keys(state: &mut State, host: &Name, keys: &[String]) {
     if let Some(first) = state.scaling.host(host).key_change {
         change = KeyChange { at: change.at, was_reached: first.was_reached && change.was_reached, ..first };
     }
+    store(state, host, change);
+}
+
+/// Notes that nothing proves a host to be the machine that has its releases. The planner then installs them again, host by host.
+pub(crate) fn assume_rebuild(state: &mut State, host: &Name) {
+    if !state.releases_on(host).is_empty() {
+        store(state, host, KeyChange { at: state.globals.clock.wall, was_reached: false, read_until: None });
+    }
+}
+
+fn store(state: &mut State, host: &Name, change: KeyChange) {
     state.scaling.change_host(host, |row| {
         row.key_change = Some(change);
         for installed in row.releases.values_mut() {
@@ -51,6 +62,11 @@ pub(super) fn compare_keys(state: &mut State, host: &Name, keys: &[String]) {
         }
     });
     state.notify(Notice::Machine(host.clone()));
+}
+
+/// When the keys of a host were replaced, as long as it is not known which releases it has.
+pub(crate) fn changed_at(state: &State, host: &Name) -> Option<Timestamp> {
+    state.scaling.host(host).key_change.map(|change| change.at)
 }
 
 /// Notes that a host has only rotated its keys.

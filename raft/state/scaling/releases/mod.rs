@@ -352,7 +352,7 @@ impl State {
 }
 
 /// Whether a step of a release works on the members of its cluster. Others, such as the migration of a database, are not repeated.
-fn is_for_members(action: &Action, target: &Target) -> bool {
+pub(crate) fn is_for_members(action: &Action, target: &Target) -> bool {
     let is_open = match target {
         // A new machine may get the name of an old one, and is another host all the same.
         Target::Selected(selector) => {

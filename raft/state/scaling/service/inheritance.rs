@@ -1,10 +1,12 @@
 //! Moves the service of a machine from one host to another, for [`crate::identity`]. A host's *orders* are its cordon and its stranding.
 
-use rscaler_model::{Elapsed, Kind, Name};
+use rscaler_model::health::HealthNotes;
+use rscaler_model::{Application, Elapsed, Kind, Name};
 
 use super::Host;
 use super::turns::Stranding;
 use crate::State;
+use crate::releases::installed::note_rebuild;
 use crate::scaling::belongings::Stay;
 
 pub(crate) fn has_orders(state: &State, node: &Name) -> bool {
@@ -85,6 +87,19 @@ pub(crate) fn take_releases(state: &mut State, node: &Name) {
         });
     });
     state.await_releases(&cluster, node);
+}
+
+/// Treats a host as if it had just been added, because another machine has taken its place.
+pub(crate) fn start_as_new(state: &mut State, host: &Name) {
+    let Some(cluster) = state.node(host).map(|node| node.cluster.clone()) else { return };
+    state.scaling.change_host(host, |row| {
+        row.doubt = None;
+        row.notes = HealthNotes::default();
+        row.install_failure = None;
+        row.application = Application { catch_up: row.application.catch_up, ..Application::default() };
+    });
+    state.await_first_reading(&cluster, host);
+    note_rebuild(state, host);
 }
 
 /// Sets when a host that lacks a release begins to install it.

@@ -65,8 +65,9 @@ pub(crate) fn observe(state: &State, cluster: &Name, members: Members) -> Balanc
         version: version(state, cluster),
         entries,
         hosts,
+        awaits_renamed_hosts: awaits_renamed_hosts(state, cluster)
+            || has_only_unproven_names(state, cluster, &members),
         members,
-        awaits_renamed_hosts: awaits_renamed_hosts(state, cluster),
         records: records(state, cluster).cloned().collect(),
         handover: frozen::handover(state, cluster),
     }
@@ -87,9 +88,30 @@ fn awaits_renamed_hosts(state: &State, cluster: &Name) -> bool {
     }
     let unidentified = crate::identity::hosts_to_probe(state).filter(|host| {
         let is_in_cluster = state.node(host).is_some_and(|node| node.cluster == *cluster);
-        is_in_cluster && !state.is_in_service(host) && !inheritance::has_orders(state, host)
+        is_in_cluster
+            && crate::identity::expects_key_soon(state, host)
+            && !state.is_in_service(host)
+            && !inheritance::has_orders(state, host)
     });
     unidentified.count() > serving
+}
+
+/// Whether the balancers have the right addresses, and lack only the names of hosts that may turn out to be new machines.
+fn has_only_unproven_names(state: &State, cluster: &Name, members: &Members) -> bool {
+    let mut outdated = records(state, cluster).filter(|record| record.sent != *members).peekable();
+    outdated.peek().is_some()
+        && outdated.all(|record| {
+            let mut renamed =
+                members.iter().filter(|(host, address)| record.sent.get(*host) != Some(address));
+            renamed.all(|(host, _)| crate::identity::is_being_identified(state, host))
+                && sorted_addresses(&record.sent) == sorted_addresses(members)
+        })
+}
+
+fn sorted_addresses(members: &Members) -> Vec<&String> {
+    let mut addresses = Vec::from_iter(members.values());
+    addresses.sort_unstable();
+    addresses
 }
 
 /// A digest of a cluster's entries and their actions.

@@ -59,6 +59,7 @@ const FACT_TITLES: Record<string, string> = {
   "host-uncordoned": "Host uncordoned",
   "host-drained": "Host drained",
   "host-undrained": "Drain ended",
+  "host-replaced": "New machine",
   "host-stranded": "Host out of service",
 };
 

@@ -1,0 +1,91 @@
+//! Decides which hosts need a key check, and what they may do until it has an answer.
+
+use rscaler_model::{HostKeyPolicy, Kind, Name};
+
+use super::changes::{ArrivedHost, HostChanges, await_key, cluster_uid_of};
+use super::{Departure, Lookup, awaits_key};
+use crate::State;
+use crate::releases::key_changes;
+use crate::scaling::service::inheritance;
+
+/// Whether a host that is being deleted leaves anything that a later host could inherit.
+pub(super) fn may_have_heir(state: &State, deleted: &Name, changes: &HostChanges) -> bool {
+    !changes.arrived.is_empty()
+        || inheritance::has_orders(state, deleted)
+        || !state.host_keys(deleted).is_empty()
+}
+
+/// Lets the heir of a departure go on as that machine until its key decides.
+pub(super) fn await_proof(
+    state: &mut State,
+    changes: &HostChanges,
+    number: u64,
+    departure: &Departure,
+    heir: &Name,
+) {
+    let former = changes.departed.get(&number);
+    if departure.name != *heir
+        && let Some(service) = former.and_then(|former| former.service.as_ref())
+    {
+        // The balancers have this address already. Taking it out would cost a real rename its requests.
+        inheritance::continue_service(state, heir, &departure.stay, service);
+    }
+    if departure.is_reset_by(heir) {
+        // Only an undo makes a deleted host its own heir, and the undo has restored it whole.
+        state.identity.remove(number);
+    } else if departure.keys.is_empty() {
+        state.identity.remove(number);
+        let former_pins = former.and_then(|former| former.pinned_keys.as_ref());
+        if former_pins.is_none() || former_pins != pinned_keys(state, heir) {
+            key_changes::assume_rebuild(state, heir);
+        }
+    } else {
+        await_key(state, heir, Some(number));
+    }
+}
+
+/// Makes an heir of a host that was created at the address before the former host was deleted. It has its own service already.
+pub(super) fn pass_to_copy(state: &mut State, index: u64, number: u64, departure: &Departure, copy: &Name) {
+    let is_other_instance =
+        state.object(Kind::Node, copy).is_some_and(|host| departure.is_other_instance_than(host));
+    let is_other_heir = state.identity.arrivals.get(copy).is_some_and(|arrival| arrival.departure.is_some());
+    let is_heir = !is_other_instance && !is_other_heir;
+    if is_heir {
+        departure.give_orders(state, index, copy);
+    }
+    // Even a host that is no heir needs the key check, because the former machine's keys are recorded for its address.
+    if !departure.keys.is_empty() && !is_other_heir {
+        await_key(state, copy, is_heir.then_some(number));
+    }
+}
+
+/// Whether a host that is nobody's heir needs a key check all the same: it may be a machine with a new name and a new address, or
+/// the keys of a former machine may still be recorded for its address.
+pub(super) fn may_be_former_machine(state: &State, _: &HostChanges, host: &ArrivedHost) -> bool {
+    let has_ssh = state.node(&host.name).is_some_and(|node| node.ssh_profile.is_some());
+    if !has_ssh || awaits_key(state, &host.name) {
+        return false;
+    }
+    let Some((cluster, path)) = cluster_uid_of(state, &host.name).zip(state.host_path(&host.name)) else {
+        return false;
+    };
+    let mut of_cluster = state.identity.find(Lookup::Cluster(cluster));
+    let mut at_address = state.identity.find(Lookup::Path(path));
+    of_cluster.any(|(_, departure)| !departure.is_other_instance_than(&host.object))
+        || at_address.any(|(_, departure)| !departure.keys.is_empty())
+}
+
+/// Called when a person has deleted the keys of a host. Its key check goes on, but can no longer make a former key trusted again.
+pub(super) fn revoke_keys(state: &mut State, host: &Name) {
+    if let Some(arrival) = state.identity.arrivals.get_mut(host) {
+        arrival.are_keys_revoked = true;
+    }
+}
+
+/// The keys that the SSH profile of a host pins. They are trusted without being recorded.
+pub(super) fn pinned_keys<'a>(state: &'a State, host: &Name) -> Option<&'a Vec<String>> {
+    match &state.ssh_profile(state.node(host)?.ssh_profile.as_ref()?)?.host_key {
+        HostKeyPolicy::Pinned(keys) => Some(keys),
+        HostKeyPolicy::Strict | HostKeyPolicy::AcceptNew => None,
+    }
+}
