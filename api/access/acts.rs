@@ -1,44 +1,18 @@
 //! Which steps callers may start, if they are operators of only some nodes.
 
-use rscaler_command::{StartJob, StartRun, What};
+use rscaler_command::{StartRun, What};
 use rscaler_model::{
     Action, Argument, Arguments, Cause, Credential, Kind, Name, NodeSelector, ObjectContent, Place,
     References, Right, Run, Schedule, Step, Target,
 };
-use rscaler_state::{State, StepPreview};
+use rscaler_state::State;
 
 use super::OPERATE;
 use crate::caller::Caller;
-use crate::places;
 use crate::places::{PRESENT, Site};
+use crate::{jobs, places};
 use rscaler_types::Problem;
 use rscaler_types::ResourceRef;
-
-/// Refuses a rollback or a promotion whose steps reach hosts or secrets that the caller has no right to.
-pub fn may_reuse(
-    caller: &Caller,
-    state: &State,
-    start: &StartJob,
-    steps: &[StepPreview],
-) -> Result<(), Problem> {
-    if caller.has(OPERATE) {
-        return Ok(());
-    }
-    let site = Site::new(state, &start.scope, PRESENT);
-    let is_granted = caller.is_granted(state, &start.job);
-    for StepPreview { step, action, .. } in steps {
-        let places = site.places(Some(action), &step.target);
-        let places: Vec<_> = places.into_iter().map(|place| place.of_job(&start.job)).collect();
-        if !places.is_empty() {
-            caller.need_at(OPERATE, &places, " for all hosts that this release acts on")?;
-        }
-        if !is_granted {
-            caller.may_use(state, OPERATE, action)?;
-            caller.may_pass(state, &step.with)?;
-        }
-    }
-    Ok(())
-}
 
 impl Caller {
     /// Refuses a run with a step that the caller may not start.
@@ -76,6 +50,15 @@ impl Caller {
         if self.has(OPERATE) {
             return Ok(());
         }
+        self.may_repeat_steps(state, run)?;
+        if self.without_jobs().may_repeat_steps(state, run).is_ok() {
+            return Ok(());
+        }
+        // Somebody else's rollback may have had steps that the job no longer has.
+        run.job.as_ref().map_or(Ok(()), |job| jobs::check_earlier_release(state, &job.choices, &job.with))
+    }
+
+    fn may_repeat_steps(&self, state: &State, run: &Run) -> Result<(), Problem> {
         self.need_at(
             OPERATE,
             &places::of_run(state, run, PRESENT),
@@ -83,7 +66,9 @@ impl Caller {
         )?;
         // If an admin has set up steps for these nodes, they get the secrets again and again anyway.
         let is_by_hand = matches!(run.cause, Cause::Person(_) | Cause::ExecuteSchedule { .. });
-        let is_granted = state.job_of(run.id).is_some_and(|job| self.is_granted(state, &job.name));
+        let is_granted = state.job_of(run.id).is_some_and(|job| {
+            self.is_granted(state, &job.name) || jobs::may_repeat_in_cluster(self, state, &job.name, run)
+        });
         for step in run.steps.iter().filter(|_| is_by_hand && !is_granted) {
             state.plan(&step.plan).map_or(Ok(()), |action| self.may_use(state, OPERATE, action))?;
             self.may_pass(state, &step.with)?;
@@ -114,7 +99,7 @@ impl Caller {
         job.map_or(Ok(()), |job| self.may_use_steps(state, OPERATE, &job.steps))
     }
 
-    fn is_granted(&self, state: &State, job: &Name) -> bool {
+    pub(super) fn is_granted(&self, state: &State, job: &Name) -> bool {
         let grants = self.grants.iter().filter(|grant| !grant.jobs.is_empty()).cloned().collect();
         Caller { grants, ..self.clone() }.has_for(
             state,

@@ -2,13 +2,14 @@
 //!
 //! Each endpoint declares its [`Access`], which is checked before its handler runs. Unless it says otherwise, the right must
 //! hold everywhere, so a new endpoint is closed to callers whose rights are limited to clusters or labels. `places` says where
-//! things are, `shared` who sees what belongs to no cluster, `acts` who may start which steps, and `changes` who may change which
+//! things are, `shared` who sees what belongs to no cluster, `acts` who may start which steps, [`jobs`] who may start a job, and `changes` who may change which
 //! objects.
 
 mod acts;
 pub mod caller;
 mod changes;
 mod former;
+pub mod jobs;
 mod places;
 mod shared;
 mod starter;
@@ -21,7 +22,6 @@ use rscaler_model::{
 };
 use rscaler_state::State;
 
-pub use self::acts::may_reuse;
 pub use self::changes::right_to_change;
 use crate::caller::Caller;
 pub use crate::starter::{may_operate, may_operate_in};
@@ -65,6 +65,10 @@ pub enum On {
     Seen(Kind),
     /// For the object of this kind that the path names first.
     Object(Kind),
+    /// For the job that the path names, at least in one cluster. The handler checks the start with [`jobs::may_choose`].
+    JobInSomeCluster,
+    /// For the cluster that the path names, or for a job there. The handler leaves out what belongs to other jobs.
+    ClusterOrItsJobs,
     /// For the run that the path names.
     Run,
     /// For the task that the path names.
@@ -107,6 +111,8 @@ impl On {
             On::Everything => "everywhere",
             On::Anywhere | On::Shared | On::Seen(_) => "somewhere",
             On::Object(kind) => kind.as_str(),
+            On::JobInSomeCluster => Kind::Job.as_str(),
+            On::ClusterOrItsJobs => Kind::Cluster.as_str(),
             On::Run => "run",
             On::Task => "task",
         }
@@ -143,6 +149,14 @@ impl Permit {
                 return caller.need_to_see(state, &ResourceRef::Object(kind, name));
             }
             On::Object(kind) => Name::new(parameter).ok().map(|name| ResourceRef::Object(kind, name)),
+            On::JobInSomeCluster => match Name::new(parameter) {
+                Ok(job) if !jobs::granted_clusters(caller, state, &job).is_empty() => return Ok(()),
+                job => job.ok().map(|job| ResourceRef::Object(Kind::Job, job)),
+            },
+            On::ClusterOrItsJobs => match Name::new(parameter) {
+                Ok(cluster) if jobs::sees_any_releases(caller, state, &cluster) => return Ok(()),
+                cluster => cluster.ok().map(|cluster| ResourceRef::Object(Kind::Cluster, cluster)),
+            },
             On::Run => parameter.parse().ok().map(ResourceRef::Run),
             On::Task => parameter.parse().ok().map(ResourceRef::Task),
         };
@@ -219,6 +233,7 @@ impl Caller {
             {
                 state.nodes_of(cluster).any(|node| self.sees_node(state, node))
             }
+            ResourceRef::Object(Kind::Job, job) => !jobs::granted_clusters(self, state, job).is_empty(),
             // Its alerts on the caller's nodes would make no sense without it.
             ResourceRef::Object(Kind::Trigger, name) => state.trigger(name).is_some_and(|trigger| {
                 let is_seen =

@@ -32,8 +32,7 @@ impl Caller {
     /// The shared objects that the jobs of its grants refer to, directly or through other shared objects.
     pub(crate) fn used_by_jobs(&self, state: &State) -> BTreeSet<(Kind, Name)> {
         let jobs = self.grants.iter().flat_map(|grant| &grant.jobs);
-        let jobs =
-            jobs.filter(|job| self.has_for(state, VIEW, &ResourceRef::Object(Kind::Job, (*job).clone())));
+        let jobs = jobs.filter(|job| self.sees(state, &ResourceRef::Object(Kind::Job, (*job).clone())));
         let mut unread: Vec<_> = jobs.filter_map(|job| state.spec(Kind::Job, job)).collect();
         let mut used = BTreeSet::new();
         while let Some(spec) = unread.pop() {

@@ -50,6 +50,9 @@ pub struct RightsArgs {
     /// A job that may be started and followed, without any other right
     #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = values::name_of(Kind::Job), add = complete::names(Kind::Job))]
     job: Vec<Name>,
+    /// With --job: a cluster to which the right to start the job is limited
+    #[arg(long, value_name = "NAME", requires = "job", value_delimiter = ',', value_parser = values::name_of(Kind::Cluster), add = complete::names(Kind::Cluster))]
+    cluster: Vec<Name>,
     /// A group whose rights are added
     #[arg(long, value_name = "NAME", value_parser = values::name_of(Kind::Group), add = complete::names(Kind::Group))]
     group: Vec<Name>,
@@ -72,10 +75,10 @@ fn grant(text: &str) -> Result<Grant, String> {
 }
 
 impl From<RightsArgs> for GivenRights {
-    fn from(RightsArgs { role, grant, job, group, terminals, secrets }: RightsArgs) -> GivenRights {
+    fn from(RightsArgs { role, grant, job, cluster, group, terminals, secrets }: RightsArgs) -> GivenRights {
         // With groups alone, the API says that there is no role for them to go with.
         let is_meant = role.is_some() || grant.is_empty();
-        let of_jobs = Grant { jobs: job.clone(), ..rscaler_types::Role::Operator.into() };
+        let of_jobs = Grant { jobs: job.clone(), clusters: cluster, ..rscaler_types::Role::Operator.into() };
         let grants = grant.into_iter().map(|grant| Grant { terminals, secrets, ..grant });
         GivenRights {
             role: role.map(Into::into),

@@ -1,9 +1,9 @@
 //! Additional routes of jobs: their starts, their plans, and their last runs.
 
-use rscaler_access::Access;
+use rscaler_access::{Access, On, VIEW};
 use rscaler_command::{Command, StartJob};
-use rscaler_model::{ActionKind, Kind, Name, Parameter, Scope, StepPart, Target};
-use rscaler_state::{State, StepPreview, job_queue};
+use rscaler_model::{ActionKind, Kind, Name, Parameter, RunId, Scope, StepPart, Target};
+use rscaler_state::{StepPreview, job_queue};
 use rscaler_types::old_wording::{self, readable};
 use rscaler_types::{
     Arguments, JobPlan, JobRequest, JobState, LastRun, List, PlannedStep, Problem, ResourceRef, RunStarted,
@@ -19,15 +19,20 @@ use crate::routes::resources::{cursor, job_warnings, scripts};
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
-        Endpoint::post("/api/v1/jobs/{name}/run", Access::OPERATOR.of(Kind::Job), "Starts a job", run)
-            .describe(
-                "Unless the job's `overlap` says otherwise, the run waits until its earlier runs have ended.",
-            )
-            .body_as::<JobRequest>(&["application/json"], Required::False)
-            .answers::<RunStarted>(202, "The run was started. `Location` is its path."),
+        Endpoint::post(
+            "/api/v1/jobs/{name}/run",
+            Access::OPERATOR.on(On::JobInSomeCluster),
+            "Starts a job",
+            run,
+        )
+        .describe(
+            "Unless the job's `overlap` says otherwise, the run waits until its earlier runs have ended.",
+        )
+        .body_as::<JobRequest>(&["application/json"], Required::False)
+        .answers::<RunStarted>(202, "The run was started. `Location` is its path."),
         Endpoint::post(
             "/api/v1/jobs/{name}/plan",
-            Access::OPERATOR.of(Kind::Job),
+            Access::OPERATOR.on(On::JobInSomeCluster),
             "Shows what a job would do",
             plan,
         )
@@ -126,15 +131,17 @@ async fn read_start(request: &mut Request) -> Result<StartJob, Problem> {
     // This peer must know that a parameter is secret, even if another one has changed that a moment ago.
     let _ = request.ctx.handle().linearize().await;
     let caller = request.caller()?;
-    request.ctx.handle().read(|state| caller.may_run_job(state, &job))?;
+    request
+        .ctx
+        .handle()
+        .read(|state| rscaler_access::jobs::may_choose(caller, state, &job, body.cluster.as_ref()))?;
     let with = prepare(request, &job, body.with)?;
-    Ok(StartJob {
-        job,
-        scope: Scope { cluster: body.cluster, node: body.node },
-        with,
-        choices,
-        delivery: None,
-    })
+    let scope = Scope { cluster: body.cluster, node: body.node };
+    let start = StartJob { job, scope, with, choices, delivery: None };
+    let checked =
+        request.ctx.handle().read(|state| rscaler_access::jobs::may_run_steps(caller, state, &start));
+    checked.map_err(|problem| with_hosts(request, &start, problem))?;
+    Ok(start)
 }
 
 /// Checks and seals the values for the parameters of a job.
@@ -162,10 +169,6 @@ pub(super) fn prepare(
     arguments::prepare(request, &parameters, given)
 }
 
-fn open_runs(state: &State, job: &Name) -> Vec<u64> {
-    state.open_runs_of(job).map(|run| run.0).collect()
-}
-
 async fn list(request: Request) -> Answer {
     let mut query = request.query()?;
     let limit = query.limit()?;
@@ -175,11 +178,15 @@ async fn list(request: Request) -> Answer {
     let items: Vec<JobState> = request.ctx.handle().read(|state| {
         let last = state.last_runs_of_jobs();
         let show = |name: &Name| {
-            let run = last.get(name).and_then(|run| state.run(*run));
+            // A caller who may start the job in some clusters sees only its runs there.
+            let sees_all_runs = caller.has_for(state, VIEW, &ResourceRef::Object(Kind::Job, name.clone()));
+            let is_seen = |run: &RunId| sees_all_runs || caller.sees(state, &ResourceRef::Run(*run));
+            let open_runs = state.open_runs_of(name).filter(is_seen).map(|run| run.0).collect();
+            let run = last.get(name).copied().filter(is_seen).and_then(|run| state.run(run));
             let run =
                 run.map(|run| LastRun { id: run.id.0, state: run.state.into(), created: run.created.into() });
             let titles = state.job(name).map(|job| super::step_titles(state, &job.steps));
-            JobState::new(name.clone(), open_runs(state, name), run, titles.unwrap_or_default())
+            JobState::new(name.clone(), open_runs, run, titles.unwrap_or_default())
         };
         let names = state.objects_of(Kind::Job).map(|(name, _)| name);
         let names = names.filter(|name| after.as_ref().is_none_or(|after| *name > after));

@@ -7,7 +7,8 @@ mod rollback;
 use std::sync::Arc;
 
 use rscaler_access::caller::Caller;
-use rscaler_access::{Access, OPERATE, VIEW};
+use rscaler_access::jobs::{may_choose, may_reuse, sees_releases};
+use rscaler_access::{Access, On, VIEW};
 use rscaler_command::{Command, StartJob};
 use rscaler_model::{Arguments, JobChoices, Kind, Name, ReleaseSource, RunState, Scope};
 use rscaler_state::releases::{self, HistoryEntry, ReleaseStatus};
@@ -30,7 +31,8 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     let started = "The run was started. `Location` is its path.";
     let planned = "The release, and its steps with their hosts as they are now.";
     vec![
-        Endpoint::get("/api/v1/clusters/{name}/releases", Access::VIEWER.of(Kind::Cluster), "Lists the releases of a cluster", list)
+        Endpoint::get("/api/v1/clusters/{name}/releases", Access::VIEWER.on(On::ClusterOrItsJobs), "Lists the releases of a cluster", list)
+            .describe("With only a grant for a job, it lists the releases of that job.")
             .pages()
             .answers::<List<ReleaseEntry>>(200, "One page, newest first."),
         Endpoint::post("/api/v1/clusters/{name}/releases/rollback", of_job, "Rolls a cluster back to an earlier release", roll_back)
@@ -79,7 +81,7 @@ impl ReleaseStart {
     /// The steps that would run, if the caller may start them. They may reach further than those that the job has now.
     fn authorized_steps(&self, state: &State, caller: &Caller) -> Result<Vec<StepPreview>, Problem> {
         let steps = state.preview_job(&self.start)?;
-        rscaler_access::may_reuse(caller, state, &self.start, &steps)?;
+        may_reuse(caller, state, &self.start, &steps)?;
         Ok(steps)
     }
 
@@ -125,9 +127,16 @@ async fn list(request: Request) -> Answer {
     let before = cursor::<u64>(&mut query)?;
     query.finish()?;
     let cluster = act::existing(&request, Kind::Cluster).await?;
+    let caller = request.caller()?;
     let items: Vec<ReleaseEntry> = request.ctx.handle().read(|state| {
-        let history = releases::history(state, &cluster).into_iter();
-        let page = history.filter(|it| before.is_none_or(|before| it.release.number < before)).take(limit);
+        let mut history = releases::history(state, &cluster);
+        if !caller.has_for(state, VIEW, &ResourceRef::Object(Kind::Cluster, cluster.clone())) {
+            history.retain(|entry| sees_releases(caller, state, &entry.release.job, &cluster));
+        }
+        let page = history
+            .into_iter()
+            .filter(|it| before.is_none_or(|before| it.release.number < before))
+            .take(limit);
         page.map(|entry| show(state, &cluster, &entry)).collect()
     });
     let next = items.get(limit.saturating_sub(1)).map(|last| last.number.to_string());
@@ -163,17 +172,19 @@ async fn current_cluster(request: &Request) -> Result<Name, Problem> {
     act::existing(request, Kind::Cluster).await
 }
 
-/// The history of a cluster, or only that of `job`. The caller must see the cluster, or be allowed to start one of these jobs.
+/// The history of a cluster, or only that of `job`. The caller must see the cluster, or be allowed to start one of these jobs
+/// in the cluster `destination`.
 fn history_for(
     state: &State,
     caller: &Caller,
     cluster: &Name,
     job: Option<&Name>,
+    destination: &Name,
 ) -> Result<Vec<Arc<HistoryEntry>>, Problem> {
     state.object(Kind::Cluster, cluster).ok_or_else(|| missing(Kind::Cluster, cluster))?;
     let mut history = releases::history(state, cluster);
     history.retain(|entry| job.is_none_or(|job| entry.release.job == *job));
-    if !history.iter().any(|entry| may_start(state, caller, &entry.release.job).is_ok()) {
+    if !history.iter().any(|entry| may_choose(caller, state, &entry.release.job, Some(destination)).is_ok()) {
         caller.need_for(state, VIEW, &ResourceRef::Object(Kind::Cluster, cluster.clone()))?;
     }
     if history.is_empty() {
@@ -181,11 +192,6 @@ fn history_for(
         return Err(Problem::conflict(format!("cluster `{cluster}` has no release{of_job}")));
     }
     Ok(history)
-}
-
-fn may_start(state: &State, caller: &Caller, job: &Name) -> Result<(), Problem> {
-    caller.need_for(state, OPERATE, &ResourceRef::Object(Kind::Job, job.clone()))?;
-    caller.may_run_job(state, job)
 }
 
 fn numbered(history: &[Arc<HistoryEntry>], number: u64) -> Result<&Arc<HistoryEntry>, Problem> {

@@ -3,12 +3,13 @@
 use std::sync::Arc;
 
 use rscaler_access::caller::Caller;
+use rscaler_access::jobs::may_choose;
 use rscaler_model::{Argument, Arguments, Credential, Kind, Name, ReleaseSource, SourceKind};
 use rscaler_state::releases::{self, HistoryEntry, ReleaseStatus};
 use rscaler_state::{State, StepPreview, release_reuse};
 use rscaler_types::{FieldError, Problem, PromoteRequest, ReleaseEntry};
 
-use super::{ReleaseStart, current_cluster, history_for, jobs, may_start, numbered};
+use super::{ReleaseStart, current_cluster, history_for, jobs, numbered};
 use crate::request::{Request, missing};
 
 pub(super) async fn read(request: &mut Request) -> Result<ReleaseStart, Problem> {
@@ -22,12 +23,12 @@ pub(super) async fn read(request: &mut Request) -> Result<ReleaseStart, Problem>
     }
     let caller = request.caller()?;
     let entry = request.ctx.handle().read(|state| {
-        let history = history_for(state, caller, &from, job.as_ref())?;
+        let history = history_for(state, caller, &from, job.as_ref(), &destination)?;
         let entry = match release {
             Some(number) => numbered(&history, number)?,
             None => newest(state, &history, &from)?,
         };
-        may_start(state, caller, &entry.release.job).map(|()| Arc::clone(entry))
+        may_choose(caller, state, &entry.release.job, Some(&destination)).map(|()| Arc::clone(entry))
     })?;
     let given = jobs::prepare(request, &entry.release.job, with)?;
     request.ctx.handle().read(|state| {

@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
+use rscaler_access::jobs::may_choose;
 use rscaler_model::{Arguments, Name, ReleaseSource, SourceKind};
 use rscaler_state::releases::{self, ReleaseStatus};
 use rscaler_state::{Release, State, release_reuse};
 use rscaler_types::{Problem, RollbackRequest};
 
-use super::{ReleaseStart, current_cluster, history_for, may_start, numbered};
+use super::{ReleaseStart, current_cluster, history_for, numbered};
 use crate::request::Request;
 
 pub(super) async fn read(request: &mut Request) -> Result<ReleaseStart, Problem> {
@@ -15,13 +16,13 @@ pub(super) async fn read(request: &mut Request) -> Result<ReleaseStart, Problem>
     let body: RollbackRequest = request.json_or_default().await?;
     let caller = request.caller()?;
     request.ctx.handle().read(|state| {
-        let history = history_for(state, caller, &cluster, body.job.as_ref())?;
+        let history = history_for(state, caller, &cluster, body.job.as_ref(), &cluster)?;
         let number = match body.to {
             Some(number) => number,
             None => release_reuse::previous_release(state, &cluster, body.job.as_ref())?,
         };
         let entry = Arc::clone(numbered(&history, number)?);
-        may_start(state, caller, &entry.release.job)?;
+        may_choose(caller, state, &entry.release.job, Some(&cluster))?;
         let source = ReleaseSource { cluster: cluster.clone(), number, kind: SourceKind::Rollback };
         let start = ReleaseStart::new(entry, source, cluster.clone(), Arguments::new());
         start.authorized_steps(state, caller)?;

@@ -3,8 +3,10 @@
 pub(super) mod audit;
 pub(super) mod credentials;
 pub(super) mod grants;
-pub(super) mod jobs;
+pub(super) mod job_tokens;
+mod jobs;
 pub(super) mod password;
+mod promises;
 pub(super) mod providers;
 mod releases;
 pub(super) mod session;

@@ -1,5 +1,7 @@
 //! Logins at a provider of OpenID Connect that sends tokens in the shapes of Auth0, Entra ID, Google, Keycloak and Zitadel.
 
+mod logins;
+
 use std::sync::Arc;
 
 use base64::Engine as _;
@@ -87,8 +89,8 @@ impl Scene {
         Scene { api, issuer, key, said, _provider: provider }
     }
 
-    /// Logs in as a browser does. Returns the actor and the role, or the status and the reason.
-    async fn log_in(&self, claims: &Value, userinfo: &Value) -> String {
+    /// Logs in as a browser does. Returns the response that begins the session.
+    async fn begin_session(&self, claims: &Value, userinfo: &Value) -> Answer {
         let post =
             |path: &str| http().post(format!("{}/api/v1/{path}", self.api.url())).header("origin", PAGE);
         let begun = Answer::read(post("login/providers/corp").send().await.unwrap()).await;
@@ -104,8 +106,12 @@ impl Scene {
         *self.said.lock() = Said { id_token, userinfo: userinfo.clone() };
         let cookie = begun.header("set-cookie").unwrap().split(';').next().unwrap();
         let body = json!({"provider": {"code": "a code", "state": asked("state")}});
-        let answer =
-            Answer::read(post("session").header("cookie", cookie).json(&body).send().await.unwrap()).await;
+        Answer::read(post("session").header("cookie", cookie).json(&body).send().await.unwrap()).await
+    }
+
+    /// Logs in, and returns the actor and the role, or the status and the reason.
+    async fn log_in(&self, claims: &Value, userinfo: &Value) -> String {
+        let answer = self.begin_session(claims, userinfo).await;
         let text = |field: &str| answer.json()[field].as_str().unwrap().to_string();
         match answer.status {
             200 => format!("{} is {}", text("actor"), text("role")),

@@ -2,6 +2,7 @@
 //! and the approvals are those that the job has now. The API chooses the entry.
 
 pub(crate) mod automatic;
+mod edits;
 mod previous;
 #[cfg(test)]
 mod reuse_test;
@@ -10,6 +11,7 @@ mod steps;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+pub use self::edits::{JobEdit, edit_since};
 pub use self::previous::{may_overwrite, previous_release};
 use super::StepPreview;
 use crate::State;

@@ -124,7 +124,7 @@ pub(super) fn with_values(mut planned: Planned, old: &Arguments, new: &Arguments
     planned
 }
 
-fn plan_all(entry: &HistoryEntry) -> Vec<Planned> {
+pub(super) fn plan_all(entry: &HistoryEntry) -> Vec<Planned> {
     let for_new_hosts = &entry.release.steps;
     let mut steps = Vec::new();
     for (step, action) in &entry.steps {
