@@ -3,6 +3,8 @@
 
 #[path = "tidy/levels.rs"]
 mod levels;
+#[path = "tidy/promises.rs"]
+mod promises;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

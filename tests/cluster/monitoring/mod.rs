@@ -8,3 +8,4 @@ pub(super) mod past;
 pub(super) mod plugins;
 pub(super) mod reach;
 pub(super) mod remote_write;
+mod root_scripts;

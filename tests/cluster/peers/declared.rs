@@ -232,3 +232,31 @@ async fn a_peer_without_data_takes_no_place_while_its_disk_is_full() {
     disk.empty();
     all_ready(&mut plane).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn the_shared_secret_is_on_no_disk_and_a_backup_has_no_unencrypted_key() {
+    let mut plane = declare(&[("ADMIN_TOKEN_FILE", TOKEN)]);
+    plane.token = TOKEN.to_string();
+    plane.peers.iter_mut().for_each(|peer| peer.restart());
+    all_ready(&mut plane).await;
+    plane.voters(3).await;
+    plane.post("clusters", json!({"name": "web", "description": "readable"})).await.unwrap();
+    plane.cli_ok(&["recovery-key", "create"]);
+    let backup = plane.path("backup");
+    plane.cli_ok(&["backup", backup.to_str().unwrap()]);
+    plane.peers.iter_mut().for_each(|peer| peer.kill());
+
+    let secret = fs::read_to_string(plane.path("PEERS_SECRET_FILE")).unwrap();
+    let mut search = std::process::Command::new("grep");
+    search.args(["-rlF", secret.trim()]).arg(&backup).args(plane.peers.iter().map(|peer| &peer.data));
+    let search = search.output().unwrap();
+    assert_eq!(search.status.code(), Some(1), "{search:?}");
+
+    // The keyring has only one key, which fills its last 32 bytes. The key of the certificate authority is derived from it.
+    let keyring = fs::read(plane.peers[0].data.join("keyring")).unwrap();
+    let backup = fs::read(&backup).unwrap();
+    for (bytes, is_in_backup) in [(&b"readable"[..], true), (&keyring[keyring.len() - 32..], false)] {
+        assert_eq!(backup.windows(bytes.len()).any(|window| window == bytes), is_in_backup);
+    }
+}

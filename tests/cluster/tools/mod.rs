@@ -20,3 +20,4 @@ pub(super) mod puppet;
 pub(super) mod puppet_project;
 pub(super) mod rollouts;
 pub(super) mod script_values;
+mod secret_values;
