@@ -261,9 +261,7 @@ async fn stopping_ends_connections_and_processes_and_frees_the_port() {
 async fn stopping_and_starting_end_processes_that_left_their_session() {
     let World { dir, key, fleet } = World::start(&["web01"]).await;
     let client = connect(&fleet.hosts()[0], USER, &key).await.unwrap();
-    if exec(&client, "command -v setsid").await.code != Some(0) {
-        return;
-    }
+    assert_eq!(exec(&client, "command -v setsid").await.code, Some(0), "setsid is not installed");
     let escape = "setsid sh -c 'echo $$; exec sleep 300 >/dev/null 2>&1'";
     let pid = Dialogue::start(&client, escape).await.pid().await;
     fleet.stop().await;

@@ -259,12 +259,10 @@ async fn a_process_leads_its_own_session_without_a_terminal() {
 
 #[cfg(target_os = "linux")]
 #[tokio::test]
-async fn setsid_and_timeout_work_where_they_are_installed() {
+async fn setsid_and_timeout_work() {
     let world = World::start(&["web01"]).await;
     let client = world.client().await;
-    if exec(&client, "command -v setsid && command -v timeout").await.code != Some(0) {
-        return;
-    }
+    assert_eq!(exec(&client, "command -v setsid").await.code, Some(0), "setsid is not installed");
     assert_eq!(exec(&client, "timeout -k 5 0.05 sleep 300").await.code, Some(124));
 
     let script = "exec setsid -w sh -c 'echo $$ > pidfile; echo started; sleep 300; echo never'";
