@@ -8,17 +8,15 @@
 mod command;
 mod failover;
 mod http;
+mod idle;
 mod incidents;
-mod ingest;
 mod jvm;
 mod light_hosts;
 mod planning;
 mod process;
 mod promql;
 mod rivals;
-mod sample_load;
 mod series;
-mod steady;
 mod stream;
 mod table;
 mod traffic;
@@ -28,17 +26,12 @@ mod writes;
 use rscaler_test_support::plane::binary;
 use table::Table;
 
+pub(crate) const HOUR_MS: i64 = 3_600_000;
+
 /// All measurements, in the order of the table.
-const ROWS: [(&str, &str); 22] = [
+const ROWS: [(&str, &str); 15] = [
     ("A", "small replicated writes"),
     ("failover", "kill -9 of the leader to the next acknowledged write"),
-    ("steady", "elections while every core is busy: 10 minutes"),
-    ("B", "samples: ingest, disk, queries"),
-    ("agents", "remote write with an exporter's labels, a trigger and a policy"),
-    ("history", "the memory of a series with 15 days of samples"),
-    ("million", "a million series through their first seal: 10 minutes at the pace of agents"),
-    ("index", "small answers from 200,000 series"),
-    ("year", "a dashboard for one host over a year of rollups, and over a day"),
     ("month", "availability, filling disks and facts of 2,000 hosts with a month of history"),
     ("linux", "the counter `linux` on many hosts, 10 minutes"),
     (
@@ -66,17 +59,14 @@ pub(crate) struct Asked {
     pub(crate) compare: bool,
     /// The numbers of clients for row A.
     pub(crate) clients: Vec<usize>,
-    /// For row B: how many hours of samples to push. A tenth of the hosts gets three times as many. For row `promql`: the
-    /// hours of the sum of rates. The dashboard shows four times as many.
+    /// For row `promql`: the hours of the sum of rates. The dashboard shows four times as many.
     pub(crate) hours: u64,
     /// The number of hosts for the rows `promql` and `rules`.
     pub(crate) exporters: usize,
     /// The sizes of the fleet for row W. Rows `linux` and `month` take the first, and row `incidents` the last.
     pub(crate) hosts: Vec<usize>,
     has_given_hosts: bool,
-    /// Replaces the number of series in the rows `agents`, `history`, `index` and `million`.
-    pub(crate) series: Option<usize>,
-    /// How many minutes the rows `steady`, `million`, `linux`, `small`, `retention`, `rules` and W last.
+    /// How many minutes the rows `linux`, `small`, `retention`, `rules` and W last.
     pub(crate) minutes: u64,
 }
 
@@ -91,7 +81,6 @@ impl Asked {
             exporters: 1000,
             hosts: vec![2000, 10_000],
             has_given_hosts: false,
-            series: None,
             minutes: 10,
         };
         let mut arguments = arguments;
@@ -110,7 +99,6 @@ impl Asked {
                     asked.has_given_hosts = true;
                 }
                 "--minutes" => asked.minutes = number(&value()?)? as u64,
-                "--series" => asked.series = Some(number(&value()?)?),
                 "--hours" => asked.hours = number(&value()?)? as u64,
                 "--exporters" => asked.exporters = number(&value()?)?,
                 row if ROWS.iter().any(|(name, _)| name.eq_ignore_ascii_case(row)) => {
@@ -120,7 +108,7 @@ impl Asked {
                     let rows: Vec<String> =
                         ROWS.iter().map(|(name, what)| format!("  {name:<9} {what}")).collect();
                     return Err(format!(
-                        "`{other}` is no row. Rows:\n{}\nOptions: --runs N, --compare, --clients N,N, --hours N, --exporters N, --hosts N,N, --series N, --minutes N",
+                        "`{other}` is no row. Rows:\n{}\nOptions: --runs N, --compare, --clients N,N, --hours N, --exporters N, --hosts N,N, --minutes N",
                         rows.join("\n")
                     ));
                 }
@@ -163,27 +151,6 @@ async fn main() {
     if asked.wants("failover") {
         failover::measure(&asked, &mut table).await;
     }
-    if asked.wants("steady") {
-        steady::measure(&asked, &mut table).await;
-    }
-    if asked.wants("B") {
-        ingest::measure(&asked, &mut table).await;
-    }
-    if asked.wants("agents") {
-        series::agents::measure(&asked, &mut table).await;
-    }
-    if asked.wants("history") {
-        series::history::measure(&asked, &mut table).await;
-    }
-    if asked.wants("million") {
-        series::million::measure(&asked, &mut table).await;
-    }
-    if asked.wants("index") {
-        series::index::measure(&asked, &mut table).await;
-    }
-    if asked.wants("year") {
-        series::year::measure(&asked, &mut table).await;
-    }
     if asked.wants("month") {
         series::month::measure(&asked, &mut table).await;
     }
@@ -215,7 +182,7 @@ async fn main() {
         planning::measure(&asked, &mut table);
     }
     if asked.wants("J") {
-        steady::idle(&asked, &mut table).await;
+        idle::measure(&asked, &mut table).await;
     }
     if asked.wants("K") {
         command::measure(&asked, &mut table).await;

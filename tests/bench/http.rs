@@ -46,10 +46,6 @@ impl Http1 {
         if !media.is_empty() {
             self.sent.extend_from_slice(format!("content-type: {media}\r\n").as_bytes());
         }
-        // Remote write is always compressed. Ours comes in order, like that of Prometheus, so old samples are sealed like new ones.
-        if media == "application/x-protobuf" {
-            self.sent.extend_from_slice(b"content-encoding: snappy\r\nuser-agent: Prometheus\r\n");
-        }
         self.sent.extend_from_slice(format!("content-length: {}\r\n\r\n", body.len()).as_bytes());
         self.sent.extend_from_slice(body);
         self.stream.write_all(&self.sent).await?;

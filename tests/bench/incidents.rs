@@ -6,8 +6,7 @@ use std::time::{Duration, Instant};
 use serde_json::{Value, json};
 
 use crate::Asked;
-use crate::process::load_average;
-use crate::steady::term;
+use crate::process::{load_average, term};
 use crate::table::Table;
 use rscaler_test_support::plane::Plane;
 use rscaler_test_support::receiver::Receiver;

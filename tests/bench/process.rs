@@ -135,15 +135,8 @@ pub(crate) fn value_in(metrics: &str, series: &str) -> f64 {
     value.unwrap_or_else(|| panic!("there is no {series}")).parse().unwrap()
 }
 
-/// The CPU time that a process takes for one `pass`, in ms. It is repeated for two seconds, because CPU time is counted in steps
-/// of 10 ms.
-pub(crate) async fn cpu_ms_of(pid: u32, pass: impl AsyncFn()) -> f64 {
-    let before = Usage::of(&[pid]);
-    let began = Instant::now();
-    let mut passes = 0.0;
-    while began.elapsed() < Duration::from_secs(2) {
-        pass().await;
-        passes += 1.0;
-    }
-    Usage::of(&[pid]).since(before).cpu * 1e3 / passes
+/// The highest Raft term of the peers. Each election raises it.
+pub(crate) async fn term(plane: &Plane) -> u64 {
+    let peers = plane.get("peers").await.unwrap();
+    peers["items"].as_array().unwrap().iter().filter_map(|peer| peer["term"].as_u64()).max().unwrap()
 }

@@ -9,11 +9,10 @@ use std::time::{Duration, Instant};
 use futures::future::join_all;
 use serde_json::{Value, json};
 
-use crate::Asked;
 use crate::process::{Usage, checkpoint, load_average, settle};
 use crate::rivals::other_stores::Product;
-use crate::sample_load::HOUR_MS;
 use crate::table::Table;
+use crate::{Asked, HOUR_MS};
 use rscaler_test_support::plane::Plane;
 use rscaler_test_support::prometheus::{Api, Dashboard, SCRAPE_MS, Series, Target, remote_write};
 
@@ -97,7 +96,7 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
     }
     let mut pids = plane.pids();
     pids.extend(others.iter().map(|(_, server)| server.pid()));
-    // As many steps as in row B.
+    // Each step waits for a checkpoint: merging blocks, merging their rollups, and deleting the inputs that the last snapshot has.
     for _ in 0..4 {
         checkpoint(&plane).await;
         settle(&pids).await;

@@ -24,12 +24,6 @@ impl Table {
         self.add(row, work, spread(runs, unit), format!("≤ {aim} {unit}"), met);
     }
 
-    /// Adds a figure whose median should be at least `aim`.
-    pub(crate) fn at_least(&mut self, row: &'static str, work: &str, runs: &[f64], unit: &str, aim: f64) {
-        let met = if median(runs) >= aim { "yes" } else { "no" };
-        self.add(row, work, spread(runs, unit), format!("≥ {aim} {unit}"), met);
-    }
-
     /// Adds a figure without an aim.
     pub(crate) fn note(&mut self, row: &'static str, work: &str, runs: &[f64], unit: &str) {
         self.add(row, work, spread(runs, unit), String::new(), "");

@@ -9,8 +9,7 @@ use serde_json::{Value, json};
 
 use crate::Asked;
 use crate::light_hosts::{self, CLOCK, LightHosts};
-use crate::process::{Usage, checkpoint, load_average, metrics, value_in};
-use crate::steady::term;
+use crate::process::{Usage, checkpoint, load_average, metrics, term, value_in};
 use crate::table::{Table, quantile};
 use rscaler_test_support::plane::Plane;
 use rscaler_test_support::wait::until;

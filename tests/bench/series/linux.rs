@@ -14,9 +14,8 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 use crate::light_hosts::LinuxOutput;
-use crate::process::{Usage, checkpoint, load_average, metric, value_in};
+use crate::process::{Usage, checkpoint, load_average, metric, term, value_in};
 use crate::rivals::other_stores::Product;
-use crate::steady::term;
 use crate::table::Table;
 use crate::whole::{define, missed, stored};
 use crate::{Asked, light_hosts};

@@ -7,10 +7,9 @@ use std::time::Instant;
 
 use serde_json::{Value, json};
 
-use crate::Asked;
 use crate::process::{Usage, checkpoint, load_average, settle};
-use crate::sample_load::HOUR_MS;
 use crate::table::Table;
+use crate::{Asked, HOUR_MS};
 use rscaler_test_support::plane::Plane;
 use rscaler_test_support::prometheus::{Api, Series, remote_write};
 
@@ -38,7 +37,7 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
         println!("   {} days are left", days_ago - 1);
     }
     plane.cli_ok(&["settings", "set", "--now", "keep_raw=15d"]);
-    // As many steps as in row B.
+    // Each step waits for a checkpoint: merging blocks, merging their rollups, and deleting the inputs that the last snapshot has.
     for _ in 0..4 {
         checkpoint(&plane).await;
         settle(&plane.pids()).await;

@@ -8,8 +8,7 @@ use serde_json::{Value, json};
 
 use super::linux::Race;
 use crate::Asked;
-use crate::process::{Usage, load_average, metric};
-use crate::steady::term;
+use crate::process::{Usage, load_average, metric, term};
 use crate::table::Table;
 use rscaler_test_support::plane::{Plane, free_address};
 use rscaler_test_support::prometheus::{Api, Server};

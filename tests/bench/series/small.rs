@@ -12,8 +12,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use super::host::node_exporter;
 use crate::Asked;
-use crate::process::{Usage, load_average, written_by_thread};
-use crate::steady::term;
+use crate::process::{Usage, load_average, term, written_by_thread};
 use crate::table::Table;
 use crate::traffic::{Meter, Traffic};
 use crate::whole::missed;
