@@ -67,6 +67,8 @@ class Level11Activity(Level10Activity):
         (state,) = self.peer.read(f"node-states?node={node}")["items"]
         for absence in state.get("out_of_service", []):
             del absence["detail"]
+        for release in state.get("releases", []):
+            release.pop("unconfirmed", None)
         return {name: state[name] for name in ("node", "out_of_service", "releases") if name in state}
 
     def wait_for_absence(self, node: str, reason: str) -> None:

@@ -1,4 +1,4 @@
-"""Sets up all packs and offered triggers as users of 0.3.0 did, and edits three of their objects.
+"""Sets up all packs and offered triggers as users do, edits three of their objects, and pins others.
 
 The counters cover only the cluster `stock`. Nothing listens at its host's port, so no test runs their scripts by accident.
 """
@@ -11,6 +11,8 @@ from control_plane import Failure, Peer
 
 CLUSTER = "stock"
 KINDS = ("counters", "triggers", "actions")
+# Its value ends with the version that last updated the object.
+PACK_LABEL = "rscaler/pack"
 
 
 class Packs:
@@ -19,6 +21,7 @@ class Packs:
         self.binary = binary
         # The edited fields of each object that was set up, by its path.
         self.edits: dict[str, set[str]] = {}
+        self.pinned: set[str] = set()
 
     def paths(self) -> set[str]:
         return {f"{kind}/{item['name']}" for kind in KINDS for item in self.peer.read_all(kind)}
@@ -34,8 +37,9 @@ class Packs:
         self.peer.send("POST", "/api/v1/apply", [{"kind": "cluster", "name": CLUSTER}, {"kind": "node", **host}])
         names = [pack["name"] for pack in json.loads(self.peer.cli(self.binary, "packs", "list", "-o", "json"))]
         self.peer.cli(self.binary, "packs", "add", *names, "--triggers", "--cluster", CLUSTER)
-        # With names, the command leaves out the counter for JVMs.
-        self.peer.send("POST", "/api/v1/apply", self.missing_documents())
+        # With names, the command of 0.3.0 leaves out the counter for JVMs.
+        if missing := self.missing_documents():
+            self.peer.send("POST", "/api/v1/apply", missing)
         self.edits = {path: set() for path in self.paths() - before}
         for path in self.edits:
             if path.startswith("counters/") and self.peer.read(path)["clusters"] != [CLUSTER]:
@@ -57,10 +61,22 @@ class Packs:
         self.peer.send("PATCH", f"/api/v1/{path}", {field: value})
         self.edits[path].add(field)
 
+    def pin(self, kind_and_name: str) -> None:
+        self.peer.cli(self.binary, "packs", "pin", kind_and_name)
+        self.pinned.add(kind_and_name.replace("/", "s/"))
+
+    def standings(self) -> dict[str, Any]:
+        """What an upgrade may do to each object."""
+        names = ("kind", "name", "pack", "standing", "has_own_steps")
+        items = [{name: item[name] for name in names} for item in self.peer.read_all("pack-objects")]
+        return {"pack-objects?limit=500": {"items": items}}
+
     def leave_out_shipped_fields(self, answers: dict[str, Any]) -> None:
-        """A later version may mend what was shipped. It must keep the objects, their clusters, and people's edits."""
+        """A later version may fix what was shipped. It must keep the objects, their clusters, edits and pinned objects."""
         for kind in KINDS:
             for item in answers[f"{kind}?limit=500"]["items"]:
-                if (edits := self.edits.get(f"{kind}/{item['name']}")) is not None:
-                    for field in item.keys() - {"kind", "name", "type", "labels", "clusters", "depends_on", *edits}:
+                path = f"{kind}/{item['name']}"
+                if path in self.edits and path not in self.pinned:
+                    for field in item.keys() - {"kind", "name", "type", "labels", "clusters", "depends_on", *self.edits[path]}:
                         del item[field]
+                    item.get("labels", {}).pop(PACK_LABEL, None)

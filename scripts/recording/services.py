@@ -19,6 +19,7 @@ REGION = "eu-west-1"
 PORT = 7790
 MOTO_PORT = 7791
 BUCKET = "backups"
+ELB_VERSION = "2015-12-01"
 METRICS = """# HELP shop_orders_total Orders so far.
 # TYPE shop_orders_total counter
 shop_orders_total{country="de",payment="card"} 17
@@ -37,6 +38,12 @@ class Services(ThreadingHTTPServer):
         # By path, the first message to each receiver, and the text of each inventory.
         self.called_hooks: dict[str, bytes] = {}
         self.inventories: dict[str, str] = {}
+        # The paths of the receivers that are down, and all messages that each has refused.
+        self.failing_hooks: set[str] = set()
+        self.refused_hooks: dict[str, list[bytes]] = {}
+        # The instances that leave their target group at once.
+        self.idle_targets: set[str] = set()
+        self.vpc = ""
 
     def ask_moto(self, body: str, authorization: str) -> tuple[int, str]:
         request = urllib.request.Request(f"{self.moto_url}/", body.encode(), {"Authorization": authorization})
@@ -47,10 +54,10 @@ class Services(ThreadingHTTPServer):
             return error.code, error.read().decode()
 
     def answer_as_aws(self, body: str, authorization: str) -> tuple[int, str]:
-        """moto lets a target go at once. Here it drains for ever."""
+        """moto lets a target go at once. Here it drains for ever, unless it is idle."""
         parameters = dict(urllib.parse.parse_qsl(body))
         target = parameters.get("Targets.member.1.Id", "")
-        if parameters["Action"] == "DeregisterTargets":
+        if parameters["Action"] == "DeregisterTargets" and target not in self.idle_targets:
             self.draining.add(target)
             status = 200
             xml = "<DeregisterTargetsResponse><DeregisterTargetsResult/></DeregisterTargetsResponse>"
@@ -62,10 +69,16 @@ class Services(ThreadingHTTPServer):
             self.ec2_answers[body] = xml
         return status, xml
 
+    def call(self, service: str, **parameters: str) -> str:
+        scope = f"Credential=test/20260101/{REGION}/{service}/aws4_request"
+        status, xml = self.ask_moto(urllib.parse.urlencode(parameters), f"AWS4-HMAC-SHA256 {scope}, Signature=0")
+        if status != 200:
+            raise Failure(f"moto answered {parameters} with {xml}")
+        return xml
+
     def create(self, service: str, element: str, **parameters: str) -> str:
         """Returns the text of an element of the answer."""
-        scope = f"Credential=test/20260101/{REGION}/{service}/aws4_request"
-        _, xml = self.ask_moto(urllib.parse.urlencode(parameters), f"AWS4-HMAC-SHA256 {scope}, Signature=0")
+        xml = self.call(service, **parameters)
         if found := re.search(f"<{element}>(.*?)<", xml):
             return found[1]
         raise Failure(f"moto answered {parameters} with {xml}")
@@ -77,22 +90,39 @@ class Services(ThreadingHTTPServer):
 
     def create_network(self, net: str) -> tuple[list[str], str]:
         """Returns two subnets for `machine_addresses`, and a target group."""
-        vpc = self.create("ec2", "vpcId", Action="CreateVpc", CidrBlock=f"{net}.0/24")
+        self.vpc = self.create("ec2", "vpcId", Action="CreateVpc", CidrBlock=f"{net}.0/24")
         subnets = [
             self.create(
                 "ec2",
                 "subnetId",
                 Action="CreateSubnet",
-                VpcId=vpc,
+                VpcId=self.vpc,
                 CidrBlock=block,
                 AvailabilityZone=REGION + zone,
             )
             for zone, block in (("a", f"{net}.16/28"), ("b", f"{net}.32/28"))
         ]
-        group = {"Version": "2015-12-01", "Name": "shop", "Protocol": "HTTP", "Port": "80", "VpcId": vpc}
-        return subnets, self.create(
-            "elasticloadbalancing", "TargetGroupArn", Action="CreateTargetGroup", **group
-        )
+        return subnets, self.create_target_group("shop")
+
+    def create_target_group(self, name: str) -> str:
+        group = {"Version": ELB_VERSION, "Name": name, "Protocol": "HTTP", "Port": "80", "VpcId": self.vpc}
+        return self.create("elasticloadbalancing", "TargetGroupArn", Action="CreateTargetGroup", **group)
+
+    def create_target(self, name: str, subnet: str, port: str) -> tuple[str, str]:
+        """Returns a new target group, and an idle instance that is registered there on this port."""
+        group = self.create_target_group(name)
+        launch = {"ImageId": "ami-12c6146b", "MinCount": "1", "MaxCount": "1", "SubnetId": subnet}
+        # The first addresses of the subnet are left to the machines that rscaler launches.
+        address = f"{self.ip.rpartition('.')[0]}.{29 + len(self.idle_targets)}"
+        instance = self.create("ec2", "instanceId", Action="RunInstances", PrivateIpAddress=address, **launch)
+        target = {"Targets.member.1.Id": instance, "Targets.member.1.Port": port}
+        self.call("elasticloadbalancing", Action="RegisterTargets", Version=ELB_VERSION, TargetGroupArn=group, **target)
+        self.idle_targets.add(instance)
+        return group, instance
+
+    def has_targets(self, group: str) -> bool:
+        xml = self.call("elasticloadbalancing", Action="DescribeTargetHealth", Version=ELB_VERSION, TargetGroupArn=group)
+        return "<State>healthy<" in xml
 
 
 def pool_addresses(net: str, pool: int) -> list[str]:
@@ -113,7 +143,10 @@ class Handler(BaseHTTPRequestHandler):
 
     def do_POST(self) -> None:
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        if self.path.startswith("/hooks/"):
+        if self.path in self.server.failing_hooks:
+            self.server.refused_hooks.setdefault(self.path, []).append(body)
+            self.reply(503, "")
+        elif self.path.startswith("/hooks/"):
             self.server.called_hooks.setdefault(self.path, body)
             self.reply(200, "")
         else:

@@ -1,5 +1,6 @@
 //! What each release has stored opens whole: its data directories, and its backup. `scripts/record-release` makes the fixtures.
 
+mod answers;
 pub(super) mod compatibility;
 pub(super) mod format;
 mod services;
@@ -7,11 +8,13 @@ mod services;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::Instant;
 
 use reqwest::Method;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
+use self::answers::{assert_answers, lost};
 use self::services::Services;
 use rscaler_test_support::plane::{Plane, STARTING, binary};
 use rscaler_test_support::wait::until;
@@ -47,6 +50,16 @@ struct Release {
     answers_after_undo: Map<String, Value>,
     /// It opens the backup.
     recovery_key: Option<String>,
+    #[serde(default)]
+    plans: Vec<RecordedPlan>,
+}
+
+/// A request for the plan of a rollback or promotion, and the release's answer.
+#[derive(Deserialize)]
+struct RecordedPlan {
+    path: String,
+    request: Value,
+    answer: Value,
 }
 
 impl Release {
@@ -77,7 +90,8 @@ impl Release {
         for (peer, address) in plane.peers.iter_mut().zip(&self.peers) {
             peer.peer_addr.clone_from(address);
             // The recorded machines never finish draining, so a peer that stops waits for their tasks as long as it may.
-            peer.environment.push(("RSCALER_SERVER_GRACE".to_string(), "10s".to_string()));
+            // With this grace period, it ends them at once, and still has time to report that.
+            peer.environment.push(("RSCALER_SERVER_GRACE".to_string(), "6s".to_string()));
         }
         plane
     }
@@ -151,6 +165,14 @@ impl Release {
         }
     }
 
+    /// Only a plan shows the steps that the history keeps for an earlier release of a job.
+    async fn plans_are_the_same_in(&self, plane: &Plane) {
+        for plan in &self.plans {
+            let answer = plane.post(&plan.path, plan.request.clone()).await.unwrap();
+            assert_eq!(lost(&plan.path, &plan.answer, &answer), Vec::<String>::new());
+        }
+    }
+
     /// No answer shows the belongings of a deleted object, until an undo brings them back.
     async fn deletions_are_undone_in(&self, plane: &Plane) {
         for object in &self.deleted {
@@ -161,11 +183,13 @@ impl Release {
 
     async fn directories_open(&self) {
         let _addresses = self.reserve_addresses();
+        let began = Instant::now();
+        let announce = |phase: &str| println!("{:5.1} s: {phase}", began.elapsed().as_secs_f64());
         let mut plane = self.unpack();
         if let Some(services) = &self.services {
             services.listen().await;
         }
-        // Two are enough, and the third comes when they have gone on.
+        announce("two peers open the data, and the third starts when they have gone on");
         plane.peers[0].restart();
         plane.peers[1].restart();
         plane.ready(0).await;
@@ -176,6 +200,7 @@ impl Release {
         plane.peers[2].restart();
         plane.ready(2).await;
 
+        announce("all peers crash, and start again");
         for place in 0..3 {
             plane.peers[place].kill();
         }
@@ -191,7 +216,7 @@ impl Release {
             assert_eq!(String::from_utf8_lossy(&found.stdout), "", "a password is left in plain text");
         }
 
-        // After an orderly stop, peers start from checkpoints that today's version has written.
+        announce("after an orderly stop, they start from checkpoints that today's version has written");
         for peer in &mut plane.peers {
             assert_eq!(peer.stop(), Some(0));
         }
@@ -199,12 +224,16 @@ impl Release {
         for place in 0..3 {
             plane.ready(place).await;
         }
+        announce("a fourth peer joins");
         plane.join().await;
         plane.voters(4).await;
         for place in 0..4 {
             self.is_served_by(&plane, place).await;
         }
         self.works_in(&mut plane).await;
+        self.plans_are_the_same_in(&plane).await;
+
+        announce("the work that was open goes on");
         if let Some(services) = &self.services {
             services.are_called_by(&plane).await;
         }
@@ -232,6 +261,7 @@ impl Release {
         }
         self.is_served_by(&plane, 0).await;
         self.works_in(&mut plane).await;
+        self.plans_are_the_same_in(&plane).await;
         assert_eq!(plane.peers[0].stop(), Some(0));
         plane.peers[0].restart();
         plane.ready(0).await;
@@ -250,67 +280,6 @@ pub(crate) async fn upgraded(release: &str) -> (std::fs::File, Plane) {
         plane.ready(place).await;
     }
     (addresses, plane)
-}
-
-async fn assert_answers(plane: &Plane, place: usize, answers: impl Iterator<Item = (&String, &Value)>) {
-    let mut wrong = Vec::new();
-    for (path, then) in answers {
-        let fresh = format!("{path}{}consistency=linearizable", if path.contains('?') { '&' } else { '?' });
-        let now = until(path, STARTING, || plane.ask(place, Method::GET, &fresh, None)).await;
-        wrong.extend(lost(path, then, &now));
-    }
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
-}
-
-/// What `then` has and `now` lacks. Later versions may add fields, and timelines and lists of objects, runs and events may grow.
-fn lost(path: &str, then: &Value, now: &Value) -> Vec<String> {
-    match (then, now) {
-        _ if then == now => Vec::new(),
-        (Value::Object(fields), Value::Object(_)) => {
-            fields.iter().flat_map(|(name, then)| lost(&format!("{path}/{name}"), then, &now[name])).collect()
-        }
-        (Value::Array(then), Value::Array(now))
-            if path.ends_with("/items") || path.ends_with("/timeline") =>
-        {
-            let mut left: Vec<&Value> = now.iter().collect();
-            let mut wrong = Vec::new();
-            for item in then {
-                let is_kept =
-                    |other: &&Value| has_numbers_of(item, other) && lost("", item, other).is_empty();
-                match left.iter().position(is_kept) {
-                    Some(found) => drop(left.remove(found)),
-                    None => {
-                        let nearest = left.iter().map(|other| lost("", item, other)).min_by_key(Vec::len);
-                        wrong.push(format!("{path} lacks {item}; the nearest: {nearest:?}"));
-                    }
-                }
-            }
-            wrong
-        }
-        (Value::Array(then), Value::Array(now)) if then.len() == now.len() => {
-            let pairs = then.iter().zip(now).enumerate();
-            pairs.flat_map(|(at, (then, now))| lost(&format!("{path}/{at}"), then, now)).collect()
-        }
-        // The first release printed this default for all types of actions. Clients of the second refuse it in all but commands.
-        (Value::Bool(false), Value::Null) if path == "/sudo" => Vec::new(),
-        _ => vec![format!("{path} was {:.200}, and is {:.200}", then.to_string(), now.to_string())],
-    }
-}
-
-/// Most items of a list differ in a number, such as their id. This is much cheaper than describing all their differences.
-fn has_numbers_of(then: &Value, now: &Value) -> bool {
-    let mut fields = then.as_object().into_iter().flatten();
-    fields.all(|(name, value)| !value.is_number() || *value == now[name])
-}
-
-#[test]
-fn the_comparison_finds_what_is_lost_and_allows_what_is_added() {
-    let then = json!({"items": [{"id": 1, "points": [1, 2]}, {"id": 1, "points": [1, 2]}]});
-    let item = |points| json!({"id": 1, "points": points, "new": true});
-    let count = |items: Vec<Value>| lost("", &then, &json!({"items": items})).len();
-    assert_eq!(count(vec![json!({}), item(json!([1, 2])), item(json!([1, 2]))]), 0);
-    assert_eq!(count(vec![item(json!([1, 2]))]), 1);
-    assert_eq!(count(vec![item(json!([1])), item(json!([1, 2, 3]))]), 2);
 }
 
 /// The tests of each release. A release is added here, after `scripts/record-release`.
@@ -340,7 +309,7 @@ macro_rules! releases {
     };
 }
 
-releases!(of_a0cde41 "a0cde41", of_5917102 "5917102", of_03bca96 "03bca96", of_0aef95c "0aef95c", of_f7d6072 "f7d6072");
+releases!(of_a0cde41 "a0cde41", of_5917102 "5917102", of_03bca96 "03bca96", of_0aef95c "0aef95c", of_f7d6072 "f7d6072", of_63b6e19 "63b6e19");
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]

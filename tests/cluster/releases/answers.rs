@@ -1,0 +1,81 @@
+//! Compares the answers of today's API with those that a release has recorded.
+
+use futures::{StreamExt as _, stream};
+use reqwest::Method;
+use serde_json::{Value, json};
+
+use rscaler_test_support::plane::{Plane, STARTING};
+use rscaler_test_support::wait::until;
+
+/// A release has hundreds of answers, and each linearizable read waits until the leader has heard from a majority.
+const CONCURRENT_READS: usize = 16;
+
+/// Checks that the peer at `place` gives each recorded answer for its path.
+pub(super) async fn assert_answers(
+    plane: &Plane,
+    place: usize,
+    answers: impl Iterator<Item = (&String, &Value)>,
+) {
+    let comparisons = stream::iter(answers).map(|(path, then)| lost_at(plane, place, path, then));
+    let wrong = comparisons.buffer_unordered(CONCURRENT_READS).concat().await;
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+/// Reads `path` from a peer, and describes what its answer lacks.
+pub(super) async fn lost_at(plane: &Plane, place: usize, path: &str, then: &Value) -> Vec<String> {
+    let fresh = format!("{path}{}consistency=linearizable", if path.contains('?') { '&' } else { '?' });
+    let now = until(path, STARTING, || plane.ask(place, Method::GET, &fresh, None)).await;
+    lost(path, then, &now)
+}
+
+/// What `then` has and `now` lacks. Later versions may add fields, and timelines and lists of objects, runs and events may grow.
+pub(super) fn lost(path: &str, then: &Value, now: &Value) -> Vec<String> {
+    match (then, now) {
+        _ if then == now => Vec::new(),
+        (Value::Object(fields), Value::Object(_)) => {
+            fields.iter().flat_map(|(name, then)| lost(&format!("{path}/{name}"), then, &now[name])).collect()
+        }
+        (Value::Array(then), Value::Array(now))
+            if path.ends_with("/items") || path.ends_with("/timeline") =>
+        {
+            let mut left: Vec<&Value> = now.iter().collect();
+            let mut wrong = Vec::new();
+            for item in then {
+                let is_kept = |other: &&Value| {
+                    has_numbers_and_strings_of(item, other) && lost("", item, other).is_empty()
+                };
+                match left.iter().position(is_kept) {
+                    Some(found) => drop(left.remove(found)),
+                    None => {
+                        let nearest = left.iter().map(|other| lost("", item, other)).min_by_key(Vec::len);
+                        wrong.push(format!("{path} lacks {item}; the nearest: {nearest:?}"));
+                    }
+                }
+            }
+            wrong
+        }
+        (Value::Array(then), Value::Array(now)) if then.len() == now.len() => {
+            let pairs = then.iter().zip(now).enumerate();
+            pairs.flat_map(|(at, (then, now))| lost(&format!("{path}/{at}"), then, now)).collect()
+        }
+        // The first release printed this default for all types of actions. Clients of the second refuse it in all but commands.
+        (Value::Bool(false), Value::Null) if path == "/sudo" => Vec::new(),
+        _ => vec![format!("{path} was {:.200}, and is {:.200}", then.to_string(), now.to_string())],
+    }
+}
+
+/// Most items of a list differ in their id, name or time. This is much cheaper than describing all their differences.
+fn has_numbers_and_strings_of(then: &Value, now: &Value) -> bool {
+    let mut fields = then.as_object().into_iter().flatten();
+    fields.all(|(name, value)| !(value.is_number() || value.is_string()) || *value == now[name])
+}
+
+#[test]
+fn the_comparison_finds_what_is_lost_and_allows_what_is_added() {
+    let then = json!({"items": [{"id": 1, "points": [1, 2]}, {"id": 1, "points": [1, 2]}]});
+    let item = |points| json!({"id": 1, "points": points, "new": true});
+    let count = |items: Vec<Value>| lost("", &then, &json!({"items": items})).len();
+    assert_eq!(count(vec![json!({}), item(json!([1, 2])), item(json!([1, 2]))]), 0);
+    assert_eq!(count(vec![item(json!([1, 2]))]), 1);
+    assert_eq!(count(vec![item(json!([1])), item(json!([1, 2, 3]))]), 2);
+}
