@@ -54,8 +54,7 @@ impl Caller {
         if self.without_jobs().may_repeat_steps(state, run).is_ok() {
             return Ok(());
         }
-        // Somebody else's rollback may have had steps that the job no longer has.
-        run.job.as_ref().map_or(Ok(()), |job| jobs::check_earlier_release(state, &job.choices, &job.with))
+        jobs::check_earlier_run(state, run)
     }
 
     fn may_repeat_steps(&self, state: &State, run: &Run) -> Result<(), Problem> {

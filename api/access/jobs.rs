@@ -93,26 +93,41 @@ pub(crate) fn may_repeat_in_cluster(caller: &Caller, state: &State, job: &Name, 
         && with_cluster_grants(caller, job).has_in_every(OPERATE, &places::of_run(state, run, PRESENT))
 }
 
+/// Refuses to repeat a run of a job if the job could no longer make that run.
+pub(crate) fn check_earlier_run(state: &State, run: &Run) -> Result<(), Problem> {
+    let Some(job) = &run.job else { return Ok(()) };
+    if job.choices.source.is_some() {
+        return check_earlier_release(state, &job.choices, &job.with);
+    }
+    match release_reuse::edit_of_actions(state, run) {
+        Some(edit) => Err(outdated(&format!("run {}", run.id), &edit)),
+        None => Ok(()),
+    }
+}
+
 /// Refuses a run with these choices and values if it installs an earlier release that the job could no longer make.
-pub(crate) fn check_earlier_release(
-    state: &State,
-    choices: &JobChoices,
-    values: &Arguments,
-) -> Result<(), Problem> {
+fn check_earlier_release(state: &State, choices: &JobChoices, values: &Arguments) -> Result<(), Problem> {
     let Some(source) = &choices.source else { return Ok(()) };
-    let release = format!("release {} of cluster `{}`", source.number, source.cluster);
-    let why = match releases::entry(state, &source.cluster, source.number) {
-        None => "is no longer in the history".to_string(),
-        Some(entry) => match release_reuse::edit_since(state, &entry, source.kind, values) {
-            None => return Ok(()),
-            Some(JobEdit::Values(detail)) => format!("has a value that the job no longer allows ({detail})"),
-            Some(JobEdit::Reference) => "is not known to come from a ref that the job allows".to_string(),
-            Some(JobEdit::Steps) => "has other steps than the job has now".to_string(),
-        },
+    let entry = releases::entry(state, &source.cluster, source.number);
+    let entry = entry.ok_or_else(|| Problem::not_found("release", source.number))?;
+    match release_reuse::edit_since(state, &entry, source.kind, values) {
+        Some(edit) => {
+            Err(outdated(&format!("release {} of cluster `{}`", source.number, source.cluster), &edit))
+        }
+        None => Ok(()),
+    }
+}
+
+fn outdated(subject: &str, edit: &JobEdit) -> Problem {
+    let why = match edit {
+        JobEdit::Values(detail) => format!("has a value that the job no longer allows ({detail})"),
+        JobEdit::Reference => "is not known to come from a ref that the job allows".to_string(),
+        JobEdit::Steps => "has other steps than the job has now".to_string(),
+        JobEdit::Step(title) => format!("is from before an edit of the job's step `{title}`"),
     };
-    Err(Problem::forbidden(format!(
-        "{release} {why}. A grant for a job installs only releases that the job could make today: run the job with the version that you want, or ask an operator"
-    )))
+    Problem::forbidden(format!(
+        "{subject} {why}. A grant for a job runs only what the job could run today: start the job with the version that you want, or ask an operator"
+    ))
 }
 
 fn may_run_earlier_steps(

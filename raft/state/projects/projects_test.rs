@@ -33,6 +33,10 @@ fn add(driver: &mut Driver, pieces: &[&[u8]], commit: Option<Commit>) -> Result<
 }
 
 fn start(driver: &mut Driver) -> RunId {
+    driver.run_on_web(command(|it| it.kind = manifest_in_project()))
+}
+
+fn manifest_in_project() -> ActionKind {
     let tool = Tool::Puppet(PuppetAction {
         manifest: Value::Inline(String::new()),
         modules: Vec::new(),
@@ -52,7 +56,7 @@ fn start(driver: &mut Driver) -> RunId {
         requirements: None,
         tool,
     };
-    driver.run_on_web(command(|it| it.kind = ActionKind::InProject(Box::new(action))))
+    ActionKind::InProject(Box::new(action))
 }
 
 fn used(driver: &Driver, run: RunId) -> Option<u64> {
@@ -156,4 +160,37 @@ fn a_piece_without_a_version_expires() {
     assert!(has(&driver, b"loose"));
     driver.pass(20_000);
     assert_eq!([has(&driver, b"used"), has(&driver, b"loose")], [true, false]);
+}
+
+#[test]
+fn a_job_could_make_a_release_again_only_if_it_allows_its_ref() {
+    use crate::release_reuse::{JobEdit, edit_since};
+
+    let mut driver = with_project(git("dev", SyncPolicy::OnRequest));
+    add(&mut driver, &[b"a"], commit("dev", "a")).unwrap();
+    driver.put("install", Spec::Action(Arc::new(command(|action| action.kind = manifest_in_project()))));
+    let release_job = |refs: Option<&[&str]>| {
+        job(|job| {
+            job.is_release = true;
+            job.steps = vec![step("install", Target::Cluster, |_| ())];
+            job.refs = refs.map(|refs| refs.iter().map(ToString::to_string).collect());
+        })
+    };
+    driver.put("release", release_job(None));
+    driver.apply(start_job("release", |_| ())).unwrap();
+    driver.carry_out(1, EndingResult::Succeeded);
+    let entry = crate::releases::entry(&driver.state, &name("web"), 1).unwrap();
+
+    let cases: [(&str, Option<&[&str]>, Option<JobEdit>); 4] = [
+        ("dev", Some(&[]), None),
+        ("main", None, None),
+        ("main", Some(&["d*"]), None),
+        ("main", Some(&[]), Some(JobEdit::Reference)),
+    ];
+    for (own_ref, refs, expected) in cases {
+        driver.put("shop", git(own_ref, SyncPolicy::OnRequest));
+        driver.put("release", release_job(refs));
+        let edit = edit_since(&driver.state, &entry, SourceKind::Rollback, &Arguments::new());
+        assert_eq!(edit, expected, "{own_ref}, {refs:?}");
+    }
 }

@@ -185,7 +185,11 @@ fn history_for(
     let mut history = releases::history(state, cluster);
     history.retain(|entry| job.is_none_or(|job| entry.release.job == *job));
     if !history.iter().any(|entry| may_choose(caller, state, &entry.release.job, Some(destination)).is_ok()) {
-        caller.need_for(state, VIEW, &ResourceRef::Object(Kind::Cluster, cluster.clone()))?;
+        let about = ResourceRef::Object(Kind::Cluster, cluster.clone());
+        if !caller.has_for(state, VIEW, &about) {
+            let needed = format!(" for {about}, or the right to start its release job in `{destination}`");
+            return Err(caller.lacks(VIEW, &needed));
+        }
     }
     if history.is_empty() {
         let of_job = job.map(|job| format!(" of job `{job}`")).unwrap_or_default();

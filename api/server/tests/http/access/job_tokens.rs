@@ -52,6 +52,11 @@ async fn a_job_token_installs_only_releases_that_the_job_could_make_today() {
     // The statuses are those of the releases 1 and 2.
     let edits = [
         ("PATCH jobs/ship", json!({"description": "Ships the shop", "batch": 1}), [202, 202]),
+        (
+            "PATCH jobs/ship",
+            json!({"parameters": [{"name": "version"}, {"name": "ticket", "default": "none"}]}),
+            [202, 202],
+        ),
         ("PATCH actions/install", json!({"timeout": "20m"}), [202, 202]),
         ("PATCH jobs/ship", narrowed.clone(), [403, 202]),
         ("PATCH actions/install", narrowed, [403, 202]),
@@ -92,6 +97,38 @@ async fn a_job_token_cannot_repeat_the_rollback_of_an_operator_to_removed_steps(
     assert_eq!(refusal.status, 403, "{}", refusal.text());
     assert!(refusal.text().contains("has other steps than the job has now"), "{}", refusal.text());
     expect(&fixture, ADMIN, vec![("POST runs/7/retry", json!({}), 202)]).await;
+}
+
+#[tokio::test]
+async fn a_job_token_cannot_repeat_a_run_whose_action_was_edited() {
+    for (edit, status) in [
+        (json!({"timeout": "20m"}), 202),
+        (json!({"parameters": [{"name": "version", "pattern": "2[.].*"}]}), 403),
+        (json!({"script": "install --verify"}), 403),
+    ] {
+        let fixture = with_releases().await;
+        let ci = token(&fixture, "ci", json!({"jobs": ["ship"]})).await;
+        expect(&fixture, ADMIN, vec![("PATCH actions/install", edit, 200)]).await;
+        expect(&fixture, &ci, vec![("POST runs/1/retry", json!({}), status)]).await;
+        expect(&fixture, ADMIN, vec![("POST runs/1/retry", json!({}), 202)]).await;
+    }
+}
+
+#[tokio::test]
+async fn a_job_token_does_not_run_a_step_on_all_hosts_after_it_was_moved_into_the_batches() {
+    let fixture = with_releases().await;
+    let ci = token(&fixture, "ci", json!({"jobs": ["ship"]})).await;
+    let job =
+        |runs: &str| json!({"batch": 1, "steps": [{"script": "restart", "runs": runs}, {"script": "check"}]});
+    expect(
+        &fixture,
+        ADMIN,
+        vec![("PATCH jobs/ship", job("once"), 200), (SHIP, release_of("3.0", "live"), 202)],
+    )
+    .await;
+    expect(&fixture, &ci, vec![(ROLLBACK, json!({"to": 3}), 202)]).await;
+    expect(&fixture, ADMIN, vec![("PATCH jobs/ship", job("in-batches"), 200)]).await;
+    expect(&fixture, &ci, vec![(ROLLBACK, json!({"to": 3}), 403)]).await;
 }
 
 #[tokio::test]

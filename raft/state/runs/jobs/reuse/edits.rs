@@ -1,10 +1,11 @@
-//! Finds out whether a job, as it is now, could have made an earlier release. Only the API asks this, so it is no part of `apply`.
+//! Finds out whether a job, as it is now, could have made an earlier release or run. Only the API asks this, so it is no part of `apply`.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use rscaler_model::{
-    Action, Argument, Arguments, Job, JobChoices, Kind, ReleaseSource, SourceKind, ValidationErrors,
-    check_job_values, matches_any,
+    Action, Argument, Arguments, Job, JobChoices, Kind, Name, OnExecutorLoss, ReleaseSource, Run, SourceKind,
+    ValidationErrors, check_job_values, matches_any,
 };
 
 use super::steps;
@@ -15,20 +16,22 @@ use crate::runs::plans::Planned;
 /// The most promotions and rollbacks that are followed back to the run which has made a release.
 const SOURCES_FOLLOWED_MAX: usize = 64;
 
-/// Why a job can no longer make a release.
+/// Why a job can no longer make a release or a run.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum JobEdit {
-    /// The job refuses the release's values, for this reason.
+    /// The job refuses the values, for this reason.
     Values(String),
-    /// The job does not allow the ref that the release was started with, or that ref is no longer known.
+    /// The job does not allow the ref that the release came from, or that ref is no longer known.
     Reference,
-    /// The job has other steps, or their actions were edited.
+    /// The job has more or fewer steps.
     Steps,
+    /// The step with this title, or its action, was edited.
+    Step(String),
 }
 
 /// How the job has changed since a release that would now be installed with `values`. `None` if the job could make this release today.
 ///
-/// Approvals and batches are left out, because a rollback and a promotion take those from today's job anyway.
+/// Approvals and the job's batches are left out, because a rollback and a promotion take those from today's job anyway.
 pub fn edit_since(
     state: &State,
     entry: &HistoryEntry,
@@ -64,42 +67,84 @@ pub fn edit_since(
         present.retain(|step| !step.action().kind.changes_machines());
         earlier.retain(|step| !step.action().kind.changes_machines());
     }
-    if present.len() != earlier.len()
-        || !present.iter().zip(&earlier).all(|(now, then)| is_same_step(now, then))
-    {
+    if present.len() != earlier.len() {
         return Some(JobEdit::Steps);
+    }
+
+    // A parameter that the job has gained does not make a step another one.
+    let mut new_defaults = job.values(values);
+    new_defaults.retain(|name, _| !values.contains_key(name));
+    let both_have_batches = job.pace.is_some() && entry.pace.is_some();
+    for (now, then) in present.iter().zip(&earlier) {
+        if !is_same_step(now, then, &new_defaults) || both_have_batches && now.step.part != then.step.part {
+            return Some(JobEdit::Step(title_of(now)));
+        }
     }
     // The actions have parameters of their own, whose patterns may have changed.
     state.check_requested(&present).err().map(|refusal| JobEdit::Values(refusal.message))
 }
 
-fn is_same_step(present: &Planned, earlier: &Planned) -> bool {
+/// How the stored actions of a job's run have changed since it began. A retry is refused anyway if the job itself has changed.
+pub fn edit_of_actions(state: &State, run: &Run) -> Option<JobEdit> {
+    let choices = &run.job.as_ref()?.choices;
+    for step in run.steps.iter().filter(|step| !step.is_inner) {
+        let Some((name, earlier)) = step.action.as_ref().zip(state.plan(&step.plan)) else { continue };
+        let edited = JobEdit::Step(name.to_string());
+        let Some(present) = state.action(name) else { return Some(edited) };
+        let chosen = choices.applied_to(present);
+        if !earlier.kind.changes_machines() && work_of(chosen.as_ref().unwrap_or(present)) != work_of(earlier)
+        {
+            return Some(edited);
+        }
+        let values = values_of(earlier, &step.with);
+        for parameter in &present.parameters {
+            if let Some(Argument::Text(value)) = values.get(&parameter.name)
+                && let Err(why) = parameter.accept(value)
+            {
+                return Some(JobEdit::Values(format!("`{}`: {why}", parameter.name)));
+            }
+        }
+    }
+    None
+}
+
+fn title_of(step: &Planned) -> String {
+    rscaler_model::step_title(step.step.action.as_ref(), step.action())
+}
+
+/// `new_defaults` are the values that only today's job gives.
+fn is_same_step(present: &Planned, earlier: &Planned, new_defaults: &Arguments) -> bool {
     let has_same_target = match (&present.step.target_template, &earlier.step.target_template) {
         (None, None) => present.target() == earlier.target() || !present.action().kind.content().needs_node(),
         (present, earlier) => present == earlier,
     };
+    let earlier_values = values_of(earlier.action(), earlier.arguments());
+    let mut present_values = values_of(present.action(), present.arguments());
+    present_values
+        .retain(|name, value| earlier_values.contains_key(name) || new_defaults.get(name) != Some(value));
     has_same_target
         && present.when() == earlier.when()
         && present.step.on_failure == earlier.step.on_failure
-        && work_of(present) == work_of(earlier)
-        && values_of(present) == values_of(earlier)
+        && work_of(present.action()) == work_of(earlier.action())
+        && present_values == earlier_values
 }
 
-/// What a step does. Its values are compared instead of its parameters, so that a narrower pattern keeps the releases that match it.
-fn work_of(step: &Planned) -> Action {
-    let action = step.action();
+/// What an action does. Its values are compared instead of its parameters, so that a narrower pattern keeps the releases that match it.
+fn work_of(action: &Action) -> Action {
     Action {
         parameters: Vec::new(),
-        timeout: Default::default(),
+        timeout: Duration::ZERO,
+        // rscaler itself changes the next two when it creates a run.
+        on_executor_loss: OnExecutorLoss::Fail,
         spread: action.careful_spread().unwrap_or_else(|| action.spread.clone()),
-        ..Action::clone(action)
+        ..action.clone()
     }
 }
 
-/// The values that a step gets, with the defaults of its action.
-fn values_of(step: &Planned) -> Arguments {
-    let mut values = step.arguments().clone();
-    for parameter in &step.action().parameters {
+/// The values that an action gets, with its defaults.
+fn values_of(action: &Action, given: &Arguments) -> Arguments {
+    let mut values = given.clone();
+    for parameter in &action.parameters {
         if let Some(default) = &parameter.default {
             values.entry(parameter.name.clone()).or_insert_with(|| Argument::Text(default.clone()));
         }
@@ -116,12 +161,30 @@ fn allows_reference(state: &State, job: &Job, entry: &HistoryEntry) -> bool {
         return true;
     }
     let Some(original) = original_of(state, entry) else { return false };
-    match state.job_of(original.release.run) {
-        Some(start) => start.choices.reference.as_ref().is_none_or(|chosen| matches_any(allowed, chosen)),
-        None => state
-            .object(Kind::Job, &entry.release.job)
-            .is_some_and(|job| job.meta.updated <= original.release.at),
+    let Some(start) = state.job_of(original.release.run) else {
+        // The run is forgotten. Its ref is still allowed if nothing that decides about refs has changed since.
+        let mut objects = original.release.needs();
+        objects.retain(|(kind, _)| *kind == Kind::Project);
+        objects.push((Kind::Job, entry.release.job.clone()));
+        return objects.iter().all(|(kind, name)| {
+            state.object(*kind, name).is_some_and(|object| object.meta.updated <= original.release.at)
+        });
+    };
+    for (project, used) in state.used_versions(original.release.run) {
+        let Some(commit) = &used.version.commit else { continue };
+        let reference = start.choices.reference.as_ref().or(commit.reference.as_ref());
+        if reference != own_reference(state, &project)
+            && !reference.is_some_and(|chosen| matches_any(allowed, chosen))
+        {
+            return false;
+        }
     }
+    true
+}
+
+/// The ref that a start gets if it chooses none.
+fn own_reference<'a>(state: &'a State, project: &Name) -> Option<&'a String> {
+    state.project(project)?.git.as_ref()?.reference.as_ref()
 }
 
 /// The entry of the ordinary run that an entry goes back to. `None` if the history has lost it.

@@ -11,7 +11,7 @@ mod steps;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-pub use self::edits::{JobEdit, edit_since};
+pub use self::edits::{JobEdit, edit_of_actions, edit_since};
 pub use self::previous::{may_overwrite, previous_release};
 use super::StepPreview;
 use crate::State;
