@@ -67,7 +67,10 @@ pub(super) fn plan(cluster: &Cluster) -> Vec<ClusterChange> {
 /// Tells a rotation of SSH keys from a rebuild.
 fn identify_machines(cluster: &Cluster) -> Vec<ClusterChange> {
     // A rotation with a reboot looks like a rebuild, and must not take a whole cluster out of service.
-    let mut is_busy = cluster.releases.hosts.iter().any(|lag| lag.is_outdated);
+    // A cordoned or silent host may stay outdated for days, so no host waits for it.
+    let mut is_busy = cluster.releases.hosts.iter().any(|lag| {
+        lag.is_outdated && !lag.is_silent && find(cluster, lag).is_some_and(|host| !host.orders.is_cordoned)
+    });
     let mut changes = Vec::new();
     for host in &cluster.releases.rekeyed {
         match is_rebuilt(host) {

@@ -36,7 +36,9 @@ use serde::{Deserialize, Serialize};
 
 use self::mutes::Mute;
 pub use self::proof::{awaits_key, expected_keys, expects_key_soon, hosts_to_probe};
-pub(crate) use self::proof::{is_being_identified, may_be_rebuilt, may_have_orders, note_key};
+pub(crate) use self::proof::{
+    is_being_identified, may_be_rebuilt, may_have_orders, may_inherit_orders, note_key,
+};
 pub(super) use self::tables::Tables;
 use crate::State;
 use crate::limits::DEPARTURES_BYTES;

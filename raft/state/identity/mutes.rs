@@ -56,25 +56,30 @@ pub(super) fn take(state: &mut State, departure: &Departure, host: &Name) {
         let name = name_for(name, departure, host);
         let window = state.object(Kind::MaintenanceWindow, &name);
         if window.and_then(|window| host_of(&name, window)).as_ref() == Some(host) {
-            state.change_window(
-                0,
-                Change::Delete { kind: Kind::MaintenanceWindow, name, expect: Expect::Any },
-            );
+            delete(state, name);
         }
     }
+}
+
+/// The same, but keeps a window that a person has set anew since the host inherited it.
+pub(super) fn take_unchanged(state: &mut State, departure: &Departure, host: &Name) {
+    for (name, object) in &departure.mutes {
+        let name = name_for(name, departure, host);
+        let present = state.spec(Kind::MaintenanceWindow, &name).and_then(Spec::get::<MaintenanceWindow>);
+        if present.is_some() && present == window_for(object, host).as_ref() {
+            delete(state, name);
+        }
+    }
+}
+
+fn delete(state: &mut State, name: Name) {
+    state.change_window(0, Change::Delete { kind: Kind::MaintenanceWindow, name, expect: Expect::Any });
 }
 
 /// Creates the windows of a departure for its heir. A newer window with the same name stays.
 pub(super) fn give(state: &mut State, index: u64, departure: &Departure, heir: &Name) {
     for (name, object) in &departure.mutes {
-        let Some(mut window) = object.spec.get::<MaintenanceWindow>().cloned() else { continue };
-        if let WindowScope::Alerts(selector) = &mut window.scope {
-            for (_, condition) in selector.0.iter_mut().filter(|(label, _)| label == "node") {
-                *condition = LabelCondition::Is(heir.to_string());
-            }
-        } else {
-            window.scope = WindowScope::Node(heir.clone());
-        }
+        let Some(window) = window_for(object, heir) else { continue };
         let put = Change::Put {
             name: name_for(name, departure, heir),
             spec: Spec::MaintenanceWindow(window),
@@ -84,6 +89,19 @@ pub(super) fn give(state: &mut State, index: u64, departure: &Departure, heir: &
         };
         state.change_window(index, put);
     }
+}
+
+/// The window of a former host, changed so that it names `heir`.
+fn window_for(object: &Object, heir: &Name) -> Option<MaintenanceWindow> {
+    let mut window = object.spec.get::<MaintenanceWindow>()?.clone();
+    if let WindowScope::Alerts(selector) = &mut window.scope {
+        for (_, condition) in selector.0.iter_mut().filter(|(label, _)| label == "node") {
+            *condition = LabelCondition::Is(heir.to_string());
+        }
+    } else {
+        window.scope = WindowScope::Node(heir.clone());
+    }
+    Some(window)
 }
 
 fn name_for(window: &Name, departure: &Departure, heir: &Name) -> Name {

@@ -39,10 +39,14 @@ pub(crate) fn is_being_identified(state: &State, host: &Name) -> bool {
         || key_changes::changed_at(state, host).is_some_and(|at| now.since(at) < KEY_WAIT)
 }
 
-/// Whether a host with a new name and a new address has yet to show that it is no cordoned or stranded machine.
+/// Whether a host stays out of service for now, because it [may be a cordoned or stranded machine](may_inherit_orders).
 pub(crate) fn may_have_orders(state: &State, node: &Name) -> bool {
-    let Some(arrival) = state.identity.arrivals.get(node) else { return false };
-    if arrival.departure.is_some() || state.globals.clock.elapsed.since(arrival.at) >= KEY_WAIT {
+    expects_key_soon(state, node) && may_inherit_orders(state, node)
+}
+
+/// Whether a host with a new name and a new address has yet to show that it is no cordoned or stranded machine.
+pub(crate) fn may_inherit_orders(state: &State, node: &Name) -> bool {
+    if state.identity.arrivals.get(node).is_none_or(|arrival| arrival.departure.is_some()) {
         return false;
     }
     let Some(cluster) = cluster_uid_of(state, node) else { return false };
@@ -178,7 +182,7 @@ fn disinherit(state: &mut State, departure: &Departure, heir: &Name) {
         // The host has only changed its address. Its cordon and mutes are its own, and a person may be setting its machine up.
         inherited.cordon = None;
     } else {
-        mutes::take(state, departure, heir);
+        mutes::take_unchanged(state, departure, heir);
     }
     // The host must be out of service for its releases before its cordon ends.
     inheritance::start_as_new(state, heir);

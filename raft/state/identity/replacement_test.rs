@@ -5,7 +5,7 @@ use rscaler_command::{Change, Command};
 use rscaler_model::*;
 
 use super::identity_test::*;
-use crate::scaling::application_test::{only, work};
+use crate::scaling::application_test::{only, start_release, work};
 use crate::scaling::service::service_test::cordon;
 use crate::testing::*;
 
@@ -21,7 +21,7 @@ fn serving_site() -> Driver {
 }
 
 fn installations(driver: &mut Driver) -> Vec<String> {
-    only(&work(driver, "nothing"), "install").into_iter().map(|line| line.to_string()).collect()
+    only(&work(driver, "nothing"), "install")
 }
 
 fn instance(host: &str, address: u8, id: &str) -> Change {
@@ -208,5 +208,39 @@ fn a_new_machine_does_not_continue_the_incident_of_the_old_one() {
         assert_eq!(incident.end.unwrap().1, IncidentEnd::Removed, "{host}");
         assert_eq!(incident.alert.node, Some(name("a")), "{host}");
         assert_eq!(messages_while(&mut driver, host, 9.0), [(Status::Firing, Occasion::Change)], "{host}");
+    }
+}
+
+#[test]
+fn a_mute_that_a_person_sets_for_the_new_machine_stays() {
+    let mut driver = site();
+    by_person(&mut driver, &[dropped("a"), listed("c", 1)]);
+    driver.put("mute-node-c", window(WindowScope::Node(name("c")), 0, 200_000));
+    shows(&mut driver, "c", "k9");
+    assert_eq!(facts(&driver, "c"), "mute");
+}
+
+#[test]
+fn a_new_clone_does_not_wait_for_a_cordoned_host_that_lacks_the_release() {
+    let mut driver = site();
+    by_person(&mut driver, &[listed("d", 4)]);
+    trust(&mut driver, "d", "k2");
+    work(&mut driver, "nothing");
+    start_release(&mut driver, "2");
+    work(&mut driver, "nothing");
+    by_person(&mut driver, &[dropped("b"), listed("c", 2)]);
+    shows(&mut driver, "c", "k2");
+    assert_eq!(installations(&mut driver), ["c: install 2"]);
+}
+
+#[test]
+fn a_silent_host_that_may_be_a_cordoned_machine_gets_no_release_before_its_key_check() {
+    for (key, installs) in [("k1", 0), ("k9", 1)] {
+        let mut driver = site();
+        by_inventory(&mut driver, &[dropped("a"), listed("c", 3)]);
+        driver.pass(61_000);
+        assert_eq!(installations(&mut driver), [""; 0], "{key}");
+        shows(&mut driver, "c", key);
+        assert_eq!(installations(&mut driver).len(), installs, "{key}");
     }
 }

@@ -69,7 +69,8 @@ fn lagging(state: &State, cluster: &Name, host: &Name, has_open_run: bool) -> Op
         is_installing,
         is_outdated: row.backlog.is_some(),
         is_stranded: row.stranding.is_some(),
-        is_silent: state.is_silent(host),
+        // The installation's own connection would reveal a cordon too late, so it waits for the key check.
+        is_silent: state.is_silent(host) || crate::identity::may_inherit_orders(state, host),
         needs_drain,
         must_leave_first: row.backlog.is_some()
             && (needs_drain && is_listed || must_leave_first(state, cluster, host)),
