@@ -9,10 +9,8 @@ use crate::releases::key_changes;
 use crate::scaling::service::inheritance;
 
 /// Whether a host that is being deleted leaves anything that a later host could inherit.
-pub(super) fn may_have_heir(state: &State, deleted: &Name, changes: &HostChanges) -> bool {
-    !changes.arrived.is_empty()
-        || inheritance::has_orders(state, deleted)
-        || !state.host_keys(deleted).is_empty()
+pub(super) fn may_have_heir(state: &State, deleted: &Departure, changes: &HostChanges) -> bool {
+    !changes.arrived.is_empty() || !deleted.keys.is_empty() || inheritance::has_orders(state, &deleted.name)
 }
 
 /// Lets the heir of a departure go on as that machine until its key decides.

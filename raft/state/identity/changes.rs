@@ -81,20 +81,24 @@ pub(crate) fn note_departures(state: &mut State, origin: &Origin, preview: &Prev
             unproven = None;
         }
         let mutes = all_mutes.remove(name).unwrap_or_default();
+        let Some(departure) = departure_of(state, name, object, cause, unproven.as_deref()) else { continue };
         if cause == DepartureCause::Deleted
             && mutes.is_empty()
-            && !versioned::may_have_heir(state, name, &changes)
+            && !versioned::may_have_heir(state, &departure, &changes)
         {
             continue;
         }
-        let Some(departure) = departure_of(state, name, object, cause, unproven.as_deref()) else { continue };
         if cause == DepartureCause::Unlisted {
             state.forget_kept_orders(name);
         }
         let number = state.identity.add(Departure { mutes, ..departure });
-        let service = inheritance::settled_service(state, name);
-        let pinned_keys = pinned_keys(state, name).cloned();
-        changes.departed.insert(number, DepartedHost { object: Arc::clone(object), service, pinned_keys });
+        let mut departed = DepartedHost { object: Arc::clone(object), service: None, pinned_keys: None };
+        // Only an heir from the same request needs these, so a mere deletion does not read them.
+        if !changes.arrived.is_empty() {
+            departed.service = inheritance::settled_service(state, name);
+            departed.pinned_keys = pinned_keys(state, name).cloned();
+        }
+        changes.departed.insert(number, departed);
     }
     changes
 }

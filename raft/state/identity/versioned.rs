@@ -7,7 +7,7 @@ use super::{Departure, Lookup, arrivals, proof};
 use crate::State;
 
 crate::versioned_rules! {
-    fn may_have_heir(state: &State, deleted: &Name, changes: &HostChanges) -> bool = arrivals::may_have_heir;
+    fn may_have_heir(state: &State, deleted: &Departure, changes: &HostChanges) -> bool = arrivals::may_have_heir;
     fn await_proof(state: &mut State, changes: &HostChanges, number: u64, departure: &Departure, heir: &Name)
         = arrivals::await_proof;
     fn pass_to_copy(state: &mut State, index: u64, number: u64, departure: &Departure, copy: &Name)

@@ -19,7 +19,9 @@ pub(super) fn rules(level: u16) -> &'static Rules {
 
 /// A person's rename needs no key check, a shared key confirms a host's name, and a name keeps its cordon under any key.
 const BEFORE_HOST_IDENTITY: Rules = Rules {
-    may_have_heir: |state, host, changes| !changes.arrived.is_empty() || inheritance::has_orders(state, host),
+    may_have_heir: |state, deleted, changes| {
+        !changes.arrived.is_empty() || inheritance::has_orders(state, &deleted.name)
+    },
     await_proof,
     pass_to_copy: |state, index, _, departure, copy| departure.give_orders(state, index, copy),
     may_be_former_machine,
