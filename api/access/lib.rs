@@ -2,8 +2,8 @@
 //!
 //! Each endpoint declares its [`Access`], which is checked before its handler runs. Unless it says otherwise, the right must
 //! hold everywhere, so a new endpoint is closed to callers whose rights are limited to clusters or labels. `places` says where
-//! things are, `shared` who sees what belongs to no cluster, `acts` who may start which steps, [`jobs`] who may start a job, and `changes` who may change which
-//! objects.
+//! things are, `shared` who sees what belongs to no cluster, `acts` who may start which steps, [`jobs`] who may start a
+//! job, and `changes` who may change which objects.
 
 mod acts;
 pub mod caller;

@@ -34,16 +34,12 @@ fn replicated(host: &HostPath) -> rscaler_model::HostPath {
 
 /// The first node, by name, that is this host.
 fn node_at(state: &State, path: &rscaler_model::HostPath) -> Option<Name> {
-    let (hostname, _) = path.0.last()?;
-    state.nodes_at_host(hostname).filter(|name| state.host_path(name).as_ref() == Some(path)).min().cloned()
+    identity::hosts_at(state, path).min().cloned()
 }
 
 /// A node that is this host, and has yet to show which machine it is.
-fn unidentified_at<'a>(state: &'a State, path: &rscaler_model::HostPath) -> Option<&'a Name> {
-    let (hostname, _) = path.0.last()?;
-    state
-        .nodes_at_host(hostname)
-        .find(|name| identity::awaits_key(state, name) && state.host_path(name).as_ref() == Some(path))
+fn unidentified_at<'a>(state: &'a State, path: &'a rscaler_model::HostPath) -> Option<&'a Name> {
+    identity::hosts_at(state, path).find(|name| identity::awaits_key(state, name))
 }
 
 #[async_trait]

@@ -35,7 +35,7 @@ use rscaler_model::{Elapsed, FollowedTag, HostPath, Name, Object, level, stored}
 use serde::{Deserialize, Serialize};
 
 use self::mutes::Mute;
-pub use self::proof::{awaits_key, expected_keys, expects_key_soon, hosts_to_probe};
+pub use self::proof::{awaits_key, expected_keys, expects_key_soon, hosts_at, hosts_to_probe};
 pub(crate) use self::proof::{
     is_being_identified, may_be_rebuilt, may_have_orders, may_inherit_orders, note_key,
 };

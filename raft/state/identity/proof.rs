@@ -58,7 +58,7 @@ pub(crate) fn may_inherit_orders(state: &State, node: &Name) -> bool {
 pub(crate) fn may_be_rebuilt(state: &State, node: &Name) -> bool {
     let Some(arrival) = state.identity.arrivals.get(node) else { return false };
     let departure = arrival.departure.and_then(|number| state.identity.departures.get(&number));
-    state.globals.clock.elapsed.since(arrival.at) < KEY_WAIT
+    expects_key_soon(state, node)
         && !state.releases_on(node).is_empty()
         && departure.is_some_and(|it| state.host_path(node).as_ref() != Some(&it.path))
 }
@@ -135,7 +135,8 @@ fn is_shared(state: &State, key: &str, path: &HostPath, departure: &Departure) -
         || state.identity.find(Lookup::Key(key.to_string())).any(|(_, other)| is_third(&other.path))
 }
 
-fn hosts_at<'a>(state: &'a State, path: &'a HostPath) -> impl Iterator<Item = &'a Name> {
+/// The hosts that have this address, behind the same jump hosts.
+pub fn hosts_at<'a>(state: &'a State, path: &'a HostPath) -> impl Iterator<Item = &'a Name> {
     let nearby = path.0.last().into_iter().flat_map(|(hostname, _)| state.nodes_at_host(hostname));
     nearby.filter(move |host| state.host_path(host).as_ref() == Some(path))
 }
