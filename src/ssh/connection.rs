@@ -255,10 +255,26 @@ impl Inner {
     pub(super) fn login_hangs(&self, what: &str, said: &[u8], after: Duration) -> Error {
         let said: String = String::from_utf8_lossy(said).trim().chars().take(SAID_CHARS_MAX).collect();
         let hint = match said.as_str() {
-            "" => String::new(),
+            "" => "; the login may wait for a start-up file, or for a dead mount".to_owned(),
             said => format!("; a start-up file may wait for input, the login printed: {said}"),
         };
         self.took_too_long(&format!("starting {what} (nothing was started{hint})"), after)
+    }
+
+    /// Starts no further shell on the node until the login on `session` has ended, or its pause is over.
+    pub(super) fn wait_for_hung_login(&self, mut session: Session, error: Error) {
+        let orphans = Arc::clone(&self.orphans);
+        let pause = orphans.hung_logins.record(error);
+        tokio::spawn(async move {
+            let ended = async {
+                // Without input, the login ends as soon as it gets on.
+                let _ = session.writer().eof().await;
+                has_exited(&mut session).await
+            };
+            if timeout(pause, ended).await.is_ok() {
+                orphans.hung_logins.end_pause();
+            }
+        });
     }
 
     async fn start_session(self: &Arc<Self>, command: &str) -> Result<Session, OpenError> {
@@ -356,38 +372,48 @@ impl Inner {
     /// the server allows no further session. Returns whether the script ran.
     pub(super) async fn run_aside(self: &Arc<Self>, script: &str) -> bool {
         let command = format!("exec sh -c {}", quote::word(script));
-        let ran = timeout(KILL_TIMEOUT, async {
+        let deadline = Instant::now() + KILL_TIMEOUT;
+        let mut aside = None;
+        let opening = async {
             match self.open(command.clone()).await {
-                Ok(session) => return ended_well(session).await,
-                Err(OpenError::Other(_)) => return false,
+                Ok(session) => return Some(session),
+                Err(OpenError::Other(_)) => return None,
                 Err(OpenError::Full) => {}
             }
-            let Some(aside) = self.another().await else { return false };
-            let ran = match aside.open(command).await {
-                Ok(session) => ended_well(session).await,
-                Err(_) => false,
-            };
-            aside.close();
-            ran
-        })
-        .await;
-        match ran {
-            Ok(ran) => ran,
+            aside.insert(self.another().await?).open(command).await.ok()
+        };
+        let has_run = match timeout_at(deadline, opening).await {
+            Ok(Some(session)) => self.finish_aside(session, deadline).await,
+            Ok(None) => false,
             Err(_) => {
                 // The node does not react at all, so this connection is useless.
                 self.close();
                 false
             }
+        };
+        if let Some(aside) = aside {
+            aside.close();
         }
+        has_run
+    }
+
+    async fn finish_aside(&self, mut session: Session, deadline: Instant) -> bool {
+        if let Ok(has_run) = timeout_at(deadline, has_exited(&mut session)).await {
+            self.orphans.hung_logins.forget();
+            return has_run;
+        }
+        self.wait_for_hung_login(session, self.login_hangs("a shell", b"", KILL_TIMEOUT));
+        false
     }
 }
 
-async fn ended_well(mut session: Session) -> bool {
-    let mut ended = false;
+/// Waits until the session is closed. Returns whether its process has reported an exit code.
+async fn has_exited(session: &mut Session) -> bool {
+    let mut has_exited = false;
     loop {
         match session.next().await {
-            Event::Exit(_) => ended = true,
-            Event::Closed | Event::Failure => return ended,
+            Event::Exit(_) => has_exited = true,
+            Event::Closed | Event::Failure => return has_exited,
             _ => {}
         }
     }

@@ -338,6 +338,7 @@ impl Pool {
             let endpoint = Arc::clone(&slot.endpoint);
             let is_released = slot.is_released;
             slot.change(&endpoint);
+            slot.orphans.hung_logins.forget();
             slot.is_released = is_released;
         }
     }

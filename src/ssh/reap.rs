@@ -28,7 +28,7 @@ pub(super) fn reap(connection: &Arc<Inner>) {
     }
     let connection = connection.clone();
     tokio::spawn(async move {
-        if !connection.run_aside(&script).await {
+        if connection.orphans.hung_logins.admit().is_err() || !connection.run_aside(&script).await {
             for orphan in shells {
                 connection.orphans.add_shell(orphan);
             }

@@ -36,6 +36,7 @@ pub(super) const COMMAND: &str = "exec sh -c 'kill -0 -$$ 2>/dev/null && exec sh
 /// of the process in clock ticks, or `-` if it is unknown. Together with the process id it identifies the process for ever.
 /// Descriptor 4 is the real stderr: messages of the shell about its jobs must not appear in the check's stderr. The variable
 /// for LVM prevents warnings of its tools about unknown descriptors. Without `$_h`, the login has read the first line away.
+/// Both traps kill the check, because SIGTERM may interrupt the trap for the exit.
 pub(super) fn hello(nonce: &str) -> String {
     format!(
         r#"{EMPTY_ANSWERS}exec 4>&2 2>/dev/null; _h=1
@@ -49,7 +50,7 @@ if kill -s 0 -- -$$; then
     _r() {{ ( exec </dev/null 2>&4 4>&-; eval " $_s" ) & _p=$!; wait $_p; _c=$?
       if kill -s 0 -- -$_p; then _l=1; else _l=0; _p=; fi; }}
     trap '[ -n "$_p" ] && kill -s KILL -- -$_p' EXIT
-    trap 'exit 143' TERM;;
+    trap '[ -n "$_p" ] && kill -s KILL -- -$_p; exit 143' TERM;;
   *) exec 8<<_E
 _E
     if ( exec 9>/proc/self/fd/8 ); then _m=p

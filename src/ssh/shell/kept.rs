@@ -132,7 +132,9 @@ impl Kept {
         }
         let (said, _) = if stdout.total() > 0 { stdout.finish() } else { stderr.finish() };
         if !in_time {
-            return Err(connection.login_hangs("a shell", &said, START_TIMEOUT));
+            let error = connection.login_hangs("a shell", &said, START_TIMEOUT);
+            connection.wait_for_hung_login(session, error.clone());
+            return Err(error);
         }
         let said: String = String::from_utf8_lossy(&said).trim().to_owned();
         Ok(Started::NoShell(if said.is_empty() { "nothing".to_owned() } else { said }))
@@ -281,7 +283,7 @@ impl Drop for Kept {
         let connection = self.connection.clone();
         let identity = self.identity;
         connection.orphans.add_shell(identity);
-        if connection.is_ended() {
+        if connection.is_ended() || connection.orphans.hung_logins.admit().is_err() {
             return;
         }
         runtime.spawn(async move {

@@ -143,7 +143,11 @@ async fn find(
 ) -> Result<(Vec<OwnedSemaphorePermit>, Way), Error> {
     let shells = &inner.shells;
     let deadline = Instant::now() + limit;
-    let busy = || inner.took_too_long("waiting for a free shell (nothing was started)", limit);
+    let busy = || {
+        let hung_login = inner.orphans.hung_logins.error();
+        hung_login
+            .unwrap_or_else(|| inner.took_too_long("waiting for a free shell (nothing was started)", limit))
+    };
     let mut permits = Vec::with_capacity(2);
     if shells.is_slow(script) {
         let slow =
@@ -206,6 +210,7 @@ async fn start(
     deadline: Instant,
 ) -> Result<NewShell, Error> {
     let shells = &inner.shells;
+    inner.orphans.hung_logins.admit()?;
     let session = match inner.open(bootstrap::COMMAND.to_owned()).await {
         Ok(session) => session,
         Err(OpenError::Other(error)) => return Err(error),
@@ -219,7 +224,9 @@ async fn start(
         }
         Err(OpenError::Full) => inner.open_when_free(bootstrap::COMMAND, deadline).await?,
     };
-    match Kept::start(inner, session).await? {
+    let started = Kept::start(inner, session).await?;
+    inner.orphans.hung_logins.forget();
+    match started {
         Started::Shell(kept) => {
             shells.started.fetch_add(1, Ordering::Relaxed);
             Ok(NewShell::Shell(kept, place))

@@ -80,17 +80,17 @@ impl SingleRun {
         let script = Script { text: script, secret_bytes };
         let (output, shell) = Box::pin(shells::run(connection, script, limit, limits)).await?;
         // Without a start time, the node has no `/proc` in which to look.
-        if let Some(Identity { pid: session, start: Some(session_tick), .. }) = shell
-            && (output.end == CheckEnd::TimedOut || has_given_up(&output))
-        {
-            let (shell, gave_up_after, slack) = if has_given_up(&output) {
-                (None, Some(output.duration), SLACK)
-            } else {
-                (shell, None, Duration::ZERO)
-            };
-            let began = Instant::now().checked_sub(output.duration + slack).unwrap_or_else(Instant::now);
+        let Some(Identity { pid: session, start: Some(session_tick), .. }) = shell else {
+            return Ok(Ok(output));
+        };
+        let began = Instant::now().checked_sub(output.duration).unwrap_or_else(Instant::now);
+        let run = TimedOutRun { session, session_tick, shell, began, began_tick: None, gave_up_after: None };
+        if output.end == CheckEnd::TimedOut {
+            *self.0.lock() = Some(run);
+        } else if has_given_up(&output) {
+            let began = began.checked_sub(SLACK).unwrap_or(began);
             *self.0.lock() =
-                Some(TimedOutRun { session, session_tick, shell, began, began_tick: None, gave_up_after });
+                Some(TimedOutRun { shell: None, began, gave_up_after: Some(output.duration), ..run });
         }
         Ok(Ok(output))
     }
@@ -120,13 +120,12 @@ impl SingleRun {
             Process::parse(&String::from_utf8_lossy(&first_line))
             && output.end == CheckEnd::TimedOut
         {
-            let (began, began_tick) = (Instant::now(), Some(start_tick));
             *self.0.lock() = Some(TimedOutRun {
                 session,
                 session_tick: start_tick,
                 shell: None,
-                began,
-                began_tick,
+                began: Instant::now(),
+                began_tick: Some(start_tick),
                 gave_up_after: None,
             });
         }

@@ -12,7 +12,9 @@ use super::super::{Connection, Error, Pool, Urgency};
 use super::*;
 use crate::testing::SshdExt;
 use rscaler_test_support::sshd::{Setup, Sshd, is_alive, odd_seconds, send_signal, sleepers};
-use rscaler_test_support::wait::{eventually, until};
+use rscaler_test_support::wait::eventually;
+
+mod hangs;
 
 struct Node {
     sshd: Sshd,
@@ -54,33 +56,6 @@ async fn nodes() -> Vec<Node> {
         nodes.push(Node::start(Setup::default(), sh).await);
     }
     nodes
-}
-
-#[tokio::test]
-#[ignore = "needs sshd, dash"]
-async fn a_check_is_not_run_again_while_a_process_has_survived_its_timeout() {
-    for node in nodes().await {
-        let single = survivors::SingleRun::default();
-        let run = async |script: &str, seconds| {
-            let limit = Duration::from_secs(seconds);
-            single.run(&node.connection, script, 0, limit, CheckLimits::default()).await.unwrap()
-        };
-        node.shell().await;
-        assert_eq!(run("sleep 100", 1).await.unwrap().end, CheckEnd::TimedOut);
-        until("a killed run to hold nothing back", Duration::from_secs(30), || run("true", 10)).await;
-
-        // `timeout` makes a process group of its own, so the kill does not reach it.
-        let output = run("timeout 100 sh -c 'echo $$; exec sleep 100'; true", 3).await.unwrap();
-        assert_eq!(output.end, CheckEnd::TimedOut);
-        let pid: u32 = text(&output.stdout).trim().parse().unwrap();
-        for _ in 0..2 {
-            let reason = run("true", 10).await.unwrap_err().to_string();
-            assert!(reason.starts_with(&format!("process {pid} (sleep) ")), "{}: {reason}", node.sh);
-        }
-        send_signal(pid, "KILL");
-        until("the check to run again", Duration::from_secs(30), || run("true", 10)).await;
-        node.end().await;
-    }
 }
 
 fn text(bytes: &[u8]) -> String {

@@ -1,5 +1,6 @@
 //! The data that a connection keeps between checks and commands. The modules `shell` and `exec` fill and use it.
 
+mod hung_logins;
 mod orphans;
 mod remembered;
 mod shell_identity;

@@ -10,6 +10,7 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use super::super::sudo::Sudo;
+use super::hung_logins::HungLogins;
 use super::shell_identity::Identity;
 
 /// If there are more, the oldest are forgotten.
@@ -35,6 +36,8 @@ pub struct Marked {
 pub(crate) struct Orphans {
     shells: Mutex<Vec<Identity>>,
     commands: Mutex<Vec<Marked>>,
+    /// These can only be waited for.
+    pub(crate) hung_logins: HungLogins,
 }
 
 impl Orphans {

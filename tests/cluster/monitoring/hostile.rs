@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use rscaler_test_support::hosts::{Host, counter, node, secret};
 use rscaler_test_support::plane::Plane;
+use rscaler_test_support::prometheus::Api;
 use rscaler_test_support::sshd::{Setup, odd_seconds, send_signal, sleepers};
 use rscaler_test_support::wait::until;
 
@@ -234,4 +235,35 @@ async fn any_login_shell_and_any_greeting_will_do() {
         let output = plane.cli_ok(&["run", "--node", name, "--", "sh", "-c", "echo $((40 + 2))"]);
         assert_eq!(output, "42\n", "{name}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn a_host_whose_own_reading_hangs_gets_no_second_one_and_is_not_down() {
+    let folder = tempfile::tempdir().unwrap();
+    let hung = odd_seconds();
+    // The first `head` hangs. `timeout` gives it a process group of its own, so the kill at the time limit does not reach it.
+    let head = folder.path().join("head");
+    let script = format!("#!/bin/sh\nrm \"$0\"\ntimeout 600 sleep {hung}\n");
+    std::fs::write(&head, script).unwrap();
+    std::fs::set_permissions(&head, std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
+    let login =
+        format!("ForceCommand PATH={}:$PATH; eval \"$SSH_ORIGINAL_COMMAND\"", folder.path().display());
+    let host = Host::start_as(Setup { config: vec![login], ..Setup::default() });
+    let plane = Plane::start(1).await;
+    plane.apply(&fleet(&[("web01", &host, &host.user())]));
+    plane.apply("{kind: counter, name: linux, type: linux, clusters: [web], interval: 5s, timeout: 4s}");
+
+    until("the reason to name the process", TIMEOUT, || async {
+        let check = check(&plane, "web01", "linux").await;
+        let detail = check["failure"]["detail"].as_str().unwrap_or_default();
+        if detail.contains("(sleep) of a reading that timed out") { Ok(()) } else { Err(check) }
+    })
+    .await;
+    let api = Api::of_peer(&plane, 0);
+    api.until_found(r#"up{job="linux"} == 1 unless on () node_load1"#).await;
+    for pid in sleepers(&hung) {
+        send_signal(pid, "KILL");
+    }
+    api.until_found("node_load1").await;
 }
