@@ -55,7 +55,7 @@ inspect() {
     [ "$ids" ] || return 0
     # shellcheck disable=SC2046 # Each id is an argument.
     inspected=$(ask container inspect --format \
-        'container {{.ID}} {{.Name}} {{.RestartCount}} {{.HostConfig.Memory}} {{json .HostConfig.RestartPolicy}} {{json .State}} {{json .Config.Labels}}' \
+        'container {{.ID}} {{.Name}} {{.RestartCount}} {{.HostConfig.Memory}} {{json .HostConfig.RestartPolicy}} {{json .HostConfig.PortBindings}} {{json .State}} {{json .Config.Labels}}' \
         $(printf '%s\n' "$ids" | head -n $containers_max))
 }
 
@@ -219,6 +219,15 @@ judge() {
         if (services == "") starter[folder] = unit
         for (at = split(services, word, " "); at; at--) starter[folder word[at]] = unit
     }
+    # The TCP addresses that the container in the line publishes. `:PORT` stands for all addresses of the host.
+    function list_published(rest, binding, count, list) {
+        rest = $0; gsub(/"[0-9]+\/(udp|sctp)":\[[^]]*\]/, "", rest)
+        while (count++ < 16 && match(rest, /[{]"HostIp":"[0-9a-f.:]*","HostPort":"[0-9]+"/)) {
+            split(substr(rest, RSTART, RLENGTH), binding, "\""); rest = substr(rest, RSTART + RLENGTH)
+            sub(/^[0.:]*$/, "", binding[4]); list = list " " binding[4] ":" binding[8]
+        }
+        return substr(list, 2)
+    }
     function note_labels(name) {
         is_composed[name] = text("com.docker.compose.service") != "" && text("com.docker.compose.oneoff") != "True"
         if (is_composed[name]) { project[name] = text("com.docker.compose.project.working_dir") "/"; service[name] = text("com.docker.compose.service") }
@@ -298,10 +307,13 @@ judge() {
     }
     # The next reading gets these labels back. `state` is the verdict on a container that is down, or says that this run got a signal.
     # With `ended`, only the error is remembered. `old_error` is the length of the error that it had while it ran.
+    # The packs of servers get `published` and `id`, to learn in which container a server runs.
     function remember(name, state, more) {
         if (unit[name] != "") more = ",unit=\"" unit[name] "\""
         if (state != "") more = more ",state=\"" state "\""
         if (old_error[name]) more = more ",old_error=\"" old_error[name] "\""
+        if (published[name] != "") more = more ",published=\"" published[name] "\""
+        if (name in restarts) more = more ",id=\"" substr(ids[name], 1, 12) "\""
         print "service_info{server=\"" engine "/" name "\"" more "} 1"
     }
 
@@ -340,6 +352,7 @@ judge() {
         for (n = split(ENVIRON["RSCALER_SERVICES"], lines, "\n"); n; n--) {
             if (split(label(lines[n], "server"), part, "/") != 2 || part[1] != engine) continue
             add(name = plain(part[2])); unit[name] = plain(label(lines[n], "unit")); old_error[name] = label(lines[n], "old_error") + 0
+            published[name] = label(lines[n], "published")
             state = label(lines[n], "state"); is_signalled[name] = kind == "podman" && state ~ /^(signalled|failed)$/
             if (state != "ended") known[name]
             if (state ~ /^(stopped|failed)$/) verdict[name] = state
@@ -356,6 +369,7 @@ judge() {
         is_oom[name] = /"OOMKilled":true/; is_by_user[name] = /"StoppedByUser":true/
         health[name] = text("Health(check)?\":[{]\"Status")
         if (status[name] == "running") old_error[name] = length(error[name])
+        published[name] = list_published()
         note_labels(name)
     }
     /^[{]/ {

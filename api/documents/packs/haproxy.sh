@@ -74,6 +74,7 @@ measure() {
         find_url /stats
         fetch "$url;csv" 4194304
         print_stats || report_fetch "shows no statistics at $url. Name the URL of its stats uri"
+        page_certificate
         return
     fi
     set --

@@ -4,7 +4,7 @@ page_seconds=3 with_proxy_protocol=''
 # The certificate is verified with $tls, and for other hosts.
 http_get() {
     # Addresses are read all at once, so each may take most of the time of the reading.
-    seconds=$((${RSCALER_TIMEOUT:-0} - 5))
+    seconds=${RSCALER_SERVER_TIMEOUT:-0}
     [ "$address" ] && [ $seconds -gt $page_seconds ] || seconds=$page_seconds
     seconds=${own_seconds:-$seconds}
     set -- "$1" "$2" "${3:+Host: $3}" --insecure
@@ -48,3 +48,5 @@ report_fetch() {
     *) down "does not answer at $url${answer:+: }${answer##*"$nl"}" ;;
     esac
 }
+# Prints the series of the certificate of a named page that was just read.
+page_certificate() { [ "$state" != up ] || ! wants_certificate || shake_hands "$port"; }

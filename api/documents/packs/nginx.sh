@@ -94,6 +94,7 @@ measure() {
         find_url /stub_status
         fetch "$url" 999
         print_status || report_fetch "shows no status at $url. Name the URL of a location with stub_status"
+        page_certificate
         return
     fi
     [ -f "$server" ] || { unread "can't be read: $(id -un) finds no such file, or its path has a space" && return; }

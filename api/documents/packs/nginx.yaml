@@ -10,7 +10,7 @@ timeout: 25s
 script: |
   # Finds a service on this host, and measures it.
   programs='nginx|openresty'
-  #include servers/find.sh nginx.sh servers/host.sh servers/report.sh servers/sockets.sh http.sh
+  #include servers/find.sh nginx.sh servers/host.sh servers/report.sh servers/sockets.sh servers/tls.sh http.sh
   #include servers/named.sh servers/memory.sh servers/containers.sh servers/aliases.sh servers/main.sh
 ---
 kind: trigger

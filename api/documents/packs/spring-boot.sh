@@ -96,4 +96,5 @@ measure() {
         if [ "$secret" ]; then report_fetch ''; else unread "wants a login at $url. Permit that endpoint in Spring Security, or run: $(naming "$server" "$with_login")"; fi ;;
     *) report_fetch '' ;;
     esac
+    page_certificate
 }

@@ -10,7 +10,7 @@ timeout: 25s
 script: |
   # Finds a service on this host, and measures it.
   programs=''
-  #include servers/find.sh spring-boot.sh servers/host.sh servers/report.sh servers/sockets.sh http.sh
+  #include servers/find.sh spring-boot.sh servers/host.sh servers/report.sh servers/sockets.sh servers/tls.sh http.sh
   #include servers/named.sh servers/memory.sh servers/containers.sh servers/main.sh
 ---
 kind: trigger
@@ -19,7 +19,7 @@ x-measures: The application answers | yes/no
 description: A Spring Boot application has stopped, or has not answered for a minute.
 labels: {pack: spring-boot, suggestion: spring-boot-down, severity: critical}
 clusters: ["*"]
-expr: max by (node, cluster, job, server, name) (service_info and on (node, job, server) spring_boot_up == 0)
+expr: max by (node, cluster, job, server, name, container) (service_info and on (node, job, server) spring_boot_up == 0)
 interval: 30s
 for: 1m
 annotations:

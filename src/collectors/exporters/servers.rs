@@ -24,13 +24,16 @@ use crate::ssh::{Variables, misconfigured};
 pub(crate) const SERVICES: &str = "RSCALER_SERVICES";
 /// The variable with a line `METRIC VALUE` for each of the script's series without labels. With it, a script can keep a count.
 const LAST: &str = "RSCALER_LAST_VALUES";
+/// The variable with what the pack `containers` knows of the host: a word ` KEY=NAME` for the ID of each container that should run,
+/// and for each address that it publishes.
+const CONTAINERS: &str = "RSCALER_CONTAINERS";
 const LAST_VALUES_MAX: usize = 100;
 /// How far before the end of a series its last value is looked for.
 const LAST_VALUE_AGE_MAX_MS: i64 = 3_600_000;
 /// The variable with the seconds since the counter has begun to read the host.
 const PACK_AGE: &str = "RSCALER_PACK_AGE";
-/// The variable with the whole seconds that a reading may take.
-const TIMEOUT: &str = "RSCALER_TIMEOUT";
+/// The variable with the whole seconds that a named server may take at most.
+const SERVER_TIMEOUT: &str = "RSCALER_SERVER_TIMEOUT";
 /// The part of a reading's time that no server may use, so that a slow server does not cost the others their results.
 const RESERVE_SECS: u64 = 5;
 const MARK: &[u8] = b"# SERVER ";
@@ -77,7 +80,10 @@ impl Briefing {
             if briefing.has_servers {
                 briefing.variables.export("RSCALER_NODE", node.as_str());
                 briefing.variables.export(PACK_AGE, &pack_age_secs(state, &job.counter, node).to_string());
-                briefing.variables.export(TIMEOUT, &job.timeout.as_secs().to_string());
+                briefing.variables.export(SERVER_TIMEOUT, &server_seconds_max(job).to_string());
+            }
+            if script.contains(CONTAINERS) {
+                briefing.variables.export(CONTAINERS, &containers_on(state, node));
             }
             named.into_iter().cloned().collect()
         });
@@ -125,8 +131,7 @@ impl Briefing {
             ca = rscaler_inventory::text(handle, value, |_| self.variables.has_secret = true)
                 .map_err(misconfigured)?;
         }
-        let seconds_max = job.timeout.as_secs().saturating_sub(RESERVE_SECS).max(2);
-        let seconds = entry.timeout.map(|timeout| timeout.as_secs().min(seconds_max).to_string());
+        let seconds = entry.timeout.map(|timeout| timeout.as_secs().min(server_seconds_max(job)).to_string());
         for (option, value) in [
             ("user", entry.user.as_deref().unwrap_or_default()),
             ("tls", if entry.tls { "1" } else { "" }),
@@ -138,6 +143,32 @@ impl Briefing {
         }
         Ok(())
     }
+}
+
+fn server_seconds_max(job: &Job) -> u64 {
+    job.timeout.as_secs().saturating_sub(RESERVE_SECS).max(2)
+}
+
+/// The value of [`CONTAINERS`]. Running containers come first, because one of them may have taken over the port of another.
+fn containers_on(state: &State, node: &Name) -> String {
+    let mut running = String::new();
+    let mut stopped = String::new();
+    for (counter, _) in state.checks_of(node) {
+        if servers::pack_of(state, counter) != Some("containers") {
+            continue;
+        }
+        let series = servers::last_series(state, node, counter, REMEMBERED);
+        for key in series.into_iter().take(SERVERS_MAX).filter_map(|id| state.series().key(id)) {
+            let labels = Labels::new(key.parts().labels());
+            let Some((_engine, name)) = labels.get("server").split_once('/') else { continue };
+            let is_running = matches!(labels.get("state"), "" | "signalled");
+            let words = if is_running { &mut running } else { &mut stopped };
+            for key in labels.get("published").split_whitespace().chain(labels.get("id").split_whitespace()) {
+                *words += &format!(" {key}={name}");
+            }
+        }
+    }
+    running + &stopped
 }
 
 fn remembered(state: &State, counter: &Name, node: &Name, named: &[&NamedServer]) -> String {

@@ -38,6 +38,8 @@ name_container() {
     [ -z "$id" ] || list_containers
     case $names in *"$nl${id:-none} "*) container=${names#*"$nl$id "} container=${container%%[!A-Za-z0-9_.-]*} ;; esac
 }
+# Sets $container to the container that has the ID or publishes the address $1, if the pack `containers` knows one.
+find_watched() { after " $1=" "${RSCALER_CONTAINERS-}" && container=$value; }
 # Like `locate`, for a process in a container. $address stays empty if this host can't reach it. $is_fleeting is set if its name
 # would not outlast the container.
 locate_contained() {

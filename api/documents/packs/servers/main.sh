@@ -51,6 +51,9 @@ visit_address() {
     server=$1 address=$1 state=up credentials='' is_guess=''
     find_entry
     read_entry
+    if split_address "$address" && [ "${RSCALER_CONTAINERS-}" ] && is_own "$host:$port"; then
+        find_watched "$bare_host:$port" || find_watched ":$port"
+    fi
     remember_named
     if ! split_address "$address"; then
         unread "is no address: write one like $address_example"
@@ -105,13 +108,18 @@ for round in named others contained; do
     for pid in $pids; do
         args=$(exec tr '\0' ' ' 2>/dev/null <"/proc/$pid/cmdline") server='' address='' grant='' is_guess='' container_uid='' container='' doubt=''
         if [ -z "$args" ] || ! is_server; then continue; fi
-        if [ "$is_contained" ]; then locate_contained; else locate $round || { left="$left $pid" && continue; }; fi
+        if [ "$is_contained" ]; then
+            locate_contained
+            [ "$container" ] || find_watched "$(printf %.12s "$id")"
+        else
+            locate $round || { left="$left $pid" && continue; }
+        fi
         [ -z "$server" ] || visit
     done
     pids=$left
 done
 
-pid='' is_optional='' is_contained='' grant='' container_uid='' doubt=''
+pid='' is_optional='' is_contained='' grant='' container='' container_uid='' doubt=''
 set --
 while read -r server entry; do
     [ "$server" ] || continue

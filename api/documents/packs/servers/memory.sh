@@ -64,7 +64,12 @@ remember() {
     echo "service_info{$label=\"$server\",name=\"$unit\",program=\"$program\",link=\"$link\"${container:+,container=\"$container\"}} 1"
 }
 # For a server that was never found. It is missed only as long as it has an entry.
-remember_named() { repeat_memory || echo "service_info{$label=\"$server\",named=\"true\"} 1"; }
+remember_named() {
+    memory=$(repeat_memory)
+    # If no process was ever found for it, the last reading knows nothing that this one does not.
+    case $memory in *'found="'*) ;; *'named="true"'*) memory= ;; esac
+    if [ "$memory" ]; then echo "$memory"; else echo "service_info{$label=\"$server\",named=\"true\"${container:+,container=\"$container\"}} 1"; fi
+}
 # Whether the server of the series $1 was uninstalled, disabled, masked, moved or removed.
 is_gone() {
     case $1 in *'named="true"'*) return 0 ;; esac

@@ -76,8 +76,8 @@ mkdir www/cgi-bin
 cgi() { printf '#!/bin/sh\n%s\n' "$1" | install /dev/stdin www/cgi-bin/page; }
 script() { named http://127.0.0.1:8080/cgi-bin/page '' '' "$@"; }
 cgi 'sleep 4; printf "Content-Type: text/plain\r\n\r\nprocess_uptime_seconds 9\n"'
-SCRIPT=${SCRIPT/page_seconds=3/page_seconds=03} with RSCALER_TIMEOUT=55 script expect '' '^spring_boot_up.* 1$'
-SCRIPT=${SCRIPT/page_seconds=3/page_seconds=01} with RSCALER_TIMEOUT=6 script expect spring-boot-down 'does not answer'
+SCRIPT=${SCRIPT/page_seconds=3/page_seconds=03} with RSCALER_SERVER_TIMEOUT=50 script expect '' '^spring_boot_up.* 1$'
+SCRIPT=${SCRIPT/page_seconds=3/page_seconds=01} with RSCALER_SERVER_TIMEOUT=1 script expect spring-boot-down 'does not answer'
 cgi 'printf "HTTP/1.0 500 Error\r\n\r\n"'
 script expect '' '^spring_boot_up.* NaN$' 'INCOMPLETE .*500'
 cgi 'printf "HTTP/1.0 502 Bad Gateway\r\n\r\n"'
@@ -94,6 +94,14 @@ named $locked monitor 'a"b' expect '' 'INCOMPLETE .*gets no password, because th
 in_cgroup $! /system.slice/shop.service
 named $locked monitor 'a"b' expect spring-boot-pool '^spring_boot_up.* 1$' '!INCOMPLETE'
 
-stop $!
+application=$!
+make_certificate root 8443
+cat tls.crt tls.key >both.pem
+printf 'listen shop\n bind 127.0.0.1:8443 ssl crt /srv/both.pem\n server one 127.0.0.1:8080\n' >proxy.cfg
+haproxy -q -db -f proxy.cfg &
+trusting named https://127.0.0.1:8443/shop/manage/prometheus '' '' expect spring-boot-pool '^spring_boot_up.* 1$' '!INCOMPLETE' \
+    '^ssl_cert_not_after\{port="8443",cn="db.test",.*,server="https://127.0.0.1:8443/shop/manage/prometheus"\}'
+
+stop $! $application
 app expect spring-boot-down '^spring_boot_up.* 0$' 'does not answer'
 expect '' '^# ABSENT$'

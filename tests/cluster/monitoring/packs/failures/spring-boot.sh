@@ -20,7 +20,7 @@ unusual() {
 sleep 4
 printf 'Content-Type: text/plain\r\n\r\nprocess_uptime_seconds 9\n'
 END
-    SCRIPT=${SCRIPT/page_seconds=3/page_seconds=03} with RSCALER_TIMEOUT=55 read_address
+    SCRIPT=${SCRIPT/page_seconds=3/page_seconds=03} with RSCALER_SERVER_TIMEOUT=50 read_address
 }
 
 # Without a free file descriptor, the server accepts no connection. Its clients wait, as they do at Tomcat's max-connections.
