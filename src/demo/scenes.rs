@@ -1,4 +1,4 @@
-//! What happens in a new demo without a command: a bad release, and an incident. The shop's traffic is in `machines.rs`.
+//! What happens in a new demo without a command: a good release, a bad one, and an incident. The shop's traffic is in `machines.rs`.
 
 use std::collections::VecDeque;
 use std::future::pending;
@@ -13,14 +13,16 @@ use super::hosts::{BAD_VERSION, Fleet};
 use super::seed::RELEASE;
 
 /// The scenes, with their seconds since the start. The incident comes late, so that its graph shows the calm before it.
-const SCRIPT: [(u64, Scene); 2] = [(10, Scene::BadRelease), (45, Scene::Overload)];
+/// The bad release waits for the good one, to which it then rolls back.
+const SCRIPT: [(u64, Scene); 3] =
+    [(2, Scene::Release("1.0")), (20, Scene::Release(BAD_VERSION)), (45, Scene::Overload)];
 /// The demo answers no other request meanwhile.
 const START_TIMEOUT: Duration = Duration::from_secs(10);
 const OVERLOAD: f64 = 0.95;
 
 #[derive(Clone, Copy)]
 pub(super) enum Scene {
-    BadRelease,
+    Release(&'static str),
     Overload,
 }
 
@@ -53,11 +55,12 @@ impl Scene {
     /// Returns a line for the user. `host` is the one that gets the overload.
     pub(super) async fn begin(self, client: &Client, fleet: &Fleet, host: &str) -> anyhow::Result<String> {
         match self {
-            Scene::BadRelease => {
-                let request = serde_json::from_value(json!({"with": {"version": BAD_VERSION}}))?;
+            Scene::Release(version) => {
+                let request = serde_json::from_value(json!({"with": {"version": version}}))?;
                 let started = timeout(START_TIMEOUT, client.run_job(RELEASE, &request)).await;
                 started.context("no peer answered in time")?.context("the release did not begin")?;
-                Ok(format!("version {BAD_VERSION} is released, host by host. It has a bug"))
+                let remark = if version == BAD_VERSION { ". It has a bug" } else { "" };
+                Ok(format!("version {version} is released, host by host{remark}"))
             }
             Scene::Overload => {
                 fleet.set_load(host, OVERLOAD)?;

@@ -118,7 +118,8 @@ mod tests {
                 "pairs" => Parse::Pairs,
                 "json" => Parse::Json,
                 "nagios" => Parse::Nagios,
-                "prometheus" => Parse::Prometheus,
+                // Both read Prometheus's format. They differ only in how the series are named.
+                "metrics" => Parse::Prometheus,
                 other => panic!("{other}"),
             },
             other => Parse::pattern(other["regex"].as_str().unwrap()).unwrap(),

@@ -74,7 +74,7 @@ name: http
 description: The web service's metrics
 type: ssh
 script: cat www/metrics
-parse: prometheus
+parse: metrics
 interval: 10s
 clusters: [web]
 ---
@@ -111,6 +111,7 @@ cluster: web
 parameters: [{name: version, default: "1.2"}]
 release: true
 overlap: queue-by-cluster
+rollback: previous
 batch: 1
 steps:
   - script: |
@@ -118,11 +119,6 @@ steps:
       switch-version "$version"
       sleep 2
   - {verify: errors < 10, for: 6s, timeout: 16s, strict: true}
-  # The demo's first release is the bad one, so `rollback: previous` would have nothing to go back to.
-  - when: failed
-    script: |
-      # roll back
-      switch-version back
 ---
 kind: action
 name: shed-load

@@ -126,7 +126,8 @@ async fn the_demo_acts_loses_its_leader_and_leaves_nothing_behind() {
     demo.says("succeeded|shed-load on web01|load target 0.9 -> 0.2").await;
 
     eprintln!("meanwhile a bad release has been taken back");
-    demo.says("failed after|version 1.1 -> 1.0").await;
+    demo.says("failed after|version 1.0 -> 1.1").await;
+    demo.says("succeeded after|version 1.1 -> 1.0").await;
 
     eprintln!("the leader is killed, and another load is turned up");
     let (leader, pid) = demo.leader();
