@@ -578,6 +578,14 @@ pub enum Command {
         /// At most [`opinions::AT_ONCE_MAX`].
         opinions: Vec<(opinions::Route, Option<opinions::Opinion>)>,
     },
+    /// Like [`Command::StartRun`], with files that are kept only until that run ends.
+    #[since(level::SENT_FILES, fields = 2)]
+    StartRunWithFiles {
+        /// The run. Its actions name the project of `files`.
+        start: StartRun,
+        /// The files, without a commit. Their project need not exist, and is not used if it does.
+        files: NewVersion,
+    },
 }
 
 impl Command {

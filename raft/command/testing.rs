@@ -340,6 +340,10 @@ variants!(pub commands: Command {
         peer: PeerId(3),
         opinions: vec![(Route { place: name("web01"), counter: Some(name("site")) }, Some(Opinion::CutOff))],
     },
+    Command::StartRunWithFiles { .. } => Command::StartRunWithFiles {
+        start: StartRun { scope: Scope::default(), steps: Vec::new() },
+        files: NewVersion { project: name("local-files"), pieces: vec![[5; 32]], files: 2, bytes: 300, commit: None },
+    },
 });
 
 variants!(opinion_variants: Opinion {

@@ -59,6 +59,7 @@ impl State {
                 self.close_session(&origin.actor, *peer, *epoch, *draining)
             }
             Command::StartRun(start) => self.start_run(origin, start),
+            Command::StartRunWithFiles { start, files } => self.start_run_with_files(origin, start, files),
             Command::StartJob(start) => self.start_job(origin, start),
             Command::ExecuteTrigger { trigger, node } => self.execute_trigger(origin, trigger, node.as_ref()),
             Command::CancelRun(run) => self.cancel_run_for(origin, *run),

@@ -109,7 +109,7 @@ pub use runs::jobs::placement::batch_target_of;
 pub use runs::jobs::queue as job_queue;
 pub use runs::jobs::reuse as release_reuse;
 pub use runs::results::{RESULT_BYTES_MAX, RESULT_FILE, StepResult, has_unusable_result, result_text};
-pub use runs::retries::retry_refusal;
+pub use runs::retries::{retry_refusal, retry_steps};
 pub use runs::schedules::ScheduleProgress;
 pub use samples::may_have_cluster_series;
 pub use samples::sample_room::SampleRoom;

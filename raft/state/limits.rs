@@ -136,7 +136,7 @@ pub fn check(command: &Command) -> Result<(), Rejection> {
     let too_large = match command {
         Command::Configure(changes) | Command::ChangeLogins { changes, .. } => return check_changes(changes),
         Command::Undo { changes, .. } => return check_changes(changes),
-        Command::StartRun(start) => start.steps.iter().zip(0..).find_map(|(step, at)| match &step.what {
+        Command::StartRun(start) | Command::StartRunWithFiles { start, .. } => start.steps.iter().zip(0..).find_map(|(step, at)| match &step.what {
             What::Inline(action) => check_action(action, format!("/steps/{at}")),
             What::Named(_) => None,
         }),

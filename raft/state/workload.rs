@@ -66,6 +66,7 @@ impl Workload<'_> {
         let is_of_people = matches!(
             command,
             Command::StartRun(_)
+                | Command::StartRunWithFiles { .. }
                 | Command::ExecuteTrigger { .. }
                 | Command::ExecuteSchedule(_)
                 | Command::StartJob(_)
@@ -587,7 +588,14 @@ impl Workload<'_> {
             pieces.push(Piece::digest(&number.to_be_bytes()));
         }
         let version = NewVersion { project: name("shop"), pieces, files: 1, bytes: 1, commit: None };
-        self.apply("a version of a project", Command::Project(ProjectChange::AddVersion(version))).unwrap();
+        self.apply("a version of a project", Command::Project(ProjectChange::AddVersion(version.clone())))
+            .unwrap();
+        let start = crate::testing::start_in_project();
+        let started =
+            self.apply("a run with its own files", Command::StartRunWithFiles { start, files: version });
+        if let Ok(Reply::Run(run)) = started {
+            self.driver.apply(Command::CancelRun(run)).unwrap();
+        }
     }
 
     /// Writes files until there is no room even for the smallest one.

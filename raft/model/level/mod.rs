@@ -122,3 +122,5 @@ pub const RECORDS: u16 = 13;
 pub const ONE_CHECK: u16 = 13;
 /// A named server has a time limit, an authority and an owner, and a container's alert explains those of the servers in it.
 pub const SERVER_OPTIONS: u16 = 13;
+/// A run can bring its own files, which belong to no project.
+pub const SENT_FILES: u16 = 13;

@@ -16,7 +16,10 @@ pub(super) use tables::Tables;
 use super::storage::table::RowKey;
 use super::{Notice, State};
 use crate::history::NewFact;
-use rscaler_command::{Changed, Effect, NewVersion, Outcome, ProjectChange, Rejection, RejectionKind, Reply};
+use rscaler_command::{
+    Changed, Effect, NewVersion, Outcome, ProjectChange, Rejection, RejectionKind, Reply, StartRun,
+    StartStep, What,
+};
 use rscaler_model::{
     ActionKind, Commit, FactDetail, FactType, GitSource, Kind, Name, Origin, Project, ProjectHistory,
     ProjectVersion, RunId, SyncPolicy, UsedVersion,
@@ -93,6 +96,54 @@ impl State {
             self.notify(Notice::Run(run));
         }
         Ok(Reply::Done)
+    }
+
+    /// Starts a run that works in files which a person has sent. Like those of a ref, they are kept only for this run.
+    pub(super) fn start_run_with_files(
+        &mut self,
+        origin: &Origin,
+        start: &StartRun,
+        sent: &NewVersion,
+    ) -> Outcome {
+        let works_in_them = |step: &StartStep| match &step.what {
+            What::Inline(action) => {
+                action.kind.in_project().is_some_and(|action| action.project == sent.project)
+            }
+            What::Named(_) => false,
+        };
+        if !start.steps.iter().all(works_in_them) {
+            return Err(Rejection::new(
+                RejectionKind::Invalid,
+                "each step must work in the files that were sent",
+            ));
+        }
+        let content = self.add_archive(&sent.pieces)?;
+        let version = ProjectVersion {
+            number: 0,
+            content,
+            at: self.globals.clock.wall,
+            by: origin.actor.clone(),
+            files: sent.files,
+            bytes: sent.bytes,
+            commit: None,
+        };
+        // The run must have its files from the start, so that it takes none from a project of that name.
+        let key = (RunId(self.globals.next_run + 1), sent.project.clone());
+        self.projects.contents.hold(content);
+        self.projects.used_versions.insert(key.clone(), UsedVersion { version, stale: None });
+        let started = self.start_run(origin, start);
+        if started.is_err() {
+            self.projects.used_versions.remove(&key);
+            self.projects.contents.release(content);
+        }
+        started
+    }
+
+    /// Whether a run has worked in files that a person had sent with it.
+    pub(crate) fn has_sent_files(&self, run: RunId) -> bool {
+        self.used_versions(run)
+            .iter()
+            .any(|(_, used)| used.version.number == 0 && used.version.commit.is_none())
     }
 
     fn add_project_version(&mut self, origin: &Origin, new: &NewVersion) -> Outcome {

@@ -36,29 +36,6 @@ fn start(driver: &mut Driver) -> RunId {
     driver.run_on_web(command(|it| it.kind = manifest_in_project()))
 }
 
-fn manifest_in_project() -> ActionKind {
-    let tool = Tool::Puppet(PuppetAction {
-        manifest: Value::Inline(String::new()),
-        modules: Vec::new(),
-        hiera: None,
-        facts: Default::default(),
-        noop: false,
-        install: false,
-        sudo: false,
-    });
-    let path = "site.pp".to_string();
-    let directory = String::new();
-    let action = ProjectAction {
-        project: name("shop"),
-        path,
-        directory,
-        inventory: Vec::new(),
-        requirements: None,
-        tool,
-    };
-    ActionKind::InProject(Box::new(action))
-}
-
 fn used(driver: &Driver, run: RunId) -> Option<u64> {
     driver.state.used_versions(run).first().map(|(_, used)| used.version.number)
 }
@@ -212,4 +189,33 @@ fn a_rollback_takes_its_commit_from_the_stored_versions() {
     let started = driver.apply(start_job("release", |start| start.choices.source = Some(source)));
     let Ok(Reply::Run(run)) = started else { panic!("{started:?}") };
     assert_eq!(driver.state.used_versions(run)[0].1.version.commit, commit("main", "good"));
+}
+
+#[test]
+fn sent_files_serve_one_run_and_touch_no_project_of_their_name() {
+    let mut driver = with_project(Spec::Project(Box::default()));
+    add(&mut driver, &[b"stored"], None).unwrap();
+    let send = |driver: &mut Driver, start| {
+        driver.apply(Command::Project(ProjectChange::AddPiece(b"sent"[..].into()))).unwrap();
+        let pieces = vec![Piece::digest(b"sent")];
+        let files = NewVersion { project: name("shop"), pieces, files: 1, bytes: 4, commit: None };
+        driver.apply(Command::StartRunWithFiles { start, files })
+    };
+    let mut nowhere = start_in_project();
+    nowhere.scope.cluster = Some(name("missing"));
+    send(&mut driver, nowhere).unwrap_err();
+    driver.pass(1000);
+    assert!(!has(&driver, b"sent"), "a refused run keeps nothing");
+
+    let Ok(Reply::Run(run)) = send(&mut driver, start_in_project()) else { panic!("no run") };
+    driver.restart();
+    driver.pass(1000);
+    let content = driver.state.used_versions(run)[0].1.version.content;
+    assert_eq!(driver.state.project_pieces(&content).unwrap().concat(), b"sent");
+    assert_eq!(driver.state.project_history(&name("shop")).unwrap().versions.len(), 1);
+
+    driver.carry_out(1, EndingResult::Failed);
+    driver.pass(1000);
+    assert_eq!([has(&driver, b"sent"), has(&driver, b"stored")], [false, true]);
+    assert!(crate::retry_refusal(&driver.state, run, false).unwrap().contains("repeat the command"));
 }

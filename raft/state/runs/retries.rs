@@ -36,6 +36,11 @@ impl State {
         if run.steps.iter().any(is_terminal) {
             return Err(Rejection::conflict(format!("run {id} was a person's terminal: open a new one")));
         }
+        if self.has_sent_files(id) {
+            return Err(Rejection::conflict(format!(
+                "the files that were sent with run {id} were deleted when it ended: repeat the command"
+            )));
+        }
         // A rollout knows which hosts it has rolled back, and these take all their steps again.
         let has_undone = |step: &&RunStep| {
             matches!(step.when, When::Failed | When::Cancelled)
@@ -212,6 +217,20 @@ impl State {
 pub fn retry_refusal(state: &State, run: RunId, failed_only: bool) -> Option<String> {
     let retry = RetryRun { run, failed_only, with: Default::default() };
     state.plan_retry(&retry).err().map(|refusal| refusal.message)
+}
+
+/// The steps that a retry of a run would have, each with its action.
+///
+/// # Errors
+/// The retry would be refused.
+pub fn retry_steps(
+    state: &State,
+    run: RunId,
+    failed_only: bool,
+) -> Result<Vec<(RunStep, Arc<Action>)>, Rejection> {
+    let retry = RetryRun { run, failed_only, with: Default::default() };
+    let (_, steps) = state.plan_retry(&retry)?;
+    Ok(steps.into_iter().map(Planned::into_parts).collect())
 }
 
 /// Whether an action may read a variable. Only the text of an inline script shows that it does not.

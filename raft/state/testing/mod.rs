@@ -6,6 +6,7 @@
 mod early_fields;
 #[cfg(test)]
 mod planner;
+mod projects;
 #[cfg(test)]
 mod recorded_logs;
 mod rules;
@@ -14,6 +15,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub use self::projects::{manifest_in_project, start_in_project};
 pub use self::rules::{braked, built_in_triggers, expression, pager};
 use super::{State, StateDigest};
 use rscaler_command::{

@@ -81,6 +81,9 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
         Command::Plan(plan) => left_work + 20 * nodes + 100 * plan.changes.len() as u64,
         Command::CancelTask(_) => left_work,
         Command::DeleteSamples { series, .. } => left_work + series.len() as u64 / 8,
+        Command::StartRunWithFiles { start, files } => {
+            rows_max(&Command::StartRun(start.clone()), fleet) + 50 + 5 * files.pieces.len() as u64
+        }
         Command::Project(_) => 50 + 5 * rscaler_model::ProjectVersion::PIECES_MAX as u64,
         Command::PutFiles(puts) => 20 + 40 * puts.len() as u64,
         Command::Reseal(objects) => 20 + 4 * objects.len() as u64,
