@@ -40,7 +40,8 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tokio::time::Instant;
 
-pub use calls::services::{find_services, list_services};
+pub use calls::scaling::launch_ec2;
+pub use calls::services::{add_service, find_jvms, find_services, list_services, watch_jvm};
 pub use calls::{
     CheckFilter, EventFilter, RunFilter, RunSearch, TaskFilter, host_history, read_now, search_runs_by_cause,
 };

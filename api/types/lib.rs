@@ -40,6 +40,7 @@ pub use monitoring::connection_check::{
 };
 pub use monitoring::counter_trial::{CounterQuestion, CounterTrial, TriedSample, TryCounter};
 pub use monitoring::delivery::DeliveryTrouble;
+pub use monitoring::found_jvm::{FoundJvm, FoundJvms, WatchJvm, WatchedJvm};
 pub use monitoring::found_service::{FoundService, FoundServices};
 pub use monitoring::hold::{FiringHold, Hold, HoldType};
 pub use monitoring::host_change::HostChange;
@@ -55,7 +56,7 @@ pub use monitoring::sample::{
     Agg, LabelledSample, LabelledSamples, Pushed, RolledUp, Sample, SampleQuery, SamplesAnswer,
     SamplesPushed, SeriesInfo, SeriesPoints,
 };
-pub use monitoring::service_status::{ServiceGrant, ServiceState, ServiceStatus};
+pub use monitoring::service_status::{AddedService, ServiceGrant, ServiceState, ServiceStatus};
 pub use monitoring::stored_samples::{DeleteSamples, FormerNode, SampleUsage, SamplesDeleted};
 pub use monitoring::suggestion::Suggestion;
 pub use monitoring::summary::{
@@ -101,7 +102,7 @@ pub use objects::scaling_policy::{Amount, HostMeasure, ScalingPolicy, ScalingRul
 pub use objects::schedule::{
     LastRun, Missed, Overlap, Schedule, SchedulePreview, ScheduleState, ScheduleTimes, TimeZones,
 };
-pub use objects::secret::Secret;
+pub use objects::secret::{PublicKey, Secret};
 pub use objects::ssh_profile::{HostKeyPolicy, SshProfile, is_encrypted_key};
 pub use objects::step::{OnFailure, OnRollback, Reboot, RollbackHosts, Step, StepRuns, Sudo, When};
 pub use objects::target::{Labels, Selector, StepTarget, Target, target_of};
@@ -141,8 +142,8 @@ pub use runs::releases::{
 };
 pub use runs::rollout::{HostState, Rollout, RolloutHost};
 pub use runs::run::{
-    Approval, Cause, Decision, Invoke, RetryRequest, Run, RunRequest, RunStarted, RunState, RunStep,
-    Selected, StepState,
+    Approval, Cause, Decision, Invoke, RetryPlan, RetryRequest, Run, RunRequest, RunStarted, RunState,
+    RunStep, Selected, SentScript, StepState,
 };
 pub use runs::run_output::{OutputGroup, RunOutput};
 pub use runs::task::{Attempt, Input, Output, OutputChunk, Question, Stream, Task, TaskOutput, TaskState};
@@ -152,7 +153,7 @@ pub use runs::terminal_session::{TaskFile, TerminalSession};
 pub use runs::transcript::Transcript;
 pub use runs::wait::{Wait, WaitType};
 pub use scaling::ec2_check::{
-    Ec2Check, Ec2Checked, Ec2Finding, Ec2Instance, Ec2Instances, Ec2Policy, Ec2Running,
+    Ec2Check, Ec2Checked, Ec2Finding, Ec2Instance, Ec2Instances, Ec2Launch, Ec2Policy, Ec2Running,
 };
 pub use scaling::reclaim::{Reclaim, Reclaimed};
 pub use scaling::service::{Absence, Cordon, HostRelease};

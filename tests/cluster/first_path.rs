@@ -135,3 +135,21 @@ async fn hosts_are_watched_and_relieved_whichever_peer_dies() {
     plane.ready(leader).await;
     plane.voters(3).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs sshd"]
+async fn a_key_that_a_peer_has_made_logs_in_once_its_line_is_authorised() {
+    let host = Host::start();
+    let plane = Plane::start(1).await;
+    let made = plane.send(reqwest::Method::POST, "secrets/made/ssh-key", None).await.unwrap();
+    host.write("authorized_keys", made["public_key"].as_str().unwrap());
+    plane.apply("{kind: cluster, name: web}");
+    plane.apply(
+        &(rscaler_test_support::hosts::profile(
+            "made",
+            &host.user(),
+            "key: {secret: made}\nhost_key: accept-new",
+        ) + &node("box", &host, "made")),
+    );
+    assert_eq!(plane.cli_ok(&["run", "--host", "box", "--", "echo in"]), "in\n");
+}

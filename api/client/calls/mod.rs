@@ -7,7 +7,7 @@ mod plane;
 mod projects;
 mod runs;
 mod samples;
-mod scaling;
+pub(crate) mod scaling;
 pub(crate) mod services;
 mod triggers;
 

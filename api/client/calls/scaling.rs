@@ -9,6 +9,15 @@ use rscaler_types::{
     Reclaimed, RenewalRequest, RunStarted, ScalingTest, TestScaling,
 };
 
+/// Starts a run that launches one instance of an EC2 profile.
+pub async fn launch_ec2(
+    client: &Client,
+    profile: &str,
+    launch: &rscaler_types::Ec2Launch,
+) -> Result<RunStarted, Error> {
+    client.fetch(Call::post(format!("{}/launch", object_path(Kind::Ec2Profile, profile))).json(launch)?).await
+}
+
 impl Client {
     /// How many nodes a cluster has and should have, and why.
     pub async fn scaling(&self, cluster: &str) -> Result<ClusterScaling, Error> {

@@ -1,6 +1,8 @@
 //! The services of hosts.
 
-use rscaler_types::{FoundServices, Name, ServiceStatus};
+use rscaler_types::{
+    AddedService, FoundJvms, FoundServices, Name, NamedServer, ServiceStatus, WatchJvm, WatchedJvm,
+};
 
 use super::segment;
 use crate::{Call, Client, Error, ITEMS_MAX};
@@ -8,6 +10,27 @@ use crate::{Call, Client, Error, ITEMS_MAX};
 /// Looks for the services of packs on a host, and contacts none of them.
 pub async fn find_services(client: &Client, node: &str) -> Result<FoundServices, Error> {
     client.fetch(Call::post(format!("/api/v1/nodes/{}/find-services", segment(node)))).await
+}
+
+/// Looks for the JVMs of a host, and contacts none of them.
+pub async fn find_jvms(client: &Client, node: &str) -> Result<FoundJvms, Error> {
+    client.fetch(Call::post(format!("/api/v1/nodes/{}/find-jvms", segment(node)))).await
+}
+
+/// Gives a host the first profile that can read one of its JVMs.
+pub async fn watch_jvm(client: &Client, node: &str, pid: u32) -> Result<WatchedJvm, Error> {
+    client
+        .fetch(Call::post(format!("/api/v1/nodes/{}/watch-jvm", segment(node))).json(&WatchJvm { pid })?)
+        .await
+}
+
+/// Adds an entry to the `services` of a cluster, and sets up its pack.
+pub async fn add_service(
+    client: &Client,
+    cluster: &Name,
+    entry: &NamedServer,
+) -> Result<AddedService, Error> {
+    client.fetch(Call::post(format!("/api/v1/clusters/{cluster}/services")).json(entry)?).await
 }
 
 /// The servers and JVMs of all hosts, of a cluster, or of one host.

@@ -9,8 +9,7 @@
 //! | `fleet/cluster_failures` | `GET /api/v1/cluster-failures` |
 //! | `fleet/connection_check` | `POST /api/v1/nodes/test-connection`, `/nodes/{name}/test-connection`, `/nodes/{name}/test-jvm` |
 //! | `fleet/counter_trial` | `POST /api/v1/counters/try` |
-//! | `fleet/ec2_profiles` | `POST /api/v1/ec2-profiles/{name}/check`, `GET …/policy`, `GET …/instances` |
-//! | `fleet/find_services` | `POST /api/v1/nodes/{name}/find-services` |
+//! | `fleet/ec2_profiles` | `POST /api/v1/ec2-profiles/{name}/check`, `POST …/launch`, `GET …/policy`, `GET …/instances` |
 //! | `fleet/services` | `GET /api/v1/services` |
 //! | `fleet/follow` | `GET /api/v1/clusters/{name}/follow`, `POST .../follow/accept` |
 //! | `fleet/history` | `GET /api/v1/nodes/{name}/history` |
@@ -40,6 +39,8 @@
 //! | `runs` | `GET /api/v1/runs`, `/runs/{id}`, `/tasks`, `/tasks/{id}`; `POST .../cancel`, `/runs/{id}/retry`, `/pause`, `/resume`, `/approve`, `/reject` |
 //! | `runs/act` | `POST /api/v1/clusters/{name}/run`, `/nodes/{name}/run`, `/nodes/run`, `/actions/{name}/run`, `GET /api/v1/selected-nodes` |
 //! | `runs/action_states` | `GET /api/v1/action-states` |
+//! | `runs/failures` | `GET /api/v1/failed-runs` |
+//! | `runs/retry_plan` | `GET /api/v1/runs/{id}/retry-plan` |
 //! | `runs/jobs` | `GET /api/v1/job-states`, `POST /api/v1/jobs/{name}/run`, `/jobs/{name}/plan` |
 //! | `runs/releases` | `GET /api/v1/clusters/{name}/releases`, `POST /api/v1/clusters/{name}/releases/rollback`, `/clusters/{name}/releases/rollback/plan`, `/clusters/{name}/releases/promote`, `/clusters/{name}/releases/promote/plan` |
 //! | `runs/output` | `GET /api/v1/tasks/{id}/output` |
@@ -53,6 +54,7 @@
 //! | `samples/push` | `POST /api/v1/samples` |
 //! | `samples/remote_write` | `POST /prometheus/api/v1/write` |
 //! | `samples/stored_samples` | `GET /api/v1/former-nodes`, `/samples/usage`, `DELETE /api/v1/samples` |
+//! | `setup` | `POST /api/v1/nodes/{name}/find-services`, `/find-jvms`, `/watch-jvm`, `/clusters/{name}/services`, `/secrets/{name}/ssh-key` |
 //! | `triggers` | `GET /api/v1/trigger-states`, `/triggers/{name}/state`, `POST .../execute`, `.../test` |
 //! | `triggers/deliveries` | `GET /api/v1/delivery-troubles` |
 //! | `triggers/incidents` | `GET /api/v1/incidents`, `/incident-summary`, `/incidents/{id}`, `POST .../acknowledge`, `.../close` |
@@ -80,6 +82,7 @@ mod files;
 mod resources;
 mod runs;
 mod samples;
+mod setup;
 mod triggers;
 
 use endpoint::Endpoint;
@@ -108,7 +111,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         fleet::summary::endpoints(),
         fleet::history::endpoints(),
         fleet::connection_check::endpoints(),
-        fleet::find_services::endpoints(),
+        setup::endpoints(),
         fleet::services::endpoints(),
         fleet::follow::endpoints(),
         fleet::host_lists::endpoints(),
@@ -123,6 +126,8 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         samples::remote_write::endpoints(),
         prometheus::endpoints(),
         runs::endpoints(),
+        runs::failures::endpoints(),
+        runs::retry_plan::endpoints(),
         runs::action_states::endpoints(),
         packs::suggestions::endpoints(),
         packs::objects::endpoints(),

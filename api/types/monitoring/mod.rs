@@ -5,6 +5,7 @@ pub(super) mod check;
 pub(super) mod connection_check;
 pub(super) mod counter_trial;
 pub(super) mod delivery;
+pub(super) mod found_jvm;
 pub(super) mod found_service;
 pub(super) mod hold;
 pub(super) mod host_change;

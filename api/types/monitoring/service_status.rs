@@ -4,7 +4,7 @@ use rscaler_model::Name;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::Time;
+use crate::{Applied, Time};
 
 /// One server of a pack, or one JVM, as a host sees it.
 #[serde_with::skip_serializing_none]
@@ -65,4 +65,18 @@ pub struct ServiceGrant {
     pub title: String,
     /// The shell script, which needs root.
     pub script: String,
+}
+
+/// The result of naming a server.
+#[serde_with::skip_serializing_none]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct AddedService {
+    /// The name under which the server is listed.
+    pub server: String,
+    /// When the cluster was changed. Earlier readings have not used the entry. Absent if the cluster had it already.
+    pub changed_at: Option<Time>,
+    /// The objects of its pack that were missing.
+    pub created: Vec<Applied>,
+    /// What the caller should know about the entry.
+    pub warnings: Vec<String>,
 }

@@ -151,7 +151,7 @@ pub struct UsedProject {
     /// The name of the project.
     #[schema(value_type = String)]
     pub project: Name,
-    /// The number of the version.
+    /// The number of the version. 0 stands for files that serve only this run: those of a ref, or those that were sent with it.
     pub version: u64,
     /// The hash of its commit; absent if it was pushed.
     pub commit: Option<String>,

@@ -37,3 +37,10 @@ impl Document for Secret {
         Secret::default()
     }
 }
+
+/// The public half of an SSH key.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct PublicKey {
+    /// A line for `~/.ssh/authorized_keys`.
+    pub public_key: String,
+}

@@ -73,6 +73,26 @@ pub struct RunRequest {
     pub health: Option<Text>,
     /// When it is tried again on a host. Default: never.
     pub retry: Option<crate::Retry>,
+    /// A fabfile, playbook or manifest that is sent with the request. This needs the right to save actions.
+    pub script: Option<SentScript>,
+}
+
+/// A script with the files around it. They serve one run, no route returns them, and they are deleted when the run ends.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SentScript {
+    /// The fields of an action of type `fabric`, `ansible` or `puppet`, with `path`, but without `name` and `project`.
+    #[schema(value_type = Object)]
+    pub action: serde_json::Value,
+    /// The files, as for a version of a project. Store each piece first, with `POST /api/v1/projects/local-files/pieces`.
+    pub pieces: Vec<String>,
+}
+
+/// What a retry of a run would do.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct RetryPlan {
+    /// A line for each step of the new run, which says where it runs.
+    pub steps: Vec<String>,
 }
 
 /// How to repeat a run.

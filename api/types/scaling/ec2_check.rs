@@ -71,3 +71,18 @@ pub type Ec2Checked = Result<Vec<Ec2Finding>, String>;
 
 /// The running instances, or why they can't be listed.
 pub type Ec2Instances = Result<Vec<Ec2Instance>, String>;
+
+/// The host that a new instance becomes.
+#[serde_with::skip_serializing_none]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Ec2Launch {
+    /// Its cluster.
+    #[schema(value_type = String)]
+    pub cluster: rscaler_model::Name,
+    /// Its SSH profile.
+    #[schema(value_type = String)]
+    pub ssh_profile: rscaler_model::Name,
+    /// How long the launch may take, and then the first login. Default: 15m.
+    pub timeout: Option<crate::Span>,
+}

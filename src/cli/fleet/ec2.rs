@@ -1,14 +1,15 @@
-//! `ec2`: checks EC2 profiles, and prints the permissions that they need.
+//! `ec2`: checks EC2 profiles, launches single machines, and prints the permissions that they need.
 
 use clap::Subcommand;
-use rscaler_client::Client;
-use rscaler_types::{Ec2Finding, Kind, Name};
+use rscaler_client::{Client, launch_ec2};
+use rscaler_types::{Ec2Finding, Ec2Launch, Kind, Name, Span};
 
+use super::nodes::name_given_or_only;
 use crate::complete;
 use crate::failure::{Done, Failure};
 use crate::output;
 use crate::output::{Column, Format, cell, coloured};
-use crate::values;
+use crate::{runs, values};
 
 /// What can be done with EC2.
 #[derive(Subcommand, Debug)]
@@ -18,6 +19,21 @@ pub enum Ec2Command {
         /// The EC2 profile
         #[arg(value_parser = values::name_of(Kind::Ec2Profile), add = complete::names(Kind::Ec2Profile))]
         profile: Name,
+    },
+    /// Launch one instance, wait until a peer can log in, and add it to a cluster as a host
+    Launch {
+        /// The EC2 profile
+        #[arg(value_parser = values::name_of(Kind::Ec2Profile), add = complete::names(Kind::Ec2Profile))]
+        profile: Name,
+        /// The cluster of the new host. Default: the only one
+        #[arg(long, value_parser = values::name_of(Kind::Cluster), add = complete::names(Kind::Cluster))]
+        cluster: Option<Name>,
+        /// The SSH profile for the login. Default: the only one
+        #[arg(long, value_parser = values::name_of(Kind::SshProfile), add = complete::names(Kind::SshProfile))]
+        ssh_profile: Option<Name>,
+        /// How long the launch may take, and then the first login. After that, the instance is terminated. Default: 15m
+        #[arg(long, value_name = "DURATION", value_parser = values::duration)]
+        timeout: Option<Span>,
     },
     /// Print the least-privilege IAM policy for an EC2 profile
     Policy {
@@ -36,6 +52,15 @@ const FINDINGS: &[Column<Ec2Finding>] = &[
 pub(crate) async fn ec2(client: &Client, format: Format, command: Ec2Command) -> Done {
     match command {
         Ec2Command::Check { profile } => check(client, format, &profile).await,
+        Ec2Command::Launch { profile, cluster, ssh_profile, timeout } => {
+            let launch = Ec2Launch {
+                cluster: name_given_or_only(client, Kind::Cluster, cluster).await?,
+                ssh_profile: name_given_or_only(client, Kind::SshProfile, ssh_profile).await?,
+                timeout,
+            };
+            let started = launch_ec2(client, profile.as_str(), &launch).await?;
+            runs::run::attend(client, format, started.run, runs::follow::Layout::default()).await
+        }
         Ec2Command::Policy { profile } => policy(client, format, &profile).await,
     }
 }

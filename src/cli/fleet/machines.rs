@@ -4,8 +4,8 @@ use clap::Subcommand;
 use rscaler_client::Client;
 use rscaler_types::{CheckMachines, Kind, Machine, Name, Reclaim, Reclaimed};
 
-use super::nodes::given_or_only;
-use crate::failure::{Done, Failure};
+use super::nodes::name_given_or_only;
+use crate::failure::Done;
 use crate::output::{self, Column, Format, cell};
 use crate::{complete, confirm, runs, values};
 
@@ -139,13 +139,9 @@ async fn check(
     cluster: Option<Name>,
     ssh_profile: Option<Name>,
 ) -> Done {
-    let chosen = async |kind, given| {
-        Name::new(&given_or_only(client, kind, given).await?)
-            .map_err(|error| Failure::Failed(error.to_string()))
-    };
     let request = CheckMachines::new(
-        chosen(Kind::Cluster, cluster).await?,
-        chosen(Kind::SshProfile, ssh_profile).await?,
+        name_given_or_only(client, Kind::Cluster, cluster).await?,
+        name_given_or_only(client, Kind::SshProfile, ssh_profile).await?,
     );
     let started = client.check_machine_profile(profile.as_str(), &request).await?;
     runs::run::attend(client, format, started.run, runs::follow::Layout::default()).await?;

@@ -117,6 +117,15 @@ pub(super) async fn given_or_only(
     }
 }
 
+/// [`given_or_only`] as a name.
+pub(super) async fn name_given_or_only(
+    client: &Client,
+    kind: Kind,
+    given: Option<Name>,
+) -> Result<Name, Failure> {
+    Name::new(&given_or_only(client, kind, given).await?).map_err(|error| Failure::Failed(error.to_string()))
+}
+
 /// Documents for the instances that are none of the `known` hosts.
 fn new_nodes(instances: &[Ec2Instance], known: &[Value], cluster: &str, ssh_profile: &str) -> Vec<Value> {
     let mut taken: BTreeSet<String> = known.iter().map(|node| field(node, "name")).collect();

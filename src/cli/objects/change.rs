@@ -288,6 +288,11 @@ fn object_and_fields(
         [] => return Err(Failure::Usage(format!("give the name of the {}", kind::singular(subject.kind())))),
         _ => return Err(Failure::Usage("name one object, and write its fields as FIELD=VALUE".to_string())),
     };
+    Ok((kind, name, fields_in(kind, words)?))
+}
+
+/// Reads the words that have the form FIELD=VALUE.
+pub(crate) fn fields_in(kind: Kind, words: &[String]) -> Result<Map<String, Value>, Failure> {
     repeated::warn_of_words("the field", words);
     let mut fields = Value::Null;
     for (path, text) in words.iter().filter_map(|word| word.split_once('=')) {
@@ -320,11 +325,11 @@ fn object_and_fields(
             _ => text.into(),
         };
     }
-    Ok((kind, name, fields.as_object().cloned().unwrap_or_default()))
+    Ok(fields.as_object().cloned().unwrap_or_default())
 }
 
 /// The tree of a value, which the schema of a kind turns into numbers and flags where fields take them.
-fn typed(value: &Value) -> Result<rscaler_documents::Node, Failure> {
+pub(crate) fn typed(value: &Value) -> Result<rscaler_documents::Node, Failure> {
     parse(&value.to_string())
 }
 

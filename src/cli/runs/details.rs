@@ -10,6 +10,10 @@ use crate::output::{self, cell, printable};
 pub(super) fn text(run: &Run) -> Result<String, Failure> {
     let mut text = String::new();
     for used in &run.projects {
+        if used.version == 0 && used.commit.is_none() {
+            text += "\nits files were sent with it\n";
+            continue;
+        }
         let commit =
             used.commit.as_ref().map(|hash| format!(", commit {}", printable(hash))).unwrap_or_default();
         let stale = used

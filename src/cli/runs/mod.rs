@@ -7,6 +7,7 @@ pub(super) mod follow;
 mod headings;
 mod hosts;
 pub(super) mod jobs;
+mod local_script;
 pub(super) mod logs;
 mod plan;
 pub(super) mod printer;

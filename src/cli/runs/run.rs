@@ -1,4 +1,4 @@
-//! `run`: runs a command or an action on the hosts that are chosen by cluster, name or labels.
+//! `run`: runs a command, an action or a local script on the hosts that are chosen by cluster, name or labels.
 
 use std::io::{IsTerminal, Read};
 use std::pin::pin;
@@ -16,6 +16,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use super::arguments;
 use super::follow::{self, Layout};
 use super::hosts::{HostChoice, in_a_row};
+use super::local_script::LocalScript;
 use super::printer::Streams;
 use super::verdict;
 use crate::complete;
@@ -30,7 +31,8 @@ const UNASKED_MAX: usize = 10;
 
 #[derive(Args, Debug)]
 #[command(group = clap::ArgGroup::new("where").multiple(true).args(["cluster", "node", "labels"]))]
-#[command(group = clap::ArgGroup::new("what").required(true).args(["action", "command"]))]
+#[command(group = clap::ArgGroup::new("what").required(true).multiple(true).args(["action", "command", "fabfile", "playbook", "puppet"]))]
+#[command(group = clap::ArgGroup::new("command-place").multiple(true).args(["cluster", "node", "labels", "fabfile"]))]
 #[command(mut_arg("exclude", |exclude| exclude.requires("where")))]
 pub struct RunArgs {
     /// Run on all hosts of this cluster
@@ -39,15 +41,17 @@ pub struct RunArgs {
     #[command(flatten)]
     hosts: HostChoice,
     /// Run this action instead of a command. A Fabric script or a playbook that chooses its own hosts needs no --host or --cluster
-    #[arg(long, value_parser = values::name_of(Kind::Action), add = complete::names(Kind::Action))]
+    #[arg(long, conflicts_with = "command", value_parser = values::name_of(Kind::Action), add = complete::names(Kind::Action))]
     action: Option<Name>,
     /// A value for a parameter of the action. NAME alone takes the value from the environment, which is safer for secrets
     #[arg(long, conflicts_with = "command", value_name = "NAME[=VALUE]", value_parser = arguments::parse)]
     with: Vec<(String, String)>,
+    #[command(flatten)]
+    local: LocalScript,
     /// Run as root, through sudo
     #[arg(long, conflicts_with = "action")]
     sudo: bool,
-    /// The time limit on each host, such as 30s
+    /// The time limit on each host, such as 30s. Default: 60s for a command, and 1h for a local script
     #[arg(long, conflicts_with = "action", value_name = "DURATION", value_parser = values::duration)]
     timeout: Option<Span>,
     /// If the command fails or times out on a host, try it up to this many more times. The pause is 5s, and doubles each time
@@ -82,7 +86,7 @@ pub struct RunArgs {
     stdin: bool,
     #[command(flatten)]
     streams: Streams,
-    /// Only list the hosts that it would run on
+    /// Only list the hosts that it would run on, and the files that it would send
     #[arg(long, requires = "where")]
     dry_run: bool,
     /// Do not wait for the run to end; print its number
@@ -92,7 +96,7 @@ pub struct RunArgs {
     #[arg(long = "wait", hide = true, conflicts_with = "detach")]
     _wait: bool,
     /// The command and its arguments, after `--`
-    #[arg(last = true, requires = "where")]
+    #[arg(last = true, requires = "command-place")]
     command: Vec<String>,
 }
 
@@ -176,6 +180,9 @@ impl RunArgs {
         if let Some(action) = self.action.clone().filter(|_| self.selector() == Selector::default()) {
             return Ok(client.run_action(action.as_str(), &self.request(client).await?.with).await?);
         }
+        if self.local.is_given() && self.selector() == Selector::default() {
+            return Ok(client.run_on_nodes(&self.request(client).await?).await?);
+        }
         // A script that names a whole cluster means all its nodes, however many they have become.
         let is_whole_cluster = !self.hosts.includes();
         let yes = self.yes || (is_whole_cluster && !std::io::stdin().is_terminal());
@@ -198,15 +205,17 @@ impl RunArgs {
             let with = arguments::complete(self.with, &parameters_of(client, name).await)?;
             return Ok(RunRequest { action: self.action, with, ..RunRequest::default() });
         }
+        if let Some(files) = self.local.files()? {
+            let options = serde_json::json!(self.options());
+            let script = self.local.send(client, &files, options, &self.command).await?;
+            return Ok(RunRequest { script: Some(script), ..RunRequest::default() });
+        }
         let (command, args) = match self.command.as_slice() {
             // One word is a script, as with `ssh host 'a | b'`.
             [script] => (script.as_str(), Vec::new()),
             // Several words are a program and its arguments. The shell must not split them again.
             words => ("exec \"$@\"", words.iter().map(|word| Text::from(word.as_str())).collect()),
         };
-        if let Some(Percentage { share, has_sign: false }) = self.max_failures {
-            eprintln!("--max-failures {0} means {0}% of the hosts", share.0);
-        }
         let mut stdin = None;
         if self.stdin {
             let mut text = String::new();
@@ -220,17 +229,27 @@ impl RunArgs {
             args,
             stdin,
             sudo: self.sudo.then_some(true),
+            ..self.options()
+        })
+    }
+
+    /// The options that commands and local scripts have in common. An action has fields of the same names.
+    fn options(&self) -> RunRequest {
+        if let Some(Percentage { share, has_sign: false }) = self.max_failures {
+            eprintln!("--max-failures {0} means {0}% of the hosts", share.0);
+        }
+        RunRequest {
             timeout: self.timeout,
             parallelism: self.parallelism,
             batch: self.batch,
             max_failures: self.max_failures.map(|given| given.share),
             canary: self.canary,
             batch_pause: self.batch_pause,
-            order: self.order,
-            health: self.health.map(Text::Inline),
+            order: self.order.clone(),
+            health: self.health.clone().map(Text::Inline),
             retry: self.retry.map(|more| Retry { attempts: more + 1, ..Retry::default() }),
             ..RunRequest::default()
-        })
+        }
     }
 }
 
@@ -285,7 +304,11 @@ pub(crate) async fn run(client: &Client, format: Format, args: RunArgs) -> Done 
              Use a job with `batch` and the step `{{reboot: true}}`, which waits for each host"
         );
     }
-    if args.batch.is_some_and(|hosts| hosts > 0) && args.max_failures.is_none() && args.health.is_none() {
+    if !args.local.is_given()
+        && args.batch.is_some_and(|hosts| hosts > 0)
+        && args.max_failures.is_none()
+        && args.health.is_none()
+    {
         eprintln!(
             "warning: --batch goes on after failures: add --max-failures 0% to stop at the first, or 100% to confirm it"
         );
@@ -309,6 +332,7 @@ pub(crate) async fn run(client: &Client, format: Format, args: RunArgs) -> Done 
 
 /// Prints the hosts of a run. Like the run, it fails if a name is unknown or no host fits.
 async fn dry_run(client: &Client, format: Format, args: &RunArgs) -> Done {
+    args.local.files()?;
     let selector = args.selector();
     let selected = client.selected_nodes(&selector).await?;
     let hosts = selector.nodes.iter().filter_map(|name| Name::new(name).ok());

@@ -7,6 +7,7 @@ use std::time::Duration;
 use rscaler_command::Command;
 use rscaler_model::{Actor, MachineSource};
 use rscaler_ssh::{Endpoint, HostKeyPolicy, keys_on_console};
+use tokio::time::Instant;
 
 use super::polling::pause;
 use super::{Job, MachineExecutor};
@@ -15,6 +16,8 @@ use crate::Work;
 /// The pause grows, because each machine needs a request of its own.
 const LOOK_PAUSE: Duration = Duration::from_secs(5);
 const LOOK_PAUSE_MAX: Duration = Duration::from_secs(20);
+/// How often the output says that it still waits.
+const ADVICE_PAUSE: Duration = Duration::from_secs(120);
 
 impl MachineExecutor {
     /// Waits until cloud-init has printed the host keys, and records them for the node.
@@ -27,6 +30,7 @@ impl MachineExecutor {
         let has_console = !matches!(job.machine.source, MachineSource::Profile(_));
         let place = if has_console { "its console shows" } else { "the script `list` prints" };
         let mut time = LOOK_PAUSE;
+        let mut next_advice = Instant::now();
         let keys = loop {
             let console = job.ask(work, "read its console", || job.provider.console(instance)).await?;
             if let Some(keys) = console.as_deref().and_then(keys_on_console) {
@@ -35,9 +39,14 @@ impl MachineExecutor {
             job.waits(work, "waiting", &format!("{place} no host keys yet, which `host_key: strict` needs"))
                 .await;
             let is_strict = |endpoint: Arc<Endpoint>| matches!(endpoint.host_key, HostKeyPolicy::Strict);
-            // A person who reads what it waits for may change the profile.
-            if !self.targets.endpoint(&job.node).is_ok_and(is_strict) {
+            // A person who reads what it waits for may change the profile, or record a key.
+            let has_key = self.handle.read(|state| !state.host_keys(&job.node).is_empty());
+            if has_key || !self.targets.endpoint(&job.node).is_ok_and(is_strict) {
                 return Ok(());
+            }
+            if Instant::now() >= next_advice {
+                work.output.note(&self.advice(job, work));
+                next_advice = Instant::now() + ADVICE_PAUSE;
             }
             let missing = match console {
                 _ if !has_console => {
@@ -57,5 +66,17 @@ impl MachineExecutor {
         let command = Command::SetHostKeys { node: job.node.clone(), keys };
         let recorded = self.handle.submit(Actor::Peer(self.handle.local()), command).await;
         recorded.map(drop).map_err(|error| format!("its host keys can't be recorded: {error}"))
+    }
+
+    /// Says how long the wait for the keys may last, and how a person can end it.
+    fn advice(&self, job: &Job, work: &Work) -> String {
+        let node = &job.node;
+        let profile = self.handle.read(|state| state.node(node)?.ssh_profile.clone());
+        let profile = profile.map_or_else(|| "PROFILE".to_string(), |name| name.to_string());
+        let minutes = work.deadline.saturating_duration_since(Instant::now()).as_secs().div_ceil(60);
+        format!(
+            "it waits up to {minutes} min more for the keys. To go on now, record one with `rscaler host-keys set {node} KEY`, or \
+             trust the first key of all hosts of the profile with `rscaler patch ssh-profile {profile} host_key=accept-new`"
+        )
     }
 }

@@ -82,9 +82,11 @@ impl ProjectExecutor {
         }
         let commit = used.version.commit.as_ref().map(|commit| format!(", commit {}", commit.hash));
         let reference = used.version.commit.as_ref().and_then(|commit| commit.reference.as_ref());
-        let which = match reference.filter(|_| used.version.number == 0) {
-            Some(reference) => format!("ref {reference}"),
-            None => format!("version {}", used.version.number),
+        let which = match (used.version.number, reference) {
+            (0, Some(reference)) => format!("ref {reference}"),
+            // The files were sent with the run, and belong to no project.
+            (0, None) if commit.is_none() => return Ok(()),
+            (number, _) => format!("version {number}"),
         };
         work.output.note(&format!("project {project}, {which}{}", commit.unwrap_or_default()));
         Ok(())

@@ -13,6 +13,7 @@ pub(super) mod fabric_choice;
 pub(super) mod fabric_hosts;
 pub(super) mod gateway;
 pub(super) mod jobs;
+mod local_scripts;
 pub(super) mod parameters;
 pub(super) mod project_faults;
 pub(super) mod projects;

@@ -1,7 +1,7 @@
 //! Additional routes of files: their plain content and their older versions.
 
 pub(super) mod project_scripts;
-pub(super) mod projects;
+pub(crate) mod projects;
 pub(super) mod puts;
 
 use std::time::Duration;

@@ -220,35 +220,54 @@ async fn add_piece(mut request: Request) -> Answer {
     reply::no_content()
 }
 
-async fn push(mut request: Request) -> Answer {
-    let project = request.name(0, Kind::Project)?;
-    request.query()?.finish()?;
-    let ProjectPush { pieces } = request.json().await?;
-    let digest = |text: &String| Digest::try_from(hex::decode(text).ok()?).ok();
-    let digests: Option<Vec<Digest>> = pieces.iter().map(digest).collect();
+/// What the control plane has of an archive that a client names by its pieces.
+pub(crate) enum Archive {
+    /// All pieces are stored, and they form a valid archive with this many files and bytes.
+    Stored { pieces: Vec<Digest>, files: u32, bytes: u64 },
+    /// These pieces are not stored.
+    Lacks(Vec<String>),
+}
+
+pub(crate) async fn read_archive(request: &Request, hashes: &[String]) -> Result<Archive, Problem> {
+    let digests: Option<Vec<Digest>> =
+        hashes.iter().map(|hash| Digest::try_from(hex::decode(hash).ok()?).ok()).collect();
     let digests = digests.filter(|all| (1..=rscaler_model::ProjectVersion::PIECES_MAX).contains(&all.len()));
     let pieces = digests
         .ok_or_else(|| Problem::field("/pieces", "1 to 4096 SHA-256 hashes, in hexadecimal digits"))?;
     // The pieces may have just been sent to another peer.
     request.ctx.handle().linearize().await?;
-    let (known, contents) = request.ctx.handle().read(|state| {
-        let contents: Vec<_> = pieces.iter().map(|piece| state.project_piece(piece).cloned()).collect();
-        (state.project(&project).cloned(), contents)
-    });
+    let contents: Vec<_> = request
+        .ctx
+        .handle()
+        .read(|state| pieces.iter().map(|piece| state.project_piece(piece).cloned()).collect());
+    let missing = pieces.iter().zip(&contents).filter(|(_, content)| content.is_none());
+    let missing: Vec<String> = missing.map(|(piece, _)| hex::encode(piece)).collect();
+    if !missing.is_empty() {
+        return Ok(Archive::Lacks(missing));
+    }
+    let contents: Pieces = contents.into_iter().flatten().collect();
+    let entries = in_turn(request, move || rscaler_archive::read(&contents, |_, _| Ok(()))).await?;
+    let entries = entries.map_err(|error| {
+        Problem::field("/pieces", format!("this is not an archive of a project: {error}"))
+    })?;
+    let (files, bytes) = rscaler_archive::totals(&entries);
+    Ok(Archive::Stored { pieces, files, bytes })
+}
+
+async fn push(mut request: Request) -> Answer {
+    let project = request.name(0, Kind::Project)?;
+    request.query()?.finish()?;
+    let ProjectPush { pieces } = request.json().await?;
+    let archive = read_archive(&request, &pieces).await?;
+    let known = request.ctx.handle().read(|state| state.project(&project).cloned());
     if known.as_ref().is_some_and(|known| known.git.is_some()) {
         let advice = format!("push there, and run `rscaler projects sync {project}`");
         return Err(Problem::conflict(format!("project `{project}` comes from its repository: {advice}")));
     }
-    let missing = pieces.iter().zip(&contents).filter(|(_, content)| content.is_none());
-    let missing: Vec<String> = missing.map(|(piece, _)| hex::encode(piece)).collect();
-    if !missing.is_empty() {
-        return reply::ok(&ProjectPushed { missing, ..ProjectPushed::default() });
-    }
-    let contents: Pieces = contents.into_iter().flatten().collect();
-    let entries = in_turn(&request, move || rscaler_archive::read(&contents, |_, _| Ok(()))).await?;
-    let entries = entries.map_err(|error| {
-        Problem::field("/pieces", format!("this is not an archive of a project: {error}"))
-    })?;
+    let (pieces, files, bytes) = match archive {
+        Archive::Stored { pieces, files, bytes } => (pieces, files, bytes),
+        Archive::Lacks(missing) => return reply::ok(&ProjectPushed { missing, ..ProjectPushed::default() }),
+    };
     if known.is_none() {
         let name = project.clone();
         let spec = Spec::Project(Box::default());
@@ -261,7 +280,6 @@ async fn push(mut request: Request) -> Answer {
         };
         request.submit(1, Command::Configure(vec![put])).await?;
     }
-    let (files, bytes) = rscaler_archive::totals(&entries);
     let version = NewVersion { project: project.clone(), pieces, files, bytes, commit: None };
     let reply = request.submit(0, Command::Project(ProjectChange::AddVersion(version))).await?;
     let Some(stored) = (if let Reply::Configured(changed) = &reply { changed.first() } else { None }) else {

@@ -80,7 +80,7 @@ async fn test_jvm(mut request: Request) -> Answer {
     reply::ok(tested.first().ok_or_else(|| Problem::unavailable("the peer has sent no result"))?)
 }
 
-fn saved_node(request: &Request) -> Result<(Name, Node), Problem> {
+pub(crate) fn saved_node(request: &Request) -> Result<(Name, Node), Problem> {
     let name = request.name(0, Kind::Node)?;
     let node = request.ctx.handle().read(|state| state.node(&name).map(Node::show));
     let node = node.ok_or_else(|| missing(Kind::Node, &name))?;
@@ -132,7 +132,7 @@ async fn test_listed_jvms(request: &Request, name: &Name, node: &Node) -> Vec<Jv
     })
 }
 
-async fn test_jvms(
+pub(crate) async fn test_jvms(
     request: &Request,
     name: &Name,
     node: &Node,

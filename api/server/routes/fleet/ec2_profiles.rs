@@ -1,17 +1,24 @@
-//! What a cloud says about an EC2 profile.
+//! Asks a cloud about an EC2 profile, and launches single machines with it.
 
 use std::time::Duration;
 
-use rscaler_model::{Capabilities, Kind, Name, Needs};
+use rscaler_command::{Command, StartRun, StartStep};
+use rscaler_model::{
+    ActionKind, Capabilities, DeployNodeAction, DeployPart, Kind, MachineSource, Name, Needs, OnFailure,
+    Scope, Target,
+};
 
 use super::ec2_check;
 use crate::request::{Request, missing};
 use crate::routes::ask::{ask, peer_with};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
+use crate::routes::runs::act;
 use rscaler_access::Access;
 use rscaler_types::Problem;
-use rscaler_types::{Ec2Check, Ec2Instances, Ec2Policy, Ec2Running, Subject};
+use rscaler_types::{
+    Ec2Check, Ec2Instances, Ec2Launch, Ec2Policy, Ec2Running, RunRequest, RunStarted, Subject,
+};
 
 /// How long the cloud may take to answer everything.
 pub(crate) const LIMIT: Duration = Duration::from_secs(60);
@@ -42,7 +49,31 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         )
         .query("tag", "The tag, such as `role=web`.")
         .answers::<Ec2Running>(200, "The instances."),
+        Endpoint::post("/api/v1/ec2-profiles/{name}/launch", Access::ADMIN, "Launches one instance, and adds it to a cluster", launch)
+            .describe("It does what an action of type `deploy-node` without steps does, and needs the right to save one.")
+            .body::<Ec2Launch>()
+            .answers::<RunStarted>(202, "The run was started. `Location` is its path."),
     ]
+}
+
+async fn launch(mut request: Request) -> Answer {
+    request.query()?.finish()?;
+    let profile = act::existing(&request, Kind::Ec2Profile).await?;
+    let Ec2Launch { cluster, ssh_profile, timeout } = request.json().await?;
+    let kind = ActionKind::DeployNode(DeployNodeAction {
+        source: MachineSource::Ec2(profile),
+        ssh_profile,
+        jvms: Vec::new(),
+        labels: Default::default(),
+        steps: Vec::new(),
+        part: DeployPart::Launch,
+    });
+    let timeout = timeout.unwrap_or(kind.content().timeout_default().into());
+    let what = act::inline(&request, kind, &RunRequest { timeout: Some(timeout), ..RunRequest::default() })?;
+    let step =
+        StartStep { what, target: Target::Cluster, on_failure: OnFailure::Stop, with: Default::default() };
+    let start = StartRun { scope: Scope { cluster: Some(cluster), node: None }, steps: vec![step] };
+    act::started(&request, &request.submit(0, Command::StartRun(start)).await?).await
 }
 
 async fn check(request: Request) -> Answer {

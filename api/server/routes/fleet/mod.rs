@@ -5,7 +5,6 @@ pub(super) mod connection_check;
 pub(super) mod counter_trial;
 pub(super) mod ec2_check;
 pub(super) mod ec2_profiles;
-pub(super) mod find_services;
 pub(super) mod follow;
 pub(super) mod history;
 pub(super) mod host_lists;

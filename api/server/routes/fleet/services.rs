@@ -23,7 +23,7 @@ const SAMPLES_DELAY_MAX: Duration = Duration::from_secs(10);
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
         Endpoint::get("/api/v1/services", Access::VIEWER.somewhere(), "Lists the servers and JVMs of all hosts", list)
-            .describe("To give a server an address or a password, or to ignore it, change the field `services` of its cluster.")
+            .describe("`POST /api/v1/clusters/{name}/services` gives a server an address or a password. To ignore it, change the field `services` of its cluster.")
             .pages()
             .query("cluster", "Only on hosts of this cluster.")
             .query("node", "Only on this host.")
@@ -69,7 +69,7 @@ fn key(service: &ServiceStatus) -> String {
     format!("{} {} {server} {counter}", service.node, service.pack)
 }
 
-fn of_host(state: &State, name: &Name) -> Vec<ServiceStatus> {
+pub(crate) fn of_host(state: &State, name: &Name) -> Vec<ServiceStatus> {
     let Some(node) = state.node(name) else { return Vec::new() };
     let host = Host { state, name, node };
     let mut all = Vec::new();

@@ -17,7 +17,7 @@ use super::ssh_keys;
 use super::write::{at_document, present};
 use super::{consequences, convert, followed_hosts, scripts};
 use crate::blocking;
-use crate::request::{Request, labels};
+use crate::request::{Request, labels, missing};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::versioned;
 use rscaler_access::{ADMINISTER, Access};
@@ -78,6 +78,37 @@ async fn apply(mut request: Request) -> Answer {
     let applied =
         apply_documents(&request, &wanted, prune.then(|| selector.unwrap_or_default()), dry_run).await;
     reply::ok(&ApplyAnswer { dry_run, changes: removed.put_back(applied)? })
+}
+
+/// Applies documents that a route has derived from the state, with the caller's rights. `tried` counts the route's earlier attempts.
+/// Returns `None` if others have changed or created one of the objects meanwhile; the route then derives them again.
+pub(crate) async fn apply_derived(
+    request: &Request,
+    documents: Vec<Value>,
+    tried: u32,
+) -> Result<Option<Vec<Applied>>, Problem> {
+    let plan = plan(request, &documents::identify(documents)?, None).await?;
+    if !plan.outdated.is_empty() {
+        return Ok(None);
+    }
+    match carry_out(request, &plan, tried).await {
+        Ok(applied) => Ok(Some(plan.with_warnings(applied))),
+        Err(problem)
+            if tried + 1 < TRIES_MAX && (problem.is_version_moved() || problem.code == "conflict") =>
+        {
+            Ok(None)
+        }
+        Err(problem) => Err(problem),
+    }
+}
+
+/// The document of a stored object, with its kind and its version.
+pub(crate) fn stored_document(request: &Request, kind: Kind, name: &Name) -> Result<Value, Problem> {
+    let object = request.ctx.handle().read(|state| state.object(kind, name).cloned());
+    let object = object.ok_or_else(|| missing(kind, name))?;
+    let mut document = convert::render(name, &object, convert::Detail::Whole)?;
+    document["kind"] = kind.as_str().into();
+    Ok(document)
 }
 
 async fn apply_documents(

@@ -79,7 +79,7 @@ fn parse(media: Option<&str>, body: &Bytes) -> Result<Vec<Value>, Problem> {
 }
 
 /// Determines the kind and name of each document.
-fn identify(documents: Vec<Value>) -> Result<Vec<Wanted>, Problem> {
+pub(super) fn identify(documents: Vec<Value>) -> Result<Vec<Wanted>, Problem> {
     let mut errors = Vec::new();
     let mut seen = BTreeMap::new();
     let mut wanted = Vec::new();

@@ -37,6 +37,7 @@ use utoipa::openapi::Required;
 use warp::http::StatusCode;
 use warp::reply::Reply as _;
 
+pub(crate) use apply::{apply_derived, stored_document};
 pub(crate) use convert::unsaved;
 use convert::{Detail, render};
 pub(crate) use difference::revised_fields;

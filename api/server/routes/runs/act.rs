@@ -11,7 +11,7 @@ use rscaler_state::State;
 use utoipa::openapi::Required;
 use warp::http::StatusCode;
 
-use super::arguments;
+use super::{arguments, sent_script};
 use crate::request::{Request, missing};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
@@ -24,7 +24,7 @@ use rscaler_types::{
 };
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
-    let describe = "Give `command`, `action` or `invoke`. A `command` that uses `{secret: NAME}` needs the right `secrets`, because a \
+    let describe = "Give `command`, `action`, `invoke` or `script`. A `command` that uses `{secret: NAME}` needs the right `secrets`, because a \
                     script can print the secrets that it is given. Operators of the whole control plane can run stored actions that use \
                     secrets without it.";
     vec![
@@ -177,6 +177,9 @@ async fn on_nodes(mut request: Request) -> Answer {
         names: std::mem::take(&mut body.nodes),
         labels: std::mem::take(&mut body.labels).0,
     };
+    if selector == NodeSelector::default() && body.script.is_some() {
+        return start(&request, body, Scope::default(), Target::Script).await;
+    }
     if selector.names.len() > Target::NODES_MAX || selector == NodeSelector::default() {
         return Err(Problem::field(
             "/nodes",
@@ -234,9 +237,18 @@ pub(crate) async fn existing(request: &Request, kind: Kind) -> Result<Name, Prob
 }
 
 async fn start(request: &Request, mut body: RunRequest, scope: Scope, target: Target) -> Answer {
+    let sent = sent_script::take(request, &mut body).await?;
     let given = std::mem::take(&mut body.with);
     let has_limit = body.max_failures.is_some();
-    let what = what(request, body)?;
+    let what = match &sent {
+        Some((action, _)) => match action.why_needs_target() {
+            Some(why) if target == Target::Script => {
+                return Err(Problem::field("", format!("name the hosts: {why}")));
+            }
+            _ => What::Inline(Arc::clone(action)),
+        },
+        None => what(request, body)?,
+    };
     let warning = match &what {
         _ if has_limit || !target.is_many() => None,
         What::Inline(action) => unstopped_batches(action),
@@ -261,7 +273,11 @@ async fn start(request: &Request, mut body: RunRequest, scope: Scope, target: Ta
     let start = StartRun { scope, steps };
     let caller = request.caller()?;
     request.ctx.handle().read(|state| caller.may_start(state, &start))?;
-    let reply = request.submit(0, Command::StartRun(start)).await?;
+    let command = match sent {
+        Some((_, files)) => Command::StartRunWithFiles { start, files },
+        None => Command::StartRun(start),
+    };
+    let reply = request.submit(0, command).await?;
     Ok(reply::warning(started(request, &reply).await?, warning.as_slice()))
 }
 

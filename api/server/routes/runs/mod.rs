@@ -3,15 +3,18 @@
 pub(super) mod act;
 pub(super) mod action_states;
 pub(super) mod arguments;
+pub(super) mod failures;
 pub(super) mod input;
 pub(super) mod jobs;
 mod outcomes;
 pub(super) mod output;
 pub(super) mod releases;
+pub(super) mod retry_plan;
 pub(crate) mod rollout_warnings;
 pub(super) mod run_output;
 pub(super) mod schedules;
 mod search;
+mod sent_script;
 pub(super) mod task_files;
 pub(super) mod terminal_sessions;
 pub(super) mod terminals;

@@ -1,235 +1,29 @@
-//! Finds the JVMs of hosts, and offers to watch them. Each gets the first of its possible profiles that reads it.
+//! Lists the JVMs that the peer finds on hosts, and offers to watch them.
 
 use std::io::IsTerminal as _;
 
 use futures::{StreamExt as _, stream};
-use rscaler_client::Client;
-use rscaler_types::{Kind, Name, TryCounter};
-use serde_json::{Value, json};
+use rscaler_client::{Client, find_jvms, watch_jvm};
+use rscaler_types::FoundJvm;
 
 use super::trust::{AT_ONCE, is_confirmed};
 use super::{AddArgs, Host};
 use crate::failure::Failure;
 use crate::output::cell;
 
-const PROFILES_MAX: usize = 10_000;
-const SEARCH: &str = concat!(include_str!("../../../jvm/hsperfdata/origin.sh"), include_str!("find_jvms.sh"));
-
-/// A JVM that runs on a host.
-#[derive(PartialEq, Debug)]
-struct Jvm {
-    pid: u32,
-    /// Its main class, or the name of its JAR.
-    main: Option<String>,
-    /// Its service or its container.
-    unit: Option<String>,
-    origin: Origin,
-    agent: Option<Agent>,
-    /// The `process` of a profile that chooses it alone, also after a restart.
-    process: Option<String>,
-}
-
-/// What has started a JVM.
-#[derive(PartialEq, Debug)]
-enum Origin {
-    /// A lasting service of the system, which is there for this JVM.
-    Service,
-    /// A timer, a oneshot unit or cron. Such a JVM is meant to end.
-    Job,
-    Other,
-}
-
-/// What listens for JMX.
-#[derive(PartialEq, Debug)]
-struct Agent {
-    is_jolokia: bool,
-    host: String,
-    port: u16,
-    /// Whether it wants a password or has a certificate.
-    is_guarded: bool,
-}
-
-impl Agent {
-    /// The fields of the profiles that may reach it, the best one first.
-    fn profiles(&self) -> Vec<Value> {
-        let Agent { host, port, .. } = self;
-        let (protocol, url) = match self.is_jolokia {
-            true => ("jolokia", format!("http://{host}:{port}/jolokia/")),
-            false => ("rmi", format!("service:jmx:rmi:///jndi/rmi://{host}:{port}/jmxrmi")),
-        };
-        let over_ssh = format!("{protocol}-over-ssh");
-        let direct = json!({"transport": protocol, "port": port});
-        match host.as_str() {
-            "localhost" | "127.0.0.1" => vec![json!({"transport": over_ssh, "port": port})],
-            // The host may forbid forwarding.
-            "*" | "0.0.0.0" => vec![json!({"transport": over_ssh, "port": port}), direct],
-            // A profile with its address is of no use for other hosts, but it also works behind a jump host.
-            _ => vec![direct, json!({"transport": over_ssh, "url": url})],
-        }
+/// The JVMs of a host that it does not read yet.
+async fn find(client: &Client, host: &Host) -> Result<Vec<FoundJvm>, Failure> {
+    let found = find_jvms(client, &host.name).await?;
+    match found.failure {
+        Some(why) => Err(Failure::Failed(why)),
+        None => Ok(found.jvms.into_iter().filter(|jvm| jvm.watched_as.is_none()).collect()),
     }
-}
-
-impl Jvm {
-    /// Reads a line of `find_jvms.sh`.
-    fn parse(line: &str) -> Option<Jvm> {
-        let [pid, protocol, port, host, is_guarded, origin, unit, main] =
-            line.splitn(8, ' ').collect::<Vec<_>>()[..]
-        else {
-            return None;
-        };
-        let agent = port.parse().ok().filter(|port| *port != 0).map(|port| Agent {
-            is_jolokia: protocol == "jolokia",
-            host: host.to_string(),
-            port,
-            is_guarded: is_guarded == "1",
-        });
-        let known = |text: &str| (text != "-").then(|| text.to_string());
-        let origin = match origin {
-            "service" => Origin::Service,
-            "job" => Origin::Job,
-            _ => Origin::Other,
-        };
-        Some(Jvm {
-            pid: pid.parse().ok()?,
-            main: known(main),
-            unit: known(unit),
-            origin,
-            agent,
-            process: None,
-        })
-    }
-
-    /// What its profile is called, unless that name is taken.
-    fn name(&self) -> String {
-        name_of(self.main.as_deref().unwrap_or_default())
-    }
-
-    fn matches(&self, process: &str) -> bool {
-        self.main.iter().chain(&self.unit).any(|text| is_like(text, process))
-    }
-
-    fn is_read_by(&self, profile: &Value) -> bool {
-        let has_port = |Agent { port, .. }: &Agent| {
-            profile["port"] == *port
-                || profile["url"].as_str().is_some_and(|url| url.contains(&format!(":{port}/")))
-        };
-        self.agent.as_ref().is_some_and(has_port)
-            || profile["process"].as_str().is_some_and(|it| self.matches(it))
-    }
-
-    /// The fields of the profiles that may read it, the best one first.
-    fn profiles(&self) -> Vec<Value> {
-        if self.origin == Origin::Job {
-            return Vec::new();
-        }
-        let with_jmx = self.agent.iter().filter(|agent| !agent.is_guarded).flat_map(Agent::profiles);
-        let without =
-            self.process.iter().map(|process| json!({"transport": "hsperfdata", "process": process}));
-        with_jmx.chain(without).collect()
-    }
-
-    fn status(&self) -> String {
-        match (&self.agent, &self.process) {
-            _ if self.origin == Origin::Job => format!(
-                "a job of {} has started it, so it is left out: its end would be an alert. If it is meant to last, make a \
-                 jvm-profile, and name it in the host's `jvms`",
-                cell(self.unit.as_deref().unwrap_or("a timer"))
-            ),
-            (Some(agent @ Agent { port, is_guarded: true, .. }), _) => format!(
-                "port {port} wants a login or TLS. For its MBeans, give its jvm-profile `port: {port}`, `transport: {}` and its \
-                 `user`, `password` or `tls`",
-                agent.profiles()[0]["transport"].as_str().unwrap_or_default()
-            ),
-            (Some(agent), _) => format!("port {}", agent.port),
-            (None, Some(_)) => "no port for JMX, so its hsperfdata file is to be read".to_string(),
-            (None, None) => "no port for JMX, and neither its class nor its unit distinguishes it from the others: make a jvm-profile with \
-                             `transport: hsperfdata` and one of its arguments as `process`, and name it in the host's `jvms`"
-                .to_string(),
-        }
-    }
-}
-
-/// Whether `text` is `pattern`, in which `*` stands for any text.
-fn is_like(text: &str, pattern: &str) -> bool {
-    let Some((first, rest)) = pattern.split_once('*') else { return text == pattern };
-    let (middle, last) = rest.rsplit_once('*').unwrap_or(("", rest));
-    let inner = text.strip_prefix(first).and_then(|text| text.strip_suffix(last));
-    let after = |inner| middle.split('*').try_fold(inner, |left: &str, part| Some(left.split_once(part)?.1));
-    inner.and_then(after).is_some()
-}
-
-/// `shop-*.jar` for `shop-1.2.jar`, so that the profile outlasts an upgrade.
-fn any_version(main: &str) -> Option<String> {
-    let (stem, ending) = main.rsplit_once('.').filter(|(_, ending)| ["jar", "war"].contains(ending))?;
-    let mut marks = stem.match_indices(['-', '_']).map(|(at, _)| at + 1);
-    let version = marks.find(|at| stem[*at..].starts_with(|c: char| c.is_ascii_digit()))?;
-    Some(format!("{}*.{ending}", &stem[..version]))
-}
-
-/// The JVMs in the output of `find_jvms.sh`.
-fn parse_all(output: &str) -> Vec<Jvm> {
-    let mut jvms: Vec<_> = output.lines().filter_map(Jvm::parse).collect();
-    // A service's own unit comes first, because its JAR may also be run by hand or by a job. Any other unit comes last: it may be
-    // that of cron or sshd, in which any JVM can start.
-    let process = |jvm: &Jvm| {
-        let own_unit =
-            jvm.unit.clone().filter(|unit| jvm.origin == Origin::Service && unit.ends_with(".service"));
-        let mut choices =
-            [own_unit, jvm.main.as_deref().and_then(any_version), jvm.main.clone(), jvm.unit.clone()]
-                .into_iter()
-                .flatten();
-        choices.find(|process| jvms.iter().filter(|it| it.matches(process)).count() == 1)
-    };
-    let processes: Vec<_> = jvms.iter().map(process).collect();
-    jvms.iter_mut().zip(processes).for_each(|(jvm, process)| jvm.process = process);
-    jvms
-}
-
-/// `tomcat` for Tomcat's main class, `shop` for `shop-1.2.jar`, and `kafka` for `kafka.Kafka`.
-fn name_of(main: &str) -> String {
-    let archive = main.strip_suffix(".jar").or(main.strip_suffix(".war"));
-    let name = match archive {
-        _ if main.starts_with("org.apache.catalina.") => "tomcat".to_string(),
-        _ if main.starts_with("org.apache.zookeeper.server.") => "zookeeper".to_string(),
-        Some(stem) => {
-            let words =
-                stem.split(['-', '_']).take_while(|word| !word.starts_with(|c: char| c.is_ascii_digit()));
-            words.collect::<Vec<_>>().join("-")
-        }
-        None => main.rsplit('.').next().unwrap_or_default().to_string(),
-    };
-    Some(format!("{:.40}", name.to_lowercase()))
-        .filter(|it| Name::new(it).is_ok())
-        .unwrap_or_else(|| "java".to_string())
-}
-
-/// The JVMs of a host that its host does not name yet. A search that fails is told, and fails nothing else.
-async fn find(client: &Client, host: &Host, profiles: &[Value]) -> Result<Vec<Jvm>, Failure> {
-    let counter = json!({"name": "find-jvms", "type": "ssh", "script": SEARCH, "timeout": "10s", "clusters": [host.cluster]});
-    let asked =
-        TryCounter { counter: Some(counter), node: Name::new(&host.name).ok(), ..TryCounter::default() };
-    let trial = client.try_counter(&asked).await?;
-    let Some(output) = trial.output.filter(|output| output.exit_code == Some(0)) else {
-        return Err(Failure::Failed(trial.failure.unwrap_or_default()));
-    };
-    let mut jvms = parse_all(&output.stdout);
-    if !jvms.is_empty() {
-        let named = jvms_of(client, host).await?;
-        let own: Vec<_> = profiles.iter().filter(|profile| named.contains(&profile["name"])).collect();
-        jvms.retain(|jvm| !own.iter().any(|profile| jvm.is_read_by(profile)));
-    }
-    Ok(jvms)
-}
-
-async fn jvms_of(client: &Client, host: &Host) -> Result<Vec<Value>, Failure> {
-    let node: Value = client.get(Kind::Node, &host.name).await?;
-    Ok(node["jvms"].as_array().cloned().unwrap_or_default())
 }
 
 /// Lists the JVMs of the hosts, and gives them to their hosts if the user wants that. Returns whether it has.
+/// A search that fails is reported, and fails nothing else.
 pub(super) async fn offer(client: &Client, args: &AddArgs, hosts: Vec<&Host>) -> Result<bool, Failure> {
-    let mut profiles: Vec<Value> = client.list(Kind::JvmProfile, None, PROFILES_MAX).await?;
-    let searches: Vec<_> = hosts.iter().map(|host| find(client, host, &profiles)).collect();
+    let searches: Vec<_> = hosts.iter().map(|host| find(client, host)).collect();
     let mut found = Vec::new();
     for (host, jvms) in hosts.iter().zip(stream::iter(searches).buffered(AT_ONCE).collect::<Vec<_>>().await) {
         match jvms {
@@ -245,10 +39,10 @@ pub(super) async fn offer(client: &Client, args: &AddArgs, hosts: Vec<&Host>) ->
         return Ok(false);
     }
     eprintln!("JVMs that are not watched yet:");
-    found.iter().for_each(|(host, jvm)| {
-        eprintln!("  {}  {} (process {}): {}", host.name, jvm.name(), jvm.pid, jvm.status())
-    });
-    found.retain(|(_, jvm)| !jvm.profiles().is_empty());
+    for (host, jvm) in &found {
+        eprintln!("  {}  {} (process {}): {}", host.name, jvm.name, jvm.pid, cell(&jvm.status));
+    }
+    found.retain(|(_, jvm)| jvm.is_watchable);
     if found.is_empty() {
         return Ok(false);
     }
@@ -257,184 +51,37 @@ pub(super) async fn offer(client: &Client, args: &AddArgs, hosts: Vec<&Host>) ->
         eprintln!("Repeat this with --jvms to watch them.");
         return Ok(false);
     }
-    let tests: Vec<_> = found.iter().map(|(host, jvm)| test(client, host, jvm)).collect();
+    // One after the other, so that the names of their profiles don't depend on which host is faster.
     let mut has_added = false;
-    for ((host, jvm), tested) in
-        found.iter().zip(stream::iter(tests).buffered(AT_ONCE).collect::<Vec<_>>().await)
-    {
-        let title = format!("JVM `{}` of `{}`", jvm.name(), host.name);
-        match &tested.fields {
-            Some(fields) => {
-                let mut jvms = jvms_of(client, host).await?;
-                let profile = profile(client, &mut profiles, &jvm.name(), fields).await?;
-                jvms.extend((!jvms.contains(&profile)).then_some(profile));
-                client.patch(Kind::Node, &host.name, &json!({"jvms": jvms})).await?;
-                eprintln!("{title} is now watched over {}", transport(fields));
-                has_added = true;
-            }
-            None => eprintln!("{title} can't be read. Fix this, and repeat the command:"),
-        }
-        tested.notes.iter().for_each(|note| eprintln!("  {note}"));
+    for (host, jvm) in &found {
+        has_added |= watch(client, host, jvm).await?;
     }
     Ok(has_added)
 }
 
-/// The result of trying the profiles of a JVM.
-#[derive(Default)]
-struct Tested {
-    /// Those of the first profile that has read it.
-    fields: Option<Value>,
-    /// Why the earlier ones have failed, and what this one lacks.
-    notes: Vec<String>,
-}
-
-async fn test(client: &Client, host: &Host, jvm: &Jvm) -> Tested {
-    let mut tested = Tested::default();
-    for fields in jvm.profiles() {
-        let note = |text: &str| format!("{}: {}", transport(&fields), cell(text));
-        match client.test_jvm(&host.name, &document(&jvm.name(), &fields)).await {
-            Ok(test) if test.ok => {
-                tested.notes.extend(test.warning.as_deref().map(note));
-                tested.fields = Some(fields);
-                break;
-            }
-            Ok(test) => tested.notes.push(note(&test.detail)),
-            Err(error) => tested.notes.push(note(&Failure::from(error).message().unwrap_or_default())),
+/// Returns whether the host reads the JVM now.
+async fn watch(client: &Client, host: &Host, jvm: &FoundJvm) -> Result<bool, Failure> {
+    let title = format!("JVM `{}` of `{}`", jvm.name, host.name);
+    let watched = match watch_jvm(client, &host.name, jvm.pid).await {
+        // The JVM has ended, or its host no longer answers. The other hosts still get theirs.
+        Err(error) if error.status() == Some(409) => {
+            eprintln!("{title} is left out: {}", cell(&Failure::from(error).message().unwrap_or_default()));
+            return Ok(false);
         }
-    }
-    tested
-}
-
-fn transport(fields: &Value) -> &str {
-    fields["transport"].as_str().unwrap_or_default()
-}
-
-fn document(name: &str, fields: &Value) -> Value {
-    let mut document = fields.clone();
-    document["name"] = name.into();
-    document
-}
-
-/// The name of a profile with these fields. Equal JVMs of several hosts share one, and none that exists is changed.
-async fn profile(
-    client: &Client,
-    all: &mut Vec<Value>,
-    name: &str,
-    fields: &Value,
-) -> Result<Value, Failure> {
-    let fits = |it: &Value| {
-        ["transport", "port", "url", "process", "user"].iter().all(|field| it[field] == fields[field])
-            && it["tls"] != true
+        watched => watched?,
     };
-    let longer = fields["port"].as_u64().map_or_else(|| name.to_string(), |port| format!("{name}-{port}"));
-    let numbered = (2..).map(|number| format!("{longer}-{number}"));
-    let mut names = [name.to_string(), longer.clone()].into_iter().chain(numbered);
-    let name =
-        names.find(|name| all.iter().find(|it| it["name"] == *name).is_none_or(fits)).unwrap_or_default();
-    if all.iter().all(|it| it["name"] != name) {
-        all.push(client.create(Kind::JvmProfile, &document(&name, fields)).await?);
-        eprintln!("jvm-profile `{name}` created");
-    }
-    Ok(name.into())
-}
-
-#[cfg(test)]
-mod tests {
-    #![allow(clippy::unwrap_used)]
-    use super::*;
-
-    /// The JVMs of a host whose Java processes have these units and arguments. `%` stands for the prefix of JMX's options.
-    fn search(processes: &[(&str, &str)]) -> Vec<Jvm> {
-        let root = tempfile::tempdir().unwrap();
-        for (pid, (unit, arguments)) in processes.iter().enumerate() {
-            let folder = root.path().join(pid.to_string());
-            let arguments = format!("java {arguments} ").replace('%', "-Dcom.sun.management.jmxremote.");
-            std::fs::create_dir(&folder).unwrap();
-            std::fs::write(folder.join("comm"), "java\n").unwrap();
-            std::fs::write(folder.join("cgroup"), format!("0::/system.slice/{unit}\n")).unwrap();
-            std::fs::write(folder.join("cmdline"), arguments.replace(' ', "\0")).unwrap();
+    match (&watched.profile, &watched.transport) {
+        (Some(profile), Some(transport)) => {
+            if watched.created {
+                eprintln!("jvm-profile `{profile}` created");
+            }
+            eprintln!("{title} is now watched over {transport}");
         }
-        let script = SEARCH.replace("/proc/", &format!("{}/", root.path().display()));
-        let systemctl = "timeout() { case $* in *once*) echo Type=oneshot ActiveState=activating ;; \
-                         *daemon*) echo Type=oneshot ActiveState=active ;; *nightly*) echo TriggeredBy=a.timer ;; esac; }";
-        let script = format!("{systemctl}\n{script}");
-        let printed = std::process::Command::new("sh").args(["-c", &script]).output().unwrap().stdout;
-        parse_all(&String::from_utf8(printed).unwrap())
+        (Some(profile), None) => eprintln!("{title} is watched as `{profile}`"),
+        (None, _) => eprintln!("{title} can't be read. Fix this, and repeat the command:"),
     }
-
-    #[test]
-    fn a_jvm_without_a_port_is_chosen_by_what_no_other_has() {
-        let jvms = search(&[
-            ("cron.service", "-jar /opt/shop-1.2.jar"),
-            ("blue.service", "-cp a.jar a.Main"),
-            ("green.service", "-cp a.jar a.Main"),
-            ("session-1.scope", "a.Twin one"),
-            ("session-1.scope", "a.Twin two"),
-        ]);
-        let processes: Vec<_> = jvms.iter().map(|jvm| jvm.process.as_deref()).collect();
-        assert_eq!(processes, [Some("shop-*.jar"), Some("blue.service"), Some("green.service"), None, None]);
-        let watched: Vec<_> =
-            jvms.iter().map(|jvm| jvm.is_read_by(&json!({"process": "*e*n*ice"}))).collect();
-        assert_eq!(watched, [false, false, true, false, false]);
+    for note in &watched.notes {
+        eprintln!("  {}", cell(note));
     }
-
-    #[test]
-    fn a_service_is_chosen_by_its_unit_and_a_job_is_left_out() {
-        let jvms = search(&[
-            ("shop.service", "-jar shop-1.jar"),
-            ("daemon.service", "a.Daemon"),
-            ("once.service", "a.Once"),
-            ("nightly.service", "%port=1 %ssl=false %authenticate=false a.Report"),
-        ]);
-        let processes = Vec::from_iter(jvms.iter().flat_map(Jvm::profiles).map(|it| it["process"].clone()));
-        assert_eq!(processes, ["shop.service", "daemon.service"]);
-        assert!(jvms[3].status().contains("a job of nightly.service has started it"));
-    }
-
-    #[test]
-    fn the_flags_of_a_jvm_say_how_it_is_read() {
-        let open = "%ssl=false %authenticate=false";
-        for (arguments, name, port, transports) in [
-            (
-                format!(
-                    "-cp /a.jar %port=9010 %host=127.0.0.1 {open} org.apache.catalina.startup.Bootstrap start"
-                ),
-                "tomcat",
-                Some(9010),
-                "rmi-over-ssh hsperfdata",
-            ),
-            (
-                "%port=1 %ssl=false -jar /opt/Shop-Web-1.2.jar %authenticate=false".to_string(),
-                "shop-web",
-                Some(1),
-                "hsperfdata",
-            ),
-            (
-                format!("%port=1 %port=2 %host=10.0.0.1 {open} kafka.Kafka"),
-                "kafka",
-                Some(2),
-                "rmi rmi-over-ssh hsperfdata",
-            ),
-            (
-                "-javaagent:/jolokia-jvm.jar=host=*,port=7 a.Main".to_string(),
-                "main",
-                Some(7),
-                "jolokia-over-ssh jolokia hsperfdata",
-            ),
-            ("-javaagent:/jolokia.jar a.$".to_string(), "java", Some(8778), "jolokia-over-ssh hsperfdata"),
-            ("@arguments secret".to_string(), "java", None, "hsperfdata"),
-            ("@arguments -jar app.jar".to_string(), "app", None, "hsperfdata"),
-            ("--module=shop/a.Main secret".to_string(), "main", None, "hsperfdata"),
-            ("--limit-modules java.base a.Main".to_string(), "main", None, "hsperfdata"),
-            ("-Dpassword=secret -jar app.jar".to_string(), "app", None, "hsperfdata"),
-        ] {
-            let jvm = search(&[("a.service", &arguments)]).remove(0);
-            let profiles = jvm.profiles();
-            let found = Vec::from_iter(profiles.iter().map(transport)).join(" ");
-            assert_eq!(
-                (jvm.name().as_str(), jvm.agent.map(|it| it.port), found.as_str()),
-                (name, port, transports)
-            );
-        }
-    }
+    Ok(watched.profile.is_some())
 }

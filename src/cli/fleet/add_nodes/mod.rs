@@ -22,7 +22,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use self::plan::Plan;
 use super::services::grants::{Consent, complete_set_up};
 use crate::failure::{Done, Failure};
-use crate::output::{self, Column, Format, cell, field};
+use crate::output::{self, Column, Format, cell};
 use crate::{complete, values};
 
 const DEFAULT_CLUSTER: &str = "default";
@@ -218,6 +218,30 @@ async fn received(kind: SignalKind) {
     }
 }
 
+/// Reports new objects, given by their kinds and names. The triggers share a line.
+pub(super) fn print_created<'a>(
+    objects: impl Iterator<Item = (&'a str, &'a str)>,
+    has_default_receivers: bool,
+) {
+    let mut triggers = Vec::new();
+    for (kind, name) in objects {
+        if kind == Kind::Trigger.as_str() {
+            triggers.push(name);
+        } else {
+            eprintln!("{kind} `{name}` created");
+        }
+    }
+    if triggers.is_empty() {
+        return;
+    }
+    eprintln!("triggers created: {}", triggers.join(", "));
+    if has_default_receivers {
+        eprintln!(
+            "The triggers notify only the default receivers, if there are any: see Alerts, Receivers on the web page."
+        );
+    }
+}
+
 /// Creates what the control plane suggests for the cluster. Returns whether anything was missing.
 async fn watch(client: &Client, cluster: &Name, wanted: &Wanted, notify: &[Name]) -> Result<bool, Failure> {
     let is_trigger = |document: &serde_json::Value| document["kind"] == Kind::Trigger.as_str();
@@ -261,19 +285,9 @@ async fn watch(client: &Client, cluster: &Name, wanted: &Wanted, notify: &[Name]
     if !documents.is_empty() {
         client.apply_values(&documents, &ApplyOptions::default()).await?;
     }
-    for document in documents.iter().filter(|it| !is_trigger(it)) {
-        eprintln!("{} `{}` created", field(document, "kind"), field(document, "name"));
-    }
-    let triggers: Vec<String> =
-        documents.iter().filter(|it| is_trigger(it)).map(|it| field(it, "name")).collect();
-    if !triggers.is_empty() {
-        eprintln!("triggers created: {}", triggers.join(", "));
-    }
-    if documents.iter().any(is_trigger) && notify.is_empty() {
-        eprintln!(
-            "The triggers notify only the default receivers, if there are any: see Alerts, Receivers on the web page."
-        );
-    }
+    let created =
+        documents.iter().filter_map(|document| document["kind"].as_str().zip(document["name"].as_str()));
+    print_created(created, notify.is_empty());
     if !documents.iter().any(is_trigger) && !notify.is_empty() {
         eprintln!(
             "Cluster `{cluster}` has its triggers already, so --notify has changed nothing: set `notify` with `rscaler edit trigger NAME`."

@@ -155,12 +155,6 @@ pub(super) fn any_has(names: &BTreeSet<String>, member: &str) -> bool {
         .any(|it| it.name() == member)
 }
 
-/// Sets a pack up for a cluster, unless it has it.
-pub(crate) async fn set_up(client: &Client, cluster: &Name, pack: &str) -> Done {
-    let wanted = Wanted { packs: [pack.to_string()].into(), ..Wanted::default() };
-    watch(client, cluster, &wanted, &[]).await.map(drop)
-}
-
 async fn add(client: &Client, args: AddPacks) -> Done {
     check_receivers(client, &args.notify).await?;
     let nodes: Vec<Value> = client.list(Kind::Node, None, ITEMS_MAX).await?;

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use clap::Args;
 use clap::builder::PossibleValuesParser;
-use rscaler_client::{Client, list_services};
+use rscaler_client::{Client, add_service, list_services};
 use rscaler_documents::packs;
 use rscaler_types::{
-    Cluster, Kind, Name, NamedServer, Node, Resource, ServiceState, ServiceStatus, Span, Text, Time,
+    Cluster, Kind, Name, NamedServer, Node, Resource, ServiceState, ServiceStatus, Span, Text,
 };
 
 use super::{COLUMNS, name_of, wait_for};
@@ -113,12 +113,12 @@ async fn cluster_with(client: &Client, entry: &NamedServer) -> Result<Option<Nam
     Ok(clusters.into_iter().find(has_it).map(|it| it.name))
 }
 
-/// Edits the entries of a cluster, and loses no other person's edit. Also returns the time of the change.
+/// Edits the entries of a cluster, and loses no other person's edit.
 async fn change<T>(
     client: &Client,
     cluster: &Name,
     edit: impl Fn(&mut Vec<NamedServer>) -> Result<T, Failure>,
-) -> Result<(T, Time), Failure> {
+) -> Result<T, Failure> {
     let mut tries_left = TRIES;
     loop {
         let mut stored: Resource<Cluster> = client.get(Kind::Cluster, cluster.as_str()).await?;
@@ -126,7 +126,7 @@ async fn change<T>(
         tries_left -= 1;
         match client.put(Kind::Cluster, cluster.as_str(), &stored, Some(stored.version)).await {
             Err(error) if error.status() == Some(412) && tries_left > 0 => {}
-            ended => return ended.map(|it| (result, it.updated)).map_err(Failure::from),
+            ended => return ended.map(|_| result).map_err(Failure::from),
         }
     }
 }
@@ -148,24 +148,12 @@ pub(super) async fn add(client: &Client, format: Format, args: AddArgs) -> Done 
         timeout: args.timeout,
         owner: args.owner,
     };
-    let listed = list_services(client, Some(&cluster), entry.node.as_ref()).await?;
-    let changed = change(client, &cluster, |entries| {
-        let earlier = entries.clone();
-        let replaced = merge(entries, &entry, &listed);
-        Ok((*entries != earlier, replaced, other_name(entries, &entry)))
-    });
-    let ((is_changed, replaced, other_name), changed_at) = changed.await?;
-    if let Some(other) = other_name {
-        eprintln!(
-            "warning: `{other}` is the same address, so the server has two rows until you remove one of the entries"
-        );
-    }
-    if let Some(replaced) = replaced {
-        eprintln!(
-            "This replaces the entry for {replaced}, which has the same address and could not be read."
-        );
-    }
-    add_nodes::packs::set_up(client, &cluster, &args.pack).await?;
+    let added = add_service(client, &cluster, &entry).await?;
+    crate::objects::warn(&added.warnings);
+    add_nodes::print_created(
+        added.created.iter().map(|object| (object.kind.as_str(), object.name.as_str())),
+        true,
+    );
 
     eprintln!("Cluster `{cluster}` has the entry in its `services`. Waiting for the first reading");
     let is_chosen = |it: &ServiceStatus| {
@@ -174,7 +162,7 @@ pub(super) async fn add(client: &Client, format: Format, args: AddArgs) -> Done 
             && entry.node.as_ref().is_none_or(|host| *host == it.node)
     };
     let is_read = |now: &ServiceStatus| {
-        let is_current = !is_changed || now.read_at.is_some_and(|at| at >= changed_at);
+        let is_current = added.changed_at.is_none_or(|changed| now.read_at >= Some(changed));
         now.state != ServiceState::Pending
             && (is_current || matches!(now.state, ServiceState::Unknown | ServiceState::Ignored))
     };
@@ -224,63 +212,6 @@ fn read_authority(path: &Path) -> Result<Text, Failure> {
     Ok(Text::Inline(text))
 }
 
-/// The `HOST:PORT` of an address or a URL, and its path.
-fn split_address(entry: &NamedServer) -> Option<(String, &str)> {
-    let server = entry.server.as_deref()?;
-    let without_scheme = server.split_once("://").map_or(server, |(_, rest)| rest);
-    let (authority, path) = without_scheme.split_once('/').unwrap_or((without_scheme, ""));
-    let (host, port) = authority.rsplit_once(':')?;
-    Some((format!("{}:{port}", if host == "localhost" { "127.0.0.1" } else { host }), path))
-}
-
-/// Whether `new` is a more exact form of the address in `old`, which no host has been able to read. Two paths may be two servers.
-fn corrects(new: &NamedServer, old: &NamedServer, listed: &[ServiceStatus]) -> bool {
-    let Some(((new_address, new_path), (old_address, old_path))) = split_address(new).zip(split_address(old))
-    else {
-        return false;
-    };
-    let states =
-        Vec::from_iter(listed.iter().filter(|service| is_about(old, service)).map(|service| service.state));
-    (&new.pack, &new.node, new_address) == (&old.pack, &old.node, old_address)
-        && (old_path.is_empty() || old_path == new_path)
-        && !states.is_empty()
-        && states.iter().all(|state| *state == ServiceState::Unreadable)
-}
-
-/// Another spelling of the address of `new`, in an entry for the same host.
-fn other_name(entries: &[NamedServer], new: &NamedServer) -> Option<String> {
-    let address = split_address(new)?;
-    let same = entries.iter().find(|old| {
-        let shares_host = old.node.is_none() || new.node.is_none() || old.node == new.node;
-        let is_same_address = old.server != new.server && split_address(old).as_ref() == Some(&address);
-        old.pack == new.pack && !old.ignore && shares_host && is_same_address
-    });
-    same?.server.clone()
-}
-
-/// Adds an entry, or updates the one for the same server. Returns the earlier name of that server, if it was another one.
-fn merge(entries: &mut Vec<NamedServer>, new: &NamedServer, listed: &[ServiceStatus]) -> Option<String> {
-    let same = entries.iter().position(|old| is_same(old, new));
-    let Some(position) = same.or_else(|| entries.iter().position(|old| corrects(new, old, listed))) else {
-        entries.push(new.clone());
-        return None;
-    };
-    let (old, new) = (entries[position].clone(), new.clone());
-    let replaced = old.server.filter(|server| Some(server) != new.server.as_ref());
-    let is_plain_http = new.server.as_deref().is_some_and(|server| server.starts_with("http://"));
-    // A server's reason advises one option at a time, so the others stay.
-    entries[position] = NamedServer {
-        user: new.user.or(old.user),
-        password: new.password.or(old.password),
-        tls: new.tls || (old.tls && !is_plain_http),
-        ca: new.ca.or(if is_plain_http { None } else { old.ca }),
-        timeout: new.timeout.or(old.timeout),
-        owner: new.owner.or(old.owner),
-        ..new
-    };
-    replaced
-}
-
 pub(super) async fn ignore(client: &Client, args: &Entry) -> Done {
     let entry = args.to_ignored()?;
     let cluster = cluster_of(client, &args.host).await?;
@@ -328,7 +259,7 @@ pub(super) async fn ignore(client: &Client, args: &Entry) -> Done {
         Ok((was_named == Some(true), hosts))
     });
     let Entry { host, service, all_hosts } = args;
-    let ((had_entry, hosts), _) = changed.await?;
+    let (had_entry, hosts) = changed.await?;
     let undo = match (had_entry, &entry.server, all_hosts) {
         (true, Some(server), true) => format!("add {} {server} --cluster {cluster}", entry.pack),
         (true, Some(server), false) => format!("add {} {server} --from {host}", entry.pack),
@@ -363,7 +294,7 @@ pub(super) async fn remove(client: &Client, args: &Entry) -> Done {
             ),
         }))
     });
-    match was_ignored.await?.0 {
+    match was_ignored.await? {
         true if entry.server.is_none() => {
             eprintln!("{service} is no longer ignored. A server that has stopped meanwhile is not missed.");
         }
@@ -371,34 +302,4 @@ pub(super) async fn remove(client: &Client, args: &Entry) -> Done {
         false => eprintln!("The entry for {service} is removed. Its history stays."),
     }
     Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    #![allow(clippy::unwrap_used)]
-    use serde_json::json;
-
-    use super::*;
-
-    #[test]
-    fn a_more_exact_address_replaces_only_an_entry_that_could_not_be_read() {
-        for (old, state, new, entries_left) in [
-            ("app:8080", "unreadable", "http://app:8080/manage/prometheus", 1),
-            ("localhost:8080", "unreadable", "https://127.0.0.1:8080", 1),
-            ("app:8080", "up", "http://app:8080/manage/prometheus", 2),
-            ("app:8080", "down", "http://app:8080/manage/prometheus", 2),
-            ("http://app:8080/one", "unreadable", "http://app:8080/two", 2),
-            ("app:8080", "unreadable", "app:8081", 2),
-        ] {
-            let entry = |fields| serde_json::from_value::<NamedServer>(fields).unwrap();
-            let row =
-                json!({"node": "a", "cluster": "web", "pack": "spring-boot", "server": old, "state": state});
-            let mut entries = vec![entry(json!({"pack": "spring-boot", "server": old, "user": "monitor"}))];
-            let added = entry(json!({"pack": "spring-boot", "server": new}));
-            merge(&mut entries, &added, &[serde_json::from_value(row).unwrap()]);
-            assert_eq!(entries.len(), entries_left, "{old} is {state}, and {new} is added");
-            assert_eq!(entries[0].user.as_deref(), Some("monitor"));
-            assert_eq!(entries.last().unwrap().server.as_deref(), Some(new));
-        }
-    }
 }

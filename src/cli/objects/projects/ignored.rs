@@ -8,14 +8,14 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 /// The paths below a directory that are no part of its project.
-pub(super) struct Ignored {
+pub(crate) struct Ignored {
     root: PathBuf,
     paths: BTreeSet<PathBuf>,
     has_git: bool,
 }
 
 impl Ignored {
-    pub(super) fn below(root: &Path) -> io::Result<Ignored> {
+    pub(crate) fn below(root: &Path) -> io::Result<Ignored> {
         let has_git =
             !git(root, &["--version"], None).is_err_and(|error| error.kind() == io::ErrorKind::NotFound);
         let mut ignored = Ignored { root: root.to_path_buf(), paths: BTreeSet::new(), has_git };
@@ -26,13 +26,13 @@ impl Ignored {
     }
 
     /// Whether a path is ignored. Ask for a directory before you ask for what is in it.
-    pub(super) fn has(&mut self, path: &Path) -> io::Result<bool> {
+    pub(crate) fn has(&mut self, path: &Path) -> io::Result<bool> {
         if self.paths.contains(path) || path.ends_with(".git") {
             return Ok(true);
         }
         if !self.has_git && path.ends_with(".gitignore") {
             return Err(io::Error::other(
-                "git is needed to read .gitignore: install it, or push every file with --all",
+                "git is needed to read .gitignore: install it. `rscaler projects push --all` does without it",
             ));
         }
         // A submodule has its own rules.

@@ -1,7 +1,7 @@
 //! `projects`: trees of files that actions run in.
 
-mod ignored;
-mod push;
+pub(crate) mod ignored;
+pub(crate) mod push;
 
 use std::io::Write;
 
@@ -118,7 +118,7 @@ fn commit(version: &ProjectVersion) -> Option<String> {
     version.commit.as_ref().map(|hash| hash.chars().take(HASH_SHOWN).collect())
 }
 
-fn size(bytes: u64) -> String {
+pub(crate) fn size(bytes: u64) -> String {
     match bytes {
         ..1024 => format!("{bytes} B"),
         1024..0x10_0000 => format!("{:.1} KiB", bytes as f64 / 1024.0),

@@ -129,7 +129,7 @@ fn chosen(args: &PushArgs) -> io::Result<Vec<Entry>> {
 }
 
 /// Sends pieces. On a terminal, one line shows how far that has come; elsewhere there is a line for each quarter.
-async fn send(client: &Client, project: &str, pieces: Vec<Bytes>) -> Done {
+pub(crate) async fn send(client: &Client, project: &str, pieces: Vec<Bytes>) -> Done {
     let all: u64 = pieces.iter().map(|piece| piece.len() as u64).sum();
     let send_one = |piece: Bytes| async move {
         let bytes = piece.len() as u64;

@@ -1,0 +1,16 @@
+//! The steps by which the command line and the page start to watch something. Each saves ordinary objects.
+
+mod add_service;
+mod find_services;
+mod jvm_search;
+mod jvms;
+mod ssh_key;
+
+use super::endpoint::Endpoint;
+
+pub(super) fn endpoints() -> Vec<Endpoint> {
+    [find_services::endpoints(), jvms::endpoints(), add_service::endpoints(), ssh_key::endpoints()]
+        .into_iter()
+        .flatten()
+        .collect()
+}
