@@ -88,7 +88,11 @@ export function Wait({ lines = 3, chart = false }: { lines?: number; chart?: boo
   );
 }
 
+/** Says why a request has failed. It shows nothing without an `error`. */
 export function Trouble({ error, again }: { error: unknown; again?: () => void }) {
+  if (!error) {
+    return null;
+  }
   const problem = error instanceof ApiError ? error : null;
   const fields = problem?.fields ?? [];
   const text = problem ? problemText(problem) : error instanceof Error ? error.message : String(error);
@@ -132,13 +136,15 @@ export function Loaded<T>({
   children: (data: T) => ReactNode;
   lines?: number;
 }) {
-  if (query.data !== undefined) {
-    return children(query.data);
-  }
-  if (query.isError) {
-    return <Trouble error={query.error} again={() => void query.refetch()} />;
-  }
-  return <Wait lines={lines ?? 3} />;
+  return query.data === undefined ? <NotLoaded query={query} lines={lines ?? 3} /> : children(query.data);
+}
+
+/** Stands in for data that is missing: it shows why `query` has failed, or else that the data is loading. */
+export function NotLoaded({
+  query,
+  ...placeholder
+}: { query: Pick<UseQueryResult, "error" | "refetch"> | undefined } & Parameters<typeof Wait>[0]) {
+  return query?.error ? <Trouble error={query.error} again={() => void query.refetch()} /> : <Wait {...placeholder} />;
 }
 
 export function Badge({ state, text, bare }: { state: string; text?: ReactNode; bare?: boolean }) {
@@ -202,6 +208,16 @@ export function Words({ text }: { text: string }) {
       part
     ),
   );
+}
+
+/** A text of the API as the `error` of an input. It is `undefined` without a text, so that the input is not marked. */
+export function errorWords(text: string | null | undefined): ReactNode {
+  return text ? <Words text={text} /> : undefined;
+}
+
+/** What is wrong with a part of a form that is not a single input. It shows nothing without an `error`. */
+export function FieldError({ error }: { error: ReactNode }) {
+  return error ? <p className="field-error">{error}</p> : null;
 }
 
 /** Lets the browser save a text as a file. */

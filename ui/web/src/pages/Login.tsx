@@ -64,7 +64,7 @@ export function Login({ why, error }: { why?: string | undefined; error?: unknow
           required
           withAsterisk={false}
         />
-        {begin.isError && <Trouble error={begin.error} />}
+        <Trouble error={begin.error} />
         <Button type="submit" variant="filled" size="sm" loading={begin.isPending}>
           Log in
         </Button>
@@ -98,7 +98,7 @@ function Providers({ error, isOutdated }: { error: unknown; isOutdated: boolean 
           Continue with {name}
         </Button>
       ))}
-      {Boolean(problem) && <Trouble error={problem} />}
+      <Trouble error={problem} />
       {providers.length > 0 && <Divider label="or" />}
     </>
   );

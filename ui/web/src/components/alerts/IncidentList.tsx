@@ -27,7 +27,7 @@ function Row({ incident }: { incident: Incident }) {
         <Link to={incidentPath(id)}>{whatText(incident)}</Link>
         <p className="row small">
           <span className="quiet">{[trigger, severity, repairText(incident)].filter(Boolean).join(" · ")}</span>
-          {acknowledged && <AcknowledgedBadge by={acknowledged} />}
+          <AcknowledgedBadge by={acknowledged} />
           {isOpen(incident) && <CausedBy id={incident.caused_by} />}
           {isOpen(incident) && <MutedBy name={muted_by} hold={incident.hold} />}
           {isOpen(incident) && <Unmeasured since={unmeasured_since} />}

@@ -120,7 +120,7 @@ function Form({ panel, range, onClose, all }: Props & { all: (Dashboard & { upda
         <Select label="Cluster" searchable data={clusters.names} value={cluster} onChange={setCluster} />
       )}
       <TextInput label="Title of the panel" value={title} onChange={(event) => setTitle(event.target.value)} />
-      {add.error && <Trouble error={add.error} />}
+      <Trouble error={add.error} />
       <div className="row">
         <Button type="submit" variant="filled" loading={add.isPending}>
           Add

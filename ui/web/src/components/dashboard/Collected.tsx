@@ -179,7 +179,7 @@ function Offer({ source, cluster: given }: { source: Source; cluster: string | u
           Add hosts first
         </Button>
       )}
-      {collect.error && <Trouble error={collect.error} />}
+      <Trouble error={collect.error} />
     </div>
   );
 }

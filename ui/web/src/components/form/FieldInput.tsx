@@ -6,7 +6,7 @@ import { blank, type Field, isKept, isOffered, TYPED } from "../../lib/forms/sch
 import { emptyIn, formOf, formsFor, isFlat, narrowed } from "../../lib/forms/variants";
 import { LazyEditor } from "../editor/LazyEditor";
 import { Icon } from "../Icon";
-import { Words } from "../parts";
+import { errorWords, FieldError, Words } from "../parts";
 import { RuleValue } from "../scaling/RuleValue";
 import { Fold } from "./Fold";
 import { type FormState, isInUse, MONO, type Part, useAside, useField, useRetype } from "./field";
@@ -223,7 +223,7 @@ function FreeText(part: Part) {
     return (
       <div>
         <LazyEditor label={common.label} name={file} value={input.value} onChange={set} />
-        {common.error && <p className="field-error">{common.error}</p>}
+        <FieldError error={common.error} />
       </div>
     );
   }
@@ -276,7 +276,7 @@ function List(part: Part) {
           <RemoveButton what={`${labelOf(field)} ${index + 1}`} onClick={() => remove(index)} />
         </div>
       ))}
-      {common.error && <p className="field-error">{common.error}</p>}
+      <FieldError error={common.error} />
       <div>
         <Button
           size="compact-xs"
@@ -334,7 +334,7 @@ function Pairs(part: Part) {
             />
           </div>
         ))}
-      {common.error && <p className="field-error">{common.error}</p>}
+      <FieldError error={common.error} />
       {errorsBelow(state.errors, path)
         .filter(({ name }) => !(name in pairs) || name === added.own)
         .map(({ name, text }) => (
@@ -347,7 +347,7 @@ function Pairs(part: Part) {
           size="xs"
           placeholder="key=value"
           aria-label={`New key of ${field.name}`}
-          error={added.error && <Words text={added.error} />}
+          error={errorWords(added.error)}
           value={added.text}
           onChange={(event) => added.type(event.currentTarget.value)}
           onKeyDown={(event) => {

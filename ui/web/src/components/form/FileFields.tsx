@@ -1,5 +1,6 @@
 import type { Field } from "../../lib/forms/schema";
 import { LazyEditor } from "../editor/LazyEditor";
+import { FieldError } from "../parts";
 import type { FormState } from "./field";
 import { SchemaForm } from "./SchemaForm";
 
@@ -24,7 +25,7 @@ export function FileFields({ fields, state }: { fields: Field[]; state: FormStat
             This file is not text, so it cannot be edited here. Upload another one, or download it under “Versions”.
           </p>
         )}
-        {errors.get("/content") && <p style={{ color: "var(--firing)" }}>{errors.get("/content")}</p>}
+        <FieldError error={errors.get("/content")} />
         <label className="small">
           <span className="quiet">Or upload a file: </span>
           <input

@@ -3,7 +3,7 @@ import { useState } from "react";
 import { errorsBelow } from "../../lib/forms/pointer";
 import { useNames } from "../hooks/useNames";
 import { Icon } from "../Icon";
-import { Words } from "../parts";
+import { FieldError, Words } from "../parts";
 import { type Part, useField } from "./field";
 
 /** A group at the provider, and the group here. */
@@ -59,7 +59,7 @@ export function GroupMap(part: Part) {
           </ActionIcon>
         </div>
       ))}
-      {common.error && <p className="field-error">{common.error}</p>}
+      <FieldError error={common.error} />
       {errorsBelow(part.state.errors, part.path).map(({ name, text }) => (
         <p key={name + text} className="field-error">
           {name}: <Words text={text} />

@@ -72,7 +72,7 @@ export function NewObject({ kind, start, opened, onClose, onCreated }: Props) {
           >
             <KindFields kind={kind} fields={fields} state={{ value, onChange: setTyped, errors }} isNew />
             {isChecked && missing.size > 0 && <p role="alert">Not saved. Fill in or correct the marked fields.</p>}
-            {create.isError && <Trouble error={create.error} />}
+            <Trouble error={create.error} />
             <div className="row">
               <Button type="submit" size="sm" variant="filled" loading={create.isPending}>
                 Create {one}

@@ -2,7 +2,7 @@ import { useState } from "react";
 import { labelOf, optionText } from "../../lib/forms/fieldNames";
 import { errorsBelow, type Path, toPointer, valueAt, withValue } from "../../lib/forms/pointer";
 import { type Field, refitted } from "../../lib/forms/schema";
-import { Words } from "../parts";
+import { errorWords, Words } from "../parts";
 
 export interface FormState {
   value: Record<string, unknown>;
@@ -42,7 +42,7 @@ export function useField({ field, path, state, label }: Part) {
   const common = {
     label: label ?? labelOf(field),
     description: field.description ? <Words text={field.description} /> : undefined,
-    error: error && <Words text={error} />,
+    error: errorWords(error),
     required: field.required,
     "data-pointer": pointer,
     withAsterisk: field.required,

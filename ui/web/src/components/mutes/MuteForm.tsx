@@ -99,7 +99,7 @@ export function MuteForm({ scopes, onDone, children }: { scopes: Scope[]; onDone
       {present.length > 0 && (mute.isIdle || mute.isError) && (
         <p className="small">Muted already: {listText(present.map(scopeText))}. This replaces that mute.</p>
       )}
-      {mute.error && <Trouble error={mute.error} />}
+      <Trouble error={mute.error} />
       <Button
         type="submit"
         size="sm"

@@ -93,7 +93,7 @@ export function Builder({ expr, range, onChange }: { expr: string; range: Range;
   };
   return (
     <div className="builder">
-      {metrics.error && <Trouble error={metrics.error} again={() => void metrics.refetch()} />}
+      <Trouble error={metrics.error} again={() => void metrics.refetch()} />
       <div className="bar">
         <Select
           {...SEARCHED}

@@ -4,7 +4,7 @@ import { useMay } from "../../api/rights";
 import { isHidden, textOf } from "../../lib/receivers/draft";
 import { type Input, SERVICES, type Service } from "../../lib/receivers/services";
 import { Masked } from "../form/Masked";
-import { Empty, Trouble, Words } from "../parts";
+import { Empty, errorWords, Trouble } from "../parts";
 import { Tested } from "./Delivery";
 import "./ReceiverDialog.css";
 import { useReceiverForm } from "./useReceiverForm";
@@ -44,7 +44,7 @@ export function ReceiverDialog({ opened, receiver, onClose }: Props) {
           }}
         >
           <Inputs form={form} />
-          {form.problem && <Trouble error={form.problem} />}
+          <Trouble error={form.problem} />
           <Tested test={form.test} />
           <div className="row">
             <Button type="submit" size="sm" variant="filled" loading={form.isSaving}>
@@ -112,7 +112,7 @@ function OneInput({ input, form }: { input: Input; form: Form }) {
   const error = form.errors.get(field);
   const common = {
     label: isOptional ? `${label} (optional)` : label,
-    error: error && <Words text={error} />,
+    error: errorWords(error),
     value: textOf(form.draft, input),
     onChange: (event: { currentTarget: { value: string } }) => form.type(field, event.currentTarget.value),
     "data-autofocus": true,

@@ -1,6 +1,6 @@
 import { PasswordInput, Select, TextInput } from "@mantine/core";
 import type { Schemas } from "../../api/client";
-import { Words } from "../parts";
+import { errorWords } from "../parts";
 
 interface Props {
   parameter: Schemas["Parameter"];
@@ -22,7 +22,7 @@ export function ParameterInput({ parameter, value, error, onChange }: Props) {
     placeholder: fallback,
     // The inputs of a row are aligned, with or without a description or an error.
     styles: { wrapper: { margin: "5px 0" } },
-    error: error && <Words text={error} />,
+    error: errorWords(error),
   };
   if (secret) {
     return (

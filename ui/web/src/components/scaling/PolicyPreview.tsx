@@ -5,7 +5,7 @@ import { unitsOf } from "../../lib/fleet/fleet";
 import { drivingRule, saturationText } from "../../lib/fleet/scaling";
 import { blindText, type Draft, nowText, pastOf, pastRows, pastTitle, sizeText } from "../../lib/scaling/preview";
 import { useSettled } from "../hooks/useSettled";
-import { Trouble, Wait, Words } from "../parts";
+import { NotLoaded, Words } from "../parts";
 import "./PolicyPreview.css";
 
 /** What the policy would do, asked when the typing pauses. `current` is never the answer for an earlier policy. */
@@ -29,7 +29,7 @@ export function PolicyPreview({ preview, otherwise }: { preview: ReturnType<type
     return <p className="quiet">{otherwise}</p>;
   }
   if (!current) {
-    return query.isError ? <Trouble error={query.error} again={() => void query.refetch()} /> : <Wait lines={4} />;
+    return <NotLoaded query={query} lines={4} />;
   }
   const past = pastOf(current);
   return (

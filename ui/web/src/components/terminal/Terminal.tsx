@@ -50,7 +50,7 @@ export function Terminal({
         <Tools task={task} found={found} typed={own} onType={setOwn} />
       </header>
       {reason}
-      {query.isError && <Trouble error={query.error} />}
+      <Trouble error={query.error} />
       {results.length > 0 && <Results all={results} />}
       <div
         className="out"

@@ -2,7 +2,7 @@ import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { objects, settings } from "../../api/queries";
 import { useHasOnlyJobs, useMay } from "../../api/rights";
-import { Trouble, Wait } from "../../components/parts";
+import { NotLoaded } from "../../components/parts";
 import { usesOf } from "../../lib/runs/actions";
 
 const SHOWN_MAX = 100;
@@ -30,7 +30,7 @@ export function UsedBy({ name }: { name: string }) {
     )
   ) {
     const failed = [triggers, schedules, jobs, clusters, policies, actions, defaults].find(({ isError }) => isError);
-    return failed ? <Trouble error={failed.error} again={() => void failed.refetch()} /> : <Wait lines={2} />;
+    return <NotLoaded query={failed} lines={2} />;
   }
   const uses = usesOf(name, {
     triggers: triggers.data,

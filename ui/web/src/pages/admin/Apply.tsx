@@ -56,7 +56,7 @@ export function ApplyButton() {
               save.reset();
             }}
           />
-          {error && <Trouble error={error} />}
+          <Trouble error={error} />
           {plan && <Effects changes={plan.changes} />}
           {plan && <Warnings {...plan} />}
           <div className="row">

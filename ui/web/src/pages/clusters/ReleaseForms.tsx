@@ -148,7 +148,7 @@ function PlanAndStart({ cluster, request, verb, onCancel }: StartProps) {
     <div className="stack">
       {plan.data && <Planned cluster={cluster} planned={plan.data} isRollback={!("from" in request)} />}
       {plan.isPending && <Wait />}
-      {error && <Trouble error={error} />}
+      <Trouble error={error} />
       <div className="row">
         <Button
           variant="filled"

@@ -59,7 +59,7 @@ export function Undo({ event, onDone }: { event: Event; onDone: () => void }) {
           </div>
         </>
       )}
-      {error && <Trouble error={error} />}
+      <Trouble error={error} />
     </>
   );
 }

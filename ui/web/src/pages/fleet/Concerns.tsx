@@ -121,7 +121,7 @@ function Row({ concern, onDismiss }: { concern: Concern; onDismiss: () => void }
         <span className="quiet">
           <Words text={cause} />
         </span>{" "}
-        {acknowledged && <AcknowledgedBadge by={acknowledged} />} <MutedBy name={muted} hold={concern.hold} />{" "}
+        <AcknowledgedBadge by={acknowledged} /> <MutedBy name={muted} hold={concern.hold} />{" "}
         <Unmeasured since={unmeasured} />
         {incident?.why_not_notified && <br />}
         <WhyNotNotified incident={incident} />

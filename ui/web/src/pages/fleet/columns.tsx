@@ -67,7 +67,7 @@ function State({ host: { stand, health }, muted }: { host: Host; muted: Window |
   return (
     <>
       <Badge bare state={worst} text={health.why} /> <AbsenceBadges absences={stand?.out_of_service} />
-      {muted && <Muted by={muted} />}
+      <Muted by={muted} />
       {stand?.releases && (
         <div className="desc">
           <HostReleases releases={stand.releases} />

@@ -26,7 +26,7 @@ export function Facts({ incident, trigger, range }: Props) {
     <div className="incident-facts">
       <p className="row">
         <Badge state={stateOf(incident)} />
-        {acknowledged && <AcknowledgedBadge by={acknowledged} />}
+        <AcknowledgedBadge by={acknowledged} />
         {isOpen(incident) && <CausedBy id={incident.caused_by} />}
         {isOpen(incident) && <MutedBy name={muted_by} hold={incident.hold} />}
         {isOpen(incident) && <Unmeasured since={unmeasured_since} />}

@@ -1,6 +1,6 @@
 import { TextInput } from "@mantine/core";
 import { Fold } from "../../components/form/Fold";
-import { Words } from "../../components/parts";
+import { errorWords } from "../../components/parts";
 import type { Start } from "../../lib/jobs/start";
 
 interface Props {
@@ -16,7 +16,7 @@ export function Narrowing({ start, set, errors }: Props) {
     const error = start[key] && errors.get(pointer);
     return {
       value: start[key],
-      error: error && <Words text={error} />,
+      error: errorWords(error),
       onChange: (event: { currentTarget: HTMLInputElement }) => set({ [key]: event.currentTarget.value }),
     };
   };

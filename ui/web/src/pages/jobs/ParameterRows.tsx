@@ -2,6 +2,7 @@ import { ActionIcon, Button, Checkbox, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { isInUse, MONO } from "../../components/form/field";
 import { Icon } from "../../components/Icon";
+import { FieldError } from "../../components/parts";
 import { valueAt } from "../../lib/forms/pointer";
 import { ownParameters } from "../../lib/jobs/form";
 import { errorAt, Inputs, type Parts, setAt } from "../schedules/form/inputs";
@@ -28,7 +29,7 @@ export function ParameterRows({ fields, state }: Omit<Parts, "path">) {
           Add a parameter
         </Button>
         <span className="quiet small">You enter the values at each start. Scripts get them as variables.</span>
-        {state.errors.has("/parameters") && <span className="field-error">{errorAt(state, ["parameters"])}</span>}
+        <FieldError error={errorAt(state, ["parameters"])} />
       </div>
     </div>
   );

@@ -6,13 +6,14 @@ import { api, fieldErrors, Once, type Schemas } from "../../api/client";
 import { jobPlan } from "../../api/jobs";
 import { objects } from "../../api/queries";
 import { useMay } from "../../api/rights";
+import { errorWords, NotLoaded } from "../../components/parts";
 import "../../components/form/form.css";
 import { useNames } from "../../components/hooks/useNames";
 import { useSettled } from "../../components/hooks/useSettled";
 import { useStandstill } from "../../components/hooks/useStandstill";
 import { Icon } from "../../components/Icon";
 import { Plan } from "../../components/jobs/Plan";
-import { Trouble, Wait, Words } from "../../components/parts";
+import { Trouble } from "../../components/parts";
 import { onEnter } from "../../components/runs/onEnter";
 import { ParameterInput } from "../../components/runs/ParameterInput";
 import { StepList } from "../../components/runs/StepList";
@@ -69,7 +70,7 @@ export function StartForm(props: Props) {
   const projects = useQuery(objects("project"));
   if (!actions.data || !projects.data) {
     const failed = [actions, projects].find(({ isError }) => isError);
-    return failed ? <Trouble error={failed.error} again={() => void failed.refetch()} /> : <Wait />;
+    return <NotLoaded query={failed} />;
   }
   return <Form {...props} asked={askedBy(props.job, actions.data, projects.data)} />;
 }
@@ -143,7 +144,7 @@ function Form({ job, asked, earlier, only, onCancel }: Props & { asked: Asked })
           </div>
         )}
       </section>
-      {error && !isAtInputs && <Trouble error={error} />}
+      {!isAtInputs && <Trouble error={error} />}
       <div className="row">
         <Button type="submit" variant="filled" disabled={lack !== null || still !== null} loading={run.isPending}>
           Run
@@ -168,8 +169,7 @@ interface ChoicesProps {
 
 function Choices({ job, asked, start, set, errors }: ChoicesProps) {
   const wrong = (field: string) => {
-    const text = errors.get(`/${field}`);
-    return text && <Words text={text} />;
+    return errorWords(errors.get(`/${field}`));
   };
   return (
     <>

@@ -31,7 +31,7 @@ export function Check({ form, check, onCheck }: { form: ScalingForm; check: Chec
         )}
         <span className="hint">{does}</span>
       </div>
-      {error && <Trouble error={error} />}
+      <Trouble error={error} />
       {(run || findings) && (
         <div className={verdict === "failed" ? "problem" : "card pad"} role="status" aria-label="Result of the check">
           {run && <OfRun run={run} cluster={form.cluster} />}

@@ -172,7 +172,7 @@ function Guide({ existing: live }: { existing: Existing }) {
           </p>
         )}
         {check.verdict === "failed" && <p className="notice">The check has failed, so launches will fail, too.</p>}
-        {save.error && <Trouble error={save.error} />}
+        <Trouble error={save.error} />
         {needsKeys && (
           <p className="notice">
             {form.ssh} trusts only recorded host keys, so launches fail until a check has recorded those of the pool.

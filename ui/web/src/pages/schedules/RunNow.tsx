@@ -48,7 +48,7 @@ function Question({ schedule, onCancel }: { schedule: Schedule; onCancel: () => 
         {enabled === false ? "The schedule stays disabled." : "This does not change the next scheduled times."}
       </p>
       {still && <p>Nothing can be started without a leader: {still.answering}.</p>}
-      {start.isError && <Trouble error={start.error} />}
+      <Trouble error={start.error} />
       <div className="row">
         <Button variant="filled" disabled={still !== null} loading={start.isPending} onClick={() => start.mutate()}>
           Run

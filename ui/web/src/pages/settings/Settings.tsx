@@ -129,7 +129,7 @@ export function SettingsPage() {
                 Somebody else has changed the settings meanwhile. Save again to replace what they set here.
               </div>
             )}
-            {save.isError && errors.size === 0 && !isOutdated && <Trouble error={save.error} />}
+            {errors.size === 0 && !isOutdated && <Trouble error={save.error} />}
             {mayChange && (
               <div>
                 <Button type="submit" variant="filled" size="sm" disabled={!isDirty} loading={save.isPending}>

@@ -68,7 +68,7 @@ export function Test({ trigger }: { trigger: Trigger }) {
             resolves at the threshold.
           </p>
         )}
-        {test.isError && isCurrent && <Trouble error={test.error} />}
+        {isCurrent && <Trouble error={test.error} />}
         {test.data && isCurrent && tried && <TestResult trigger={tried} result={test.data} />}
       </div>
     </Section>

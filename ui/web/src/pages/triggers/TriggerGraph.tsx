@@ -3,7 +3,7 @@ import { useEffect, useRef } from "react";
 import type { Schemas } from "../../api/client";
 import { measures } from "../../api/measures";
 import { client, firings as firingsOf, runsSince, triggerState } from "../../api/queries";
-import { Trouble, Wait } from "../../components/parts";
+import { NotLoaded } from "../../components/parts";
 import { marksOf } from "../../lib/graphs/marks";
 import { type Range, resolve } from "../../lib/graphs/range";
 import { onlyCluster } from "../../lib/triggers/clusters";
@@ -31,7 +31,7 @@ export function TriggerGraph({ trigger, firings, ...view }: Props) {
   const { state, marks, bands } = usePast(trigger, view.range, firings);
   useReadAgain(view.range.to === "now" ? state?.state : undefined);
   if (!query.data) {
-    return query.error ? <Trouble error={query.error} again={() => void query.refetch()} /> : <Wait lines={1} chart />;
+    return <NotLoaded query={query} lines={1} chart />;
   }
   const menu = { cluster: onlyCluster(trigger) };
   return <MeasureGraphs {...view} {...{ marks, bands, menu }} measures={query.data.measures} height={220} />;

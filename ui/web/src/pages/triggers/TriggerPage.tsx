@@ -84,8 +84,8 @@ function Content({ trigger }: { trigger: Trigger }) {
     <>
       <Head title={trigger.name} crumbs={CRUMBS} actions={<Actions trigger={trigger} />}>
         {shown && <Badge state={shown} />}
-        {state?.acknowledged && <AcknowledgedBadge by={state.acknowledged} />}
-        {muted && <Muted by={muted} />}
+        <AcknowledgedBadge by={state?.acknowledged} />
+        <Muted by={muted} />
       </Head>
       <Condition trigger={trigger} />
       {state?.problem && (
@@ -109,7 +109,7 @@ function Content({ trigger }: { trigger: Trigger }) {
       ))}
       {trigger.enabled !== false && <Alerts name={trigger.name} />}
       {silent.length > 0 && <p className="notice">It has no data on {listText([...new Set(silent)], 12)}.</p>}
-      {query.isError && <Trouble error={query.error} again={() => void query.refetch()} />}
+      <Trouble error={query.error} again={() => void query.refetch()} />
       <ActiveWindows windows={active} scope={{ field: "trigger", value: trigger.name }} />
       {cluster && <HostCauses cluster={cluster} />}
       <Graph trigger={trigger} />

@@ -59,8 +59,7 @@ function State({ row: { trigger, state, muted } }: { row: Row }) {
   }
   return state ? (
     <>
-      <Badge state={state.state} /> {state.acknowledged && <AcknowledgedBadge by={state.acknowledged} />}{" "}
-      {muted && <Muted by={muted} />}
+      <Badge state={state.state} /> <AcknowledgedBadge by={state.acknowledged} /> <Muted by={muted} />
       <LastMishap state={state} />
       {state.problem && (
         <div className="desc">

@@ -42,7 +42,7 @@ export function ObjectForm({ edited, form, children }: FormProps & { children?: 
         <p role="alert">Not saved. {plural(form.lacking, "field")} above must be filled in or corrected.</p>
       )}
       <NotSaved errors={form.unsaved} fields={fields} />
-      {problem && <Trouble error={problem} />}
+      <Trouble error={problem} />
       {test.data && test.variables === state.value && (
         <TestResult
           result={test.data}

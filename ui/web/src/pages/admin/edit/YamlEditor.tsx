@@ -39,7 +39,7 @@ export function YamlEditor({ edited, form }: { edited: Edited; form: ObjectFormS
         mistakes={mistakes}
         onChange={(text) => type(typed(yaml, text, value, edited.fields))}
       />
-      {save.error && !isConflict && refused.size === 0 && <Trouble error={save.error} />}
+      {!isConflict && refused.size === 0 && <Trouble error={save.error} />}
       <NotSaved errors={form.unsaved} fields={edited.fields} />
       <Notices edited={edited} form={form} />
       <div className="row">

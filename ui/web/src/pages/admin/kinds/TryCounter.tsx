@@ -67,7 +67,7 @@ export function TryCounter({ counter }: { counter: Value }) {
           {type === "ssh" ? "Runs the script once, on one host." : "Reads it once."} Nothing is saved.
         </span>
       </div>
-      {trial.isError && <Trouble error={trial.error} />}
+      <Trouble error={trial.error} />
       {trial.data && <Result trial={trial.data} isOutdated={trial.variables !== counter} />}
     </section>
   );

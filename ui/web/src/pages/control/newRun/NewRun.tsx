@@ -129,7 +129,7 @@ function NewRunForm() {
         style={{ maxWidth: 820 }}
       >
         <NoHosts />
-        {again.warning && <Caution>{again.warning}</Caution>}
+        <Caution>{again.warning}</Caution>
         <Where {...part} mayLeaveToScript={mayLeaveToScript} />
         {wanted.kind === "action" && wanted.action && "missing" in target && <AsLastTime {...part} />}
         {wanted.target === "selector" && <Selector {...part} selected={selected} />}
@@ -143,7 +143,7 @@ function NewRunForm() {
         <What {...part} />
         <Parameters {...part} parameters={parameters} />
         <Limits {...part} />
-        {start.isError && !hasInputs(wanted, parameters, fields) && <Trouble error={start.error} />}
+        {!hasInputs(wanted, parameters, fields) && <Trouble error={start.error} />}
         <div className="row">
           <Button
             type="submit"

@@ -6,7 +6,7 @@ import { api, fieldErrors, Once, type Schemas } from "../../../api/client";
 import { objects } from "../../../api/queries";
 import { useStandstill } from "../../../components/hooks/useStandstill";
 import { Icon } from "../../../components/Icon";
-import { Trouble, Words } from "../../../components/parts";
+import { errorWords, Trouble } from "../../../components/parts";
 import { Caution } from "../../../components/runs/Caution";
 import { listText } from "../../../lib/graphs/value";
 import { jobPath } from "../../../lib/navigation/paths";
@@ -81,7 +81,7 @@ export function RunAgain({ run, tasks }: { run: Run; tasks: Schemas["Task"][] | 
       <Modal opened={asked !== null} onClose={close} title={asked} size="lg" closeOnClickOutside={false}>
         {needsForm && job ? (
           <div className="stack">
-            {lost && <Caution>{lost}</Caution>}
+            <Caution>{lost}</Caution>
             <p className="quiet">
               This starts the job with{" "}
               <Link className="link" to={jobPath(job.name)}>
@@ -145,7 +145,7 @@ function Question({ plan, notes, warning, names, error, isBusy, onGive }: Questi
       {[...new Set(notes)].map((note) => (
         <p key={note}>{note}</p>
       ))}
-      {warning && <Caution>{warning}</Caution>}
+      <Caution>{warning}</Caution>
       {names.length > 0 && <p>Secret values are erased when a run ends. Enter them again.</p>}
       {names.map((name) => (
         <PasswordInput
@@ -155,11 +155,11 @@ function Question({ plan, notes, warning, names, error, isBusy, onGive }: Questi
           data-autofocus
           autoComplete="new-password"
           value={values[name] ?? ""}
-          error={wrong(name) && <Words text={wrong(name) ?? ""} />}
+          error={errorWords(wrong(name))}
           onChange={(event) => setValues({ ...values, [name]: event.currentTarget.value })}
         />
       ))}
-      {error && !names.some(wrong) && <Trouble error={error} />}
+      {!names.some(wrong) && <Trouble error={error} />}
       <div>
         <Button type="submit" variant="filled" loading={isBusy}>
           Run

@@ -45,7 +45,7 @@ export default function RunGraph({ run: { id, created, finished }, cluster, chec
       <div className="card pad">
         {!check && <QueryGraph {...cpu} {...look} />}
         {checked.data && <MeasureGraphs {...look} measures={checked.data.measures} verb="passes" />}
-        {checked.error && <Trouble error={checked.error} />}
+        <Trouble error={checked.error} />
         {error && <p className="plot-note">The alerts could not be read: {error.message}</p>}
         {data && (
           <p className="quiet small">

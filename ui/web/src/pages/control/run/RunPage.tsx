@@ -6,7 +6,7 @@ import { ApiError } from "../../../api/client";
 import { objects, run as runQuery } from "../../../api/queries";
 import { useMay } from "../../../api/rights";
 import { Icon } from "../../../components/Icon";
-import { Badge, Empty, Head, Loaded, Trouble, Wait } from "../../../components/parts";
+import { Badge, Empty, Head, Loaded, NotLoaded } from "../../../components/parts";
 import { isReadOn } from "../../../lib/fleet/fleet";
 import { placesOfRun } from "../../../lib/plane/rights";
 import { failedCheck } from "../../../lib/runs/overview/grid";
@@ -48,7 +48,7 @@ function OneRun({ id }: { id: number }) {
     );
   }
   if (!run) {
-    return query.isError ? <Trouble error={query.error} /> : <Wait lines={6} />;
+    return <NotLoaded query={query} lines={6} />;
   }
   const state = runState(run);
   return (

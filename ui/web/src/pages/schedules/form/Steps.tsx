@@ -3,6 +3,7 @@ import { useQuery } from "@tanstack/react-query";
 import { useEffect, useRef, useState } from "react";
 import { objects } from "../../../api/queries";
 import { Icon } from "../../../components/Icon";
+import { FieldError } from "../../../components/parts";
 import { withTargetInJob } from "../../../lib/jobs/form";
 import { asEvidence, NEW_STEP, NEW_STEP_OF_JOB, type Step, stepsOf, withTarget } from "../../../lib/schedules/form";
 import { errorAt, type Parts, setAt } from "./inputs";
@@ -121,7 +122,7 @@ export function Steps({ fields, state, ...owner }: Omit<Parts, "path"> & Owner) 
             evidence
           </Button>
         )}
-        {state.errors.has("/steps") && <span className="field-error">{errorAt(state, ["steps"])}</span>}
+        <FieldError error={errorAt(state, ["steps"])} />
       </div>
     </div>
   );

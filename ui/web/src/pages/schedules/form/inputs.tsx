@@ -1,7 +1,7 @@
 import { FieldInput } from "../../../components/form/FieldInput";
 import { Fold } from "../../../components/form/Fold";
 import { type FormState, isInUse } from "../../../components/form/field";
-import { Words } from "../../../components/parts";
+import { errorWords } from "../../../components/parts";
 import { type Path, toPointer, valueAt, withValue } from "../../../lib/forms/pointer";
 import type { Field } from "../../../lib/forms/schema";
 
@@ -26,8 +26,7 @@ export function setAt(state: FormState, path: Path, value: unknown): void {
 }
 
 export function errorAt(state: FormState, path: Path) {
-  const text = state.errors.get(toPointer(path));
-  return text && <Words text={text} />;
+  return errorWords(state.errors.get(toPointer(path)));
 }
 
 export function Inputs({ fields, path, state }: Parts) {

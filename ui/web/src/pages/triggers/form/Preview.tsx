@@ -67,7 +67,7 @@ export function Preview({ form }: { form: TriggerFormState }) {
           />
         </div>
       )}
-      {measured.error && !trial.error && <Trouble error={measured.error} />}
+      {!trial.error && <Trouble error={measured.error} />}
       {!measured.isAsked && (
         <Empty
           title={

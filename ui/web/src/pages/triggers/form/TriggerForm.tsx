@@ -3,6 +3,7 @@ import { Fold } from "../../../components/form/Fold";
 import { SchemaForm } from "../../../components/form/SchemaForm";
 import { SpanField } from "../../../components/form/SpanField";
 import { Icon } from "../../../components/Icon";
+import { FieldError } from "../../../components/parts";
 import { NotifyInput } from "../../../components/receivers/NotifyInput";
 import { labelOf } from "../../../lib/forms/fieldNames";
 import { valueAt } from "../../../lib/forms/pointer";
@@ -164,7 +165,7 @@ function Conditions({ form }: Props) {
         // biome-ignore lint/suspicious/noArrayIndexKey: conditions are known by their place, which changes if one is removed
         <ConditionInput key={`${at}/${conditions.length}`} form={form} condition={condition} at={at} />
       ))}
-      {form.state.errors.has("/when") && <p className="field-error">{form.errorAt("/when")}</p>}
+      <FieldError error={form.errorAt("/when")} />
       <div className="trigger-inputs">
         <SpanField
           label="Pending for"

@@ -4,7 +4,7 @@ import { useSearchParams } from "react-router";
 import { objects } from "../../../api/queries";
 import { useRights } from "../../../api/rights";
 import { useNames } from "../../../components/hooks/useNames";
-import { Words } from "../../../components/parts";
+import { errorWords } from "../../../components/parts";
 import { missingIn } from "../../../lib/forms/missing";
 import { type Path, withValue } from "../../../lib/forms/pointer";
 import { mistakesInCall } from "../../../lib/jobs/form";
@@ -124,8 +124,7 @@ export function useTriggerForm(given: Edited) {
     },
     /** The first error at a pointer or below it. */
     errorAt: (pointer: string) => {
-      const text = [...errors].find(([at]) => `${at}/`.startsWith(`${pointer}/`))?.[1];
-      return text && <Words text={text} />;
+      return errorWords([...errors].find(([at]) => `${at}/`.startsWith(`${pointer}/`))?.[1]);
     },
   };
 }
