@@ -43,8 +43,6 @@ export default defineConfig({
   // Files find each other under the sub-path of a proxy. Only the start page has absolute paths, which a peer rewrites.
   experimental: { renderBuiltUrl: (_, { hostType }) => (hostType === "html" ? undefined : { relative: true }) },
   server: {
-    // The page imports one script of the command line.
-    fs: { allow: [".", "../../src/cli/fleet/add_nodes"] },
     proxy: { "/api": { target: peer }, "/prometheus": { target: peer }, "/readyz": { target: peer } },
   },
   // The first test of a file waits until all that it uses is read.

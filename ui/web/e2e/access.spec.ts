@@ -273,8 +273,8 @@ test("an operator of one cluster sees and does only that, and nothing is refused
   await page.getByLabel("Reason (optional)").fill("new disk");
   await page.getByRole("dialog").getByRole("button", { name: "Cordon", exact: true }).click();
   await expect(page.getByText(/cordoned by .*wanda.*: new disk/)).toBeVisible();
-  await page.getByRole("button", { name: "Uncordon" }).click();
-  await expect(page.getByRole("button", { name: "Uncordon" })).toBeHidden();
+  await page.getByRole("button", { name: "Uncordon" }).last().click();
+  await expect(page.getByRole("button", { name: "Uncordon" })).toHaveCount(0);
   await page.getByRole("button", { name: "Menu of web00" }).click();
   await expect(page.getByRole("menuitem")).toHaveText([
     "Mute…",

@@ -1,6 +1,8 @@
 /** One peer that has only its token, and a real sshd. The tests build on each other. */
 
+import { execFileSync } from "node:child_process";
 import { generateKeyPairSync } from "node:crypto";
+import { mkdirSync, readFileSync } from "node:fs";
 import { accessible, ask, counted, expect, logIn, PASSWORD, peer, plan, shot, test } from "./fixture";
 
 const host: { hostname: string; port: number; user: string; key: string; fingerprint: string } = JSON.parse(
@@ -26,6 +28,39 @@ test.beforeEach(async ({ page }) => {
   await page.route("**/api/v1/counters/try", (route) =>
     route.fulfill({ json: TRIALS[route.request().postDataJSON().name] ?? { absent: true } }),
   );
+});
+
+test("a website is tried before it is saved, even without hosts, and its cluster shows it", async ({ page }) => {
+  await page.unroute("**/api/v1/counters/try");
+  await page.goto(peer(0));
+  await page.getByRole("textbox", { name: "Token" }).fill(plan.token);
+  await page.getByRole("button", { name: "Log in" }).click();
+  await page.getByRole("button", { name: "Add", exact: true }).click();
+  await expect(page.getByRole("menuitem")).toHaveText([
+    "Add hosts",
+    "Add a JVM",
+    "Add a website",
+    "Add a database",
+    "Set up scaling",
+  ]);
+  await page.getByRole("menuitem", { name: "Add a website" }).click();
+  await page.getByRole("textbox", { name: "URL" }).fill(`${peer(0)}/api/v1/nodes`);
+  await page.getByRole("textbox", { name: "Name" }).fill("site");
+  await page.getByRole("button", { name: "Test and watch" }).click();
+  await expect(page.getByRole("alert")).toContainText("401");
+  await expect(page.getByRole("button", { name: "Watch it anyway" })).toBeVisible();
+  expect([await names("clusters"), await names("counters")]).toEqual([[], []]);
+  await accessible(page);
+
+  await page.getByRole("textbox", { name: "URL" }).fill(`${peer(0)}/healthz`);
+  await page.getByRole("button", { name: "Test and watch" }).click();
+  await page.getByRole("link", { name: "Open the cluster" }).click();
+  await expect(page.getByRole("table", { name: "Websites and ports" })).toContainText("/healthz");
+  await ask("PATCH", "counters/site", { interval: "2s", timeout: "1s" }, 0);
+  await expect(page.getByText("answers", { exact: true })).toBeVisible({ timeout: 30_000 });
+  await accessible(page);
+  await ask("DELETE", "counters/site", undefined, 0);
+  await ask("DELETE", "clusters/default", undefined, 0);
 });
 
 test("from the log-in to graphs it takes at most 8 clicks and 4 fields", async ({ page }) => {
@@ -146,6 +181,57 @@ test("a host without a recorded key is new, and its failed run can be dismissed"
   await expect(dismiss).toBeVisible();
 });
 
+test("a database is saved with its password as a secret, and its row has buttons instead of commands", async ({
+  page,
+}) => {
+  // The pack would also read the services of this machine, so the entry is only checked.
+  const server = "db.invalid:6379";
+  await page.route("**/api/v1/clusters/default/services", (route) =>
+    route.fulfill({ json: { server, created: [], warnings: [] } }),
+  );
+  const reason = `can't be read. If it has TLS: rscaler services add redis ${server} --from box --tls`;
+  const row = { node: "box", cluster: "default", pack: "redis", server, state: "unreadable", reason };
+  await page.route("**/api/v1/services?*", (route) => route.fulfill({ json: { items: [row], next: null } }));
+  await logIn(page, "admin", 0, "/hosts/box");
+  await expect(page.getByText("If it has TLS: choose “Address and log-in”")).toBeVisible();
+  await page.getByRole("link", { name: "Address and log-in" }).click();
+  await expect(page.getByRole("checkbox", { name: "Use TLS" })).toBeChecked();
+  await page.getByRole("textbox", { name: "Password" }).fill(PASSWORD);
+  const added = page.waitForRequest("**/clusters/default/services");
+  await page.getByRole("button", { name: "Add the server" }).click();
+  const secret = "redis-db.invalid-6379";
+  expect((await added).postDataJSON()).toEqual({ pack: "redis", server, node: "box", tls: true, password: { secret } });
+  expect(await names("secrets")).toContain(secret);
+  await expect(page.getByRole("complementary", { name: "First reading" })).toContainText("can't be read");
+  await accessible(page);
+});
+
+test("a host gets a name, and logs in with a key that the peer has made", async ({ page }, testInfo) => {
+  await page.context().grantPermissions(["clipboard-read"]);
+  await logIn(page, "admin", 0, "/hosts/+add");
+  await page.getByText("With a new key").click();
+  await page.getByRole("button", { name: "Make a key" }).click();
+  await page.getByRole("button", { name: "Copy" }).click();
+  await accessible(page);
+  const home = testInfo.outputPath("home");
+  mkdirSync(home, { recursive: true });
+  execFileSync("sh", ["-c", await page.evaluate(() => navigator.clipboard.readText())], { env: { HOME: home } });
+  // The test's sshd has its own file of keys.
+  const keys = readFileSync(`${home}/.ssh/authorized_keys`, "utf8");
+  const command = `echo '${keys}' >> "$RSCALER_DIR/authorized_keys"`;
+  const { run } = await (await ask("POST", "nodes/box/run", { command }, 0)).json();
+  await expect.poll(async () => (await (await ask("GET", `runs/${run}`, undefined, 0)).json()).state).toBe("succeeded");
+  await ask("DELETE", "nodes/box", undefined, 0);
+
+  await page.getByRole("textbox", { name: "Hosts" }).fill(`${host.user}@${host.hostname}:${host.port}`);
+  await page.getByRole("textbox", { name: "Name" }).fill("shop01");
+  await page.getByRole("button", { name: "Connect to 1 host" }).click();
+  await page.getByRole("button", { name: "Trust this key" }).click();
+  await expect(page.getByRole("heading", { name: "Watch shop01" })).toBeVisible();
+  await ask("DELETE", "nodes/shop01", undefined, 0);
+  await ask("DELETE", `ssh-profiles/${host.user}-2`, undefined, 0);
+});
+
 test("from Fleet to a cluster that scales it takes at most 10 clicks and 8 fields", async ({ page }) => {
   test.slow();
   // The only machine becomes the standby host.
@@ -155,7 +241,8 @@ test("from Fleet to a cluster that scales it takes at most 10 clicks and 8 field
   const effort = await counted(page);
   await logIn(page, "admin");
   Object.assign(effort, { click: 0, input: 0 });
-  await page.getByRole("link", { name: "Set up scaling" }).click();
+  await page.getByRole("button", { name: "Add", exact: true }).click();
+  await page.getByRole("menuitem", { name: "Set up scaling" }).click();
   await page.getByRole("textbox", { name: "Standby hosts" }).fill(`${host.hostname}:${host.port}`);
   await expect(page.getByRole("button", { name: "Save anyway" })).toBeVisible();
   await page.getByRole("button", { name: "Check and record the keys" }).click();
@@ -172,5 +259,5 @@ test("from Fleet to a cluster that scales it takes at most 10 clicks and 8 field
   await expect(page.getByRole("table", { name: "Machines in service" })).toContainText("default-1", {
     timeout: 60_000,
   });
-  expect(effort).toEqual({ click: 3, input: 3 });
+  expect(effort).toEqual({ click: 4, input: 3 });
 });

@@ -119,7 +119,8 @@ test("from Fleet to the graphs and triggers of a JVM it takes at most 6 clicks",
   await logIn(page, "ada");
   await expect(page.getByText(/^does not answer on web00/)).toHaveCount(1);
   effort.click = 0;
-  await page.getByRole("link", { name: "Add a JVM" }).click();
+  await page.getByRole("button", { name: "Add", exact: true }).click();
+  await page.getByRole("menuitem", { name: "Add a JVM" }).click();
   const tryIt = page.getByRole("button", { name: "Test on 3 hosts" });
   await page.getByRole("textbox", { name: "Port" }).fill(await portOf("gone"));
   await tryIt.click();
@@ -140,6 +141,20 @@ test("from Fleet to the graphs and triggers of a JVM it takes at most 6 clicks",
     expect(saved.jvms).toEqual(["java"]);
     await ask("PATCH", `nodes/${host}`, { jvms: null });
   }
+  await ask("DELETE", "counters/jvm");
+});
+
+test("a running JVM is offered, and a process is never chosen as any process", async ({ page }) => {
+  await logIn(page, "ada", 0, "/hosts/+add-jvm?node=web01");
+  await page.getByRole("button", { name: "Read it without a port" }).click();
+  await expect(page.getByRole("textbox", { name: "Process" })).toHaveValue("");
+  const watch = page.getByRole("region", { name: "Running JVMs" }).getByRole("button", { name: /^Watch .* on web01/ });
+  await expect(watch).toBeVisible({ timeout: 30_000 });
+  await accessible(page);
+  await watch.click();
+  await expect(page.getByRole("heading", { name: /Watch .* on web01/ })).toBeVisible({ timeout: 30_000 });
+  expect((await (await ask("GET", "nodes/web01")).json()).jvms).toHaveLength(1);
+  await ask("PATCH", "nodes/web01", { jvms: null });
   await ask("DELETE", "counters/jvm");
 });
 

@@ -1,8 +1,8 @@
-import { Button, Modal } from "@mantine/core";
+import { Modal } from "@mantine/core";
 import type { Schemas } from "../api/client";
+import { CopyBlock } from "../components/CopyBlock";
 import { When } from "../components/parts";
 import { BASE_PATH } from "../lib/plane/basePath";
-import { say } from "./toast";
 
 /** Shows a token for the command line, the only time that this is possible. */
 export function LoginToken({ login, onClose }: { login: Schemas["LoginAnswer"]; onClose: () => void }) {
@@ -18,20 +18,10 @@ export function LoginToken({ login, onClose }: { login: Schemas["LoginAnswer"]; 
     >
       <div className="stack">
         <p>Copy these lines into a shell now: the token cannot be shown again.</p>
-        <pre className="block" tabIndex={0}>
-          {lines}
-        </pre>
+        <CopyBlock text={lines} />
         <p className="quiet">
           It has your rights. It ends <When at={login.expires} />, or when you log out here.
         </p>
-        <div>
-          <Button
-            variant="filled"
-            onClick={() => void navigator.clipboard?.writeText(lines).then(() => say("Copied."))}
-          >
-            Copy
-          </Button>
-        </div>
       </div>
     </Modal>
   );

@@ -6,8 +6,9 @@ import { objects } from "../../api/queries";
 import { useRights } from "../../api/rights";
 import { say } from "../../app/toast";
 import { labelPatch } from "../../lib/fleet/nodes";
-import { listText, plural } from "../../lib/graphs/value";
+import { listText } from "../../lib/graphs/value";
 import { Trouble } from "../parts";
+import { hostsText } from "./hostsText";
 
 export const CHANGES = ["Label", "Move", "Remove"] as const;
 export type Change = (typeof CHANGES)[number];
@@ -56,7 +57,7 @@ export function ChangeHosts({ verb, hosts, onClose }: { verb: Change; hosts: Sch
   });
   const refusals = change.data ?? [];
   return (
-    <Modal opened onClose={onClose} title={`${verb} ${names.length === 1 ? names[0] : plural(names.length, "host")}`}>
+    <Modal opened onClose={onClose} title={`${verb} ${hostsText(hosts)}`}>
       <form
         className="stack"
         onSubmit={(event) => {

@@ -4,8 +4,9 @@ import { hasNotRun, olderOutput } from "../../lib/fleet/checks";
 import { plural } from "../../lib/graphs/value";
 import { failureText } from "../../lib/triggers/triggers";
 import { Highlighted } from "../Highlighted";
-import { Badge, Empty, When, Words } from "../parts";
+import { Badge, Empty, When } from "../parts";
 import { type Column, Table } from "../Table";
+import { Reason } from "./Reason";
 
 type Check = Schemas["Check"];
 
@@ -48,28 +49,34 @@ function Place({ check: { node, counter } }: { check: Check }) {
   );
 }
 
+/** The state whose colour the badge of a reading has, and its words. */
+function badgeOf({ ok, warning, failure, plugin, absent }: Check): { state: string; text?: string } {
+  if (!ok) {
+    return { state: "failed", text: failureText(failure?.code ?? "") };
+  }
+  if (plugin) {
+    return { state: plugin.state };
+  }
+  if (warning) {
+    return { state: "pending", text: "in part" };
+  }
+  return { state: "read", text: absent ? "not on this host" : "read" };
+}
+
 function Result({ check }: { check: Check }) {
-  const { ok, warning, failure, plugin, failures_in_row, failures_total } = check;
+  const { node, ok, warning, failure, plugin, failures_in_row, failures_total } = check;
   return (
     <>
-      <Badge
-        bare
-        state={!ok ? "failed" : (plugin?.state ?? (warning ? "pending" : "read"))}
-        text={
-          !ok
-            ? failureText(failure?.code ?? "")
-            : (plugin?.state ?? (warning ? "in part" : check.absent ? "not on this host" : "read"))
-        }
-      />
+      <Badge bare {...badgeOf(check)} />
       {plugin && <div className="desc">{plugin.text}</div>}
       {!ok && failure && (
         <div className="desc">
-          <Words text={failure.detail} />
+          <Reason text={failure.detail} node={node} />
         </div>
       )}
       {warning && (
         <div className="desc">
-          <Words text={warning} />
+          <Reason text={warning} node={node} />
         </div>
       )}
       {failures_in_row > 0 && (

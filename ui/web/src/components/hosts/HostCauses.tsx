@@ -1,19 +1,17 @@
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
-import { checks } from "../../api/queries";
 import { plural } from "../../lib/graphs/value";
+import { fleetPath, hostPath } from "../../lib/navigation/paths";
 import { byCause, failureText, isOfHost } from "../../lib/triggers/triggers";
-import { Words } from "../parts";
+import { Reason } from "./Reason";
+import { checksAt } from "./usePlace";
 
 /** Of more hosts than this only one is shown, since they mostly share the reason. */
 const SHOWN_MAX = 4;
 
-const pathOf = (node: string) => `/hosts/${encodeURIComponent(node)}`;
-
 /** Names each host of which no counter can be read, with the reason. */
 export function HostCauses({ cluster, node = null }: { cluster: string | null; node?: string | null }) {
-  const place = node ? { node } : cluster ? { cluster } : {};
-  const failing = useQuery({ ...checks({ ...place, failing: "true" }), enabled: cluster !== "" }).data ?? [];
+  const failing = useQuery({ ...checksAt({ cluster, node }, { failing: "true" }), enabled: cluster !== "" }).data ?? [];
   const { causes } = byCause(failing);
   if (causes.length === 0) {
     return null;
@@ -28,22 +26,22 @@ export function HostCauses({ cluster, node = null }: { cluster: string | null; n
     <div className="problem" role="alert">
       {causes.slice(0, shown).map((cause) => (
         <p key={cause.node + cause.detail}>
-          <Link to={pathOf(cause.node)}>{cause.node}</Link>: {failureText(cause.code)}, so{" "}
+          <Link to={hostPath(cause.node)}>{cause.node}</Link>: {failureText(cause.code)}, so{" "}
           {plural(cause.counters, "counter")} {cause.counters === 1 ? "has" : "have"} no data.{" "}
           {cause.code === "host-key" && isNew(cause.node) ? (
             <>
-              This host is new. <Link to={pathOf(cause.node)}>See its fingerprint</Link>
+              This host is new. <Link to={hostPath(cause.node)}>See its fingerprint</Link>
             </>
           ) : (
             <span className="quiet">
-              <Words text={cause.detail} />
+              <Reason text={cause.detail} node={cause.node} />
             </span>
           )}
         </p>
       ))}
       {causes.length > shown && (
         <p>
-          <Link to={`/?state=unreachable${cluster ? `&cluster=${encodeURIComponent(cluster)}` : ""}`}>
+          <Link to={fleetPath({ state: "unreachable", cluster })}>
             and {plural(causes.length - shown, "more host")}
           </Link>
         </p>

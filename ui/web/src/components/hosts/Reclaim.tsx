@@ -44,7 +44,7 @@ export default function Reclaim() {
             <p>
               If this one is a copy, give them up. Their hosts stay, but their machines are never removed or replaced.
             </p>
-            {decide.error && <Trouble error={decide.error} />}
+            <Trouble error={decide.error} />
             <div className="row">
               <Button variant="filled" disabled={decide.isPending} onClick={() => decide.mutate(false)}>
                 Take them back

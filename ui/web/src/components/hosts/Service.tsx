@@ -1,5 +1,6 @@
 import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
+import { withoutCommands } from "../../lib/setup/commands";
 import { Badge, When, Words } from "../parts";
 
 type Absences = readonly Schemas["Absence"][] | undefined;
@@ -7,7 +8,11 @@ type Absences = readonly Schemas["Absence"][] | undefined;
 /** A badge for each reason why a host is out of service. */
 export function AbsenceBadges({ absences = [] }: { absences: Absences }) {
   return absences.map(({ reason, detail }) => (
-    <span key={detail} title={`Out of service: ${detail}`} style={{ display: "inline-flex", marginRight: 4 }}>
+    <span
+      key={detail}
+      title={`Out of service: ${withoutCommands(detail)}`}
+      style={{ display: "inline-flex", marginRight: 4 }}
+    >
       <Badge state={reason} />
     </span>
   ));
@@ -17,7 +22,7 @@ export function AbsenceBadges({ absences = [] }: { absences: Absences }) {
 export function AbsenceLines({ absences = [] }: { absences: Absences }) {
   return absences.map(({ reason, detail, until }) => (
     <div key={detail}>
-      <Badge state={reason} /> {reason === "cordoned" ? detail : <Words text={detail} />}{" "}
+      <Badge state={reason} /> {reason === "cordoned" ? detail : <Words text={withoutCommands(detail)} />}{" "}
       {until && (
         <span className="quiet">
           until <When at={until} as="moment" />

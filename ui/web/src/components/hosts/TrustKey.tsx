@@ -56,7 +56,7 @@ export function TrustKey({ offered, node, onTrusted }: Props) {
           />
         </div>
       )}
-      {record.error && <Trouble error={record.error} />}
+      <Trouble error={record.error} />
     </div>
   );
 }

@@ -8,10 +8,15 @@ export function incidentPath(id: number): string {
   return `/incidents/${id}`;
 }
 
+/** A path with those of the parameters that have a value. */
+export function pathWith(path: string, params: Record<string, string | null | undefined>): string {
+  const given = Object.entries(params).filter((entry): entry is [string, string] => Boolean(entry[1]));
+  return given.length > 0 ? `${path}?${new URLSearchParams(given)}` : path;
+}
+
 /** The first page, with its hosts narrowed by these filters. */
-export function fleetPath(filter: { cluster?: string | undefined; state?: string }): string {
-  const given = Object.entries(filter).filter((entry): entry is [string, string] => Boolean(entry[1]));
-  return `/?${new URLSearchParams(given)}`;
+export function fleetPath(filter: { cluster?: string | null | undefined; state?: string }): string {
+  return pathWith("/", filter);
 }
 
 export function hostPath(node: string): string {

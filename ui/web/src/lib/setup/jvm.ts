@@ -1,4 +1,4 @@
-/** Turns the form "Add a JVM" into profiles. They are named and shared as by `rscaler nodes add --jvms`. */
+/** Turns the form "Add a JVM" into profiles. A JVM that the search finds needs none of this: a peer saves it. */
 
 import type { Schemas } from "../../api/client";
 
@@ -27,6 +27,20 @@ export type JvmErrors = Partial<Record<keyof JvmForm, string>>;
 /** No name has a colon. */
 export const CLUSTER = "cluster:";
 
+/** The options of an input that chooses among these hosts and their clusters. */
+export function placeOptions(nodes: readonly Node[]) {
+  const clusters = [...new Set(nodes.map(({ cluster }) => cluster))].sort();
+  return [
+    { group: "Clusters", items: clusters.map((name) => ({ value: CLUSTER + name, label: `cluster ${name}` })) },
+    { group: "Hosts", items: nodes.map(({ name }) => name) },
+  ];
+}
+
+/** The hosts and clusters that the address of a form names. */
+export function placesIn(params: URLSearchParams): string[] {
+  return [...params.getAll("node"), ...params.getAll("cluster").map((cluster) => CLUSTER + cluster)];
+}
+
 export function chosenHosts({ places }: JvmForm, nodes: readonly Node[]): Node[] {
   const isChosen = ({ name, cluster }: Node) => places.includes(name) || places.includes(CLUSTER + cluster);
   return nodes.filter((node) => places.length === 0 || isChosen(node));
@@ -50,7 +64,7 @@ export function jvmErrors(form: JvmForm, hosts: readonly Node[], profiles: reado
   if (form.process !== null) {
     return form.process.trim()
       ? errors
-      : { ...errors, process: "Say which JVM to read, or enter * if a host has only one." };
+      : { ...errors, process: "Say which JVM to read: enter its JAR, its main class or its unit." };
   }
   const address = form.address.trim();
   if (!isUrl(address) && !(/^\d+$/.test(address) && Number(address) >= 1 && Number(address) <= 65_535)) {
@@ -83,7 +97,7 @@ export function candidates(form: JvmForm, node: Node, profiles: readonly Profile
     name: nameForTest(profiles),
     ...(isUrl(address) ? { url: address } : { port: Number(address) }),
     ...(form.user && { user: form.user, password: form.password }),
-    ...(tls && { tls }),
+    tls,
     ...(tls && form.certificates.trim() && { trust_store: form.certificates }),
   };
   const direct = isHttp(address) ? "jolokia" : "rmi";

@@ -3,10 +3,19 @@
 /** No key file is larger. */
 export const KEY_BYTES_MAX = 64 * 1024;
 
+/** The secret with the key that a peer makes. Its name is fixed, so that a host that was prepared earlier still accepts the key. */
+export const MADE_KEY_SECRET = "rscaler-ssh-key";
+
+/** The line of shell that lets a key log in. It begins a new line, because the file may lack its last line break. */
+export function authorizeCommand(publicKey: string): string {
+  const quoted = `'${publicKey.trim().replaceAll("'", "'\\''")}'`;
+  return `(umask 077; mkdir -p ~/.ssh; printf '\\n%s\\n' ${quoted} >> ~/.ssh/authorized_keys)`;
+}
+
 /** Why a text is no private key, or `undefined`. */
 export function keyProblem(text: string): string | undefined {
   if (text.trim() === "") {
-    return "Paste a private key, or choose its file.";
+    return "Paste a private key, choose its file, or make a key.";
   }
   if (/^\s*(ssh-|ecdsa-|sk-)|BEGIN [A-Z\d ]*PUBLIC KEY/.test(text)) {
     return "This is a public key. The private key is in the file without .pub.";

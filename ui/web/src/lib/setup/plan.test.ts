@@ -8,6 +8,7 @@ const keyWith = (cipher: string) => {
 };
 const FORM: HostsForm = {
   text: "",
+  name: "",
   cluster: "web",
   profile: null,
   user: "ops",
@@ -36,6 +37,20 @@ it("uses no name that exists, and adds no address twice", () => {
   ]);
   expect(plan.profiles.map(({ user }) => user)).toEqual(["ops", "root"]);
   expect(plan.repeated).toEqual(["10.0.0.2: its address is in the list twice"]);
+});
+
+it("gives the typed name only to a single host", () => {
+  const names = (...hosts: Listed[]) =>
+    planOf({ ...FORM, name: "shop" }, hosts, { nodes, profiles }).hosts.map(({ node }) => node.name);
+  expect([names(host("a", { alias: "other" })), names(host("a"), host("b"))]).toEqual([["shop"], ["a", "b"]]);
+});
+
+it("logs in with the key that a peer has made, whatever was pasted before", () => {
+  const form = { ...FORM, key: keyWith("aes256-ctr"), publicKey: "ssh-ed25519 AAAA" };
+  expect(errorsOf(form, [host("a")], [])).toEqual({});
+  expect(planOf(form, [host("a")], { nodes: [], profiles: [] }).profiles).toEqual([
+    { name: "ops", user: "ops", key: { secret: "rscaler-ssh-key" } },
+  ]);
 });
 
 it("names all errors of the form at once", () => {

@@ -3,10 +3,12 @@
 import type { Schemas } from "../../api/client";
 import { listText } from "../graphs/value";
 import { addressText, isUser, type Listed } from "./address";
-import { keyProblem, needsPassphrase } from "./key";
+import { keyProblem, MADE_KEY_SECRET, needsPassphrase } from "./key";
 
 export interface HostsForm {
   text: string;
+  /** The name of the host, if the text has only one. Empty: it is made from the address. */
+  name: string;
   cluster: string;
   /** An SSH profile that exists; `null` to make one of the user and the key. */
   profile: string | null;
@@ -15,6 +17,8 @@ export interface HostsForm {
   user: string;
   key: string;
   passphrase: string;
+  /** The public half of the key that a peer has made. With it, `key` and `passphrase` are not used. */
+  publicKey?: string | undefined;
   /** Whether to collect the standard metrics of Linux. */
   collects: boolean;
 }
@@ -58,6 +62,9 @@ export function errorsOf(form: HostsForm, hosts: readonly Listed[], profiles: Ex
   if (hosts.some(({ user }) => !user) && !isUser(form.user)) {
     errors.user = "Enter the account to log in as, such as ops.";
   }
+  if (form.publicKey) {
+    return errors;
+  }
   const problem = keyProblem(form.key);
   if (problem) {
     errors.key = problem;
@@ -91,6 +98,13 @@ export function takeName(wanted: string, taken: Set<string>): string {
   return name;
 }
 
+function keyOf({ publicKey, key, passphrase }: HostsForm): Pick<Schemas["SshProfile"], "key" | "passphrase"> {
+  if (publicKey) {
+    return { key: { secret: MADE_KEY_SECRET } };
+  }
+  return { key: `${key.trim()}\n`, ...(needsPassphrase(key) ? { passphrase } : {}) };
+}
+
 /** One host for each address, and one new SSH profile for each user. */
 export function planOf(form: HostsForm, listed: readonly Listed[], existing: Existing) {
   const stored = new Map(existing.profiles.map((one) => [one.name, one]));
@@ -107,8 +121,7 @@ export function planOf(form: HostsForm, listed: readonly Listed[], existing: Exi
     const profile = profiles.get(user) ?? {
       name: takeName(user, profileNames),
       user,
-      key: `${form.key.trim()}\n`,
-      ...(needsPassphrase(form.key) ? { passphrase: form.passphrase } : {}),
+      ...keyOf(form),
     };
     profiles.set(user, profile);
     return profile.name;
@@ -116,7 +129,8 @@ export function planOf(form: HostsForm, listed: readonly Listed[], existing: Exi
   const hosts = new Map<string, Planned>();
   const repeated: string[] = [];
   for (const host of listed) {
-    const { hostname, port, alias, groups } = host;
+    const { hostname, port, groups } = host;
+    const alias = (listed.length === 1 && form.name.trim()) || host.alias;
     const place = placeOf(host, form.profile);
     const user = host.user ?? stored.get(form.profile ?? "")?.user ?? form.user;
     const there = known.get(place);

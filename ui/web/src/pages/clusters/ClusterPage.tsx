@@ -10,8 +10,11 @@ import { RangeBar } from "../../components/graph/RangeBar";
 import { useView } from "../../components/graph/view";
 import { HistoryButton } from "../../components/HistoryButton";
 import { useFilter } from "../../components/hooks/useQueryString";
+import { AddMenu } from "../../components/hosts/AddMenu";
 import { HostCauses } from "../../components/hosts/HostCauses";
 import { useHosts } from "../../components/hosts/useHosts";
+import { useHostsAt } from "../../components/hosts/usePlace";
+import { Websites } from "../../components/hosts/Websites";
 import { Icon } from "../../components/Icon";
 import { Empty, Head, Loaded } from "../../components/parts";
 import { LastRuns } from "../../components/runs/LastRuns";
@@ -88,6 +91,7 @@ function Graphs({ name }: { name: string }) {
   const { range, refresh, change } = useView();
   return (
     <>
+      <Websites cluster={name} />
       <RangeBar range={range} refresh={refresh} change={change} />
       <BuiltIn name="cluster" values={{ cluster: name }} />
       <PlaceGraphs cluster={name} />
@@ -96,8 +100,7 @@ function Graphs({ name }: { name: string }) {
 }
 
 function Hosts({ cluster }: { cluster: string }) {
-  const nodes = useQuery(objects("node")).data?.filter((node) => node.cluster === cluster) ?? [];
-  const hosts = useHosts(nodes);
+  const hosts = useHosts(useHostsAt({ cluster }));
   const trouble = troubleText(hosts);
   return (
     <Link className="link" to={fleetPath({ cluster })}>
@@ -121,6 +124,7 @@ function Actions({ name }: { name: string }) {
           Run on {name}
         </Button>
       )}
+      <AddMenu cluster={name} />
       <HistoryButton kind="cluster" name={name} />
       {mayConfigure && (
         <Button component={Link} to={`/admin/clusters/${encodeURIComponent(name)}`}>

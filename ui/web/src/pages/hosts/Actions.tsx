@@ -38,16 +38,18 @@ export function Actions({ node, stand, onTest, onLook }: Props) {
   );
   return (
     <>
-      {mayRun && mute && <EndWindow window={mute} scope={scope} text="Unmute" />}
-      {mayRun && stand && isCordoned(stand) && <Uncordon node={name} />}
       {mayRun && (
-        <Button
-          component={Link}
-          to={`/run?node=${encodeURIComponent(name)}`}
-          leftSection={<Icon name="run" size={14} />}
-        >
-          Run
-        </Button>
+        <>
+          {mute && <EndWindow window={mute} scope={scope} text="Unmute" />}
+          {stand && isCordoned(stand) && <Uncordon node={name} />}
+          <Button
+            component={Link}
+            to={`/run?node=${encodeURIComponent(name)}`}
+            leftSection={<Icon name="run" size={14} />}
+          >
+            Run
+          </Button>
+        </>
       )}
       {profile && may("terminals", { node: name }) && (
         <Button component={Link} to={terminalPath(name)} leftSection={<Icon name="terminal" size={14} />}>
@@ -61,9 +63,13 @@ export function Actions({ node, stand, onTest, onLook }: Props) {
           </ActionIcon>
         </Menu.Target>
         <Menu.Dropdown>
-          {mayRun && !mute && <Menu.Item onClick={() => setDialog("mute")}>Mute…</Menu.Item>}
-          {mayRun && stand && !isCordoned(stand) && <Menu.Item onClick={() => setDialog("cordon")}>Cordon…</Menu.Item>}
-          {mayRun && (profile || jvms.length > 0) && <Menu.Item onClick={onTest}>Test connection</Menu.Item>}
+          {mayRun && (
+            <>
+              {!mute && <Menu.Item onClick={() => setDialog("mute")}>Mute…</Menu.Item>}
+              {stand && !isCordoned(stand) && <Menu.Item onClick={() => setDialog("cordon")}>Cordon…</Menu.Item>}
+              {(profile || jvms.length > 0) && <Menu.Item onClick={onTest}>Test connection</Menu.Item>}
+            </>
+          )}
           {profile && may("admin", { cluster }) && <Menu.Item onClick={onLook}>Look for services</Menu.Item>}
           {may("admin") && link(addJvmPath({ node: name }), "Add a JVM")}
           {link(historyPath("node", name), "History")}

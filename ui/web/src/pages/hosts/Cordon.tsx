@@ -64,7 +64,7 @@ export function CordonForm({ node, onDone }: { node: string; onDone: () => void 
         value={reason}
         onChange={(event) => setReason(event.currentTarget.value)}
       />
-      {begin.error && <Trouble error={begin.error} />}
+      <Trouble error={begin.error} />
       <Button type="submit" size="sm" variant="filled" loading={begin.isPending}>
         Cordon
       </Button>

@@ -41,7 +41,7 @@ export function Grant({ service, onClose }: { service: Service; onClose: () => v
         <pre className="block" tabIndex={0}>
           {service.grant?.script}
         </pre>
-        {grant.error && <Trouble error={grant.error} />}
+        <Trouble error={grant.error} />
         {grant.data && grant.data.state !== "succeeded" && (
           <p className="notice">
             <Link to={`/runs/${grant.data.id}`}>Run {grant.data.id}</Link> has not succeeded. Its page shows why.

@@ -14,6 +14,7 @@ import { watchPath } from "../../lib/setup/paths";
 import { watchesHost } from "../../lib/triggers/clusters";
 import { mutes } from "../../lib/triggers/maintenance";
 import { troublesOn } from "../../lib/triggers/triggers";
+import { isCordoned, Uncordon } from "./Cordon";
 
 interface Props {
   node: Schemas["Node"];
@@ -39,6 +40,7 @@ export function Health({ node, stand, seesTriggers }: Props) {
   const failing = useQuery(checks({ node: node.name, failing: "true" })).data ?? [];
   const alerts = failing.flatMap(({ counter, plugin }) => (plugin ? [{ counter, ...plugin }] : []));
   const gap = stand && counters && gapsOf({ nodes: [node], stands: [stand], counters })[0];
+  const mayRun = useMay("operator", { node: node.name });
   const mayConfigure = useMay("admin", { node: node.name });
   return (
     <dl className="facts">
@@ -47,6 +49,7 @@ export function Health({ node, stand, seesTriggers }: Props) {
           <dt>Out of service</dt>
           <dd>
             <AbsenceLines absences={stand.out_of_service} />
+            {mayRun && isCordoned(stand) && <Uncordon node={node.name} />}
           </dd>
         </>
       )}

@@ -5,13 +5,14 @@ import { objects } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { acceptSuggestions } from "../../api/suggestions";
 import { DONE, Unsaved } from "../../components/editor/Unsaved";
-import { Empty, Head, Loaded, Trouble } from "../../components/parts";
+import { Loaded, Trouble } from "../../components/parts";
 import type { Listed } from "../../lib/setup/address";
 import { watchPath } from "../../lib/setup/paths";
 import { type Existing, type HostsForm, refusedLogin } from "../../lib/setup/plan";
 import { useStore } from "../../lib/store";
 import { Adding } from "./adding";
 import { Form } from "./Form";
+import { GuidePage } from "./GuidePage";
 import { Progress } from "./Progress";
 import { Steps } from "./Steps";
 
@@ -24,20 +25,16 @@ const LEAVE = {
 
 /** From addresses and a key to hosts that are watched. */
 export function AddHosts() {
-  const may = useMay("admin");
   const mayAddOne = useMay("admin", "somewhere");
-  const profiles = useQuery({ ...objects("ssh-profile"), enabled: may });
+  const profiles = useQuery({ ...objects("ssh-profile"), enabled: useMay("admin") });
   return (
-    <>
-      <Head title="Add hosts" crumbs={[{ to: "/", text: "Fleet" }]} />
-      {may ? (
-        <Loaded query={profiles}>{(all) => <Guide profiles={all} />}</Loaded>
-      ) : (
-        <Empty title="Only admins of everything can connect to new hosts and trust their keys.">
-          {mayAddOne && <Link to="/admin/nodes/+new">Add a host to one of your clusters</Link>}
-        </Empty>
-      )}
-    </>
+    <GuidePage
+      title="Add hosts"
+      refusal="Only admins of everything can connect to new hosts and trust their keys."
+      instead={mayAddOne && <Link to="/admin/nodes/+new">Add a host to one of your clusters</Link>}
+    >
+      <Loaded query={profiles}>{(all) => <Guide profiles={all} />}</Loaded>
+    </GuidePage>
   );
 }
 
@@ -45,6 +42,7 @@ function Guide({ profiles }: Pick<Existing, "profiles">) {
   const [params] = useSearchParams();
   const [form, setForm] = useState<HostsForm>({
     text: "",
+    name: "",
     cluster: params.get("cluster") ?? "default",
     // Of several profiles none is chosen, because its password would go to the hosts.
     profile: profiles.length > 1 ? "" : (profiles[0]?.name ?? null),
@@ -83,7 +81,7 @@ function Guide({ profiles }: Pick<Existing, "profiles">) {
       ) : (
         <Progress adding={adding} rows={rows} next={next} />
       )}
-      {collect.error && <Trouble error={collect.error} again={collect.mutate} />}
+      <Trouble error={collect.error} again={collect.mutate} />
       {next && !isOpen && (collect.isSuccess || !form.collects) && <Navigate to={next} {...DONE} />}
     </>
   );

@@ -1,20 +1,18 @@
 import { Button } from "@mantine/core";
-import { useMutation, useQueries, useQuery } from "@tanstack/react-query";
-import { useId, useState } from "react";
-import { Once, type Schemas } from "../../api/client";
+import { useMutation, useQuery } from "@tanstack/react-query";
+import { useState } from "react";
+import type { Schemas } from "../../api/client";
 import { useMay } from "../../api/rights";
 import { suggestions } from "../../api/suggestions";
-import { Trouble, Words } from "../../components/parts";
+import { Reason } from "../../components/hosts/Reason";
+import { Trouble } from "../../components/parts";
 import { Notified } from "../../components/receivers/Notified";
 import { listText } from "../../lib/graphs/value";
-import { takingTurns } from "../../lib/promql/turns";
+import { SearchLine } from "./SearchLine";
 import { findServices, type Service, watchServices } from "./services";
+import { HOSTS_MAX, useSearches } from "./useSearches";
 
-const HOSTS_MAX = 12;
-/** Browsers open six connections to a peer, and the graphs need some. */
-const inTurn = takingTurns(2);
-
-const textOf = ({ name, isJvm }: Service) => (isJvm ? `a JVM (${name})` : name);
+const textOf = ({ name, jvm }: Service) => (jvm ? `a JVM (${name})` : name);
 
 interface Props {
   cluster: string;
@@ -43,30 +41,15 @@ export function OfferSearch(props: Props) {
 export function FindServices({ cluster, nodes }: Props) {
   const withJvms = useMay("admin");
   const offers = useQuery(suggestions(cluster)).data;
-  const newestFirst = nodes
-    .filter((one) => one.ssh_profile)
-    .sort((a, b) => (b.created ?? "").localeCompare(a.created ?? ""));
-  const hosts = newestFirst.slice(0, HOSTS_MAX);
-  const id = useId();
-  const searches = useQueries({
-    queries: hosts.map((node) => ({
-      queryKey: ["services", node.name, id],
-      queryFn: ({ signal }: { signal: AbortSignal }) => inTurn(() => findServices(node, withJvms, signal), signal),
-      // It runs scripts on the host, so only a person repeats it.
-      staleTime: "static" as const,
-      retry: false,
-      gcTime: 0,
-    })),
-  });
-  const [once] = useState(() => new Once());
-  const watch = useMutation({ mutationFn: (services: Service[]) => watchServices(cluster, services, once) });
+  const { searches, isCut } = useSearches(nodes, (node, signal) => findServices(node, withJvms, signal));
+  const watch = useMutation({ mutationFn: (services: Service[]) => watchServices(cluster, services) });
   const isLooking = searches.some(({ isFetching }) => isFetching);
   const found = searches.flatMap(({ data, isError }) => (isError ? [] : (data ?? [])));
   // A pack keeps trying until it has its rights. A JVM is added only where it answers.
-  const fresh = found.filter(({ name, isJvm, ways }) =>
-    isJvm ? ways : offers?.some((one) => one.id === name && !one.present),
+  const fresh = found.filter(({ name, jvm }) =>
+    jvm ? jvm.is_watchable : offers?.some((one) => one.id === name && !one.present),
   );
-  const watched = watch.data?.filter(({ isJvm, trouble }) => !(isJvm && trouble)) ?? [];
+  const watched = watch.data?.filter(({ jvm, trouble }) => !(jvm && trouble)) ?? [];
   const namesOf = (services: Service[]) => listText([...new Set(services.map(textOf))], 8);
   const again = () => {
     watch.reset();
@@ -75,26 +58,22 @@ export function FindServices({ cluster, nodes }: Props) {
     }
   };
   return (
-    hosts.length > 0 && (
+    searches.length > 0 && (
       <section className="card pad stack" aria-label="Found services">
         <ul aria-live="polite" style={{ overflowWrap: "anywhere" }}>
-          {searches.map(({ data = [], error, isFetching }, at) => (
-            <li key={hosts[at]?.name}>
-              <strong>{hosts[at]?.name}</strong>{" "}
-              {isFetching ? (
-                <span className="quiet">looking for services…</span>
-              ) : error ? (
-                <Words text={`could not be searched: ${error.message}`} />
-              ) : (
-                <Found services={data} read={watch.data?.filter(({ node }) => node.name === hosts[at]?.name) ?? []} />
-              )}
-            </li>
+          {searches.map((search) => (
+            <SearchLine key={search.node.name} search={search}>
+              <Found
+                services={search.data ?? []}
+                read={watch.data?.filter(({ node }) => node.name === search.node.name) ?? []}
+              />
+            </SearchLine>
           ))}
-          {newestFirst.length > HOSTS_MAX && (
+          {isCut && (
             <li className="quiet">Only the {HOSTS_MAX} newest hosts are searched. A pack also watches the others.</li>
           )}
         </ul>
-        {watch.error && <Trouble error={watch.error} />}
+        <Trouble error={watch.error} />
         <div className="row">
           {watched.length > 0 ? (
             <p role="status">
@@ -140,7 +119,7 @@ function Found({ services, read }: { services: Service[]; read: Service[] }) {
           one.trouble && (
             // biome-ignore lint/suspicious/noArrayIndexKey: two JVMs may have the same name
             <p key={at} className="notice small" style={{ margin: "4px 0" }}>
-              <Words text={`${one.name} can't be read yet: ${one.trouble}`} />
+              <Reason text={`${one.name} can't be read yet: ${one.trouble}`} node={one.node.name} />
             </p>
           ),
       )}

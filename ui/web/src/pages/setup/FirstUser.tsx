@@ -60,7 +60,7 @@ export function FirstUser() {
         required
         withAsterisk={false}
       />
-      {create.error && !errors.has("/name") && !errors.has("/password") && <Trouble error={create.error} />}
+      {!errors.has("/name") && !errors.has("/password") && <Trouble error={create.error} />}
       <div className="row wide">
         <Button type="submit" variant="filled" size="sm" loading={create.isPending}>
           Create user

@@ -11,7 +11,7 @@ it.each([
   [["web"], "on all hosts, also those of later clusters."],
   [["db"], "on all hosts of the cluster."],
 ])("says where the new counter is read, beside the clusters %j", (names, where) => {
-  const form = { text: "", cluster: "web", profile: null, user: "", key: "", passphrase: "", collects: true };
+  const form = { text: "", name: "", cluster: "web", profile: null, user: "", key: "", passphrase: "", collects: true };
   const { text } = rendered(
     <Form form={form as never} onChange={() => {}} profiles={[]} refused={{}} begin={{} as never} />,
     [[objects("cluster"), names.map((name) => ({ name }))]],

@@ -1,4 +1,4 @@
-import { Autocomplete, Button, Checkbox, Textarea } from "@mantine/core";
+import { Autocomplete, Button, Checkbox, Textarea, TextInput } from "@mantine/core";
 import { type UseMutationResult, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { Link } from "react-router";
@@ -72,6 +72,16 @@ export function Form({ form, onChange, profiles, refused, begin }: Props) {
       />
       <Preview hosts={plan.hosts} leftOut={[...leftOut, ...plan.repeated]} />
       <div className="stack">
+        {hosts.length <= 1 && (
+          <TextInput
+            label="Name (optional)"
+            description="What rscaler calls a single host. By default its address."
+            value={form.name}
+            onChange={(event) => onChange({ name: event.currentTarget.value })}
+            autoComplete="off"
+            autoCapitalize="none"
+          />
+        )}
         <LoginFields form={form} onChange={onChange} errors={errors} profiles={profiles} />
         <Autocomplete
           label="Cluster"
@@ -94,8 +104,8 @@ export function Form({ form, onChange, profiles, refused, begin }: Props) {
           checked={form.collects || Boolean(collector)}
           onChange={(event) => onChange({ collects: event.currentTarget.checked })}
         />
-        {error && <Trouble error={error} />}
-        {begin.error && <Trouble error={begin.error} />}
+        <Trouble error={error} />
+        <Trouble error={begin.error} />
         <div className="row wide">
           <Button type="submit" variant="filled" size="sm" loading={begin.isPending} disabled={!isCurrent}>
             {count > 0 ? `Connect to ${plural(count, "host")}` : "Connect"}

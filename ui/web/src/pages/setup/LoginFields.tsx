@@ -1,8 +1,11 @@
 import { Button, FileButton, PasswordInput, SegmentedControl, Select, TextInput } from "@mantine/core";
+import { useMutation } from "@tanstack/react-query";
 import { useRef } from "react";
+import { api, must } from "../../api/client";
 import { say, sayProblem } from "../../app/toast";
+import { CopyBlock } from "../../components/CopyBlock";
 import { Masked } from "../../components/form/Masked";
-import { KEY_BYTES_MAX, needsPassphrase } from "../../lib/setup/key";
+import { authorizeCommand, KEY_BYTES_MAX, MADE_KEY_SECRET, needsPassphrase } from "../../lib/setup/key";
 import type { Existing, FormErrors, HostsForm } from "../../lib/setup/plan";
 
 interface Props {
@@ -53,7 +56,45 @@ export function LoginFields({ profiles, ...props }: Props & Pick<Existing, "prof
   );
 }
 
-function KeyFields({ form, onChange, errors }: Props) {
+function KeyFields(props: Props) {
+  const { form, onChange, errors } = props;
+  return (
+    <>
+      <TextInput
+        label="User"
+        description="Only needed for addresses without a user."
+        value={form.user}
+        onChange={(event) => onChange({ user: event.currentTarget.value.trim() })}
+        error={errors.user}
+        autoComplete="off"
+        autoCapitalize="none"
+      />
+      {form.publicKey ? <MadeKey publicKey={form.publicKey} onChange={onChange} /> : <OwnKey {...props} />}
+    </>
+  );
+}
+
+function MadeKey({ publicKey, onChange }: { publicKey: string } & Pick<Props, "onChange">) {
+  return (
+    <section className="card pad stack" aria-label="The new key">
+      <strong>Run this line on each host, as the user that rscaler logs in as</strong>
+      <CopyBlock text={authorizeCommand(publicKey)} />
+      <p className="quiet small">
+        The private key stays in rscaler, as the secret {MADE_KEY_SECRET}.{" "}
+        <button type="button" className="linkish" onClick={() => onChange({ publicKey: undefined })}>
+          Use your own key instead
+        </button>
+      </p>
+    </section>
+  );
+}
+
+function OwnKey({ form, onChange, errors }: Props) {
+  const make = useMutation({
+    mutationFn: () => must(api.POST("/api/v1/secrets/{name}/ssh-key", { params: { path: { name: MADE_KEY_SECRET } } })),
+    onSuccess: ({ public_key }) => onChange({ publicKey: public_key }),
+    onError: sayProblem,
+  });
   const reset = useRef<() => void>(null);
   const read = (file: File | null) => {
     if (file && file.size > KEY_BYTES_MAX) {
@@ -66,15 +107,6 @@ function KeyFields({ form, onChange, errors }: Props) {
   };
   return (
     <>
-      <TextInput
-        label="User"
-        description="Only needed for addresses without a user."
-        value={form.user}
-        onChange={(event) => onChange({ user: event.currentTarget.value.trim() })}
-        error={errors.user}
-        autoComplete="off"
-        autoCapitalize="none"
-      />
       <Masked
         label="Private key"
         description="A key that the hosts accept, such as ~/.ssh/id_ed25519. It is stored encrypted, and never shown again."
@@ -91,6 +123,9 @@ function KeyFields({ form, onChange, errors }: Props) {
                 </Button>
               )}
             </FileButton>
+            <Button size="sm" loading={make.isPending} onClick={() => make.mutate()}>
+              Make a key
+            </Button>
           </div>
         )}
       />

@@ -6,6 +6,7 @@ import { DONE } from "../../components/editor/Unsaved";
 import { fingerprintCommand } from "../../components/hosts/connection";
 import { Badge, Meter, Words } from "../../components/parts";
 import { plural } from "../../lib/graphs/value";
+import { withoutCommands } from "../../lib/setup/commands";
 import type { Adding, Row } from "./adding";
 
 /** For each stage: the state whose colour it has, and its words. */
@@ -72,22 +73,25 @@ export function Progress({ adding, rows, next }: { adding: Adding; rows: Row[]; 
 const Line = memo(function Line({ row, adding, hasButton }: { row: Row; adding: Adding; hasButton: boolean }) {
   const { node, address, stage, offered, problem = "" } = row;
   const [state, text] = STAGES[stage];
-  const verb = stage === "new" ? "Trust" : stage === "failed" ? "Try again" : null;
+  const acts: Partial<Record<Row["stage"], { verb: string; run: () => void }>> = {
+    new: { verb: "Trust", run: () => adding.trust([row]) },
+    failed: { verb: "Try again", run: () => adding.retry([row]) },
+  };
+  const act = acts[stage];
   return (
     <li>
       <Badge state={state} text={text} />
       <p>
         <strong>{node.name}</strong> <code className="quiet">{address}</code>
       </p>
-      {hasButton && verb && (
-        <Button
-          aria-label={`${verb}: ${node.name}`}
-          onClick={() => (stage === "new" ? adding.trust([row]) : adding.retry([row]))}
-        >
-          {verb}
+      {hasButton && act && (
+        <Button aria-label={`${act.verb}: ${node.name}`} onClick={act.run}>
+          {act.verb}
         </Button>
       )}
-      <p className="outcome">{stage === "failed" ? <Words text={problem} /> : <code>{offered?.fingerprint}</code>}</p>
+      <p className="outcome">
+        {stage === "failed" ? <Words text={withoutCommands(problem)} /> : <code>{offered?.fingerprint}</code>}
+      </p>
     </li>
   );
 });

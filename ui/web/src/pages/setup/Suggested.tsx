@@ -14,7 +14,7 @@ import "./setup.css";
 /** Offers the suggested triggers that a cluster lacks, and a receiver for them. */
 export function Suggested({ cluster, onlyJvms = false }: { cluster: string; onlyJvms?: boolean }) {
   const query = useQuery(suggestions(cluster));
-  const [unwanted, setUnwanted] = useState<string[]>([]);
+  const [chosen, setChosen] = useState<string[]>();
   const [explains, setExplains] = useState(false);
   const [notify, setNotify] = useState<string[]>();
   // Without their counters, the triggers would have nothing to watch.
@@ -37,7 +37,7 @@ export function Suggested({ cluster, onlyJvms = false }: { cluster: string; only
   const offered = lacking
     .filter(({ documents }) => (documents as { kind?: string }[]).some(({ kind }) => kind === "trigger"))
     .filter(({ id }) => !onlyJvms || id.startsWith("jvm-"));
-  const wanted = offered.map(({ id }) => id).filter((id) => !unwanted.includes(id));
+  const wanted = chosen ?? offered.map(({ id }) => id);
   const collected = lacking
     .filter(({ id }) => countersFor(wanted).some((counter) => counter === id))
     .map(({ id }) => (id === "jvm" ? "JVMs" : "Linux"));
@@ -52,19 +52,13 @@ export function Suggested({ cluster, onlyJvms = false }: { cluster: string; only
           Get notified if a {onlyJvms ? "JVM" : "host"} of {isForAll ? "any cluster" : `cluster ${cluster}`} has a
           problem
         </strong>
-        <div className="suggested">
-          {offered.map(({ id, title, description }) => (
-            <Checkbox
-              key={id}
-              label={title}
-              description={explains && <Words text={description} />}
-              checked={wanted.includes(id)}
-              onChange={() =>
-                setUnwanted(wanted.includes(id) ? [...unwanted, id] : unwanted.filter((one) => one !== id))
-              }
-            />
-          ))}
-        </div>
+        <Checkbox.Group value={wanted} onChange={setChosen}>
+          <div className="suggested">
+            {offered.map(({ id, title, description }) => (
+              <Checkbox key={id} value={id} label={title} description={explains && <Words text={description} />} />
+            ))}
+          </div>
+        </Checkbox.Group>
         <p className="small">
           <button type="button" className="linkish" aria-expanded={explains} onClick={() => setExplains(!explains)}>
             When each of them fires
@@ -73,7 +67,7 @@ export function Suggested({ cluster, onlyJvms = false }: { cluster: string; only
       </div>
       <div className="stack">
         <NotifyInput value={notify} onChange={setNotify} />
-        {create.error && <Trouble error={create.error} />}
+        <Trouble error={create.error} />
         <div className="row" style={{ marginTop: "auto" }}>
           <Button
             variant="filled"

@@ -7,6 +7,7 @@ import { BuiltIn } from "../../components/dashboard/BuiltIn";
 import { RangeBar } from "../../components/graph/RangeBar";
 import { useView } from "../../components/graph/view";
 import { HostCauses } from "../../components/hosts/HostCauses";
+import { useHostsAt } from "../../components/hosts/usePlace";
 import { Head, Loaded } from "../../components/parts";
 import { searchOf } from "../../lib/graphs/range";
 import { clusterPath } from "../../lib/navigation/paths";
@@ -21,9 +22,7 @@ export function Watch() {
   const [cluster, node] = [params.get("cluster") ?? "", params.get("node")];
   const clusters = useQuery({ ...objects("cluster"), staleTime: 0 });
   const may = useMay("admin", { cluster });
-  const hosts = useQuery(objects("node")).data?.filter(
-    (one) => one.cluster === cluster && one.name === (node ?? one.name),
-  );
+  const hosts = useHostsAt({ cluster, node }) ?? [];
   if (!clusters.isFetching && clusters.data?.every(({ name }) => name !== cluster)) {
     return <Navigate to="/" replace />;
   }
@@ -50,8 +49,12 @@ export function Watch() {
         {() => (
           <>
             <HostCauses cluster={cluster} node={node} />
-            {may && <Suggested key={cluster} cluster={cluster} />}
-            {may && hosts && <OfferSearch key={`search ${cluster} ${node}`} cluster={cluster} nodes={hosts} />}
+            {may && (
+              <>
+                <Suggested key={cluster} cluster={cluster} />
+                <OfferSearch key={`search ${cluster} ${node}`} cluster={cluster} nodes={hosts} />
+              </>
+            )}
             <div className="row wide">
               <RangeBar range={range} refresh={refresh} change={change} />
               <span className="quiet small">CPU and network appear with a host's second reading.</span>

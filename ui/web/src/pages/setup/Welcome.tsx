@@ -23,8 +23,8 @@ export default function Welcome() {
         <div className="stack">
           <h2>Add your first hosts</h2>
           <p className="quiet">
-            You need their addresses and an SSH key. Nothing is installed on them, and in a minute you see their CPU,
-            memory, disks and network.
+            You need their addresses and an SSH key, which rscaler can make for you. Nothing is installed on them, and
+            in a minute you see their CPU, memory, disks and network.
           </p>
           <div>
             <Button component={Link} to={ADD_HOSTS} variant="filled" size="sm">

@@ -1,27 +1,23 @@
 import { later, type Page } from "../../app/page";
-import { ADD_HOSTS, ADD_JVM, WATCH, WATCH_JVM } from "../../lib/setup/paths";
+import { GUIDES } from "../../lib/setup/guides";
+import { ADD_HOSTS, ADD_JVM, ADD_SERVER, ADD_WEBSITE, WATCH, WATCH_JVM } from "../../lib/setup/paths";
 
 const add = () => import("./AddHosts");
 const watch = () => import("./Watch");
 const addJvm = () => import("./jvm/AddJvm");
 const watchJvm = () => import("./jvm/WatchJvm");
+const addWebsite = () => import("./AddWebsite");
+const addServer = () => import("./server/AddServer");
 
-/** The way from addresses to hosts and JVMs with graphs and triggers. */
+/** The way from addresses to hosts, JVMs, websites and databases with graphs and triggers. */
 export const page: Page = {
   routes: [
     { path: ADD_HOSTS, Content: later(add, (m) => m.AddHosts) },
     { path: WATCH, Content: later(watch, (m) => m.Watch) },
     { path: ADD_JVM, Content: later(addJvm, (m) => m.AddJvm) },
     { path: WATCH_JVM, Content: later(watchJvm, (m) => m.WatchJvm) },
+    { path: ADD_WEBSITE, Content: later(addWebsite, (m) => m.AddWebsite) },
+    { path: ADD_SERVER, Content: later(addServer, (m) => m.AddServer) },
   ],
-  found: [
-    {
-      to: ADD_HOSTS,
-      text: "Add hosts",
-      what: "page",
-      more: "import inventory ansible",
-      needs: ["admin", "everywhere"],
-    },
-    { to: ADD_JVM, text: "Add a JVM", what: "page", more: "java jmx tomcat jolokia", needs: ["admin", "everywhere"] },
-  ],
+  found: GUIDES.map((guide) => ({ ...guide, what: "page" })),
 };

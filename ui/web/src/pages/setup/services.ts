@@ -1,77 +1,59 @@
 /** Looks for the services of packs and for JVMs on a host, and sets up what was found. */
 
-import FIND_JVMS from "../../../../../src/cli/fleet/add_nodes/find_jvms.sh?raw";
-import { api, must, type Once, type Schemas } from "../../api/client";
-import { client, objects } from "../../api/queries";
+import { api, must, type Schemas } from "../../api/client";
+import { client } from "../../api/queries";
 import { acceptSuggestions, suggestions } from "../../api/suggestions";
-import { testJvm } from "../../components/hosts/connection";
-import { type FoundJvm, foundJvms } from "../../lib/setup/foundJvms";
-import { knownAs, nameForTest, planJvms } from "../../lib/setup/jvm";
-import { carryOut } from "./jvm/Save";
 
 type Node = Schemas["Node"];
+export type FoundJvm = Schemas["FoundJvm"];
 
 /** A pack or a JVM that a host has. */
 export interface Service {
   node: Node;
   name: string;
-  isJvm?: boolean;
-  /** The fields of the profiles that may read a JVM that is not watched yet. */
-  ways?: FoundJvm["ways"];
+  jvm?: FoundJvm;
   /** Why it can't be read, and what to grant. */
   trouble?: string | null | undefined;
 }
 
-const freshProfiles = () => client.fetchQuery({ ...objects("jvm-profile"), staleTime: 0 });
+const pathOf = ({ name }: Node) => ({ path: { name } });
 
-/**
- * Contacts no service. It fails if a script can't run, so that a host that does not answer is not taken for one
- * without services.
- */
+/** It fails if a script can't run, so that a host that does not answer is not taken for one without services. */
+function searched<Answer extends { failure?: string | null }>(answer: Answer): Answer {
+  if (answer.failure) {
+    throw new Error(answer.failure);
+  }
+  return answer;
+}
+
+export async function findJvms(node: Node, signal: AbortSignal): Promise<FoundJvm[]> {
+  return searched(await must(api.POST("/api/v1/nodes/{name}/find-jvms", { params: pathOf(node), signal }))).jvms;
+}
+
+/** Contacts no service. */
 export async function findServices(node: Node, withJvms: boolean, signal: AbortSignal): Promise<Service[]> {
-  const params = { path: { name: node.name } };
-  const { services, failure } = await must(api.POST("/api/v1/nodes/{name}/find-services", { params, signal }));
-  if (failure) {
-    throw new Error(failure);
-  }
+  const answer = await must(api.POST("/api/v1/nodes/{name}/find-services", { params: pathOf(node), signal }));
+  const packs = searched(answer).services.map(({ pack, trouble }) => ({ node, name: pack, trouble }));
   const jvms = withJvms ? await findJvms(node, signal) : [];
-  return [...services.map(({ pack, trouble }) => ({ node, name: pack, trouble })), ...jvms];
-}
-
-async function findJvms(node: Node, signal: AbortSignal): Promise<Service[]> {
-  const counter = { name: "find-jvms", type: "ssh", script: FIND_JVMS, timeout: "10s", clusters: [node.cluster] };
-  const body = { counter, node: node.name };
-  const { output, failure } = await must(api.POST("/api/v1/counters/try", { body, signal }));
-  if (failure && !output) {
-    throw new Error(failure);
-  }
-  const profiles = await freshProfiles();
-  return foundJvms(output?.stdout ?? "").map(({ name, port, ways }) => {
-    const known = [...ways, ...(port ? [{ port }] : [])]
-      .map((way) => knownAs(node, { ...way, name: nameForTest(profiles) }, profiles))
-      .find(Boolean);
-    if (known) {
-      return { node, name: known, isJvm: true };
-    }
-    const trouble = "nothing distinguishes it from the other JVMs. Choose Add a JVM, and name one of its arguments";
-    return { node, name, isJvm: true, ...(ways.length > 0 ? { ways } : { trouble }) };
+  const serviceOf = (jvm: FoundJvm): Service => ({
+    node,
+    name: jvm.watched_as ?? jvm.name,
+    jvm,
+    trouble: jvm.is_watchable || jvm.watched_as ? null : jvm.status,
   });
+  return [...packs, ...jvms.map(serviceOf)];
 }
 
-/** Adds a JVM with the first profile that reads it. Returns why none does. */
-async function watchJvm({ node, name, ways = [] }: Service, once: Once): Promise<Service["trouble"]> {
-  const profiles = await freshProfiles();
-  let trouble: Service["trouble"];
-  for (const way of ways) {
-    const profile = { ...way, name: nameForTest(profiles) };
-    const { ok, detail } = await testJvm(node.name, profile);
-    if (ok) {
-      await carryOut(planJvms([{ node, profile }], name, profiles), once);
-      return undefined;
-    }
-    trouble = detail;
+/** Lets a peer save a JVM by what identifies it. Returns the name of its profile, or fails if nothing can read it. */
+export async function watchJvm(node: Node, pid: number): Promise<string> {
+  const { profile, notes } = await must(
+    api.POST("/api/v1/nodes/{name}/watch-jvm", { params: pathOf(node), body: { pid } }),
+  );
+  if (!profile) {
+    throw new Error(notes.join("; "));
   }
-  return trouble;
+  await Promise.all(["node", "jvm-profile"].map((kind) => client.invalidateQueries({ queryKey: [kind] })));
+  return profile;
 }
 
 /** The pack is set up by now, so a request that fails is only shown as its trouble. */
@@ -83,18 +65,24 @@ function readOnce(node: Node, counter: string): Promise<Service["trouble"]> {
 }
 
 /** Sets up packs and JVMs, with their triggers. Returns them with the troubles of their first readings. */
-export async function watchServices(cluster: string, services: readonly Service[], once: Once): Promise<Service[]> {
-  const read: Service[] = [];
-  for (const jvm of services.filter(({ isJvm }) => isJvm)) {
-    read.push({ ...jvm, trouble: await watchJvm(jvm, once) });
-  }
+export async function watchServices(cluster: string, services: readonly Service[]): Promise<Service[]> {
   const offers = await client.fetchQuery(suggestions(cluster));
-  const isWanted = (id: string) => services.some(({ name, isJvm }) => (isJvm ? id.startsWith("jvm-") : id === name));
+  const isWanted = (id: string) => services.some(({ name, jvm }) => (jvm ? /^jvm(-|$)/.test(id) : id === name));
   await acceptSuggestions(cluster, offers.map(({ id }) => id).filter(isWanted));
-  for (const pack of services.filter(({ isJvm }) => !isJvm)) {
-    const offer = offers.find(({ id }) => id === pack.name);
+  const firstTrouble = ({ node, name, jvm }: Service) => {
+    if (jvm) {
+      return watchJvm(node, jvm.pid).then(
+        () => null,
+        (error: Error) => error.message,
+      );
+    }
+    const offer = offers.find(({ id }) => id === name);
     const counter = offer?.counter ?? offer?.documents.find((one) => one["kind"] === "counter")?.["name"];
-    read.push({ ...pack, trouble: await readOnce(pack.node, String(counter ?? pack.name)) });
+    return readOnce(node, String(counter ?? name));
+  };
+  const read: Service[] = [];
+  for (const service of services) {
+    read.push({ ...service, trouble: await firstTrouble(service) });
   }
   return read;
 }

@@ -1,41 +1,32 @@
 import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
-import { Link, useSearchParams } from "react-router";
+import { useSearchParams } from "react-router";
 import type { Schemas } from "../../../api/client";
 import { objects } from "../../../api/queries";
 import { useMay } from "../../../api/rights";
-import { Empty, Head, Loaded, Trouble } from "../../../components/parts";
-import { plural } from "../../../lib/graphs/value";
-import { CLUSTER, chosenHosts, type JvmForm, jvmErrors, type Profile } from "../../../lib/setup/jvm";
-import { ADD_HOSTS } from "../../../lib/setup/paths";
+import { hostsText } from "../../../components/hosts/hostsText";
+import { Loaded, Trouble } from "../../../components/parts";
+import { chosenHosts, type JvmForm, jvmErrors, type Profile, placesIn } from "../../../lib/setup/jvm";
+import { GuidePage } from "../GuidePage";
 import { Steps } from "../Steps";
+import { WithHosts } from "../WithHosts";
 import { Fields } from "./Fields";
 import { Flags } from "./Flags";
 import { Results } from "./Results";
+import { RunningJvms } from "./RunningJvms";
 import { Save } from "./Save";
 import { useJvmTest } from "./useJvmTest";
 
 /** From a port or a process to a JVM that is watched. Nothing is saved before the JVM has answered. */
 export function AddJvm() {
-  const may = useMay("admin");
-  const nodes = useQuery(objects("node"));
-  const profiles = useQuery({ ...objects("jvm-profile"), enabled: may });
+  const profiles = useQuery({ ...objects("jvm-profile"), enabled: useMay("admin") });
   return (
-    <>
-      <Head title="Add a JVM" crumbs={[{ to: "/", text: "Fleet" }]} />
-      {!may ? (
-        <Empty title="Only admins of everything can test and add JVMs." />
-      ) : nodes.data?.length === 0 ? (
-        <Empty title="A JVM runs on a host, and there are no hosts yet.">
-          <Link to={ADD_HOSTS}>Add hosts first</Link>
-        </Empty>
-      ) : (
-        <Loaded query={nodes}>
-          {(all) => <Loaded query={profiles}>{(stored) => <Guide nodes={all} profiles={stored} />}</Loaded>}
-        </Loaded>
-      )}
-    </>
+    <GuidePage title="Add a JVM" refusal="Only admins of everything can test and add JVMs.">
+      <WithHosts why="A JVM runs on a host">
+        {(nodes) => <Loaded query={profiles}>{(stored) => <Guide nodes={nodes} profiles={stored} />}</Loaded>}
+      </WithHosts>
+    </GuidePage>
   );
 }
 
@@ -45,7 +36,7 @@ function Guide({ nodes, profiles }: { nodes: Schemas["Node"][]; profiles: Profil
     profile: params.get("profile"),
     address: "",
     process: params.get("process"),
-    places: [...params.getAll("node"), ...params.getAll("cluster").map((cluster) => CLUSTER + cluster)],
+    places: placesIn(params),
     transport: "auto",
     user: "",
     password: "",
@@ -87,19 +78,20 @@ function Guide({ nodes, profiles }: { nodes: Schemas["Node"][]; profiles: Profil
             needsLogin={codes.includes("authentication")}
             onChange={change}
           />
-          {test.error && <Trouble error={test.error} />}
+          <Trouble error={test.error} />
           <div className="row wide">
             <Button type="submit" variant={canSave ? "default" : "filled"} size="sm" loading={isTesting}>
-              Test on {hosts.length === 1 ? hosts[0]?.name : plural(hosts.length, "host")}
+              Test on {hostsText(hosts)}
             </Button>
             <span className="quiet small">The test saves nothing.</span>
           </div>
         </form>
-        <aside className="stack" aria-label="Result of the test">
+        <aside className="stack" aria-label="JVMs that were found">
           {test.rows.length > 0 && <Results rows={test.rows} />}
           {canSave && <Save found={found} profiles={profiles} isNew={form.profile === null} />}
+          <RunningJvms nodes={hosts} />
           {codes.every((code) => code === "unreachable") && (
-            <Flags onProcess={form.process === null ? () => change({ profile: null, process: "*" }) : undefined} />
+            <Flags onProcess={form.process === null ? () => change({ profile: null, process: "" }) : undefined} />
           )}
         </aside>
       </div>

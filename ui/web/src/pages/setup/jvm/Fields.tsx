@@ -5,7 +5,7 @@ import { Fold } from "../../../components/form/Fold";
 import { MONO } from "../../../components/form/field";
 import { plural } from "../../../lib/graphs/value";
 import { PROCESS_HINT } from "../../../lib/hints/jvmProfile";
-import { CLUSTER, type JvmErrors, type JvmForm, type Profile } from "../../../lib/setup/jvm";
+import { type JvmErrors, type JvmForm, type Profile, placeOptions } from "../../../lib/setup/jvm";
 
 interface Props {
   form: JvmForm;
@@ -32,7 +32,6 @@ const TRANSPORTS = [
 /** Where a JVM listens, and on which hosts. */
 export function Fields({ nodes, profiles, ...props }: Props & { nodes: Schemas["Node"][]; profiles: Profile[] }) {
   const { form, onChange, errors } = props;
-  const clusters = [...new Set(nodes.map(({ cluster }) => cluster))].sort();
   const way = form.profile !== null ? "profile" : form.process !== null ? "process" : "port";
   return (
     <>
@@ -44,7 +43,7 @@ export function Fields({ nodes, profiles, ...props }: Props & { nodes: Schemas["
         onChange={(next) =>
           onChange({
             profile: next === "profile" ? (profiles[0]?.name ?? "") : null,
-            process: next === "process" ? "*" : null,
+            process: next === "process" ? "" : null,
           })
         }
       />
@@ -52,6 +51,7 @@ export function Fields({ nodes, profiles, ...props }: Props & { nodes: Schemas["
         <TextInput
           label="Process"
           description={PROCESS_HINT}
+          placeholder="such as shop.jar"
           value={form.process ?? ""}
           onChange={(event) => onChange({ process: event.currentTarget.value })}
           error={errors.process}
@@ -91,10 +91,7 @@ export function Fields({ nodes, profiles, ...props }: Props & { nodes: Schemas["
         }
         searchable
         limit={100}
-        data={[
-          { group: "Clusters", items: clusters.map((name) => ({ value: CLUSTER + name, label: `cluster ${name}` })) },
-          { group: "Hosts", items: nodes.map(({ name }) => name) },
-        ]}
+        data={placeOptions(nodes)}
         value={form.places}
         onChange={(places) => onChange({ places })}
         error={errors.places}

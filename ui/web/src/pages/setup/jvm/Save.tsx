@@ -6,15 +6,16 @@ import { api, must, Once, send } from "../../../api/client";
 import { client } from "../../../api/queries";
 import { acceptSuggestions } from "../../../api/suggestions";
 import { say } from "../../../app/toast";
+import { hostsText } from "../../../components/hosts/hostsText";
 import { Trouble } from "../../../components/parts";
-import { listText, plural } from "../../../lib/graphs/value";
+import { listText } from "../../../lib/graphs/value";
 import { type JvmPlan, type Profile, planJvms } from "../../../lib/setup/jvm";
 import { watchJvmPath } from "../../../lib/setup/paths";
 import { NAME } from "../../../lib/setup/plan";
 import type { Row } from "./useJvmTest";
 
 /** Each step can be repeated, so a save that has failed halfway goes on with the next try. */
-export async function carryOut({ created, jvms }: JvmPlan, once: Once): Promise<void> {
+async function carryOut({ created, jvms }: JvmPlan, once: Once): Promise<void> {
   for (const body of created) {
     await once.ask(body, (header) => api.POST("/api/v1/jvm-profiles", { body, params: { header } }));
   }
@@ -81,10 +82,10 @@ export function Save({ found, profiles: live, isNew }: Props) {
         />
       )}
       {names.length > 1 && <p className="small">Hosts that are reached in another way get the name {names[1]}.</p>}
-      {save.error && <Trouble error={save.error} />}
+      <Trouble error={save.error} />
       <div className="row wide">
         <Button type="submit" variant="filled" size="sm" loading={save.isPending}>
-          Add to {found.length === 1 ? found[0]?.node.name : plural(found.length, "host")}
+          Add to {hostsText(found.map(({ node }) => node))}
         </Button>
         <span className="quiet small">This also collects its metrics.</span>
       </div>
