@@ -19,7 +19,7 @@ export function withIgnored(entries: Entry[], { pack, server, node }: Service, i
     (one) => one.pack === pack && (one.server ?? null) === (server ?? null) && one.node === node,
   );
   if (!own) {
-    return ignore ? [...entries, { pack, ...(server ? { server } : {}), node, ignore }] : null;
+    return ignore ? [...entries, { pack, server, node, ignore }] : null;
   }
   // Without its entry, a server at an address would be forgotten, and any other would lose its login.
   const isFound = !server || pack === "jvm" || /^(\d+$|\/|container\/|unknown$)/.test(server);

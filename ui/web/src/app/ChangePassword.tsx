@@ -47,7 +47,7 @@ export function ChangePassword({ user, onClose }: { user: string; onClose: () =>
         <PasswordInput label="Present password" data-autofocus {...field("password")} />
         <PasswordInput label="New password" description="At least 8 characters." {...field("new_password")} />
         <PasswordInput label="New password again" {...field("again")} error={differs && "the new passwords differ"} />
-        {change.isError && errors.size === 0 && <Trouble error={change.error} />}
+        {errors.size === 0 && <Trouble error={change.error} />}
         <p className="quiet">You stay logged in here. Your other sessions end, including logins of the command line.</p>
         <div>
           <Button type="submit" variant="filled" loading={change.isPending}>

@@ -20,9 +20,11 @@ export function Connection() {
   const disturbances = useQuery({ ...steadiness, enabled: !useHasOnlyJobs() }).data;
   const warning = disturbances?.unsteady ? `. The control plane is unsteady: ${disturbances.message}` : "";
   const isTroubled = live.unready !== null || live.refused !== null || warning !== "";
-  const tone = live.phase === "live" ? (isTroubled ? "pending" : "ok") : live.phase === "lost" ? "firing" : "idle";
-  const connected = live.refused === null ? "live" : "not live";
-  const words = live.phase === "live" ? connected : live.phase === "lost" ? "not connected" : "connecting";
+  const { tone, words } = {
+    joining: { tone: "idle", words: "connecting" },
+    live: { tone: isTroubled ? "pending" : "ok", words: live.refused === null ? "live" : "not live" },
+    lost: { tone: "firing", words: "not connected" },
+  }[live.phase];
   const title = `This page is ${words}; it comes from peer ${here?.name ?? ""}${warning}`;
   return (
     <Link to="/peers" className="item" title={title}>

@@ -104,7 +104,6 @@ function Search({ onClose }: { onClose: () => void }) {
             <span className="quiet small push">{thing.what}</span>
           </div>
         ))}
-        {found.length === 0 && <div className="quiet">Nothing found.</div>}
       </div>
     </>
   );

@@ -60,7 +60,7 @@ export function LoginAgain({ actor, onDiscard }: { actor: string; onDiscard: () 
                 onChange={(event) => setSecret(event.currentTarget.value)}
               />
             )}
-            {again.isError && <Trouble error={again.error} />}
+            <Trouble error={again.error} />
             <Button type="submit" variant="filled" size="sm" loading={again.isPending}>
               {isOfProvider ? "Then continue here" : "Log in"}
             </Button>

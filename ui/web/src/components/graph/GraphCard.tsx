@@ -6,7 +6,7 @@ import { countText } from "../../lib/graphs/value";
 import { type CounterPlace, counterQuery } from "../../lib/promql/ofCounter";
 import { parseSpan, spanText } from "../../lib/time";
 import { InSight } from "../InSight";
-import { Trouble, Wait } from "../parts";
+import { NotLoaded } from "../parts";
 import { Graph } from "./Graph";
 import { GraphMenu } from "./GraphMenu";
 import { QueryGraph } from "./QueryGraph";
@@ -14,7 +14,7 @@ import { isTooMuch, useGraph } from "./useGraph";
 import { useHiddenInAddress } from "./useHiddenInAddress";
 import { useTriggersOn } from "./useTriggersOn";
 import { type Context, movesOf } from "./view";
-import { NO_SAMPLES, WhyNot } from "./WhyNot";
+import { WhyNot } from "./WhyNot";
 
 interface Props {
   counter: Schemas["Counter"];
@@ -48,10 +48,8 @@ function Card({ counter, context, big = false, seen }: Props & { seen: boolean }
       </header>
       {isTooMuch(query.error) ? (
         <Spread counter={counter} context={context} unit={unit} />
-      ) : query.isError && !data ? (
-        <Trouble error={query.error} again={() => void query.refetch()} />
       ) : !seen ? null : !data ? (
-        <Wait lines={1} chart />
+        <NotLoaded query={query} lines={1} chart />
       ) : (
         <Graph
           title={counter.name}
@@ -68,7 +66,6 @@ function Card({ counter, context, big = false, seen }: Props & { seen: boolean }
           bands={bands}
           // The page of a host has its marks above its first graph.
           marks={big || (isWatched && !context.node) ? context.marks : []}
-          {...(isEmpty ? { nothing: NO_SAMPLES } : {})}
           {...movesOf(context)}
         />
       )}

@@ -4,6 +4,7 @@ import { lazy, type ReactNode, Suspense, useState } from "react";
 import { Link } from "react-router";
 import { rateInterval } from "../../api/promql";
 import { useMay } from "../../api/rights";
+import { patched } from "../../lib/dashboards/edit";
 import type { Panel } from "../../lib/dashboards/types";
 import { type Range, resolve } from "../../lib/graphs/range";
 import type { Stack } from "../../lib/graphs/stack";
@@ -124,15 +125,16 @@ function useActions({ title, queries, unit, range, stack, cluster, counter, inte
     const name = words ? `“${words}”` : `${letterOf(at)}: ${expr}`;
     return expr.trim() ? [{ name, to }] : [];
   });
-  const graph: Panel = {
-    type: "graph",
-    title,
-    queries: queries
-      .filter(({ expr }) => expr.trim())
-      .map(({ expr, legend }) => (legend ? { expr, legend } : { expr })),
-    ...(unit ? { unit } : {}),
-    ...(stack ? { stack } : {}),
-  };
+  const graph = patched<Panel>(
+    { type: "graph", title },
+    {
+      queries: queries
+        .filter(({ expr }) => expr.trim())
+        .map(({ expr, legend }) => (legend ? { expr, legend } : { expr })),
+      unit,
+      stack: stack ?? undefined,
+    },
+  );
   const dialog = isAdding && (
     <Suspense>
       <AddToDashboard opened panel={panel ?? graph} range={range} onClose={() => setAdding(false)} />

@@ -5,7 +5,7 @@ import { fitting, type Range } from "../../lib/graphs/range";
 import type { Query } from "../../lib/promql/address";
 import { queryLines, remarksOf, type SeriesStyle } from "../../lib/promql/lines";
 import { isFlattening, windowsText } from "../../lib/promql/timing";
-import { Trouble, Wait, Words } from "../parts";
+import { NotLoaded, Words } from "../parts";
 import { useSharedByBoard } from "./boardContext";
 import { Graph } from "./Graph";
 import { type GraphProps, HEIGHT } from "./props";
@@ -68,7 +68,7 @@ export function QueryPlot({
   if (!data) {
     return (
       <div className="plot-wait" style={{ height: look.fill ? "100%" : (look.height ?? HEIGHT) + 28 }}>
-        {error ? <Trouble error={error} again={() => void query.refetch()} /> : <Wait lines={1} chart />}
+        <NotLoaded query={query} lines={1} chart />
       </div>
     );
   }

@@ -4,6 +4,7 @@ import { client } from "../../api/queries";
 import { isRelative, pan, type Range } from "../../lib/graphs/range";
 import { Icon } from "../Icon";
 import { RangePicker } from "../RangePicker";
+import { paramsOf } from "./view";
 
 const REFRESHES = ["off", "2s", "5s", "10s", "30s", "1m", "5m"];
 
@@ -18,7 +19,7 @@ export function RangeBar({
 }) {
   const now = Date.now();
   const fetching = useIsFetching({ queryKey: ["samples"] }) > 0;
-  const set = (next: Range) => change({ from: next.from, to: next.to === "now" ? null : next.to });
+  const set = (next: Range) => change(paramsOf(next));
   return (
     <div className="row tight">
       <Tooltip label="Earlier">

@@ -1,13 +1,10 @@
 import { useQuery } from "@tanstack/react-query";
 import type { Schemas } from "../../api/client";
-import { checks, objects, oneNode } from "../../api/queries";
 import { whyNot } from "../../lib/graphs/whyNot";
 import { failureText } from "../../lib/triggers/triggers";
-import { Words } from "../parts";
+import { Reason } from "../hosts/Reason";
+import { checksAt, useHostsAt } from "../hosts/usePlace";
 import type { Context } from "./view";
-
-/** The text in an empty graph that has `WhyNot` below it. */
-export const NO_SAMPLES = "No samples in this range.";
 
 /** Why a counter has no data, in words. */
 export function WhyNot({
@@ -17,15 +14,12 @@ export function WhyNot({
   counter: Schemas["Counter"];
   context: Pick<Context, "cluster" | "node">;
 }) {
-  const { cluster, node } = context;
-  const found = useQuery(checks({ counter: counter.name, ...(node ? { node } : { cluster }) })).data;
-  const one = useQuery({ ...oneNode(node ?? ""), enabled: Boolean(node) }).data;
-  const all = useQuery({ ...objects("node"), enabled: !node }).data;
-  const nodes = node ? one && [one] : all?.filter((each) => each.cluster === cluster);
-  if (!found || nodes === undefined) {
+  const found = useQuery(checksAt(context, { counter: counter.name })).data;
+  const nodes = useHostsAt(context);
+  if (!found || !nodes) {
     return null;
   }
-  const why = whyNot(counter, nodes ?? [], found, Boolean(node));
+  const why = whyNot(counter, nodes, found, Boolean(context.node));
   if ("text" in why) {
     return <p className="quiet small">{why.text}</p>;
   }
@@ -35,7 +29,7 @@ export function WhyNot({
         <li key={check.node}>
           <strong>{check.node}</strong>: {failureText(check.failure?.code ?? "")}.{" "}
           <span className="quiet">
-            <Words text={check.failure?.detail ?? ""} />
+            <Reason text={check.failure?.detail ?? ""} node={check.node} />
           </span>
         </li>
       ))}

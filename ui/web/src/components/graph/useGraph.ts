@@ -36,8 +36,8 @@ export function useGraph(counter: Schemas["Counter"], context: Context, enabled:
   const wanted: SamplesWanted = {
     counter: counter.name,
     cluster: context.cluster,
-    ...(context.node ? { node: context.node } : {}),
-    ...(context.jvm ? { jvm: context.jvm } : {}),
+    node: context.node ?? undefined,
+    jvm: context.jvm ?? undefined,
     range: context.range,
     interval,
     agg: context.agg,
@@ -83,7 +83,7 @@ export function useGraph(counter: Schemas["Counter"], context: Context, enabled:
         ...line,
         key: `across ${index}`,
         label: `${totalNames.split(",")[index]} of ${context.cluster}`,
-        ...(one?.step ? { step: one.step } : {}),
+        step: one?.step ?? undefined,
       })),
     );
     const tableOf = (all: Line[]) => ({

@@ -9,6 +9,7 @@ import { type Mark, marksOf, marksOfHistory } from "../../lib/graphs/marks";
 import { absolute, DEFAULT_RANGE, pan, type Range, rangeIn, refreshOf, resolve } from "../../lib/graphs/range";
 import { countersOf } from "../../lib/triggers/triggers";
 import { useQueryString } from "../hooks/useQueryString";
+import { useHostsAt } from "../hosts/usePlace";
 
 /** The time range and the refresh rate of a page with graphs. The URL keeps them; `start` applies if it names no range. */
 export function useView(start: Range = DEFAULT_RANGE) {
@@ -21,7 +22,7 @@ export function useView(start: Range = DEFAULT_RANGE) {
   const range = rangeIn(params.get("from") ?? undefined, params.get("to") ?? undefined, zone) ?? fitted ?? start;
   const refresh = params.get("refresh") ?? "10s";
   const before = useRef<Range[]>([]);
-  const show = (next: Range) => change({ from: next.from, to: next.to === "now" ? null : next.to });
+  const show = (next: Range) => change(paramsOf(next));
   const zoom = (to: Range) => {
     before.current.push(range);
     show(to);
@@ -33,6 +34,11 @@ export function useView(start: Range = DEFAULT_RANGE) {
     }
   };
   return { params, range, refresh, change, zoom, unzoom, shorten };
+}
+
+/** The parameters of the address that name a range. */
+export function paramsOf({ from, to }: Range) {
+  return { from, to: to === "now" ? null : to };
 }
 
 /** The properties with which a graph follows and moves the range of its page. */
@@ -95,12 +101,12 @@ function useMarks(view: ReturnType<typeof useView>, { cluster, node }: Place): M
     enabled: Boolean(node),
     refetchInterval: refreshOf(view),
   }).data;
-  const nodes = useQuery({ ...objects("node"), enabled: !node }).data ?? [];
+  const nodes = useHostsAt({ cluster, node }) ?? [];
   const runs = useQuery({ ...runsSince({ cluster }, from), enabled: !node && cluster !== "" }).data ?? [];
   if (node) {
     return marksOfHistory(node, history?.items ?? []);
   }
-  const own = new Set(nodes.filter((one) => one.cluster === cluster).map((one) => one.name));
+  const own = new Set(nodes.map((one) => one.name));
   return marksOf(runs.filter((run) => Date.parse(run.created) >= from && (!run.node || own.has(run.node))));
 }
 

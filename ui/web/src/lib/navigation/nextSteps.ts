@@ -1,7 +1,7 @@
 import { type Document, KINDS, type Kind } from "../../api/kinds";
 import { LABELLED } from "../fleet/fleet";
 import { ADD_HOSTS, addJvmPath } from "../setup/paths";
-import { projectPath, SET_UP_SCALING, scalingPath } from "./paths";
+import { pathWith, projectPath, SET_UP_SCALING, scalingPath } from "./paths";
 
 export interface NextStep {
   text: string;
@@ -63,9 +63,9 @@ function counterSteps({ name, type, parse, clusters }: Document): NextStep[] {
     return [{ text: "Explore its metrics", to: "/monitor" }];
   }
   const cluster = (clusters as string[]).find((one) => one !== "*");
-  const search = new URLSearchParams({ ...(cluster && { cluster }), counter: name });
+  const place = { cluster, counter: name };
   return [
-    { text: "See its graph", to: `/monitor?${search}&from=-5m` },
-    { text: "Alert on it", to: `/admin/triggers/+new?${search}`, creates: "trigger" },
+    { text: "See its graph", to: pathWith("/monitor", { ...place, from: "-5m" }) },
+    { text: "Alert on it", to: pathWith("/admin/triggers/+new", place), creates: "trigger" },
   ];
 }

@@ -12,14 +12,15 @@ import { nameFor, titleOf } from "../../lib/dashboards/edit";
 import { dashboardPath } from "../../lib/dashboards/paths";
 import type { Dashboard } from "../../lib/dashboards/types";
 import { plural } from "../../lib/graphs/value";
+import { pathWith } from "../../lib/navigation/paths";
 import { CRUMBS, NoRight } from "./frame";
 
 const TITLE = "Import from Grafana";
 
 /** `jobs` are pairs such as `node=linux`. */
 function converted(json: string | File, jobs: string[] = []) {
-  const search = jobs.length > 0 ? `?${new URLSearchParams({ jobs: jobs.join() })}` : "";
-  return send<Schemas["GrafanaImport"]>("POST", `/api/v1/dashboards/convert-grafana${search}`, json, {
+  const path = pathWith("/api/v1/dashboards/convert-grafana", { jobs: jobs.join() });
+  return send<Schemas["GrafanaImport"]>("POST", path, json, {
     "content-type": "application/json",
   });
 }
@@ -71,7 +72,7 @@ export function Import() {
             value={text}
             onChange={(event) => setText(event.target.value)}
           />
-          {convert.error && <Trouble error={convert.error} />}
+          <Trouble error={convert.error} />
           <p>
             <Button
               size="sm"
@@ -100,8 +101,8 @@ function Result({ source, result, taken, onBack }: Props) {
   const { dashboard, panels, left_out, jobs = [], without_samples = [] } = result;
   // The API takes pairs with commas between them.
   const offers = jobs.filter(({ asked, stored }) => stored && !/[,=]/.test(asked + stored));
-  const [declined, setDeclined] = useState<string[]>([]);
-  const replaced = offers.flatMap(({ asked, stored }) => (declined.includes(asked) ? [] : [`${asked}=${stored}`]));
+  const pairOf = ({ asked, stored }: (typeof jobs)[number]) => `${asked}=${stored}`;
+  const [replaced, setReplaced] = useState(offers.map(pairOf));
   const given = dashboard as Dashboard;
   const [title, setTitle] = useState(titleOf(given));
   const [name, setName] = useState(
@@ -136,17 +137,17 @@ function Result({ source, result, taken, onBack }: Props) {
           It has {plural(panels, "panel")} and {plural(given.variables?.length ?? 0, "variable")}.
           {left_out.length === 0 && " Nothing is left out."}
         </p>
-        {offers.map(({ asked, stored }) => (
-          <Checkbox
-            key={asked}
-            label={<Words text={`Read the job \`${stored}\` in place of \`${asked}\``} />}
-            description="No series has the job that the dashboard asks for. This job has its metrics."
-            checked={!declined.includes(asked)}
-            onChange={({ target }) =>
-              setDeclined(target.checked ? declined.filter((one) => one !== asked) : [...declined, asked])
-            }
-          />
-        ))}
+        <Checkbox.Group value={replaced} onChange={setReplaced} hidden={offers.length === 0}>
+          {offers.map((job) => (
+            <Checkbox
+              key={job.asked}
+              mb="xs"
+              value={pairOf(job)}
+              label={<Words text={`Read the job \`${job.stored}\` in place of \`${job.asked}\``} />}
+              description="No series has the job that the dashboard asks for. This job has its metrics."
+            />
+          ))}
+        </Checkbox.Group>
         {jobs
           .filter((job) => !offers.includes(job))
           .map(({ asked }) => (
@@ -169,7 +170,7 @@ function Result({ source, result, taken, onBack }: Props) {
             Back
           </Button>
         </div>
-        {save.error && <Trouble error={save.error} />}
+        <Trouble error={save.error} />
       </form>
       <Notes title="Panels that lack series" label="Without samples" notes={without_samples} />
       <Notes title="Left out, or drawn in another way" label="Left out" notes={left_out} />

@@ -36,7 +36,7 @@ export function Browser({ place }: { place: Place }) {
             onChange={(event) => setTyped(event.currentTarget.value)}
           />
         </div>
-        {beyond.isError && <Trouble error={beyond.error} />}
+        <Trouble error={beyond.error} />
         <Loaded query={tree} lines={9}>
           {({ domains, matched }) => {
             const shown = searched(domains, search, beyond.data?.mbeans ?? []);

@@ -62,7 +62,7 @@ export function Invoke({
             onChange={(text) => setArgs(args.with(at, text))}
           />
         ))}
-        {begin.isError && <Trouble error={begin.error} />}
+        <Trouble error={begin.error} />
         <div className="row">
           <Button
             type="submit"

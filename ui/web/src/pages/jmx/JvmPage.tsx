@@ -6,6 +6,7 @@ import { useMay } from "../../api/rights";
 import { suggestions } from "../../api/suggestions";
 import { PlaceGraphs } from "../../components/graph/PlaceGraphs";
 import { useView } from "../../components/graph/view";
+import { useHostsAt } from "../../components/hosts/usePlace";
 import { Empty, Head } from "../../components/parts";
 import { Tabs } from "../../components/Tabs";
 import { mbeansPath } from "../../lib/navigation/paths";
@@ -44,9 +45,8 @@ export function JvmPage() {
   const isGraphs = params.get("view") === "graphs";
   const navigate = useNavigate();
   const here = nodes.data?.find((one) => one.name === node);
-  const others = (nodes.data ?? [])
-    .filter((one) => one.cluster === here?.cluster)
-    .flatMap((one) => (one.jvms ?? []).map((name) => `${one.name} / ${name}`));
+  const neighbours = useHostsAt({ cluster: here?.cluster }) ?? [];
+  const others = neighbours.flatMap((one) => (one.jvms ?? []).map((name) => `${one.name} / ${name}`));
   const head = (
     <Head
       title={jvm}

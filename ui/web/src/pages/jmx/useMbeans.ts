@@ -2,6 +2,7 @@ import { queryOptions } from "@tanstack/react-query";
 import { ApiError, type Schemas, send } from "../../api/client";
 import { patternsFor } from "../../lib/fleet/mbeans";
 import type { Domain } from "../../lib/fleet/mbeanTree";
+import { pathWith } from "../../lib/navigation/paths";
 
 export type Mbean = Schemas["Mbean"];
 
@@ -20,14 +21,9 @@ interface Asked {
 
 /** Reads MBeans. Their values are left out unless they are asked for. */
 export function ask({ node, jvm }: Place, asked: Asked, signal?: AbortSignal): Promise<Schemas["Mbeans"]> {
-  const query = new URLSearchParams({ limit: String(asked.limit), values: String(asked.values ?? false) });
-  if (asked.pattern) {
-    query.set("pattern", asked.pattern);
-  }
-  if (asked.cursor) {
-    query.set("cursor", asked.cursor);
-  }
-  const path = `/api/v1/nodes/${encodeURIComponent(node)}/jvms/${encodeURIComponent(jvm)}/mbeans?${query}`;
+  const { pattern, cursor, limit, values = false } = asked;
+  const mbeans = `/api/v1/nodes/${encodeURIComponent(node)}/jvms/${encodeURIComponent(jvm)}/mbeans`;
+  const path = pathWith(mbeans, { limit: String(limit), values: String(values), pattern, cursor });
   return send("GET", path, undefined, {}, signal);
 }
 
@@ -56,7 +52,7 @@ async function readTree(place: Place, signal?: AbortSignal): Promise<Tree> {
   let cursor: string | undefined;
   let hasEnded = false;
   for (let pages = 0; pages < PAGES_MAX && !hasEnded; pages += 1) {
-    const page = await ask(place, { limit: PAGE, ...(cursor ? { cursor } : {}) }, signal);
+    const page = await ask(place, { limit: PAGE, cursor }, signal);
     matched = page.matched;
     for (const mbean of page.items) {
       const known = domains.get(mbean.domain) ?? { name: mbean.domain, mbeans: [], count: 0 };

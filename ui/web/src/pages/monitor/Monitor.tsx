@@ -11,7 +11,7 @@ import { useHiddenInAddress } from "../../components/graph/useHiddenInAddress";
 import { movesOf, useGraphContext, useView } from "../../components/graph/view";
 import { HostCauses } from "../../components/hosts/HostCauses";
 import { Icon } from "../../components/Icon";
-import { Empty, Head, Trouble, Wait } from "../../components/parts";
+import { Empty, Head, NotLoaded } from "../../components/parts";
 import { Choice } from "../../components/promql/Choice";
 import { isReadOn, unitsOf } from "../../lib/fleet/fleet";
 import { searchOf } from "../../lib/graphs/range";
@@ -64,13 +64,7 @@ export function Monitor() {
   return (
     <>
       <Head title="Explore" actions={<RangeBar range={view.range} refresh={view.refresh} change={view.change} />} />
-      {fleet ? (
-        <Explored fleet={fleet} view={view} />
-      ) : failed ? (
-        <Trouble error={failed.error} again={() => void failed.refetch()} />
-      ) : (
-        <Wait lines={1} chart />
-      )}
+      {fleet ? <Explored fleet={fleet} view={view} /> : <NotLoaded query={failed} lines={1} chart />}
     </>
   );
 }

@@ -2,9 +2,9 @@ import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { instantQuery } from "../../api/promql";
-import { checks } from "../../api/queries";
 import { useQueryString } from "../../components/hooks/useQueryString";
 import { CheckList } from "../../components/hosts/CheckList";
+import { checksAt } from "../../components/hosts/usePlace";
 import { Icon } from "../../components/Icon";
 import { download, Loaded, Section } from "../../components/parts";
 import { Tabs } from "../../components/Tabs";
@@ -81,7 +81,7 @@ export function Tables(props: Props) {
 
 /** How the last reading of a counter went on each host, and what its script printed. */
 export function LastReadings({ counter, cluster, node }: Pick<Focus, "counter" | "cluster" | "node">) {
-  const query = useQuery(checks({ counter: counter.name, ...(node ? { node } : { cluster }) }));
+  const query = useQuery(checksAt({ cluster, node }, { counter: counter.name }));
   return <Loaded query={query}>{(items) => <CheckList items={items} />}</Loaded>;
 }
 

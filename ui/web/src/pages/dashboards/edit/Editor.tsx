@@ -109,7 +109,7 @@ export function Editor({ start, stored, isDeleted = false, spot }: Props) {
             }}
           />
         )}
-        {save.error && refused.size === 0 && <Trouble error={save.error} />}
+        {refused.size === 0 && <Trouble error={save.error} />}
         <NotSaved errors={[...refused]} fields={fields} />
       </div>
       {panel ? (
@@ -145,8 +145,12 @@ export function Editor({ start, stored, isDeleted = false, spot }: Props) {
                 key !== "YAML" && { disabled: true, title: "Correct the YAML first, or undo your changes" }),
             }))}
           />
-          {tab === "Panels" && <Controls board={board} />}
-          {tab === "Panels" && <RowsEditor draft={draft} board={board} last={last} onOpen={setOpen} />}
+          {tab === "Panels" && (
+            <>
+              <Controls board={board} />
+              <RowsEditor draft={draft} board={board} last={last} onOpen={setOpen} />
+            </>
+          )}
           {tab === "Variables" && <VariablesEditor draft={draft} states={board.variables.states} />}
           {tab === "Settings" && <Settings draft={draft} isNew={!stored} />}
           {tab === "YAML" && <Yaml draft={draft} fields={fields} refused={refused} />}

@@ -63,38 +63,38 @@ export function PanelEditor({ panel, board, onChange, onClose }: Props) {
           {panel.type === "text" ? (
             <Textarea label="Markdown" rows={10} {...field.text("text")} />
           ) : (
-            <ListOf
-              noun="query"
-              className="card pad"
-              blank={{ expr: "" }}
-              value={panel.queries ?? []}
-              onChange={(queries) => onChange(withQueries(panel, queries, units))}
-            >
-              {(query, change, index) => (
-                <>
-                  <QueryInput
-                    label={`Query ${index + 1}`}
-                    expr={query.expr}
-                    range={board.view.range}
-                    onChange={(expr) => change({ ...query, expr })}
-                  />
-                  <TextInput
-                    size="xs"
-                    aria-label="Legend"
-                    leftSection={<span className="small">Legend</span>}
-                    leftSectionWidth={64}
-                    leftSectionPointerEvents="none"
-                    placeholder={panel.type === "table" ? "the title of its column" : "such as {{node}}"}
-                    {...bind(query, change).text("legend")}
-                  />
-                </>
-              )}
-            </ListOf>
-          )}
-          {panel.type !== "text" && (
-            <p className="quiet small">
-              Queries can use <code>{names.map((name) => `$${name}`).join(" ")}</code>
-            </p>
+            <>
+              <ListOf
+                noun="query"
+                className="card pad"
+                blank={{ expr: "" }}
+                value={panel.queries ?? []}
+                onChange={(queries) => onChange(withQueries(panel, queries, units))}
+              >
+                {(query, change, index) => (
+                  <>
+                    <QueryInput
+                      label={`Query ${index + 1}`}
+                      expr={query.expr}
+                      range={board.view.range}
+                      onChange={(expr) => change({ ...query, expr })}
+                    />
+                    <TextInput
+                      size="xs"
+                      aria-label="Legend"
+                      leftSection={<span className="small">Legend</span>}
+                      leftSectionWidth={64}
+                      leftSectionPointerEvents="none"
+                      placeholder={panel.type === "table" ? "the title of its column" : "such as {{node}}"}
+                      {...bind(query, change).text("legend")}
+                    />
+                  </>
+                )}
+              </ListOf>
+              <p className="quiet small">
+                Queries can use <code>{names.map((name) => `$${name}`).join(" ")}</code>
+              </p>
+            </>
           )}
         </div>
         <div className="card pad stack">

@@ -117,8 +117,12 @@ function Fields({
       )}
       {source === "list" && <TagsInput label="Values" placeholder="Add…" {...field.value("values", [])} />}
       <div className="row wide">
-        {source !== "text" && <Checkbox label="Several values" {...field.flag("multi")} />}
-        {source !== "text" && <Checkbox label="Offer All" {...field.flag("all")} />}
+        {source !== "text" && (
+          <>
+            <Checkbox label="Several values" {...field.flag("multi")} />
+            <Checkbox label="Offer All" {...field.flag("all")} />
+          </>
+        )}
         <Checkbox label="Hidden" {...field.flag("hidden")} />
       </div>
       {variable.all && (

@@ -83,10 +83,14 @@ export function StyleFields(props: Props<Style>) {
         <UnitFields size="xs" format={style} onChange={onChange} />
         <NumberField size="xs" label="Min" unit={unit} placeholder="auto" {...field.value("min", undefined)} />
         <NumberField size="xs" label="Max" unit={unit} placeholder="auto" {...field.value("max", undefined)} />
-        {isGraph && <Checkbox size="xs" label="Right axis" {...field.flag("right_axis")} />}
-        {isGraph && <Checkbox size="xs" label="Below the axis" {...field.flag("negative")} />}
-        {isGraph && <Checkbox size="xs" label="Dashed" {...field.flag("dashed")} />}
-        {isGraph && <Checkbox size="xs" label="Not stacked" {...field.flag("unstacked")} />}
+        {isGraph && (
+          <>
+            <Checkbox size="xs" label="Right axis" {...field.flag("right_axis")} />
+            <Checkbox size="xs" label="Below the axis" {...field.flag("negative")} />
+            <Checkbox size="xs" label="Dashed" {...field.flag("dashed")} />
+            <Checkbox size="xs" label="Not stacked" {...field.flag("unstacked")} />
+          </>
+        )}
         <Checkbox size="xs" label="Hidden" {...field.flag("hidden")} />
       </div>
       {!isGraph && <ColorsByValue format={style} unit={unit} hasMappings onChange={onChange} />}
