@@ -1,34 +1,46 @@
 import { useState } from "react";
-import { followed, needsEach } from "../../lib/forms/fab";
+import { fabricFields, followed, needsEach } from "../../lib/forms/fab";
 import type { Field } from "../../lib/forms/schema";
 import type { FormState } from "./field";
 import { SchemaForm } from "./SchemaForm";
 
 const NEED_EACH = "Canaries, batches, a health check and allowed failures need a fab for each host";
 
-/** What the API fills in. It is no reason to show a field that a playbook can't follow. */
-const UNSET: Record<string, unknown> = { batch: 0, canary: 0, max_failures: "100%" };
+/** What the API fills in. It is no reason to unfold a field, or to show one that a playbook can't follow. */
+const USUAL: Record<string, unknown> = {
+  batch: 0,
+  canary: 0,
+  parallelism: 0,
+  max_failures: "100%",
+  on_executor_loss: "fail",
+  retry: { attempts: 1, backoff: "5s", on: ["failed", "timed-out"] },
+};
 
 /** The inputs for an action. For Fabric, they keep `fab` in line with the fields of a rollout. */
 export function ActionFields({ fields, state, isNew }: { fields: Field[]; state: FormState; isNew: boolean }) {
   const [isLed, setLed] = useState(false);
   const { value } = state;
+  // An input must not move while somebody types into it.
+  const [beganWithProject] = useState(Boolean(value["project"]));
   const onChange = (after: FormState["value"]) => {
     const next = followed(value, after, isNew, isLed);
     setLed(next.isLed);
     state.onChange(next.value);
   };
-  const isRolling = value["type"] === "fabric" && needsEach(value);
+  const known = fields.map((field) => ({ ...field, usual: USUAL[field.name] }));
+  const isFabric = value["type"] === "fabric";
+  const isRolling = isFabric && needsEach(value);
   const errors =
     isRolling && value["fab"] === "one" ? new Map([...state.errors, ["/fab", `${NEED_EACH}.`]]) : state.errors;
   return (
     <>
       <SchemaForm
-        fields={
-          value["type"] === "ansible"
-            ? fields.map((one) => (one.name in UNSET ? { ...one, default: UNSET[one.name] } : one))
-            : fields
-        }
+        {...(isFabric
+          ? {
+              fields: fabricFields(known, value, beganWithProject),
+              foldTitle: `Timeout (${value["timeout"] ?? "1m"}), project and more options`,
+            }
+          : { fields: known })}
         state={{ ...state, errors, onChange }}
       />
       {isLed && isRolling && (

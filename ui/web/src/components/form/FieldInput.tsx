@@ -8,6 +8,7 @@ import { LazyEditor } from "../editor/LazyEditor";
 import { Icon } from "../Icon";
 import { errorWords, FieldError, Words } from "../parts";
 import { RuleValue } from "../scaling/RuleValue";
+import { FabricTaskLines } from "./FabricTaskLines";
 import { Fold } from "./Fold";
 import { type FormState, isInUse, MONO, type Part, useAside, useField, useRetype } from "./field";
 import { GroupMap } from "./GroupMap";
@@ -27,7 +28,7 @@ export function FieldInput(part: Part) {
     case "texts":
       return field.name === "notify" ? <Notify {...part} /> : <Texts {...part} />;
     case "lines":
-      return <Lines {...part} />;
+      return field.name === "tasks" ? <FabricTaskLines {...part} /> : <Lines {...part} />;
     case "variants":
       return <Variants {...part} />;
     case "list":

@@ -10,8 +10,15 @@ function isShort(field: Field): boolean {
   return SHORT.has(field.type) || (field.type === "text" && !field.multiline);
 }
 
+interface Props {
+  fields: Field[];
+  state: FormState;
+  /** The title of the rare fields. */
+  foldTitle?: string | undefined;
+}
+
 /** A form made from the API's description of an object. Rare fields are folded. */
-export function SchemaForm({ fields, state: given }: { fields: Field[]; state: FormState }) {
+export function SchemaForm({ fields, state: given, foldTitle = "More options" }: Props) {
   const retype = useRetype(fields, [], given);
   const state: FormState = {
     ...given,
@@ -25,7 +32,7 @@ export function SchemaForm({ fields, state: given }: { fields: Field[]; state: F
     <>
       <Rows fields={offered.filter(({ isRare }) => !isRare)} state={state} />
       {rare.length > 0 && (
-        <Fold title="More options" isNeeded={rare.some((field) => isInUse({ field, path: [field.name], state }))}>
+        <Fold title={foldTitle} isNeeded={rare.some((field) => isInUse({ field, path: [field.name], state }))}>
           <Rows fields={rare} state={state} />
         </Fold>
       )}

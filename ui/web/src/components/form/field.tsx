@@ -1,6 +1,6 @@
 import { useState } from "react";
 import { labelOf, optionText } from "../../lib/forms/fieldNames";
-import { errorsBelow, type Path, toPointer, valueAt, withValue } from "../../lib/forms/pointer";
+import { errorsBelow, isSameAt, type Path, toPointer, valueAt, withValue } from "../../lib/forms/pointer";
 import { type Field, refitted } from "../../lib/forms/schema";
 import { errorWords, Words } from "../parts";
 
@@ -72,10 +72,12 @@ export function useRetype(fields: Field[], path: Path, state: FormState) {
   };
 }
 
-/** Whether a field must be in sight, because it has an error or a value other than its default. */
+/** Whether a field must be in sight, because it has an error or a value other than its default or its usual one. */
 export function isInUse({ field, path, state }: Part): boolean {
   const value = valueAt(state.value, path) ?? "";
   const isEmpty = value === "" || (typeof value === "object" && Object.keys(value).length === 0);
-  const isDefault = value === (field.default ?? (field.optionLabels ? undefined : false));
+  const isDefault = [field.default ?? (field.optionLabels ? undefined : false), field.usual].some((one) =>
+    isSameAt(one, value, ""),
+  );
   return !(isEmpty || isDefault) || state.errors.has(toPointer(path)) || errorsBelow(state.errors, path).length > 0;
 }

@@ -4,7 +4,7 @@ import { followed, needsEach } from "./fab";
 const one = { type: "fabric", fab: "one" };
 
 it("gives one fab only to a new action", () => {
-  expect(followed({ type: "command" }, { type: "fabric" }, true, false).value).toEqual(one);
+  expect(followed({ type: "command" }, { type: "fabric" }, true, false).value).toMatchObject(one);
   expect(followed({ type: "fabric" }, { type: "fabric", timeout: "1m" }, false, false).value["fab"]).toBeUndefined();
   expect(followed({ type: "command", batch: 2 }, { type: "fabric", batch: 2 }, true, false).value["fab"]).toBe("each");
 });
@@ -24,4 +24,14 @@ it("knows which shares of failures one fab can follow", () => {
     true,
     false,
   ]);
+});
+
+it("proposes a long timeout for Fabric only, and keeps one that was typed", () => {
+  const retyped = (before: Record<string, unknown>, type: string) =>
+    followed(before, { ...before, type }, true, false).value;
+  const fabric = retyped({ type: "command" }, "fabric");
+  expect(fabric["timeout"]).toBe("30m");
+  expect(retyped(fabric, "command")["timeout"]).toBeUndefined();
+  expect(retyped({ type: "command", timeout: "5s" }, "fabric")["timeout"]).toBe("5s");
+  expect(retyped({ ...fabric, timeout: "2h" }, "command")["timeout"]).toBe("2h");
 });

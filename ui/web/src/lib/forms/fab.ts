@@ -1,4 +1,6 @@
-/** The field `fab` of a Fabric action, and the fields that depend on it. */
+/** The form of a Fabric action: what it proposes, and how the field `fab` follows others. */
+
+import type { Field } from "./schema";
 
 type Value = Record<string, unknown>;
 
@@ -8,11 +10,35 @@ export function needsEach({ canary, batch, health, max_failures: failures }: Val
   return Number(canary) > 0 || Number(batch) > 0 || Boolean(health) || (share > 0 && share < 100);
 }
 
-/** A new action. If it is one of Fabric, it says how `fab` runs, so that nobody has to guess. */
+/** The API's default of a minute would end a script while a person answers its prompts. */
+export const FABRIC_TIMEOUT = "30m";
+
+/** A new action. If it is one of Fabric, it gets a long timeout, and says how `fab` runs, so that nobody has to guess. */
 export function withFab(action: Value): Value {
-  return action["type"] === "fabric" && !action["fab"]
-    ? { ...action, fab: needsEach(action) ? "each" : "one" }
+  return action["type"] === "fabric"
+    ? { fab: needsEach(action) ? "each" : "one", timeout: FABRIC_TIMEOUT, ...action }
     : action;
+}
+
+/** The fields of a Fabric action as its form shows them: its name, type, script and tasks, and all others folded. */
+export function fabricFields(fields: readonly Field[], action: Value, beganWithProject: boolean): Field[] {
+  const hasParameters = [action["parameters"] ?? []].flat().length > 0;
+  const first = [
+    "name",
+    "type",
+    "fabfile",
+    "tasks",
+    hasParameters && "parameters",
+    ...(beganWithProject ? ["project", "path"] : []),
+  ];
+  const changes: Record<string, Partial<Field>> = {
+    // Without a project, the editor for the script is open from the start.
+    fabfile: action["project"] ? { isFor: () => false } : { required: true, optional: false },
+    fab: { usual: "one" },
+    // The title of the fold shows it.
+    timeout: { usual: action["timeout"] },
+  };
+  return fields.map((field) => ({ ...field, ...changes[field.name], isRare: !first.includes(field.name) }) as Field);
 }
 
 /**
@@ -26,7 +52,9 @@ export function followed(
   isLed: boolean,
 ): { value: Value; isLed: boolean } {
   if (after["type"] !== "fabric") {
-    return { value: after, isLed: false };
+    const { timeout, ...rest } = after;
+    const wasProposed = isNew && before["type"] === "fabric" && timeout === FABRIC_TIMEOUT;
+    return { value: wasProposed ? rest : after, isLed: false };
   }
   const isRetyped = before["type"] !== "fabric";
   const value = isNew && isRetyped ? withFab(after) : after;

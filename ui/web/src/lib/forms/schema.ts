@@ -39,12 +39,14 @@ interface Base {
   required: boolean;
   optional: boolean;
   default?: unknown;
+  /** A value that the API or the form fills in. Like the default, it is no reason to unfold the field. */
+  usual?: unknown;
   example?: string;
   writeOnly: boolean;
   /** The types of object that have this field, if not all do. */
   only?: string[];
   /** Most people do not need it, so a form shows it only on request, or if it has a value. */
-  isRare?: true;
+  isRare?: boolean;
   /** Whether it is of use to this object. If not, it is shown only while it has a value or an error. */
   isFor?: (object: Record<string, unknown>) => boolean;
 }
@@ -461,6 +463,12 @@ function fieldsOfTypes(described: Schema[], all: Schemas, depth: number): Field[
 
 function firstSentence(text: string): string {
   return /^.*?\.(?=\s|$)/s.exec(text)?.[0] ?? text;
+}
+
+/** The fields of one step, among those of a job, a schedule or a trigger. */
+export function stepFieldsIn(fields: readonly Field[]): Field[] {
+  const steps = fields.find(({ name }) => name === "steps");
+  return steps?.type === "list" && steps.item.type === "object" ? steps.item.fields : [];
 }
 
 /** Whether the object has this field, according to its type. */

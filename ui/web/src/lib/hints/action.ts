@@ -31,6 +31,8 @@ function unlessService(...services: string[]) {
 /** Ansible goes from host to host by itself. */
 const NOT_FOR_PLAYBOOKS = { isFor: ({ type }: Record<string, unknown>) => type !== "ansible" };
 
+const ONLY_WITH_PROJECT = { isFor: ({ project }: Record<string, unknown>) => Boolean(project) };
+
 export const action: Hints = withRare(RARE, {
   type: {
     about: {
@@ -38,7 +40,8 @@ export const action: Hints = withRare(RARE, {
       pause: "Waits between two steps.",
       "jmx-invoke": "Calls an operation in a JVM, such as a garbage collection.",
       copy: "Puts a stored file on each host.",
-      fabric: "Runs tasks of a Fabric script on the hosts.",
+      fabric:
+        "Runs tasks of a Fabric script on the hosts. Its timeout includes the time that people take to answer its prompts.",
       puppet: "Applies a Puppet manifest to each host. Its default timeout is 5m.",
       ansible: "Runs an Ansible playbook for all hosts together. Its default timeout is 5m.",
       "add-node":
@@ -100,9 +103,14 @@ export const action: Hints = withRare(RARE, {
   "retry.on": { label: "Try again after", hint: "If empty, after a failure or a timeout." },
   ssh_profile: "How to log in to the new host.",
   jvms: "To read Java applications on the new host, choose a JVM profile for each.",
-  project: "Only if the script is part of a project. In that case, leave the field above empty.",
-  directory: { label: "Start in", hint: "A directory of the project. If empty, the root of the project." },
+  project: "Only if the script is part of a project. In that case, enter no script in this form.",
+  directory: {
+    ...ONLY_WITH_PROJECT,
+    label: "Start in",
+    hint: "A directory of the project. If empty, the root of the project.",
+  },
   requirements: {
+    ...ONLY_WITH_PROJECT,
     label: "Python packages",
     hint: "The path of a requirements file in the project, or the word none. If empty, requirements.txt.",
   },
@@ -141,8 +149,12 @@ export const action: Hints = withRare(RARE, {
   "copy:owner": "A user, or user:group. If empty, the user who writes the file.",
   "copy:sudo": { label: "Write as root (sudo)" },
 
-  "fabric:fabfile": "For Fabric 1, 2 or 3.",
-  "fabric:path": { label: "Path in the project", hint: "The fabfile, or its directory if it is a package." },
+  "fabric:fabfile": "For Fabric 1, 2 or 3. If it comes from a file or a project, its tasks are offered below.",
+  "fabric:path": {
+    ...ONLY_WITH_PROJECT,
+    label: "Path in the project",
+    hint: "The fabfile, or its directory if it is a package.",
+  },
   "fabric:tasks": "With their arguments, as you would type them after fab.",
   "fabric:fab": {
     label: "How fab runs",

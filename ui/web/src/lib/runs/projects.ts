@@ -1,5 +1,8 @@
 /** Makes actions from the scripts of a project. */
 
+import { FABRIC_TIMEOUT } from "../forms/fab";
+import { freeName } from "../triggers/names";
+
 interface File {
   path: string;
   tool?: string | null;
@@ -35,21 +38,19 @@ export interface Task {
   arguments?: { name: string; default?: string | null }[];
 }
 
-/** Names have 63 characters at most. The rest is for a number. */
-const STEM_MAX = 58;
-
-/** A new action for a script, or for one task of a fabfile. It asks for the arguments that the task needs. */
+/** A new action for a script, or for one task of a fabfile. */
 export function actionFor(project: string, script: Script, task: Task | undefined, taken: readonly string[]) {
   const what = task?.name ?? script.path.replace(/^.*\//, "").replace(/\.\w+$/, "");
-  const stem = `${project}-${what}`
-    .toLowerCase()
-    .replace(/[^a-z0-9._-]+/g, "-")
-    .slice(0, STEM_MAX);
-  let name = stem;
-  for (let number = 2; taken.includes(name); number += 1) {
-    name = `${stem}-${number}`;
-  }
-  const needed = task?.arguments?.filter((argument) => typeof argument.default !== "string") ?? [];
-  const parameters = needed.map((argument) => ({ name: argument.name, required: true }));
-  return { name, project, ...script, ...(task && { tasks: [task.name] }), ...(needed.length > 0 && { parameters }) };
+  const name = freeName(`${project}-${what}`.toLowerCase().replace(/[^a-z0-9._-]+/g, "-"), taken);
+  const action = { name, project, ...script };
+  return task ? withTask({ ...action, timeout: FABRIC_TIMEOUT }, task) : action;
+}
+
+/** A Fabric action that also runs `task`. It asks for the arguments that the task needs. */
+export function withTask<A extends Record<string, unknown>>(action: A, task: Task) {
+  const { tasks = [], parameters = [] } = action as { tasks?: string[]; parameters?: { name: string }[] };
+  const asked = parameters.map(({ name }) => name);
+  const needed = (task.arguments ?? []).filter((one) => typeof one.default !== "string" && !asked.includes(one.name));
+  const all = [...parameters, ...needed.map(({ name }) => ({ name, required: true }))];
+  return { ...action, tasks: [...tasks, task.name], ...(all.length > 0 && { parameters: all }) };
 }

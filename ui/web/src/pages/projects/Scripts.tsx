@@ -2,7 +2,8 @@ import { Button } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { Link } from "react-router";
-import { api, must, send } from "../../api/client";
+import { send } from "../../api/client";
+import { projectTasks } from "../../api/fabric";
 import { projectFiles } from "../../api/projects";
 import { client, objects } from "../../api/queries";
 import { useMay } from "../../api/rights";
@@ -37,7 +38,7 @@ export function Scripts({ name, version }: { name: string; version: number }) {
             </Empty>
           )}
           {read.map((script) => (
-            <Tasks key={script.path} name={name} version={version} script={script} />
+            <Tasks key={script.path} name={name} script={script} />
           ))}
           {others.length > 0 && (
             <Section title="Scripts">
@@ -74,12 +75,8 @@ export function Scripts({ name, version }: { name: string; version: number }) {
   );
 }
 
-function Tasks({ name, version, script }: { name: string; version: number; script: Script }) {
-  const params = { path: { name }, query: { path: script.path } };
-  const query = useQuery({
-    queryKey: ["project", "tasks", name, version, script.path],
-    queryFn: () => must(api.GET("/api/v1/projects/{name}/tasks", { params })),
-  });
+function Tasks({ name, script }: { name: string; script: Script }) {
+  const query = useQuery(projectTasks(name, script.path));
   return (
     <Section title={`Tasks of ${script.path}`}>
       <Loaded query={query}>

@@ -92,7 +92,7 @@ export function ObjectEditor({ edited, onDelete, Form = ObjectForm }: EditorProp
         <ProfileTest kind={kind} profile={name} />
       )}
       {view === "versions" && <Versions name={name} />}
-      {view === "tasks" && <FabricTasks name={name} version={saved?.version} />}
+      {view === "tasks" && <FabricTasks name={name} />}
       {view === "keys" && <HostKeys name={name} />}
       {question && <Confirm open {...question} onYes={agree} onClose={close} />}
       <Unsaved dirty={isDirty} />

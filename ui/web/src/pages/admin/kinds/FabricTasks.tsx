@@ -1,5 +1,6 @@
 import { useQuery } from "@tanstack/react-query";
-import { api, must, type Schemas } from "../../../api/client";
+import type { Schemas } from "../../../api/client";
+import { fileTasks } from "../../../api/fabric";
 import { Empty, Loaded } from "../../../components/parts";
 import { type Column, Table } from "../../../components/Table";
 
@@ -21,12 +22,9 @@ function argumentText(argument: Schemas["FabricArgument"]): string {
   return typeof argument.default === "string" ? `${argument.name}=${argument.default || '""'}` : argument.name;
 }
 
-/** The tasks of a stored Fabric script. They are read again when the file gets a new `version`. */
-export function FabricTasks({ name, version }: { name: string; version: number | undefined }) {
-  const query = useQuery({
-    queryKey: ["file", "tasks", name, version],
-    queryFn: () => must(api.GET("/api/v1/files/{name}/tasks", { params: { path: { name } } })),
-  });
+/** The tasks of a stored Fabric script. */
+export function FabricTasks({ name }: { name: string }) {
+  const query = useQuery(fileTasks(name));
   return (
     <Loaded query={query}>
       {({ tasks }) => (

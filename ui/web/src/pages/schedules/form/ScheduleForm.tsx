@@ -2,6 +2,7 @@ import { useQuery } from "@tanstack/react-query";
 import { objects } from "../../../api/queries";
 import { Section } from "../../../components/parts";
 import { NotifyInput } from "../../../components/receivers/NotifyInput";
+import { stepFieldsIn } from "../../../lib/forms/schema";
 import { mistakesInCall } from "../../../lib/jobs/form";
 import { asksForCluster } from "../../../lib/jobs/start";
 import { type Draft, mistakesIn, needsCluster, stepsOf } from "../../../lib/schedules/form";
@@ -34,7 +35,6 @@ function ScheduleForm({ edited, form }: FormProps) {
     stepsOf(draft).some(needsCluster) || asksForCluster(jobs?.find(({ name }) => name === draft.job))
       ? [...OWN, "cluster"]
       : OWN;
-  const steps = fields.find(({ name }) => name === "steps");
   return (
     <div className="schedule-form">
       <ObjectForm edited={edited} form={{ ...form, submit }}>
@@ -43,10 +43,7 @@ function ScheduleForm({ edited, form }: FormProps) {
           <Times state={state} preview={preview} />
         </Section>
         <Section title="What it runs">
-          <Work
-            fields={steps?.type === "list" && steps.item.type === "object" ? steps.item.fields : []}
-            state={state}
-          />
+          <Work fields={stepFieldsIn(fields)} state={state} />
         </Section>
         <Section title="If a run fails">
           <div className="card pad">

@@ -2,7 +2,7 @@ import { FieldInput } from "../../../components/form/FieldInput";
 import { Fold } from "../../../components/form/Fold";
 import { type FormState, isInUse } from "../../../components/form/field";
 import { errorWords } from "../../../components/parts";
-import { type Path, toPointer, valueAt, withValue } from "../../../lib/forms/pointer";
+import { type Path, toPointer, withValue } from "../../../lib/forms/pointer";
 import type { Field } from "../../../lib/forms/schema";
 
 /** Some fields of the object at `path`. */
@@ -41,11 +41,9 @@ export function Inputs({ fields, path, state }: Parts) {
 
 export function MoreOptions({ title, ...parts }: Parts & { title: string }) {
   const { fields, state } = parts;
-  const isNeeded = fields.some((field) => {
-    const path = [...parts.path, field.name];
-    const isUsual = field.name in USUAL && valueAt(state.value, path) === USUAL[field.name];
-    return !isUsual && isInUse({ field, path, state });
-  });
+  const isNeeded = fields.some((field) =>
+    isInUse({ field: { ...field, usual: USUAL[field.name] }, path: [...parts.path, field.name], state }),
+  );
   return (
     <Fold title={title} isNeeded={isNeeded}>
       <Inputs {...parts} />

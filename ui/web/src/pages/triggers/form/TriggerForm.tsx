@@ -7,6 +7,7 @@ import { FieldError } from "../../../components/parts";
 import { NotifyInput } from "../../../components/receivers/NotifyInput";
 import { labelOf } from "../../../lib/forms/fieldNames";
 import { valueAt } from "../../../lib/forms/pointer";
+import { stepFieldsIn } from "../../../lib/forms/schema";
 import { ALL_CLUSTERS } from "../../../lib/triggers/clusters";
 import { hasRepair, hasSteps, withBrakes } from "../../../lib/triggers/form/brakes";
 import { fitsForm } from "../../../lib/triggers/form/conditions";
@@ -48,7 +49,6 @@ const OF_MESSAGES = ["group_wait", "repeat", "escalate", "depends_on", "flapping
 export function TriggerForm({ form }: Props) {
   const { value, edited, set, errorAt } = form;
   const { notify } = value;
-  const steps = edited.fields.find(({ name }) => name === "steps");
   const text = (...path: string[]) => ({
     value: String(valueAt(value, path) ?? ""),
     error: errorAt(`/${path.join("/")}`),
@@ -95,7 +95,7 @@ export function TriggerForm({ form }: Props) {
         )}
         <Fold title="Run steps when it fires" isNeeded={hasSteps(value) || Boolean(errorAt("/steps"))}>
           <Work
-            fields={steps?.type === "list" && steps.item.type === "object" ? steps.item.fields : []}
+            fields={stepFieldsIn(edited.fields)}
             state={{ ...form.state, onChange: changeSteps }}
             isTrigger
             hasFiringHost={!isUnusual(value, "aggregate")}
