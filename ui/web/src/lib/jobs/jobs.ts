@@ -2,6 +2,7 @@
 
 import type { Schemas } from "../../api/client";
 import { listText, plural } from "../graphs/value";
+import { isFromPack } from "../plane/packs";
 import { firstLine, valuesOf } from "../runs/steps";
 
 export type Job = Schemas["Job"];
@@ -63,4 +64,9 @@ export function leftOutTexts(
     ({ head, reason, names }) => `${head}: ${listText([...names], 12)} (${reason})`,
   );
   return more ? [...texts, `Left out: ${plural(more, "more host")}`] : texts;
+}
+
+/** Whether rscaler has made a job, a schedule or an action for its own use: for a pack, or to add and remove hosts. */
+export function isMadeByRscaler(object: { labels?: object | undefined; type?: unknown }): boolean {
+  return isFromPack(object) || ["deploy-node", "remove-node"].includes(String(object.type));
 }

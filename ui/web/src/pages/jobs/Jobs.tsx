@@ -19,7 +19,7 @@ import { Badge, Empty, Head, Trouble, Wait, When } from "../../components/parts"
 import { LastRun } from "../../components/runs/LastRun";
 import { type Column, Table } from "../../components/Table";
 import { listText } from "../../lib/graphs/value";
-import { workOf } from "../../lib/jobs/jobs";
+import { isMadeByRscaler, workOf } from "../../lib/jobs/jobs";
 import { needToChange } from "../../lib/plane/rights";
 import { isFound, successRate } from "../../lib/runs/actions";
 import { blockingRun, type Schedule, timesText } from "../../lib/runs/schedules";
@@ -42,7 +42,7 @@ interface Row {
   button: ReactNode;
 }
 
-/** All that has a name and can be run: jobs, schedules and saved actions. */
+/** All that has a name and can be run: jobs, schedules and saved actions. Those that rscaler has made come last. */
 export function Jobs() {
   const may = useRights();
   const { filter, set } = useFilter(["kind"], true);
@@ -127,7 +127,8 @@ function useRows() {
       button: mayRun && <RunAction name={object.name} />,
     };
   });
-  return { rows: [...jobRows, ...scheduleRows, ...actionRows], failed };
+  const rank = ({ object }: Row) => Number(isMadeByRscaler(object));
+  return { rows: [...jobRows, ...scheduleRows, ...actionRows].sort((a, b) => rank(a) - rank(b)), failed };
 }
 
 function withStates<O extends { name: string }, S extends { name: string; last_run?: Row["last"] }>(
