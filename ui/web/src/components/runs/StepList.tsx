@@ -1,4 +1,5 @@
 import { useQuery } from "@tanstack/react-query";
+import type { ReactNode } from "react";
 import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
 import { objects } from "../../api/queries";
@@ -23,7 +24,7 @@ export function StepList({ steps, of, skipped = 0, cluster, isPaced }: Props) {
   const actions = useQuery(objects("action")).data;
   return steps.map((step, index) => (
     // biome-ignore lint/suspicious/noArrayIndexKey: steps are known by their place
-    <div key={index}>
+    <Line key={index} script={step.evidence && step.script}>
       {steps.length > 1 && <span className="quiet num">{index + 1}. </span>}
       {step.action ? (
         <Link className="link" to={actionPath(step.action)}>
@@ -40,6 +41,20 @@ export function StepList({ steps, of, skipped = 0, cluster, isPaced }: Props) {
           ` on ${SCRIPT_CHOOSES}`}
         {optionsOf(step).map((option) => ` · ${option}`)}
       </span>
-    </div>
+    </Line>
   ));
+}
+
+/** The line of a step. With a `script`, it unfolds to show that. */
+function Line({ script, children }: { script: unknown; children: ReactNode }) {
+  return typeof script === "string" ? (
+    <details>
+      <summary>{children}</summary>
+      <pre className="block" tabIndex={0}>
+        {script}
+      </pre>
+    </details>
+  ) : (
+    <div>{children}</div>
+  );
 }

@@ -7,6 +7,7 @@ import { FieldError } from "../../../components/parts";
 import { withTargetInJob } from "../../../lib/jobs/form";
 import { asEvidence, NEW_STEP, NEW_STEP_OF_JOB, type Step, stepsOf, withTarget } from "../../../lib/schedules/form";
 import { errorAt, type Parts, setAt } from "./inputs";
+import { ShippedFold } from "./ShippedFold";
 import { StepCard } from "./StepCard";
 import type { Owner } from "./Target";
 
@@ -66,36 +67,37 @@ export function Steps({ fields, state, ...owner }: Omit<Parts, "path"> & Owner) 
   return (
     <div className="stack">
       {steps.map((step, at) => (
-        <StepCard
-          key={keys[at]}
-          {...owner}
-          step={step}
-          at={at}
-          isAdded={at === added}
-          actions={actions ?? []}
-          fields={fields}
-          path={["steps", at]}
-          state={state}
-          onFresh={() => {
-            fresh.current = at;
-          }}
-        >
-          {at > 0 && (
-            <ActionIcon aria-label="Move up" onClick={() => swap(at - 1)}>
-              <Icon name="up" size={14} />
-            </ActionIcon>
-          )}
-          {at < steps.length - 1 && (
-            <ActionIcon aria-label="Move down" onClick={() => swap(at)}>
-              <Icon name="down" size={14} />
-            </ActionIcon>
-          )}
-          {(steps.length > 1 || owner.isTrigger) && (
-            <ActionIcon aria-label="Remove this step" onClick={() => arrange((list) => list.toSpliced(at, 1))}>
-              <Icon name="trash" size={14} />
-            </ActionIcon>
-          )}
-        </StepCard>
+        <ShippedFold key={keys[at]} step={step} at={at} state={state}>
+          <StepCard
+            {...owner}
+            step={step}
+            at={at}
+            isAdded={at === added}
+            actions={actions ?? []}
+            fields={fields}
+            path={["steps", at]}
+            state={state}
+            onFresh={() => {
+              fresh.current = at;
+            }}
+          >
+            {at > 0 && (
+              <ActionIcon aria-label="Move up" onClick={() => swap(at - 1)}>
+                <Icon name="up" size={14} />
+              </ActionIcon>
+            )}
+            {at < steps.length - 1 && (
+              <ActionIcon aria-label="Move down" onClick={() => swap(at)}>
+                <Icon name="down" size={14} />
+              </ActionIcon>
+            )}
+            {(steps.length > 1 || owner.isTrigger) && (
+              <ActionIcon aria-label="Remove this step" onClick={() => arrange((list) => list.toSpliced(at, 1))}>
+                <Icon name="trash" size={14} />
+              </ActionIcon>
+            )}
+          </StepCard>
+        </ShippedFold>
       ))}
       <div className="row">
         {offeredSteps(owner, state.value).map(([what, step]) => (
