@@ -8,6 +8,7 @@ import { NameField } from "../../../components/form/NameField";
 import { SpanField } from "../../../components/form/SpanField";
 import { Icon } from "../../../components/Icon";
 import { PromqlInput } from "../../../components/promql/PromqlInput";
+import { UrlCheck } from "../../../components/promql/UrlCheck";
 import { Definition } from "../../../components/runs/Definition";
 import { ownParameters, unknownVariables } from "../../../lib/jobs/form";
 import { choosesHosts, parametersOf, type Step, type StepKind } from "../../../lib/schedules/form";
@@ -45,7 +46,7 @@ function Script(props: StepProps) {
       ) : (
         <Textarea
           aria-label="Script"
-          placeholder={'# A first comment names the step\n/opt/app/install "$version"'}
+          placeholder={`# A first comment names the step\n${props.isTrigger ? 'du -xsh "$RSCALER_LABEL_mountpoint"/*' : '/opt/app/install "$version"'}`}
           autosize
           autoFocus={isAdded}
           spellCheck={false}
@@ -99,10 +100,10 @@ function Offers({ at, actions, state, isJob }: StepProps) {
 }
 
 function Check({ step, path, state }: StepProps) {
-  const toggleStrict = () => {
-    const { strict: was, requests: _requests, ...rest } = step;
-    setAt(state, path, was ? rest : { ...step, strict: true });
-  };
+  const { strict: isStrict, requests: _requests, ...patient } = step;
+  const toggleStrict = () => setAt(state, path, isStrict ? patient : { ...step, strict: true });
+  // A server that has just been restarted needs some time to answer, so a bad reading must not fail the step.
+  const checkUrl = (verify: string) => setAt(state, path, { ...patient, verify });
   return (
     <>
       <Input.Wrapper error={errorAt(state, [...path, "verify"])}>
@@ -111,6 +112,7 @@ function Check({ step, path, state }: StepProps) {
           value={String(step.verify ?? "")}
           onChange={(text) => setAt(state, [...path, "verify"], text)}
         />
+        {!step.verify && <UrlCheck cluster={state.value["cluster"]} success={1} onWrite={checkUrl} />}
       </Input.Wrapper>
       <div className="step-options">
         <SpanField

@@ -1,0 +1,91 @@
+import { Button, Modal, Select, TextInput } from "@mantine/core";
+import { useMutation, useQuery } from "@tanstack/react-query";
+import { useState } from "react";
+import { send } from "../../api/client";
+import { client, objects } from "../../api/queries";
+import { say } from "../../app/toast";
+import { probeCondition, probeFor, urlError } from "../../lib/promql/probe";
+import { useNames } from "../hooks/useNames";
+import { Trouble } from "../parts";
+
+interface Props {
+  /** The cluster that is chosen at first, if it exists. */
+  cluster: unknown;
+  /** A health check selects the hosts whose probe fails (0). The check of a release needs it to succeed (1). */
+  success: 0 | 1;
+  onWrite: (condition: string) => void;
+}
+
+/** Writes the PromQL for "this URL answers", and creates the probe that it reads. */
+export function UrlCheck(props: Props) {
+  const [isOpen, setOpen] = useState(false);
+  return (
+    <div className="small">
+      <button type="button" className="linkish" onClick={() => setOpen(true)}>
+        Check that a URL answers…
+      </button>
+      <Modal opened={isOpen} onClose={() => setOpen(false)} title="Check that a URL answers">
+        <UrlForm {...props} />
+      </Modal>
+    </div>
+  );
+}
+
+function UrlForm({ cluster: first, success, onWrite }: Props) {
+  const clusters = useNames("cluster");
+  const counters = useQuery(objects("counter")).data;
+  const [chosen, setChosen] = useState(first);
+  const [typed, setTyped] = useState("");
+  const [isChecked, setChecked] = useState(false);
+  const cluster = clusters.find((name) => name === chosen) ?? null;
+  const url = typed.trim();
+  const write = useMutation({
+    mutationFn: async ({ counter, isStored }: ReturnType<typeof probeFor>) => {
+      if (!isStored) {
+        await send("POST", "/api/v1/counters", counter);
+        await client.invalidateQueries({ queryKey: ["counter"] });
+        say(`The counter ${counter.name} is created.`);
+      }
+      onWrite(probeCondition(counter.name, success));
+    },
+  });
+  return (
+    <form
+      className="stack"
+      onSubmit={(event) => {
+        event.preventDefault();
+        // React would pass the event on to the form that opened the dialog, which would be saved as well.
+        event.stopPropagation();
+        setChecked(true);
+        if (cluster && !urlError(url)) {
+          write.mutate(probeFor(url, cluster, counters ?? []));
+        }
+      }}
+    >
+      <TextInput
+        data-autofocus
+        label="URL"
+        description="A URL with localhost is requested through each host's SSH connection. With {host}, a peer requests it at each host's address. The status must be 2xx."
+        placeholder="http://localhost:8080/health"
+        value={typed}
+        error={isChecked && urlError(url)}
+        onChange={(event) => setTyped(event.currentTarget.value)}
+      />
+      <Select
+        label="On the hosts of"
+        placeholder="Choose a cluster"
+        searchable
+        data={clusters}
+        value={cluster}
+        onChange={setChosen}
+      />
+      <p className="quiet small">This creates a counter that probes the URL, unless there is one already.</p>
+      <Trouble error={write.error} />
+      <div>
+        <Button type="submit" variant="filled" disabled={!cluster} loading={write.isPending}>
+          Use this URL
+        </Button>
+      </div>
+    </form>
+  );
+}
