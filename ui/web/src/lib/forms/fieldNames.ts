@@ -96,3 +96,8 @@ export function placeText(pointer: string, fields: Field[] = []): string {
   }
   return place.join(", ");
 }
+
+/** The fields of one step, among those of a job, a schedule or a trigger. */
+export function stepFieldsIn(fields: readonly Field[]): Field[] {
+  return fields.filter(({ name }) => name === "steps").flatMap(partsOf);
+}

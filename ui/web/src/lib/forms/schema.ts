@@ -465,12 +465,6 @@ function firstSentence(text: string): string {
   return /^.*?\.(?=\s|$)/s.exec(text)?.[0] ?? text;
 }
 
-/** The fields of one step, among those of a job, a schedule or a trigger. */
-export function stepFieldsIn(fields: readonly Field[]): Field[] {
-  const steps = fields.find(({ name }) => name === "steps");
-  return steps?.type === "list" && steps.item.type === "object" ? steps.item.fields : [];
-}
-
 /** Whether the object has this field, according to its type. */
 export function isOffered(field: Field, object: Record<string, unknown>): boolean {
   return field.only === undefined || field.only.includes(String(object["type"]));

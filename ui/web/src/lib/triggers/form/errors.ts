@@ -7,7 +7,7 @@ import { parseSpan } from "../../time";
 import { numberError } from "../../typed/number";
 import { HOLDS } from "../trial";
 import { type Condition, conditionsOf } from "./conditions";
-import { HAS_RESULT, isComplete, type Parts } from "./parts";
+import { exceptionsOf, HAS_RESULT, isComplete, type Parts } from "./parts";
 
 type Value = Record<string, unknown>;
 type Counter = Schemas["Counter"];
@@ -50,7 +50,12 @@ function spanError(text: unknown, days: number): string | null {
 }
 
 /** What is wrong with the fields that decide when a trigger with an expression fires, by JSON pointer. */
-export function expressionErrors(value: Value, { measured, op, threshold }: Parts): Map<string, string> {
+export function expressionErrors(value: Value, parts: Parts): Map<string, string> {
+  const { measured, op, threshold } = parts;
+  const ofExceptions = exceptionsOf(parts).flatMap(({ node, threshold: own }, at) => [
+    [`/expr/exceptions/${at}/node`, node ? null : "Choose a host."],
+    [`/expr/exceptions/${at}/threshold`, thresholdError(own)],
+  ]);
   const { clusters } = value;
   const errors = {
     "/clusters": Array.isArray(clusters) && clusters.length === 0 ? "Choose a cluster." : null,
@@ -58,7 +63,9 @@ export function expressionErrors(value: Value, { measured, op, threshold }: Part
     "/expr/threshold": op === HAS_RESULT ? null : thresholdError(threshold),
     "/for": spanError(value["for"], SPANS["/for"]),
   };
-  return new Map(Object.entries(errors).filter((entry): entry is [string, string] => entry[1] !== null));
+  return new Map(
+    [...Object.entries(errors), ...ofExceptions].filter((entry): entry is [string, string] => entry[1] !== null),
+  );
 }
 
 /** The same for a trigger with conditions on counters. */

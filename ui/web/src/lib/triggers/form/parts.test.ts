@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { parseAllDocuments } from "yaml";
-import { begunWith, comparedIn, isComplete, isCondition, joined, partsOf } from "./parts";
+import { begunWith, comparedIn, HAS_RESULT, isComplete, isCondition, joined, partsOf } from "./parts";
 
 it.each([
   ["up == 0", true],
@@ -69,4 +69,34 @@ it("finds the threshold of each shipped trigger that has one", () => {
 it("keeps a typed comparison as it is, so that its alerts have the measured value", () => {
   expect(joined(begunWith("queue_depth > 1000"))).toBe("queue_depth > 1000");
   expect(begunWith("queue_depth")).toEqual({ measured: "queue_depth", op: ">" });
+});
+
+it("writes a threshold for single hosts into the expression, and reads it back", () => {
+  const exceptions = [
+    { node: "db.1", threshold: 95 },
+    { node: "db2", threshold: 80 },
+  ];
+  const host = 'label_replace(vector(1), "node", "db2", "", "")';
+  expect(joined({ measured: "full", op: ">", threshold: 90, exceptions: exceptions.slice(1) })).toBe(
+    `full > 90\n  unless on (node) ${host}\nor full > 80\n  and on (node) ${host}`,
+  );
+  for (const parts of [
+    { measured: "full", op: ">", threshold: 90, exceptions },
+    { measured: "(a or b)", op: "<=", threshold: -1, exceptions },
+    { measured: "(a\nor b)", op: ">", threshold: 1, exceptions },
+    { measured: "a / b", op: ">", threshold: 90, rest: "\n  unless on (node) spare # a comment", exceptions },
+  ]) {
+    expect(partsOf(joined(parts))).toEqual(parts);
+  }
+});
+
+it("shows an expression with exceptions as a whole after somebody has changed one of its conditions", () => {
+  const written = joined({ measured: "full", op: ">", threshold: 90, exceptions: [{ node: "db", threshold: 95 }] });
+  const edited = written.replace("or full", "or inodes");
+  expect(partsOf(edited)).toEqual({ measured: edited, op: HAS_RESULT });
+});
+
+it("keeps the name of a host as text", () => {
+  const expr = joined({ measured: "a", op: ">", threshold: 1, exceptions: [{ node: 'x") or $1', threshold: 2 }] });
+  expect(expr).toContain('"node", "x\\") or $$1", "", "")');
 });

@@ -1,6 +1,7 @@
 /** The inputs in which a form edits an expression. The peer says what the expression means. */
 
 import { parser } from "@prometheus-io/lezer-promql";
+import { quoted } from "../../promql/quote";
 
 type Node = ReturnType<typeof parser.parse>["topNode"];
 
@@ -18,7 +19,22 @@ export interface Parts {
   threshold?: number | string | undefined;
   /** The further conditions after the threshold, from the space before their first `and` or `unless` on. */
   rest?: string | undefined;
+  /** The hosts that have a threshold of their own. */
+  exceptions?: HostThreshold[] | undefined;
 }
+
+export interface HostThreshold {
+  /** It is empty until a host is chosen. */
+  node: string;
+  threshold?: Parts["threshold"];
+}
+
+/** These join the conditions of an expression with exceptions. Their line breaks make it readable, and end comments. */
+const UNLESS_ON = "\n  unless on (node) ";
+const ONLY_ON = "\n  and on (node) ";
+const OR = "\nor ";
+/** Finds `UNLESS_ON` or `ONLY_ON` with the series of a host, and captures the host's name. */
+const HOST_MATCH = /\n {2}(?:unless|and) on \(node\) label_replace\(vector\(1\), "node", "([^"]*)", "", ""\)/g;
 
 export function isComplete(expr: string): boolean {
   let hasError = false;
@@ -77,7 +93,21 @@ export function comparedIn(expr: string): (Parts & { threshold: number }) | null
 
 /** The parts of a trigger's expression. */
 export function partsOf(expr: string): Parts {
-  return comparedIn(expr) ?? { measured: expr, op: HAS_RESULT };
+  return withExceptionsIn(expr) ?? comparedIn(expr) ?? { measured: expr, op: HAS_RESULT };
+}
+
+/** The parts of an expression that `joined` has written with exceptions; `null` for any other. */
+function withExceptionsIn(expr: string): Parts | null {
+  // Every second piece is the captured name of a host.
+  const [general = "", ...further] = expr.split(HOST_MATCH).filter((text, at) => at % 2 === 0 && text !== "");
+  const compared = comparedIn(general);
+  const hosts = [...expr.matchAll(HOST_MATCH)].map(([, node = ""]) => node);
+  const exceptions = further.map((condition, at) => ({
+    node: hosts[at] ?? "",
+    threshold: comparedIn(condition.slice(OR.length))?.threshold,
+  }));
+  const parts = compared && { ...compared, exceptions };
+  return parts && exceptions.length > 0 && joined(parts) === expr ? parts : null;
 }
 
 /** The parts of an expression that a new trigger begins with. One that only measures still needs its threshold. */
@@ -87,7 +117,23 @@ export function begunWith(expr: string): Parts {
 
 /** The expression of these parts. While the threshold is no number, it has no comparison. */
 export function joined(parts: Parts): string {
-  return comparison(parts) + (parts.rest ?? "");
+  const condition = (threshold: Parts["threshold"]) => comparison({ ...parts, threshold }) + (parts.rest ?? "");
+  const exceptions = exceptionsOf(parts);
+  const general = condition(parts.threshold) + exceptions.map(({ node }) => UNLESS_ON + seriesOf(node)).join("");
+  return [general, ...exceptions.map(({ node, threshold }) => condition(threshold) + ONLY_ON + seriesOf(node))].join(
+    OR,
+  );
+}
+
+/** The exceptions that count. Those that were typed before the comparison was removed come back with it. */
+export function exceptionsOf({ op, exceptions = [] }: Parts): HostThreshold[] {
+  return op === HAS_RESULT ? [] : exceptions;
+}
+
+/** A series that has only the label of this host. Unlike `up`, it exists however the host is read. */
+function seriesOf(node: string): string {
+  // In the replacement, a single `$` would refer to a group of the pattern.
+  return `label_replace(vector(1), "node", ${quoted(node.split("$").join("$$"))}, "", "")`;
 }
 
 function comparison({ measured, op, threshold }: Parts): string {

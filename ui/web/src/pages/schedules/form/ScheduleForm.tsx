@@ -2,7 +2,7 @@ import { useQuery } from "@tanstack/react-query";
 import { objects } from "../../../api/queries";
 import { Section } from "../../../components/parts";
 import { NotifyInput } from "../../../components/receivers/NotifyInput";
-import { stepFieldsIn } from "../../../lib/forms/schema";
+import { stepFieldsIn } from "../../../lib/forms/fieldNames";
 import { mistakesInCall } from "../../../lib/jobs/form";
 import { asksForCluster } from "../../../lib/jobs/start";
 import { type Draft, mistakesIn, needsCluster, stepsOf } from "../../../lib/schedules/form";

@@ -4,9 +4,9 @@ import { Fold } from "../../../components/form/Fold";
 import { NumberField } from "../../../components/form/NumberField";
 import { Icon } from "../../../components/Icon";
 import { isPlain, isReadOn } from "../../../lib/fleet/fleet";
-import { exactText } from "../../../lib/graphs/value";
 import { COMPARISONS } from "../../../lib/hints/hint";
 import type { Condition } from "../../../lib/triggers/form/conditions";
+import { ThresholdField } from "./ThresholdField";
 import type { TriggerFormState } from "./useTriggerForm";
 
 interface Props {
@@ -23,7 +23,6 @@ export function ConditionInput({ form, condition, at }: Props) {
   const error = (field: string) => form.errorAt(`/when/${at}/${field}`);
   const offered = counters.filter((one) => one === counter || (isPlain(one) && (!cluster || isReadOn(one, cluster))));
   const unit = counter?.unit ?? "";
-  const shown = typeof condition.threshold === "number" ? exactText(condition.threshold, unit) : "";
   return (
     <section className="card pad stack" aria-label={`Condition ${at + 1}`}>
       {conditions.length > 1 && (
@@ -59,12 +58,8 @@ export function ConditionInput({ form, condition, at }: Props) {
           error={error("op")}
           onChange={(op) => op && change({ op: op as Schemas["Operator"] })}
         />
-        <NumberField
-          label="Threshold"
+        <ThresholdField
           unit={unit}
-          placeholder={unit && `in ${unit}`}
-          description={shown !== String(condition.threshold) && shown}
-          inputWrapperOrder={["label", "input", "description", "error"]}
           value={condition.threshold}
           error={error("threshold")}
           onChange={(next) => form.set(["when", at, "threshold"], next)}

@@ -2,16 +2,17 @@ import { Button, Select } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { objects } from "../../../api/queries";
-import { NumberField } from "../../../components/form/NumberField";
 import { Words } from "../../../components/parts";
 import { PromqlInput } from "../../../components/promql/PromqlInput";
 import { valueAt } from "../../../lib/forms/pointer";
-import { exactText, listText } from "../../../lib/graphs/value";
+import { listText } from "../../../lib/graphs/value";
 import { COMPARISONS } from "../../../lib/hints/hint";
 import { offeredWith } from "../../../lib/promql/builder";
 import { EXAMPLES } from "../../../lib/triggers/form/examples";
 import { begunWith, HAS_RESULT, isCondition, joined, type Parts } from "../../../lib/triggers/form/parts";
 import { isFormula } from "../../../lib/triggers/measures";
+import { HostThresholds } from "./HostThresholds";
+import { ThresholdField } from "./ThresholdField";
 import type { TriggerFormState } from "./useTriggerForm";
 
 const CHOICES = [
@@ -33,16 +34,16 @@ export function ExpressionInput({ form, parts }: { form: TriggerFormState; parts
     setParts({ ...parts, measured: next, op: follows ? (isCondition(next) ? HAS_RESULT : ">") : op });
   };
   const begin = ({ expr, summary }: (typeof EXAMPLES)[number]) => {
-    const written = valueAt(form.value, SUMMARY);
+    // Only a summary that was typed into this form can be meant for the new measure.
+    const outdated = [undefined, valueAt(form.edited.start, SUMMARY), ...EXAMPLES.map((one) => one.summary)];
     setTyping(false);
     setParts(begunWith(expr));
-    if (!written || EXAMPLES.some((one) => one.summary === written)) {
+    if (outdated.includes(valueAt(form.value, SUMMARY))) {
       form.set(SUMMARY, summary);
     }
   };
   const ofPacks = offeredWith(useQuery(objects("counter")).data ?? []).filter(({ pack }) => pack);
   const error = form.state.errors.get("/expr");
-  const shown = typeof threshold === "number" ? exactText(threshold, unit) : "";
   return (
     <section className="card pad stack" aria-label="Condition">
       <div>
@@ -98,18 +99,15 @@ export function ExpressionInput({ form, parts }: { form: TriggerFormState; parts
           onChange={(next) => next && setParts({ ...parts, op: next })}
         />
         {op !== HAS_RESULT && (
-          <NumberField
-            label="Threshold"
+          <ThresholdField
             unit={unit}
-            placeholder={unit && `in ${unit}`}
-            description={shown !== String(threshold) && shown}
-            inputWrapperOrder={["label", "input", "description", "error"]}
             value={threshold}
             error={form.errorAt("/expr/threshold")}
             onChange={(next) => setParts({ ...parts, threshold: next })}
           />
         )}
       </div>
+      {op !== HAS_RESULT && <HostThresholds form={form} parts={parts} />}
       {rest && (
         <p className="row small">
           <code className="anywhere quiet">{rest.trim()}</code>

@@ -5,9 +5,8 @@ import { SpanField } from "../../../components/form/SpanField";
 import { Icon } from "../../../components/Icon";
 import { FieldError } from "../../../components/parts";
 import { NotifyInput } from "../../../components/receivers/NotifyInput";
-import { labelOf } from "../../../lib/forms/fieldNames";
+import { labelOf, stepFieldsIn } from "../../../lib/forms/fieldNames";
 import { valueAt } from "../../../lib/forms/pointer";
-import { stepFieldsIn } from "../../../lib/forms/schema";
 import { ALL_CLUSTERS } from "../../../lib/triggers/clusters";
 import { hasRepair, hasSteps, withBrakes } from "../../../lib/triggers/form/brakes";
 import { fitsForm } from "../../../lib/triggers/form/conditions";
@@ -19,6 +18,7 @@ import { Brakes } from "./Brakes";
 import { ConditionInput } from "./ConditionInput";
 import { ExpressionInput } from "./ExpressionInput";
 import { Preview } from "./Preview";
+import { StepNotes } from "./StepNotes";
 import { WhileDown } from "./WhileDown";
 import "./TriggerForm.css";
 import type { TriggerFormState } from "./useTriggerForm";
@@ -100,6 +100,7 @@ export function TriggerForm({ form }: Props) {
             isTrigger
             hasFiringHost={!isUnusual(value, "aggregate")}
           />
+          <StepNotes form={form} />
           {hasRepair(value) && <Brakes form={form} />}
         </Fold>
         <Folded form={form} title="Reminders, grouping and escalation" has={(name) => OF_MESSAGES.includes(name)} />

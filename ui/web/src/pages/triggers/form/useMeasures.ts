@@ -51,7 +51,8 @@ function questionFor({ parts, conditions, aggregate, clusters }: Typed) {
     return null;
   }
   if (parts) {
-    const expr = joined({ ...parts, threshold: numberOr(parts.threshold) });
+    const exceptions = parts.exceptions?.filter(({ threshold }) => typeof threshold === "number");
+    const expr = joined({ ...parts, threshold: numberOr(parts.threshold), exceptions });
     return isComplete(parts.measured) ? questionOf({ expr, clusters }) : null;
   }
   const when = conditions.map(({ counter = "", instance, op = ">", threshold, recover }) => ({

@@ -11,6 +11,7 @@ import { mistakesInCall } from "../../../lib/jobs/form";
 import { mistakesInSteps } from "../../../lib/schedules/form";
 import { clustersOf, onlyCluster } from "../../../lib/triggers/clusters";
 import { beginning, onCounter, onExpression } from "../../../lib/triggers/form/beginning";
+import { hasSteps } from "../../../lib/triggers/form/brakes";
 import { byForm, conditionsOf, hasExpression } from "../../../lib/triggers/form/conditions";
 import { conditionErrors, expressionErrors } from "../../../lib/triggers/form/errors";
 import { begunWith, joined, type Parts, partsOf } from "../../../lib/triggers/form/parts";
@@ -107,6 +108,8 @@ export function useTriggerForm(given: Edited) {
     /** The first thing that keeps it from being tested. */
     obstacle: [...ofConditions.values()][0],
     isTestable: ofConditions.size === 0,
+    /** Whether it has steps, and lacks nothing but perhaps its name. */
+    areStepsTestable: hasSteps(value) && [...wrong.keys()].every((pointer) => pointer === "/name"),
     set,
     setParts: (next: Parts) => {
       setTyped({ expr: joined(next), parts: next });
