@@ -1,11 +1,11 @@
 import { Link } from "react-router";
-import { durationText, type Incident, isOpen, repairText, stateOf, whatText } from "../../lib/incidents/incidents";
+import { durationText, type Incident, repairText, stateOf, whatText } from "../../lib/incidents/incidents";
 import { incidentPath } from "../../lib/navigation/paths";
 import { AcknowledgedBadge } from "../AcknowledgedBadge";
 import { Badge, When } from "../parts";
 import { AcknowledgeIncident } from "./AcknowledgeIncident";
 import "./IncidentList.css";
-import { CausedBy, MutedBy, Unmeasured, WhyNotNotified } from "./Remarks";
+import { OpenRemarks, WhyNotNotified } from "./Remarks";
 
 /** One row for each incident. It is no table, because a phone must show the whole text. */
 export function IncidentList({ label, items }: { label: string; items: readonly Incident[] }) {
@@ -19,7 +19,7 @@ export function IncidentList({ label, items }: { label: string; items: readonly 
 }
 
 function Row({ incident }: { incident: Incident }) {
-  const { id, trigger, severity, began, acknowledged, muted_by, unmeasured_since } = incident;
+  const { id, trigger, severity, began, acknowledged } = incident;
   return (
     <li>
       <Badge state={stateOf(incident)} />
@@ -28,9 +28,7 @@ function Row({ incident }: { incident: Incident }) {
         <p className="row small">
           <span className="quiet">{[trigger, severity, repairText(incident)].filter(Boolean).join(" · ")}</span>
           <AcknowledgedBadge by={acknowledged} />
-          {isOpen(incident) && <CausedBy id={incident.caused_by} />}
-          {isOpen(incident) && <MutedBy name={muted_by} hold={incident.hold} />}
-          {isOpen(incident) && <Unmeasured since={unmeasured_since} />}
+          <OpenRemarks incident={incident} />
           <WhyNotNotified incident={incident} />
         </p>
       </div>

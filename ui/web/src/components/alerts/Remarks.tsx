@@ -2,6 +2,7 @@ import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
 import { muteWindows } from "../../api/mutes";
+import { isOpen } from "../../lib/incidents/incidents";
 import { incidentPath } from "../../lib/navigation/paths";
 import { Muted } from "../mutes/Muted";
 import { Badge, When, Words } from "../parts";
@@ -47,14 +48,20 @@ export function WhyNotNotified({ incident }: { incident: Schemas["Incident"] | u
   );
 }
 
-/** Links to the incident that keeps this one silent. */
-export function CausedBy({ id }: { id: number | null | undefined }) {
-  if (!id) {
-    return null;
-  }
+/** Says why an open incident is silent or has not ended: the incident that causes it, its mute, or its missing readings. */
+export function OpenRemarks({ incident }: { incident: Schemas["Incident"] }) {
+  const { caused_by, muted_by, hold, unmeasured_since } = incident;
   return (
-    <Link className="link" to={incidentPath(id)}>
-      caused by incident {id}
-    </Link>
+    isOpen(incident) && (
+      <>
+        {caused_by && (
+          <Link className="link" to={incidentPath(caused_by)}>
+            caused by incident {caused_by}
+          </Link>
+        )}
+        <MutedBy name={muted_by} hold={hold} />
+        <Unmeasured since={unmeasured_since} />
+      </>
+    )
   );
 }

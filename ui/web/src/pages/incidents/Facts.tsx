@@ -1,6 +1,6 @@
 import { Link } from "react-router";
 import { AcknowledgedBadge } from "../../components/AcknowledgedBadge";
-import { CausedBy, MutedBy, Unmeasured, WhyNotNotified } from "../../components/alerts/Remarks";
+import { OpenRemarks, WhyNotNotified } from "../../components/alerts/Remarks";
 import { Badge, When } from "../../components/parts";
 import { type Range, searchOf } from "../../lib/graphs/range";
 import { listText } from "../../lib/graphs/value";
@@ -18,7 +18,7 @@ interface Props {
 
 /** The state of an incident, its place and its rule, and who was notified. */
 export function Facts({ incident, trigger, range }: Props) {
-  const { node, cluster, severity, fired, told, acknowledged, muted_by, unmeasured_since, alerts = [] } = incident;
+  const { node, cluster, severity, fired, told, acknowledged, alerts = [] } = incident;
   const remark = remarkOn(incident, trigger);
   const time = searchOf(range);
   const runbook = runbookOf({ annotations: alerts[0]?.annotations ?? trigger?.annotations ?? {} });
@@ -27,9 +27,7 @@ export function Facts({ incident, trigger, range }: Props) {
       <p className="row">
         <Badge state={stateOf(incident)} />
         <AcknowledgedBadge by={acknowledged} />
-        {isOpen(incident) && <CausedBy id={incident.caused_by} />}
-        {isOpen(incident) && <MutedBy name={muted_by} hold={incident.hold} />}
-        {isOpen(incident) && <Unmeasured since={unmeasured_since} />}
+        <OpenRemarks incident={incident} />
         <span>
           Fired <When at={fired} as="moment" />
           {node && " on "}
