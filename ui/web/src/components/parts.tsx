@@ -4,6 +4,7 @@ import { Link } from "react-router";
 import { ApiError } from "../api/client";
 import { useNow, usePrefs } from "../app/prefs";
 import { placeText } from "../lib/forms/fieldNames";
+import { inPageWords } from "../lib/plane/commands";
 import { problemText } from "../lib/plane/problem";
 import { agoText, clockText, fullText, momentText } from "../lib/time";
 import { type Tone, toneOf } from "../lib/tone";
@@ -198,16 +199,18 @@ export function Meter({
   );
 }
 
-/** A text of the API. Names between backticks are shown as code. */
+/** A text of the API. Names between backticks are shown as code, and commands give way to the buttons of the page. */
 export function Words({ text }: { text: string }) {
-  return text.split("`").map((part, index) =>
-    index % 2 === 1 ? (
-      // biome-ignore lint/suspicious/noArrayIndexKey: the parts of a text do not move
-      <code key={index}>{part}</code>
-    ) : (
-      part
-    ),
-  );
+  return inPageWords(text)
+    .split("`")
+    .map((part, index) =>
+      index % 2 === 1 ? (
+        // biome-ignore lint/suspicious/noArrayIndexKey: the parts of a text do not move
+        <code key={index}>{part}</code>
+      ) : (
+        part
+      ),
+    );
 }
 
 /** A text of the API as the `error` of an input. It is `undefined` without a text, so that the input is not marked. */

@@ -2,6 +2,7 @@ import { Link } from "react-router";
 import { useRights } from "../../api/rights";
 import { countText, valueText } from "../../lib/graphs/value";
 import { hostPath, incidentPath, pathAt } from "../../lib/navigation/paths";
+import { inPageWords } from "../../lib/plane/commands";
 import { type Alert, labelsToMute, ownLabels, pageOf, runbookOf } from "../../lib/triggers/alerts";
 import { MuteAlert } from "../mutes/MuteAlert";
 import { Badge, When } from "../parts";
@@ -70,14 +71,15 @@ function State({ alert: { state, muted_by, hold } }: { alert: Alert }) {
 
 function Summary({ alert }: { alert: Alert }) {
   const runbook = runbookOf(alert);
+  const summary = inPageWords(alert.summary ?? "");
   return (
     <>
       {typeof alert.incident === "number" ? (
         <Link className="link anywhere" to={incidentPath(alert.incident)}>
-          {alert.summary}
+          {summary}
         </Link>
       ) : (
-        <span className="anywhere">{alert.summary}</span>
+        <span className="anywhere">{summary}</span>
       )}{" "}
       <Unmeasured since={alert.unmeasured_since} />{" "}
       {runbook && (

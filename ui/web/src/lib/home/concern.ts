@@ -22,8 +22,8 @@ export interface Concern {
   acknowledged?: Schemas["Acknowledgement"] | null | undefined;
   /** Since when no reading has shown whether it lasts. */
   unmeasured?: string | null | undefined;
-  /** Whether reclaiming machines ends it. */
-  isDisowned?: boolean;
+  /** The first of the troubles that it stands for. They have the same fix. */
+  trouble?: Schemas["Trouble"];
   /** Its incident, if it has exactly one. */
   incident?: Schemas["Incident"] | undefined;
 }

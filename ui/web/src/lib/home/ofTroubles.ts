@@ -72,7 +72,7 @@ function ofCause(troubles: [Trouble, ...Trouble[]]): Row {
     what: objectName(first) ?? peer ?? cluster ?? TITLES[check] ?? "Control plane",
     to: pageOfTrouble(first),
     act: "Open",
-    ...(cause === "disowned" && { isDisowned: true }),
+    trouble: first,
   };
   if (cause === "keyring") {
     // Only the command line handles keys, so no page says what to do.

@@ -2,6 +2,7 @@
 
 import type { Schemas } from "../../api/client";
 import { around, type Range } from "../graphs/range";
+import { inPageWords } from "../plane/commands";
 import { parseSpan, spanText } from "../time";
 
 export type Incident = Schemas["Incident"];
@@ -41,7 +42,11 @@ export function placeOf({ node, cluster }: Incident): string | null {
 /** What is wrong, and where: `web02: backlog is 4100`. A summary that names the place stays as it is. */
 export function whatText(incident: Incident): string {
   const { node, cluster, summary, readable_summary, trigger } = incident;
-  const whole = (readable_summary ?? summary).replaceAll("`", "").trim().replace(/\.$/, "") || trigger;
+  const whole =
+    inPageWords(readable_summary ?? summary)
+      .replaceAll("`", "")
+      .trim()
+      .replace(/\.$/, "") || trigger;
   const text = whole.length > SUMMARY_CHARS_MAX ? `${whole.slice(0, SUMMARY_CHARS_MAX).trimEnd()}…` : whole;
   const name = node ?? cluster;
   const words = text.split(/[^\w.-]+/).map((word) => word.replace(/\.$/, ""));

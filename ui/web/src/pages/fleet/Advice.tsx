@@ -1,4 +1,5 @@
 import { Link } from "react-router";
+import { WhatToDo } from "../../components/fixes/WhatToDo";
 import { Words } from "../../components/parts";
 import { plural } from "../../lib/graphs/value";
 import { pageOfTrouble, type Trouble } from "../../lib/incidents/troubles";
@@ -15,9 +16,7 @@ export function Advice({ advice }: { advice: readonly Trouble[] }) {
               <Link className="link" to={pageOfTrouble(one)}>
                 <Words text={one.message} />
               </Link>
-              <p className="quiet small">
-                <Words text={one.advice} />
-              </p>
+              <WhatToDo trouble={one} />
             </li>
           ))}
         </ul>

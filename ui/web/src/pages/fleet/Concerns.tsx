@@ -1,10 +1,11 @@
 import { Button } from "@mantine/core";
-import { lazy, Suspense, useState } from "react";
+import { useState } from "react";
 import { Link } from "react-router";
 import { useMay } from "../../api/rights";
 import { AcknowledgedBadge } from "../../components/AcknowledgedBadge";
 import { AcknowledgeIncident } from "../../components/alerts/AcknowledgeIncident";
 import { MutedBy, Unmeasured, WhyNotNotified } from "../../components/alerts/Remarks";
+import { FixButton } from "../../components/fixes/FixButton";
 import { useWindows } from "../../components/mutes/useWindows";
 import { Badge, When, Words } from "../../components/parts";
 import { listText, plural } from "../../lib/graphs/value";
@@ -14,8 +15,6 @@ import { Advice } from "./Advice";
 import { useConcerns } from "./useConcerns";
 import { useDismissed } from "./useDismissed";
 import "./Concerns.css";
-
-const Reclaim = lazy(() => import("../../components/hosts/Reclaim"));
 
 const SHOWN_MAX = 12;
 
@@ -133,7 +132,7 @@ function Row({ concern, onDismiss }: { concern: Concern; onDismiss: () => void }
           </button>
         )}
         {since && <When at={since} />}
-        <Suspense>{concern.isDisowned && <Reclaim />}</Suspense>
+        {concern.trouble && <FixButton trouble={concern.trouble} />}
         {incident && <AcknowledgeIncident incident={incident} />}
       </span>
       <Button component={Link} to={to} aria-label={`${act}: ${what}`}>

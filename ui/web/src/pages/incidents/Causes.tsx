@@ -1,7 +1,7 @@
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { troubles } from "../../api/troubles";
-import Reclaim from "../../components/hosts/Reclaim";
+import { WhatToDo } from "../../components/fixes/WhatToDo";
 import { Words } from "../../components/parts";
 import type { Incident } from "../../lib/incidents/incidents";
 import { explains, pageOfTrouble } from "../../lib/incidents/troubles";
@@ -16,10 +16,7 @@ export function Causes({ incident }: { incident: Incident }) {
       <Link className="link" to={pageOfTrouble(one)}>
         <Words text={one.message} />
       </Link>
-      <p>
-        What to do: <Words text={one.advice} />
-      </p>
-      {one.cause === "disowned" && <Reclaim />}
+      <WhatToDo trouble={one} />
     </div>
   ));
 }

@@ -88,7 +88,11 @@ function Content({ state, project }: { state: Schemas["ProjectState"]; project: 
       )}
       {newest === undefined ? (
         <Empty title="This project has no files yet.">
-          <code>{project?.repository ? `rscaler projects sync ${name}` : `rscaler projects push ${name} DIR`}</code>
+          {project?.repository ? (
+            "“Fetch now” gets them from its repository."
+          ) : (
+            <code>rscaler projects push {name} DIR</code>
+          )}
         </Empty>
       ) : (
         <>
