@@ -193,6 +193,22 @@ export const running = runs({ state: "running" });
 /** Runs that need approval or are paused. */
 export const heldRuns = runs({ held: "true" });
 
+/** The runs of the last day that have failed and are not fixed yet, the newest first. No event says that a day is over. */
+export const failedRuns = queryOptions({
+  queryKey: ["run", "list", "failed"],
+  queryFn: () => all<Schemas["Run"]>("/api/v1/failed-runs"),
+  refetchInterval: 60_000,
+});
+
+/** What a retry of a run would do: a line for each step. Other runs can change that, so it is read again with the lists. */
+export function retryPlan(id: number, isFailedOnly: boolean) {
+  return queryOptions({
+    queryKey: ["run", "list", "retry-plan", id, isFailedOnly],
+    queryFn: () => send<{ steps: string[] }>("GET", `/api/v1/runs/${id}/retry-plan?failed_only=${isFailedOnly}`),
+    gcTime: 0,
+  });
+}
+
 /** The output of all tasks of a run, in groups. It is large, so it is read at intervals and at the end, not after each change. */
 export function runOutput({ id, state }: Schemas["Run"], search: string) {
   return queryOptions({

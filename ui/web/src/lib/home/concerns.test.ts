@@ -141,38 +141,6 @@ it("tells of an action that fails on many hosts once, and which trigger started 
   expect(texts({ runs: runs.slice(3) })).toEqual(["Run 1 failed: tidy on web01, started by busy"]);
 });
 
-it("does not take another command that begins alike, or ran elsewhere, for the one that failed", () => {
-  const shortened = [run(2, "succeeded", "set -x; cd /srv …", 1), run(1, "failed", "set -x; cd /srv …", 2)];
-  expect(texts({ runs: shortened })).toEqual(["Run 1 failed: set -x; cd /srv … on web01"]);
-  const on = (nodes: string[]) => ({ node: null, steps: [{ title: "tidy", summary: "tidy", nodes }] });
-  const elsewhere = [
-    run(2, "succeeded", "", 1, on(["a", "b", "c", "e"])),
-    run(1, "failed", "", 2, on(["a", "b", "c", "d"])),
-  ];
-  expect(texts({ runs: elsewhere })).toEqual(["Run 1 failed: tidy on a, b, c and 1 more"]);
-});
-
-it("forgets a failed run once it was retried, however long its command is", () => {
-  const runs = [
-    run(3, "succeeded", "cd /srv …", 1, { retry_of: 2 }),
-    run(2, "failed", "cd /srv …", 2, { retry_of: 1 }),
-    run(1, "failed", "cd /srv …", 3),
-  ];
-  expect(texts({ runs })).toEqual([]);
-  expect(texts({ runs: runs.slice(1) })).toEqual(["Run 2 failed: cd /srv … on web01"]);
-});
-
-it("forgets a failed run once the same went well there, and after a day", () => {
-  const runs = [
-    run(5, "succeeded", "tidy", 1),
-    run(4, "failed", "deploy", 2),
-    run(3, "failed", "tidy", 3),
-    run(2, "failed", "deploy", 4),
-    run(1, "failed", "old", 2000),
-  ];
-  expect(texts({ runs })).toEqual(["Run 4 failed: deploy on web01"]);
-});
-
 it("tells of peers only where they are ill", () => {
   const peers = [
     { name: "p1", alive: true },
@@ -258,17 +226,14 @@ function release(id: number, version: string, state: string, more: object = {}):
   return run(id, state, "install", 5, { ...job, ...more });
 }
 
-it("lists a failed release with its outcome, and not its automatic rollback", () => {
+it("lists a failed release with its outcome", () => {
   const failed = release(1, "2.0", "failed", { outcome: "failed, rolled back", rollback: { state: "succeeded" } });
-  const runs = [release(2, "1.1", "succeeded", { undoes: 1 }), failed];
-  expect(texts({ runs })).toEqual(["ship 2.0 failed: failed, rolled back · ship on web"]);
-  expect(texts({ runs: [release(3, "2.1", "succeeded"), ...runs] })).toEqual([]);
+  expect(texts({ runs: [failed] })).toEqual(["ship 2.0 failed: failed, rolled back · ship on web"]);
 });
 
 it("lists a release whose rollback failed first, and each outcome by itself", () => {
   const runs = [
     release(3, "2.1", "failed", { cluster: "api", outcome: "undone", rollback: { state: "succeeded" } }),
-    release(2, "1.1", "failed", { undoes: 1 }),
     release(1, "2.0", "failed", { outcome: "not undone", rollback: { state: "failed" } }),
   ];
   expect(texts({ runs })).toEqual([

@@ -11,7 +11,7 @@ import { isOfHost } from "../triggers/triggers";
 import type { Concern } from "./concern";
 import { ofIncidents } from "./ofIncidents";
 import { ofPeer, ofSteadiness } from "./ofPlane";
-import { isGrave, ofFailedRuns, ofHeld, ofQuestions, unmended, withoutRun } from "./ofRuns";
+import { groupsOfFailed, isGrave, ofFailedRuns, ofHeld, ofQuestions, withoutRun } from "./ofRuns";
 import { inState, type KnownTriggers } from "./ofTriggers";
 import { ofTroubles } from "./ofTroubles";
 
@@ -24,7 +24,7 @@ export interface Known extends KnownTriggers {
   /** Whether more incidents are open. */
   isCut?: boolean;
   troubles: readonly Trouble[];
-  /** Runs that failed or succeeded within `CONCERN_MS`, the newest first. */
+  /** The runs that have failed and are not fixed yet, the newest first. */
   runs: readonly Run[];
   /** Tasks that wait for an answer. */
   asking: readonly AskingTask[];
@@ -51,7 +51,7 @@ export function concernsOf(known: Known): Concern[] {
   const hasTrouble = (trigger: string, node: string | null | undefined) =>
     troubles.some((one) => node && one.node === node && one.told_by === trigger);
   const runs = known.runs.filter((run) => !isMessage(run) && !hasIncident(run.cause.trigger, run.node));
-  const failed = unmended(runs, now);
+  const failed = groupsOfFailed(runs);
   const all = [
     // Many incidents must not hide that nobody hears of them.
     ...ofTroubles(ofReceivers, incidents),

@@ -6,7 +6,6 @@ import { type AskingTask, NEEDS_ANSWER } from "../runs/questions";
 import {
   awaited,
   hasUnfinishedRollback,
-  identityOf,
   jobText,
   NEEDS_APPROVAL,
   placeText,
@@ -20,26 +19,12 @@ import type { Concern } from "./concern";
 
 type Run = Schemas["Run"];
 
-/** How long a failed run is listed, in ms. */
-export const CONCERN_MS = 86_400_000;
+/** How long a trigger's failure to start a run is listed, in ms. */
+const CONCERN_MS = 86_400_000;
 
-/**
- * Runs that failed within `CONCERN_MS` and were neither repeated nor followed by one that did the same at the same place. Those
- * with the same steps and the same trigger or schedule are grouped, unless they have an outcome of their own. An automatic
- * rollback is a part of the release that it undoes: it neither mends that, nor is it listed.
- */
-export function unmended(runs: readonly Run[], now: number): [Run, ...Run[]][] {
-  const later = new Set<string | number>();
-  const failed: Run[] = [];
-  for (const run of runs.filter(({ undoes }) => !undoes)) {
-    const identity = identityOf(run);
-    const isFollowed = later.has(run.id) || later.has(identity ?? run.id);
-    later.add(identity ?? run.id).add(run.retry_of ?? run.id);
-    if (!isFollowed && run.state === "failed" && now - Date.parse(run.created) < CONCERN_MS) {
-      failed.push(run);
-    }
-  }
-  return groupsOf(failed, (run) => [stepText(run), run.cause.trigger, run.cause.schedule, run.outcome ? run.id : null]);
+/** Groups failed runs with the same steps and the same trigger or schedule, unless they have an outcome of their own. */
+export function groupsOfFailed(runs: readonly Run[]): [Run, ...Run[]][] {
+  return groupsOf(runs, (run) => [stepText(run), run.cause.trigger, run.cause.schedule, run.outcome ? run.id : null]);
 }
 
 /** Whether these failed runs may have left hosts with a bad release. */

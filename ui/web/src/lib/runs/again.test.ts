@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { changedActions, filledForm, lostText, repeatedTexts, repeatsOf, riskTexts, unfinishedHosts } from "./again";
+import { changedActions, filledForm, lostText, repeatsOf, riskTexts, unfinishedHosts } from "./again";
 import { requestOf, wantedFrom } from "./newRun";
 
 const STEP = {
@@ -33,23 +33,10 @@ it.each([
   expect(repeatsOf(ended, [{ node: "web1", state: "failed" }] as never, job)).toEqual(ways);
 });
 
-it("names the hosts on which each step is repeated", () => {
-  const tasks = ["succeeded", "failed", "cancelled"].map((state, at) => ({
-    step: 1,
-    state,
-    node: `web${at}`,
-  })) as never;
-  expect(repeatedTexts(run({ title: "fetch", state: "succeeded" }, { failed: 1 }), tasks, true)).toEqual([
-    "fetch is left out: it has succeeded",
-    "release runs on 2 hosts: web1, web2",
-  ]);
-});
-
 it("repeats a rollout on the hosts that are not done, also after a rollback", () => {
   const hosts = ["done", "rolled-back"].map((state, at) => ({ node: `web${at}`, state }));
   const rollout = { steps: [0, 1], hosts, to_come: ["web2"] };
   const stopped = Object.assign({ rollout }, run({ failed: 1 }, { when: "failed" }));
-  expect(repeatedTexts(stopped, [], true)[0]).toBe("release runs batch by batch on 2 hosts: web1, web2");
   expect(unfinishedHosts(stopped, [{ node: "web1", state: "failed" }] as never)).toEqual(["web1", "web2"]);
 });
 

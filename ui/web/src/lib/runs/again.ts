@@ -5,12 +5,10 @@ import { DELETED } from "../fleet/scaling";
 import { listText, plural } from "../graphs/value";
 import { parseSpan } from "../time";
 import { FIRST_FAILURE, sameHosts, type Wanted } from "./newRun";
-import { stepPlace } from "./runs";
-import { typedValues, whenText } from "./steps";
+import { typedValues } from "./steps";
 import { WIDE } from "./target";
 
 type Run = Schemas["Run"];
-type Step = Schemas["RunStep"];
 
 /** The timeout of a command that gives none. */
 const TIMEOUT_MS = 60_000;
@@ -49,40 +47,6 @@ export function unfinishedHosts({ rollout }: Run, tasks: readonly Schemas["Task"
   const ofTasks = tasks.flatMap(({ state, node }) => (state !== "succeeded" && node) || []);
   const ofRollout = (rollout?.hosts ?? []).filter(({ state }) => state !== "done").map(({ node }) => node);
   return [...new Set([...ofTasks, ...ofRollout, ...(rollout?.to_come ?? [])])];
-}
-
-const NAMED_MAX = 8;
-
-function hostsText(hosts: readonly string[]): string {
-  return hosts.length > 1 ? `${plural(hosts.length, "host")}: ${listText(hosts, NAMED_MAX)}` : (hosts[0] ?? "no host");
-}
-
-/** What a repetition runs, and where: a line for each step. */
-export function repeatedTexts(run: Run, tasks: readonly Schemas["Task"][], isFailedOnly: boolean): string[] {
-  const { steps, rollout } = run;
-  const left = [
-    ...(rollout?.hosts ?? []).filter(({ state }) => !isFailedOnly || state !== "done").map(({ node }) => node),
-    ...(rollout?.to_come ?? []),
-  ];
-  const placeOf = (step: Step, at: number) => {
-    const { type, when, state, details, target, nodes } = step;
-    if (rollout?.steps.slice(1).includes(at)) {
-      return "runs in the same batches";
-    }
-    if (rollout?.steps.includes(at)) {
-      return left.length > 0 ? `runs batch by batch on ${hostsText(left)}` : "is left out: all hosts are done";
-    }
-    const whole = target || nodes?.length ? `runs on ${stepPlace(step, run)}` : "runs";
-    if (!isFailedOnly || when !== "succeeded" || details?.result) {
-      return whole;
-    }
-    const hosts = tasks.flatMap((task) => (task.step === at && task.state !== "succeeded" && task.node) || []);
-    const isPartial = hosts.length > 0 && type !== "ansible";
-    return state === "succeeded" ? "is left out: it has succeeded" : isPartial ? `runs on ${hostsText(hosts)}` : whole;
-  };
-  return steps.map((step, at) =>
-    [`${step.title} ${placeOf(step, at)}`, whenText(step.when)].filter(Boolean).join(" · "),
-  );
 }
 
 /** The form for a new run, filled in as for this one; `null` if the form can't say all that the run did. */

@@ -87,22 +87,6 @@ export function placeText(run: Run): string {
   );
 }
 
-/**
- * A text that is the same for runs which do the same at the same place; `null` if the list of runs has only a part of the
- * command.
- */
-export function identityOf({ cluster, node, steps }: Run): string | null {
-  const isWhole = steps.every(({ action, summary }) => action || !summary.endsWith("…"));
-  const parts = steps.map((step) => [
-    step.action ?? null,
-    step.type,
-    step.action ? "" : step.summary,
-    step.target,
-    step.nodes,
-  ]);
-  return isWhole ? JSON.stringify([cluster, node, parts]) : null;
-}
-
 /** Why a run was started, in words. */
 export function causeText({ cause, readable_cause }: Pick<Run, "cause" | "readable_cause">): string {
   const name = cause.actor?.split("/").pop();

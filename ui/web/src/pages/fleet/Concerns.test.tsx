@@ -6,10 +6,9 @@ vi.mock("../../app/prefs", () => ({ useNow: () => 0, usePrefs: () => ({ zone: "u
 vi.mock("./useDismissed", () => ({ useDismissed: () => ({ has: () => false }) }));
 const { troubles } = await import("../../api/troubles");
 const { muteWindows } = await import("../../api/mutes");
-const { heldRuns, nodeStates, objects, peers, running, runsSince, triggerStates } = await import("../../api/queries");
+const { failedRuns, heldRuns, nodeStates, objects, peers, running, triggerStates } = await import("../../api/queries");
 const { scaling } = await import("../../api/scaling");
 const { steadiness } = await import("../../api/steadiness");
-const { CONCERN_MS } = await import("../../lib/home/ofRuns");
 const { RECENT_INCIDENTS } = await import("./useConcerns");
 const { Concerns } = await import("./Concerns");
 
@@ -21,7 +20,7 @@ const CALM: Answers = [
   [RECENT_INCIDENTS, NO_ITEMS],
   [troubles, []],
   [nodeStates, []],
-  [runsSince({ state: "failed" }, -CONCERN_MS), []],
+  [failedRuns, []],
   [running, NO_ITEMS],
   [heldRuns, NO_ITEMS],
   [objects("trigger"), [{ name: "busy" }]],

@@ -1,7 +1,7 @@
 import { useQueries, useQuery } from "@tanstack/react-query";
 import { incidents } from "../../api/incidents";
 import { muteWindows } from "../../api/mutes";
-import { heldRuns, nodeStates, objects, peers, running, runsSince, triggerStates } from "../../api/queries";
+import { failedRuns, heldRuns, nodeStates, objects, peers, running, triggerStates } from "../../api/queries";
 import { scaling } from "../../api/scaling";
 import { steadiness } from "../../api/steadiness";
 import { troubles } from "../../api/troubles";
@@ -12,10 +12,8 @@ import { unitsOf } from "../../lib/fleet/fleet";
 import { listText } from "../../lib/graphs/value";
 import { concernsOf } from "../../lib/home/concerns";
 import { type Gap, gapsOf, isGap } from "../../lib/home/gaps";
-import { CONCERN_MS } from "../../lib/home/ofRuns";
 import { isOpen } from "../../lib/incidents/incidents";
 import { isAdvice } from "../../lib/incidents/troubles";
-import { isTerminal } from "../../lib/runs/runs";
 
 /** The open incidents and those of the last day. Of more than these, Fleet lists only the worst. */
 export const RECENT_INCIDENTS = incidents({ from: "-24h" }, 300);
@@ -23,7 +21,6 @@ export const RECENT_INCIDENTS = incidents({ from: "-24h" }, 300);
 /** All that needs attention. Until it `isComplete`, neither its count nor its absence means anything. */
 export function useConcerns() {
   const now = useNow(60_000);
-  const ended = useEnded(now - CONCERN_MS);
   const read = {
     triggers: useQuery(objects("trigger")),
     "trigger states": useQuery(triggerStates),
@@ -33,6 +30,7 @@ export function useConcerns() {
     hosts: useQuery(objects("node")),
     "host states": useQuery(nodeStates),
     counters: useQuery(objects("counter")),
+    "failed runs": useQuery(failedRuns),
     "open runs": useQuery(running),
     "waiting runs": useQuery(heldRuns),
     "scaling policies": useQuery(objects("scaling-policy")),
@@ -60,7 +58,7 @@ export function useConcerns() {
     troubles: wrong,
     windows: read.mutes.data ?? [],
     nodes,
-    runs: ended.runs,
+    runs: read["failed runs"].data ?? [],
     asking,
     held: read["waiting runs"].data?.items ?? [],
     peers: read.peers.data ?? [],
@@ -69,11 +67,7 @@ export function useConcerns() {
     units: unitsOf(counters ?? []),
     now,
   });
-  const sources = [
-    ...Object.entries(read),
-    ...ended.queries.map((query) => ["ended runs", query] as const),
-    ...scalings.map((query) => ["scaling", query] as const),
-  ];
+  const sources = [...Object.entries(read), ...scalings.map((query) => ["scaling", query] as const)];
   const unread = [...new Set(sources.filter(([, { isError }]) => isError).map(([name]) => name))];
   const advice = wrong.filter(isAdvice);
   const triggers = unseen ? undefined : read.triggers.data;
@@ -89,17 +83,4 @@ export function useConcerns() {
     failing,
     unseen,
   };
-}
-
-/** Runs that failed since a time, and those that succeeded after the first of them. There are none until both are read. */
-function useEnded(from: number) {
-  const failed = useQuery(runsSince({ state: "failed" }, from));
-  const first = failed.data?.at(-1);
-  const good = useQuery({
-    ...runsSince({ state: "succeeded" }, first ? Date.parse(first.created) : 0),
-    enabled: first !== undefined,
-  });
-  const all = first && good.data ? [...(failed.data ?? []), ...good.data] : [];
-  const runs = all.filter((run) => !isTerminal(run)).sort((a, b) => b.id - a.id);
-  return { runs, queries: first ? [failed, good] : [failed] };
 }

@@ -3,10 +3,10 @@ import { useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { Link, useNavigate } from "react-router";
 import { api, fieldErrors, Once, type Schemas } from "../../../api/client";
-import { objects } from "../../../api/queries";
+import { objects, retryPlan } from "../../../api/queries";
 import { useStandstill } from "../../../components/hooks/useStandstill";
 import { Icon } from "../../../components/Icon";
-import { errorWords, Trouble } from "../../../components/parts";
+import { errorWords, Loaded, Trouble, Words } from "../../../components/parts";
 import { Caution } from "../../../components/runs/Caution";
 import { listText } from "../../../lib/graphs/value";
 import { jobPath } from "../../../lib/navigation/paths";
@@ -16,7 +16,6 @@ import {
   lostText,
   REPEAT,
   type Repeat,
-  repeatedTexts,
   repeatsOf,
   riskTexts,
   unfinishedHosts,
@@ -94,7 +93,7 @@ export function RunAgain({ run, tasks }: { run: Run; tasks: Schemas["Task"][] | 
         ) : (
           asked && (
             <Question
-              plan={repeatedTexts(run, tasks ?? [], isFailedOnly)}
+              plan={retryPlan(run.id, isFailedOnly)}
               notes={notes}
               warning={lost}
               names={typedSecrets(run)}
@@ -110,8 +109,8 @@ export function RunAgain({ run, tasks }: { run: Run; tasks: Schemas["Task"][] | 
 }
 
 interface QuestionProps {
-  /** A line for each step. */
-  plan: string[];
+  /** The query for a line about each step. */
+  plan: ReturnType<typeof retryPlan>;
   notes: string[];
   warning: string | null;
   /** The secrets to enter. */
@@ -123,6 +122,7 @@ interface QuestionProps {
 
 function Question({ plan, notes, warning, names, error, isBusy, onGive }: QuestionProps) {
   const [values, setValues] = useState<Record<string, string>>({});
+  const planned = useQuery(plan);
   const errors = fieldErrors(error);
   const wrong = (name: string) => errors.get(`/with/${name}`);
   return (
@@ -133,15 +133,19 @@ function Question({ plan, notes, warning, names, error, isBusy, onGive }: Questi
         onGive(values);
       }}
     >
-      <section className="card pad anywhere" aria-label="Plan">
-        {plan.map((text, at) => (
-          // biome-ignore lint/suspicious/noArrayIndexKey: steps are known by their place
-          <p key={at}>
-            {plan.length > 1 && <span className="quiet num">{at + 1}. </span>}
-            {text}
-          </p>
-        ))}
-      </section>
+      <Loaded query={planned} lines={2}>
+        {({ steps }) => (
+          <section className="card pad anywhere" aria-label="Plan">
+            {steps.map((text, at) => (
+              // biome-ignore lint/suspicious/noArrayIndexKey: steps are known by their place
+              <p key={at}>
+                {steps.length > 1 && <span className="quiet num">{at + 1}. </span>}
+                <Words text={text} />
+              </p>
+            ))}
+          </section>
+        )}
+      </Loaded>
       {[...new Set(notes)].map((note) => (
         <p key={note}>{note}</p>
       ))}
@@ -161,7 +165,7 @@ function Question({ plan, notes, warning, names, error, isBusy, onGive }: Questi
       ))}
       {!names.some(wrong) && <Trouble error={error} />}
       <div>
-        <Button type="submit" variant="filled" loading={isBusy}>
+        <Button type="submit" variant="filled" disabled={!planned.data} loading={isBusy}>
           Run
         </Button>
       </div>
