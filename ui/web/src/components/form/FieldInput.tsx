@@ -10,7 +10,7 @@ import { errorWords, FieldError, Words } from "../parts";
 import { RuleValue } from "../scaling/RuleValue";
 import { FabricTaskLines } from "./FabricTaskLines";
 import { Fold } from "./Fold";
-import { type FormState, isInUse, MONO, type Part, useAside, useField, useRetype } from "./field";
+import { type FormState, GroupHint, isInUse, MONO, type Part, useAside, useField, useRetype } from "./field";
 import { GroupMap } from "./GroupMap";
 import { Masked } from "./Masked";
 import { NumberField } from "./NumberField";
@@ -93,7 +93,7 @@ function Group(part: Part & { field: Extract<Field, { type: "object" }> }) {
   const group = (
     <fieldset className="field-group">
       <legend className={field.optional ? "sr" : undefined}>{common.label}</legend>
-      {common.description && <p className="hint">{common.description}</p>}
+      <GroupHint field={field} />
       <div className="two">
         <Fields fields={fields} path={path} state={removedIfEmpty(field, path, state)} />
       </div>
@@ -255,11 +255,7 @@ function List(part: Part) {
   return (
     <fieldset className="field-group" data-pointer={toPointer(path)}>
       <legend>{labelOf(field)}</legend>
-      {field.description && (
-        <p className="hint">
-          <Words text={field.description} />
-        </p>
-      )}
+      <GroupHint field={field} />
       {items.map((_, index) => (
         <div
           // biome-ignore lint/suspicious/noArrayIndexKey: they have no other name
@@ -306,11 +302,7 @@ function Pairs(part: Part) {
   return (
     <fieldset className="field-group" data-pointer={toPointer(path)}>
       <legend>{labelOf(field)}</legend>
-      {field.description && (
-        <p className="hint">
-          <Words text={field.description} />
-        </p>
-      )}
+      <GroupHint field={field} />
       {Object.keys(pairs)
         .filter((name) => name !== added.own)
         .map((name) => (

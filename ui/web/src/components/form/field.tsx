@@ -81,3 +81,14 @@ export function isInUse({ field, path, state }: Part): boolean {
   );
   return !(isEmpty || isDefault) || state.errors.has(toPointer(path)) || errorsBelow(state.errors, path).length > 0;
 }
+
+/** The hint below the legend of a group of inputs. */
+export function GroupHint({ field }: { field: Field }) {
+  return (
+    field.description && (
+      <p className="hint">
+        <Words text={field.description} />
+      </p>
+    )
+  );
+}

@@ -113,7 +113,7 @@ export function objectColumns(kind: Kind): Column<Document>[] {
       cell: ({ name, description }) => (
         <>
           <Link to={`/admin/${KINDS[kind].path}/${encodeURIComponent(name)}`}>{name}</Link>
-          {description && <div className="desc">{description}</div>}
+          <div className="desc">{description}</div>
         </>
       ),
     },

@@ -39,7 +39,7 @@ export function Machines({ title, items, mayReplace, areGivenUp }: Props) {
       cell: ({ instance, details }) => (
         <>
           {instance && <span className="mono">{instance}</span>}
-          {details && <div className="desc">{details}</div>}
+          <div className="desc">{details}</div>
         </>
       ),
     },

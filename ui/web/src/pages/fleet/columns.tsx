@@ -28,7 +28,7 @@ export function hostColumns(onLabel: (label: string) => void, windows: readonly 
           <Link to={`/hosts/${encodeURIComponent(node.name)}`} style={{ whiteSpace: "nowrap" }}>
             {node.name}
           </Link>
-          {node.description && <div className="desc">{node.description}</div>}
+          <div className="desc">{node.description}</div>
         </>
       ),
     },

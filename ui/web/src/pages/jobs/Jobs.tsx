@@ -177,7 +177,7 @@ const COLUMNS: Column<Row>[] = [
     cell: ({ kind, object: { name, description } }) => (
       <>
         <Link to={`/${KINDS[kind].path}/${encodeURIComponent(name)}`}>{name}</Link> <span className="tag">{kind}</span>
-        {description && <div className="desc">{description}</div>}
+        <div className="desc">{description}</div>
       </>
     ),
   },
@@ -189,7 +189,7 @@ const COLUMNS: Column<Row>[] = [
     cell: ({ last, outcome, note }) => (
       <>
         {last === undefined ? "…" : <LastRun run={last} outcome={outcome} />}
-        {note && <div className="desc">{note}</div>}
+        <div className="desc">{note}</div>
       </>
     ),
   },

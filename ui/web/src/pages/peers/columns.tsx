@@ -46,7 +46,7 @@ function Name({ peer }: { peer: Peer }) {
       {!alive && <div className="desc">not responding</div>}
       {alive && draining && <div className="desc">gets no new work</div>}
       {refuses && <div className="desc">takes no writes: {refuses}</div>}
-      {clock && <div className="desc">{clock}</div>}
+      <div className="desc">{clock}</div>
       {alive && !has_keys && <div className="desc">waits for new keys</div>}
     </>
   );

@@ -50,7 +50,7 @@ const COLUMNS: Column<Row>[] = [
     cell: ({ project: { name, description }, state }) => (
       <>
         <Link to={projectPath(name)}>{name}</Link> {state?.sync_failure && <Badge state="failed" text="not fetched" />}
-        {description && <div className="desc">{description}</div>}
+        <div className="desc">{description}</div>
       </>
     ),
   },
