@@ -226,3 +226,45 @@ test("a mute says which steps will not run, and its end which run at once", asyn
   await dialog.getByRole("button", { name: "Unmute" }).click();
   await expect(page.getByRole("table", { name: "Runs of al-held" })).toContainText(/al-wait.*succeeded/);
 });
+
+test("a shipped trigger folds its evidence, takes a threshold for one host, and warns of a template", async ({
+  page,
+}) => {
+  const { items } = await read("suggestions?cluster=web");
+  const shipped = items.find(({ id }: { id: string }) => id === "disk-filling").documents.at(-1);
+  expect((await ask("POST", "apply", [{ ...shipped, enabled: false }], 0)).ok).toBe(true);
+  await logIn(page, "ada", 0, "/admin/triggers/disk-filling");
+  await expect(page.getByRole("button", { name: "Evidence: The largest directories" })).toBeVisible();
+  await expect(page.getByRole("textbox", { name: "Script" })).toHaveCount(0);
+
+  await page.getByRole("button", { name: "Use a different threshold on one host" }).click();
+  await page.getByRole("button", { name: "Save", exact: true }).click();
+  await expect(page.getByText("Choose a host.")).toBeVisible();
+  await page.getByRole("combobox", { name: "Except on the host" }).click();
+  await page.getByRole("option", { name: "web01" }).click();
+  await page.getByLabel("Its threshold").fill("97");
+  await page.getByRole("button", { name: "Add a script" }).click();
+  const script = page.getByRole("textbox", { name: "Script" });
+  await script.fill('ls "{{ $labels.mountpoint }}"');
+  const warning = page.getByRole("status").filter({ hasText: "$RSCALER_LABEL_mountpoint" });
+  await expect(warning).toContainText("no template");
+  await accessible(page);
+  await shot(page, "trigger-shipped");
+  await script.fill('ls "$RSCALER_LABEL_mountpoint"');
+  await expect(warning).toHaveCount(0);
+  await page.getByRole("button", { name: "Save", exact: true }).click();
+
+  await expect(page.getByText(/^Fires when/)).toContainText(/> 90 % \(on web01 > 97 %\)/);
+  const evidence = page.locator("dl.facts details");
+  await expect(evidence.locator("pre")).toBeHidden();
+  await evidence.getByText("The largest directories", { exact: true }).click();
+  await expect(evidence.locator("pre")).toBeVisible();
+  await shot(page, "trigger-shipped-page");
+
+  await visit(page, "/admin/triggers/disk-filling");
+  await expect(page.getByLabel("Its threshold")).toHaveValue("97");
+  await page.getByRole("button", { name: "CPU", exact: true }).click();
+  await expect(page.getByLabel("Summary")).toHaveValue(/^CPU is/);
+  await page.close();
+  await ask("DELETE", "triggers/disk-filling", undefined, 0);
+});

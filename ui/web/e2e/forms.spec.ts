@@ -1,7 +1,7 @@
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { Locator, Page } from "@playwright/test";
-import { accessible, ask, expect, logIn, logInByForm, PASSWORD, shot, test } from "./fixture";
+import { accessible, ask, expect, logIn, logInByForm, PASSWORD, saveEnded, shot, test, visit } from "./fixture";
 
 const stored = async (path: string) => (await ask("GET", `${path}?consistency=linearizable`, undefined, 0)).json();
 
@@ -183,8 +183,10 @@ test("three clicks show last month's availability, and the address keeps it", as
 
 test("Fleet leads to a backup plan, and tells of its backups and failures", async ({ page }) => {
   await logIn(page, "ada");
-  await page.getByRole("link", { name: "Last good backup" }).click();
-  await page.getByRole("link", { name: "New backup plan" }).first().click();
+  await page.getByText(/pieces? of advice/).click();
+  await expect(page.locator(".advice")).not.toContainText("rscaler apply");
+  await shot(page, "advice");
+  await page.getByRole("link", { name: "Make a backup plan" }).click();
   await field(page, "/name").fill("daily");
   await field(page, "/every").fill("1d");
   await expect(field(page, "/region")).toHaveCount(0);
@@ -200,4 +202,77 @@ test("Fleet leads to a backup plan, and tells of its backups and failures", asyn
   await shot(page, "home-backups");
   await page.close();
   await Promise.all(["daily", "broken"].map((name) => ask("DELETE", `backup-plans/${name}`, undefined, 0)));
+});
+
+test("a Fabric action needs four fields, offers the tasks of its file, and waits for slow answers", async ({
+  page,
+}) => {
+  const content = "from fabric import task\n@task\ndef release(c, version): pass\n@task\ndef status(c): pass\n";
+  await ask("POST", "files", { name: "shop-fabfile.py", content }, 0);
+  await logIn(page, "ada", 0, "/admin/actions/+new");
+  await field(page, "/name").fill("shop-release");
+  await choose(field(page, "/type"), "fabric");
+  await expect(page.locator("form [data-pointer]")).toHaveCount(4);
+  await expect(page.getByRole("button", { name: /^Timeout \(30m\)/ })).toHaveAttribute("aria-expanded", "false");
+  await shot(page, "fabric-form");
+  await choose(field(page, "/fabfile"), "from a file");
+  await field(page, "/fabfile/file").fill("shop-fabfile.py");
+  await page.keyboard.press("Escape");
+  await page.getByRole("button", { name: "Add the task release" }).click();
+  await page.getByRole("button", { name: "Add the task status" }).click();
+  await accessible(page);
+  await shot(page, "fabric-form-tasks");
+  await page.getByRole("button", { name: "Create action" }).click();
+  await expect(page).toHaveURL(/\/actions\/shop-release$/);
+  expect(await stored("actions/shop-release")).toMatchObject({
+    tasks: ["release", "status"],
+    timeout: "30m",
+    parameters: [{ name: "version", required: true }],
+  });
+  await visit(page, "/admin/actions/shop-release");
+  await expect(page.getByRole("button", { name: /^Timeout \(30m\)/ })).toHaveAttribute("aria-expanded", "false");
+  await page.close();
+  await ask("DELETE", "actions/shop-release", undefined, 0);
+  await ask("DELETE", "files/shop-fabfile.py", undefined, 0);
+});
+
+test("a health check and the check of a release are written from a URL, with one probe", async ({ page }) => {
+  const site = createServer((_, response) => response.end("up"));
+  await new Promise<void>((done) => site.listen(0, "127.0.0.1", done));
+  const url = `http://127.0.0.1:${(site.address() as AddressInfo).port}/up?name="a"`;
+  const dialog = page.getByRole("dialog");
+  const useUrl = async (text: string) => {
+    await dialog.getByRole("textbox", { name: "URL" }).fill(text);
+    await dialog.getByRole("button", { name: "Use this URL" }).click();
+  };
+  await logIn(page, "ada", 0, "/admin/clusters/web");
+  await page.getByRole("button", { name: "Check that a URL answers" }).click();
+  await useUrl("https://shop.example.com/");
+  await expect(dialog).toContainText("so that each host is checked");
+  await accessible(page);
+  await shot(page, "url-check");
+  await useUrl(url);
+  await page.getByRole("button", { name: "Save", exact: true }).click();
+  await expect.poll(async () => (await stored("clusters/web")).unhealthy).toBe('probe_success{job="web_answers"} == 0');
+  expect(await stored("counters/web_answers")).toMatchObject({ probe: true, via: "ssh", clusters: ["web"] });
+  await saveEnded(page);
+  await ask("PATCH", "clusters/web", { unhealthy: null }, 0);
+  await ask("PATCH", "counters/web_answers", { interval: "1s" }, 0);
+
+  await visit(page, "/admin/jobs/+new");
+  await page.getByRole("textbox", { name: "Name" }).fill("answering");
+  await choose(page.getByRole("combobox", { name: "Cluster" }), "web");
+  await page.getByRole("textbox", { name: "Script", exact: true }).fill("true");
+  await page.getByRole("button", { name: "Add a check" }).click();
+  await page.getByRole("button", { name: "Check that a URL answers" }).click();
+  await useUrl(url);
+  await page.getByRole("button", { name: "Create job" }).click();
+  await expect(page).toHaveURL(/\/jobs\/answering$/);
+  expect((await stored("jobs/answering")).steps[1].verify).toBe('probe_success{job="web_answers"} == 1');
+  const { run } = await (await ask("POST", "jobs/answering/run", {}, 0)).json();
+  await expect.poll(async () => (await stored(`runs/${run}`)).state, { timeout: 30_000 }).toBe("succeeded");
+  await page.close();
+  await ask("DELETE", "jobs/answering", undefined, 0);
+  await ask("DELETE", "counters/web_answers", undefined, 0);
+  site.close();
 });

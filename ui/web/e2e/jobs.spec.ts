@@ -156,3 +156,37 @@ test("a release is written without a dialog, stops at its first failure, and sho
   await expect(page.getByRole("table", { name: "Jobs" }).getByRole("button", { name: /^Run/ })).toHaveCount(1);
   await expect(page.getByRole("button", { name: "Run shipping" })).toBeVisible();
 });
+
+test("Jobs lists the actions that rscaler has made after the user's own", async ({ page }) => {
+  const documents = [
+    { kind: "action", name: "a-remove-host", type: "remove-node" },
+    { kind: "action", name: "z-own", type: "command", script: "true" },
+  ];
+  expect((await ask("POST", "apply", documents, 0)).ok).toBe(true);
+  await logIn(page, "ada", 0, "/jobs");
+  await expect(page.getByRole("table", { name: "Jobs" })).toContainText(/z-own.*a-remove-host/);
+  await page.close();
+  await Promise.all(documents.map(({ name }) => ask("DELETE", `actions/${name}`, undefined, 0)));
+});
+
+test("Fleet has buttons for a stranded host and for a server that no counter reads", async ({ page }) => {
+  const documents = [
+    { kind: "cluster", name: "fixes", services: [{ pack: "redis", server: "127.0.0.1:1" }] },
+    { kind: "job", name: "stranding", cluster: "web", batch: 1, drain: true, steps: [{ script: "false" }] },
+  ];
+  const applied = await ask("POST", "apply", documents, 0);
+  expect(applied.ok, await applied.text()).toBe(true);
+  await ask("POST", "jobs/stranding/run", {}, 0);
+  await logIn(page, "ada");
+  const problems = page.getByRole("list", { name: "Needs attention" });
+  const uncordon = problems.getByRole("button", { name: "Uncordon web00" });
+  await expect(uncordon).toBeVisible({ timeout: 30_000 });
+  await expect(problems).not.toContainText("rscaler uncordon");
+  await accessible(page);
+  await shot(page, "fixes");
+  await uncordon.click();
+  await expect(problems).not.toContainText("broken and out of service");
+  await problems.getByRole("button", { name: "Set up redis" }).click();
+  await expect(page.getByText("The pack redis is set up.")).toBeVisible();
+  expect((await ask("GET", "counters/redis", undefined, 0)).ok).toBe(true);
+});

@@ -315,6 +315,22 @@ test("after a restore, Fleet names the machines before it takes them back", asyn
   expect(asked).toEqual([{ dry_run: true }, { forget: false }]);
 });
 
+test("after a restore, Fleet asks before it resumes the control plane", async ({ page }) => {
+  const paused = { check: "backups", cause: "paused", status: "warning", message: "it is paused", advice: "" };
+  let isPaused = true;
+  await page.route("**/api/v1/troubles*", (route) => route.fulfill({ json: { items: isPaused ? [paused] : [] } }));
+  await page.route("**/api/v1/resume", (route) => {
+    isPaused = false;
+    return route.fulfill({ status: 204 });
+  });
+  await logIn(page, "ada");
+  await page.getByRole("button", { name: "Resume…" }).click();
+  await expect(page.getByRole("dialog")).toContainText("Stop the original first");
+  expect(isPaused).toBe(true);
+  await page.getByRole("button", { name: "Resume", exact: true }).click();
+  await expect(page.getByText("it is paused")).toBeHidden();
+});
+
 test("objects are made, refused at the field that is wrong, edited as YAML, and deleted", async ({
   page,
   complaints,
