@@ -19,6 +19,7 @@ const CHAPTERS: &[&str] = &[
     "docs/guides/alerts.md",
     "docs/guides/aws.md",
     "docs/guides/counters.md",
+    "docs/guides/hosts.md",
     "docs/guides/jobs.md",
     "docs/guides/jvms.md",
     "docs/guides/linux.md",
