@@ -20,6 +20,7 @@ const CHAPTERS: &[&str] = &[
     "docs/guides/aws.md",
     "docs/guides/counters.md",
     "docs/guides/hosts.md",
+    "docs/guides/interfaces.md",
     "docs/guides/jobs.md",
     "docs/guides/jvms.md",
     "docs/guides/linux.md",

@@ -14,7 +14,7 @@ use super::page::Page;
 use rscaler_test_support::plane::{Plane, binary};
 
 /// The page on whose objects all others build.
-const FLEET: &str = "docs/guides/keep-the-configuration-in-git.md";
+const FLEET: &str = "docs/guides/interfaces.md";
 /// The first line of an example of a peer's settings.
 const SETTINGS: &str = "# /etc/rscaler/rscaler.yaml\n";
 /// The first lines of examples for other programs.
