@@ -19,6 +19,7 @@ const CHAPTERS: &[&str] = &[
     "docs/guides/alerts.md",
     "docs/guides/aws.md",
     "docs/guides/counters.md",
+    "docs/guides/fabric-ansible-puppet.md",
     "docs/guides/hosts.md",
     "docs/guides/interfaces.md",
     "docs/guides/jobs.md",
