@@ -20,9 +20,7 @@ fn main() {
         "generate.js",
         "tsconfig.json",
         "vite.config.ts",
-        // The page looks for JVMs with the script of the command line.
-        "../../src/cli/fleet/add_nodes/find_jvms.sh",
-        // It offers the named measures, and those of the packs.
+        // The page offers the named measures, and those of the packs.
         "../../raft/model/measures/measures.txt",
         "../../api/documents/packs",
     ] {
