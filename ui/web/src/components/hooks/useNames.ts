@@ -2,6 +2,7 @@ import { useQuery } from "@tanstack/react-query";
 import type { Schemas } from "../../api/client";
 import type { Kind } from "../../api/kinds";
 import { objects } from "../../api/queries";
+import { useRights } from "../../api/rights";
 import { isPlain } from "../../lib/fleet/fleet";
 import { MESSAGE_TYPES } from "../../lib/triggers/messages";
 
@@ -17,4 +18,13 @@ export function useNames(kind: Kind | null, type?: string | string[]): string[] 
 export function useReceivers(): string[] {
   const actions = useQuery(objects("action")).data ?? [];
   return actions.filter(({ type }) => MESSAGE_TYPES.includes(type)).map(({ name }) => name);
+}
+
+/** The names of the clusters and the hosts on which the person is an operator. */
+export function useOperatedPlaces() {
+  const may = useRights();
+  return {
+    clusters: useNames("cluster").filter((cluster) => may("operator", { cluster })),
+    hosts: useNames("node").filter((node) => may("operator", { node })),
+  };
 }

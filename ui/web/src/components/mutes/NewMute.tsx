@@ -6,7 +6,7 @@ import { objects } from "../../api/queries";
 import { useRights } from "../../api/rights";
 import { placesOfTrigger } from "../../lib/plane/rights";
 import type { Scope } from "../../lib/triggers/mute";
-import { useNames } from "../hooks/useNames";
+import { useOperatedPlaces } from "../hooks/useNames";
 import { Icon } from "../Icon";
 import { MuteForm } from "./MuteForm";
 
@@ -29,9 +29,8 @@ export function NewMute() {
 
 function Form({ onDone }: { onDone: () => void }) {
   const may = useRights();
-  const clusters = useNames("cluster").filter((cluster) => may("operator", { cluster }));
+  const { clusters, hosts } = useOperatedPlaces();
   const triggers = useQuery(objects("trigger")).data?.filter((one) => may("operator", placesOfTrigger(one))) ?? [];
-  const hosts = useNames("node").filter((node) => may("operator", { node }));
   const scopes = new Map<string, Scope>([
     ...clusters.map((value) => [`cluster ${value}`, { field: "cluster", value }] as const),
     ...triggers.map(({ name }) => [`trigger ${name}`, { field: "trigger", value: name }] as const),

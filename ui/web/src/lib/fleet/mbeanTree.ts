@@ -1,6 +1,7 @@
 /** The MBeans of a JVM by their domains, and what a search leaves of them. */
 
 import type { Schemas } from "../../api/client";
+import { searchWords } from "../navigation/find";
 
 type Mbean = Schemas["Mbean"];
 
@@ -18,7 +19,7 @@ export function isPattern(search: string): boolean {
 
 /** The MBeans that have each of the typed words in their name, an attribute or an operation. */
 export function withWords(domains: readonly Domain[], typed: string): Domain[] {
-  const words = typed.toLowerCase().split(/\s+/).filter(Boolean);
+  const words = searchWords(typed);
   if (words.length === 0) {
     return [...domains];
   }

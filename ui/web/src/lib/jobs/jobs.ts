@@ -40,9 +40,7 @@ export function choicesOf(started: Schemas["JobRequest"] | null | undefined): st
     ...nodes.map((name) => (name.startsWith("!") ? `without ${name.slice(1)}` : `host ${name}`)),
     labels && `hosts with ${labels}`,
     ref && `ref ${ref}`,
-    tags.length > 0 && `tags: ${tags.join(", ")}`,
-    skipped.length > 0 && `without the tags ${skipped.join(", ")}`,
-    check && "only shows what would change",
+    ...playbookOptions(tags, skipped, check),
   ];
   return choices.filter((choice): choice is string => Boolean(choice));
 }
@@ -69,4 +67,13 @@ export function leftOutTexts(
 /** Whether rscaler has made a job, a schedule or an action for its own use: for a pack, or to add and remove hosts. */
 export function isMadeByRscaler(object: { labels?: object | undefined; type?: unknown }): boolean {
   return isFromPack(object) || ["deploy-node", "remove-node"].includes(String(object.type));
+}
+
+/** The options that an Ansible action and the choices of a run have in common. One that is not set is `false`. */
+export function playbookOptions(tags: readonly string[], skipped: readonly string[], check: unknown) {
+  return [
+    tags.length > 0 && `tags: ${tags.join(", ")}`,
+    skipped.length > 0 && `without the tags ${skipped.join(", ")}`,
+    Boolean(check) && "only shows what would change",
+  ];
 }

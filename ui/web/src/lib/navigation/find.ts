@@ -8,7 +8,7 @@ export interface Findable {
 
 /** How well a thing matches the typed words, in any order. It is highest if the name begins with them, and 0 if one is missing. */
 export function score(thing: Findable, typed: string): number {
-  const words = typed.toLowerCase().split(/\s+/).filter(Boolean);
+  const words = searchWords(typed);
   const name = thing.text.toLowerCase();
   const all = `${name} ${thing.what} ${thing.more ?? ""}`.toLowerCase();
   let sum = 1;
@@ -43,4 +43,9 @@ export function resultsFor(things: readonly Findable[], typed: string): Findable
   const run = /^#?\d+$/.test(text) ? [{ to: `/runs/${text.replace("#", "")}`, text: `Run ${text}`, what: "run" }] : [];
   const output = { to: `/outputs?search=${encodeURIComponent(text)}`, text: `“${text}”`, what: "in last outputs" };
   return [...run, ...find(things, typed), ...(text ? [output] : [])];
+}
+
+/** The words of a search, in lower case. */
+export function searchWords(typed: string): string[] {
+  return typed.toLowerCase().split(/\s+/).filter(Boolean);
 }

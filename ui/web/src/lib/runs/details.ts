@@ -2,6 +2,7 @@
 
 import type { Schemas } from "../../api/client";
 import { plural } from "../graphs/value";
+import { playbookOptions } from "../jobs/jobs";
 import { parseSpan, spanText } from "../time";
 import { approvalText, textOf, valuesOf, whenText } from "./steps";
 
@@ -153,9 +154,7 @@ function ownDetailsOf(action: Action, stdinBytes?: number | null): { script: str
         files.length > 0 && `files: ${files.join(", ")}`,
         ...Object.entries(variables).map(([name, value]) => `${name}=${textOf(value)}`),
         ...Object.entries(action.extra_vars ?? {}).map(([name, value]) => `${name}=${JSON.stringify(value)}`),
-        tags.length > 0 && `tags: ${tags.join(", ")}`,
-        skip_tags.length > 0 && `without the tags ${skip_tags.join(", ")}`,
-        check && "only shows what would change",
+        ...playbookOptions(tags, skip_tags, check),
       ];
       return { script: typeof playbook === "string" ? playbook : null, options };
     }

@@ -1,6 +1,6 @@
 import { MultiSelect, SegmentedControl, Select } from "@mantine/core";
 import { useRights } from "../../../api/rights";
-import { useNames } from "../../../components/hooks/useNames";
+import { useOperatedPlaces } from "../../../components/hooks/useNames";
 import { listText } from "../../../lib/graphs/value";
 import type { Wanted } from "../../../lib/runs/newRun";
 import type { Part } from "./part";
@@ -16,8 +16,7 @@ export function Where({
   mayLeaveToScript,
 }: Part & { mayLeaveToScript: boolean }) {
   const may = useRights();
-  const clusters = useNames("cluster").filter((name) => may("operator", { cluster: name }));
-  const hosts = useNames("node").filter((node) => may("operator", { node }));
+  const { clusters, hosts } = useOperatedPlaces();
   return (
     <div className="bar">
       <SegmentedControl
