@@ -237,7 +237,7 @@ test("a Fabric action needs four fields, offers the tasks of its file, and waits
 });
 
 test("a health check and the check of a release are written from a URL, with one probe", async ({ page }) => {
-  const site = createServer((_, response) => response.end("up"));
+  const site = createServer((request, response) => response.writeHead(request.url === "/typo" ? 404 : 200).end("up"));
   await new Promise<void>((done) => site.listen(0, "127.0.0.1", done));
   const url = `http://127.0.0.1:${(site.address() as AddressInfo).port}/up?name="a"`;
   const dialog = page.getByRole("dialog");
@@ -251,7 +251,13 @@ test("a health check and the check of a release are written from a URL, with one
   await expect(dialog).toContainText("so that each host is checked");
   await accessible(page);
   await shot(page, "url-check");
+  await useUrl(new URL("/typo", url).href);
+  await expect(dialog).toContainText("404");
+  await expect(dialog.getByRole("button", { name: "Use it anyway" })).toBeVisible();
+  expect((await ask("GET", "counters/web_answers", undefined, 0)).status).toBe(404);
   await useUrl(url);
+  await expect(dialog).toBeHidden();
+  await expect(page.getByRole("button", { name: "Check that a URL answers" })).toBeVisible();
   await page.getByRole("button", { name: "Save", exact: true }).click();
   await expect.poll(async () => (await stored("clusters/web")).unhealthy).toBe('probe_success{job="web_answers"} == 0');
   expect(await stored("counters/web_answers")).toMatchObject({ probe: true, via: "ssh", clusters: ["web"] });
@@ -265,7 +271,9 @@ test("a health check and the check of a release are written from a URL, with one
   await page.getByRole("textbox", { name: "Script", exact: true }).fill("true");
   await page.getByRole("button", { name: "Add a check" }).click();
   await page.getByRole("button", { name: "Check that a URL answers" }).click();
+  await expect(dialog).toContainText("This also turns off “Fail at the first bad reading”");
   await useUrl(url);
+  await expect(dialog).toBeHidden();
   await page.getByRole("button", { name: "Create job" }).click();
   await expect(page).toHaveURL(/\/jobs\/answering$/);
   expect((await stored("jobs/answering")).steps[1].verify).toBe('probe_success{job="web_answers"} == 1');

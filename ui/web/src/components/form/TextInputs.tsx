@@ -61,7 +61,7 @@ export function Text(part: Part) {
     return (
       <Input.Wrapper {...frame} className="whole" labelElement="div">
         <PromqlInput label={common.label} value={text} onChange={change} />
-        {field.name === "unhealthy" && text === "" && (
+        {field.name === "unhealthy" && (
           <UrlCheck cluster={state.value["cluster"] ?? state.value["name"]} success={0} onWrite={change} />
         )}
       </Input.Wrapper>

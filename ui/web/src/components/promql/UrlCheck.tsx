@@ -1,7 +1,8 @@
 import { Button, Modal, Select, TextInput } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
-import { useState } from "react";
+import { type ReactNode, useState } from "react";
 import { send } from "../../api/client";
+import { tryProbe } from "../../api/probes";
 import { client, objects } from "../../api/queries";
 import { say } from "../../app/toast";
 import { probeCondition, probeFor, urlError } from "../../lib/promql/probe";
@@ -13,25 +14,31 @@ interface Props {
   cluster: unknown;
   /** A health check selects the hosts whose probe fails (0). The check of a release needs it to succeed (1). */
   success: 0 | 1;
+  /** What else changes in the form. The dialog says it before it happens. */
+  note?: ReactNode;
   onWrite: (condition: string) => void;
 }
 
 /** Writes the PromQL for "this URL answers", and creates the probe that it reads. */
 export function UrlCheck(props: Props) {
   const [isOpen, setOpen] = useState(false);
+  const write = (condition: string) => {
+    setOpen(false);
+    props.onWrite(condition);
+  };
   return (
     <div className="small">
       <button type="button" className="linkish" onClick={() => setOpen(true)}>
         Check that a URL answers…
       </button>
       <Modal opened={isOpen} onClose={() => setOpen(false)} title="Check that a URL answers">
-        <UrlForm {...props} />
+        <UrlForm {...props} onWrite={write} />
       </Modal>
     </div>
   );
 }
 
-function UrlForm({ cluster: first, success, onWrite }: Props) {
+function UrlForm({ cluster: first, success, note, onWrite }: Props) {
   const clusters = useNames("cluster");
   const counters = useQuery(objects("counter")).data;
   const [chosen, setChosen] = useState(first);
@@ -40,7 +47,9 @@ function UrlForm({ cluster: first, success, onWrite }: Props) {
   const cluster = clusters.find((name) => name === chosen) ?? null;
   const url = typed.trim();
   const write = useMutation({
-    mutationFn: async ({ counter, isStored }: ReturnType<typeof probeFor>) => {
+    mutationFn: async (test: typeof tryProbe | null) => {
+      const { counter, isStored } = probeFor(url, String(cluster), counters ?? []);
+      await test?.(isStored ? { name: counter.name, cluster } : { counter });
       if (!isStored) {
         await send("POST", "/api/v1/counters", counter);
         await client.invalidateQueries({ queryKey: ["counter"] });
@@ -58,7 +67,7 @@ function UrlForm({ cluster: first, success, onWrite }: Props) {
         event.stopPropagation();
         setChecked(true);
         if (cluster && !urlError(url)) {
-          write.mutate(probeFor(url, cluster, counters ?? []));
+          write.mutate(tryProbe);
         }
       }}
     >
@@ -69,7 +78,11 @@ function UrlForm({ cluster: first, success, onWrite }: Props) {
         placeholder="http://localhost:8080/health"
         value={typed}
         error={isChecked && urlError(url)}
-        onChange={(event) => setTyped(event.currentTarget.value)}
+        readOnly={write.isPending}
+        onChange={(event) => {
+          setTyped(event.currentTarget.value);
+          write.reset();
+        }}
       />
       <Select
         label="On the hosts of"
@@ -77,14 +90,24 @@ function UrlForm({ cluster: first, success, onWrite }: Props) {
         searchable
         data={clusters}
         value={cluster}
-        onChange={setChosen}
+        readOnly={write.isPending}
+        onChange={(name) => {
+          setChosen(name);
+          write.reset();
+        }}
       />
-      <p className="quiet small">This creates a counter that probes the URL, unless there is one already.</p>
+      <p className="quiet small">
+        This tests the URL on one host, creates a counter that probes it unless there is one already, and replaces the
+        condition.
+      </p>
+      {note}
       <Trouble error={write.error} />
-      <div>
+      <div className="row">
         <Button type="submit" variant="filled" disabled={!cluster} loading={write.isPending}>
           Use this URL
         </Button>
+        {/* The test also fails in a cluster that has no host yet. */}
+        {write.isError && <Button onClick={() => write.mutate(null)}>Use it anyway</Button>}
       </div>
     </form>
   );

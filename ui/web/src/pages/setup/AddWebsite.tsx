@@ -1,18 +1,17 @@
 import { Autocomplete, Button, TextInput } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { Link, useSearchParams } from "react-router";
-import { api, must, send } from "../../api/client";
+import { send } from "../../api/client";
+import { NoAnswer, tryProbe } from "../../api/probes";
 import { client, objects } from "../../api/queries";
 import { Loaded, Trouble } from "../../components/parts";
 import { Notified } from "../../components/receivers/Notified";
 import { clusterPath } from "../../lib/navigation/paths";
-import { hasAnswered, probeOf } from "../../lib/setup/website";
+import { probeOf } from "../../lib/setup/website";
 import { GuidePage } from "./GuidePage";
 import { useFields } from "./useFields";
 
 type Probe = ReturnType<typeof probeOf>;
-
-class NoAnswer extends Error {}
 
 /** From a URL to a probe. */
 export function AddWebsite() {
@@ -22,13 +21,6 @@ export function AddWebsite() {
       <Loaded query={clusters}>{(all) => <Form clusters={all.map(({ name }) => name)} />}</Loaded>
     </GuidePage>
   );
-}
-
-async function tryProbe(counter: Probe): Promise<void> {
-  const trial = await must(api.POST("/api/v1/counters/try", { body: { counter } }));
-  if (!hasAnswered(trial)) {
-    throw new NoAnswer(`The test has failed, so nothing is saved: ${trial.failure ?? trial.warning}`);
-  }
 }
 
 /** Even a test needs a cluster. A new one stays only if the work succeeds. */
@@ -54,7 +46,7 @@ function Form({ clusters }: { clusters: string[] }) {
       const taken = counters.map(({ name }) => name);
       const probe = probeOf(form, taken);
       const work = async () => {
-        await test?.(probe);
+        await test?.({ counter: probe });
         await send("POST", "/api/v1/counters", probe);
       };
       await (clusters.includes(form.cluster) ? work() : inNewCluster(form.cluster, work));

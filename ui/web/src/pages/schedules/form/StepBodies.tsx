@@ -99,10 +99,16 @@ function Offers({ at, actions, state, isJob }: StepProps) {
   ));
 }
 
+const NO_LONGER_STRICT = (
+  <p className="notice small">
+    This also turns off “Fail at the first bad reading”, because a server needs some time to answer after a restart. You
+    can turn it on again.
+  </p>
+);
+
 function Check({ step, path, state }: StepProps) {
   const { strict: isStrict, requests: _requests, ...patient } = step;
   const toggleStrict = () => setAt(state, path, isStrict ? patient : { ...step, strict: true });
-  // A server that has just been restarted needs some time to answer, so a bad reading must not fail the step.
   const checkUrl = (verify: string) => setAt(state, path, { ...patient, verify });
   return (
     <>
@@ -112,7 +118,7 @@ function Check({ step, path, state }: StepProps) {
           value={String(step.verify ?? "")}
           onChange={(text) => setAt(state, [...path, "verify"], text)}
         />
-        {!step.verify && <UrlCheck cluster={state.value["cluster"]} success={1} onWrite={checkUrl} />}
+        <UrlCheck cluster={state.value["cluster"]} success={1} note={isStrict && NO_LONGER_STRICT} onWrite={checkUrl} />
       </Input.Wrapper>
       <div className="step-options">
         <SpanField
