@@ -15,7 +15,7 @@ import { TriggerGraph } from "./TriggerGraph";
 /** When the trigger that was tested would have fired. */
 export function TestResult({ trigger, result }: { trigger: Trigger; result: Schemas["TriggerTest"] }) {
   const { firings, truncated, samples, rolled_up_before: rolledUpBefore } = result;
-  const unknown = useUnknown(trigger.expr ?? "", useQuery(measures(questionOf(trigger))).data?.selectors);
+  const unknown = useUnknown(trigger.expr ?? "", useQuery(measures(questionOf(trigger))).data);
   // An expression that compares has no result while all is well.
   const isBlind = samples === 0 && (!trigger.expr || unknown.length > 0);
   return (

@@ -54,7 +54,7 @@ export function useTriggerForm(given: Edited) {
     aggregate: value["aggregate"],
     clusters: clustersOf(watched),
   });
-  const unknown = useUnknown(expr, measured.selectors);
+  const unknown = useUnknown(expr, measured);
   // The fields of the form that is not chosen. They come back with it.
   const [aside, setAside] = useState<typeof value | null>(null);
 
