@@ -1,4 +1,5 @@
 import type { Field } from "../../lib/forms/schema";
+import { nameOf } from "../../lib/setup/plan";
 import { LazyEditor } from "../editor/LazyEditor";
 import { FieldError } from "../parts";
 import type { FormState } from "./field";
@@ -36,7 +37,8 @@ export function FileFields({ fields, state }: { fields: Field[]; state: FormStat
                 return;
               }
               const bytes = new Uint8Array(await file.arrayBuffer());
-              const { content: _c, content_base64: _b, ...others } = value;
+              const { content: _c, content_base64: _b, ...kept } = value;
+              const others = { ...kept, name: value["name"] || nameOf(file.name) };
               try {
                 onChange({ ...others, content: new TextDecoder("utf-8", { fatal: true }).decode(bytes) });
               } catch {

@@ -82,7 +82,7 @@ export function refusedLogin({ profile, key }: HostsForm, why: string): FormErro
   return needsPassphrase(key) ? { passphrase: why } : { key: why };
 }
 
-function nameOf(text: string): string {
+export function nameOf(text: string): string {
   const letters = text.normalize("NFKD").replace(/\p{M}/gu, "").toLowerCase();
   const name = letters.replace(/[^a-z0-9._-]+/g, "-");
   return (/^[a-z0-9]/.test(name) ? name : `host${name}`).slice(0, 63);
