@@ -473,3 +473,8 @@ export const description = queryOptions({
   queryFn: () => send<{ components: { schemas: Record<string, Schema> } }>("GET", "/api/openapi.json"),
   staleTime: Number.POSITIVE_INFINITY,
 });
+
+/** The objects of a kind as they are now, for a decision that the cache is too old for. */
+export function fresh<K extends Kind>(kind: K) {
+  return client.fetchQuery({ ...objects(kind), staleTime: 0 });
+}

@@ -1,4 +1,5 @@
 import { queryOptions } from "@tanstack/react-query";
+import { findEntry } from "../lib/setup/server";
 import { all, api, must, type Once, type Schemas, send } from "./client";
 
 export type Service = Schemas["ServiceStatus"];
@@ -15,9 +16,7 @@ export function servicesOn(node: string) {
 
 /** The entries of a cluster after a service was ignored on its host, or is watched again. `null` if another entry ignores it. */
 export function withIgnored(entries: Entry[], { pack, server, node }: Service, ignore: boolean): Entry[] | null {
-  const own = entries.find(
-    (one) => one.pack === pack && (one.server ?? null) === (server ?? null) && one.node === node,
-  );
+  const own = findEntry(entries, { pack, server, node });
   if (!own) {
     return ignore ? [...entries, { pack, server, node, ignore }] : null;
   }

@@ -11,6 +11,7 @@ const ACTS: Record<Act, ComponentType<{ trouble: Trouble }>> = {
   "set-up-pack": lazy(() => import("./SetUpPack")),
   "update-pack": lazy(() => import("./UpdatePack")),
   resume: lazy(() => import("./Resume")),
+  server: lazy(() => import("./ServiceFixes")),
   reclaim: lazy(() => import("../hosts/Reclaim")),
 };
 
@@ -18,7 +19,9 @@ const ACTS: Record<Act, ComponentType<{ trouble: Trouble }>> = {
 export function FixButton({ trouble }: { trouble: Trouble }) {
   const may = useRights();
   const fix = fixOf(trouble);
-  const isAllowed = fix === "uncordon" ? may("operator", { cluster: trouble.cluster }) : may("admin");
+  // The buttons of a server check further rights themselves.
+  const isForOperators = fix === "uncordon" || fix === "server";
+  const isAllowed = isForOperators ? may("operator", { cluster: trouble.cluster }) : may("admin");
   if (!fix || !isAllowed) {
     return null;
   }

@@ -1,6 +1,6 @@
 import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
-import { withoutCommands } from "../../lib/setup/commands";
+import { inPageWords } from "../../lib/plane/commands";
 import { Badge, When, Words } from "../parts";
 
 type Absences = readonly Schemas["Absence"][] | undefined;
@@ -10,7 +10,7 @@ export function AbsenceBadges({ absences = [] }: { absences: Absences }) {
   return absences.map(({ reason, detail }) => (
     <span
       key={detail}
-      title={`Out of service: ${withoutCommands(detail)}`}
+      title={`Out of service: ${inPageWords(detail)}`}
       style={{ display: "inline-flex", marginRight: 4 }}
     >
       <Badge state={reason} />
@@ -22,7 +22,7 @@ export function AbsenceBadges({ absences = [] }: { absences: Absences }) {
 export function AbsenceLines({ absences = [] }: { absences: Absences }) {
   return absences.map(({ reason, detail, until }) => (
     <div key={detail}>
-      <Badge state={reason} /> {reason === "cordoned" ? detail : <Words text={withoutCommands(detail)} />}{" "}
+      <Badge state={reason} /> {reason === "cordoned" ? detail : <Words text={detail} />}{" "}
       {until && (
         <span className="quiet">
           until <When at={until} as="moment" />

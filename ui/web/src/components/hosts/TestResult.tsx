@@ -1,7 +1,6 @@
 import { useQuery } from "@tanstack/react-query";
 import { peers } from "../../api/queries";
 import { peerName } from "../../lib/plane/peers";
-import { withoutCommands } from "../../lib/setup/commands";
 import { Words } from "../parts";
 import { type ConnectionTest, offeredKey, stepTitle } from "./connection";
 import { TrustKey } from "./TrustKey";
@@ -31,7 +30,7 @@ export function TestResult({ result, node, onTrusted }: Props) {
             <li key={step.step}>
               <span className={`dot tone-${step.ok ? "ok" : "firing"}`} /> <strong>{stepTitle(step)}</strong>{" "}
               <span className="quiet">
-                {step.detail !== stepTitle(step).toLowerCase() && <Words text={withoutCommands(step.detail)} />}
+                {step.detail !== stepTitle(step).toLowerCase() && <Words text={step.detail} />}
               </span>
             </li>
           ))}

@@ -3,10 +3,10 @@
 import { KINDS, type Kind } from "../../api/kinds";
 import { clusterPath } from "../navigation/paths";
 import { inPageWords } from "../plane/commands";
-import { objectName, type Trouble } from "./troubles";
+import { isOfServer, objectName, type Trouble } from "./troubles";
 
 /** The fixes that have a button of their own, which acts or opens a dialog. */
-export type Act = "uncordon" | "set-up-pack" | "update-pack" | "resume" | "reclaim";
+export type Act = "uncordon" | "set-up-pack" | "update-pack" | "resume" | "reclaim" | "server";
 
 /** An act, or a link to the page on which an admin corrects the cause. */
 export type Fix = Act | { text: string; to: (trouble: Trouble) => string };
@@ -53,8 +53,9 @@ const FIXES: Record<string, Fix> = {
   "triggers/partial": edit("trigger"),
 };
 
-export function fixOf({ check, cause }: Trouble): Fix | undefined {
-  return FIXES[`${check}/${cause}`];
+export function fixOf(trouble: Trouble): Fix | undefined {
+  const fix = FIXES[`${trouble.check}/${trouble.cause}`];
+  return fix ?? (isOfServer(trouble) ? "server" : undefined);
 }
 
 /** The causes and the checks that only a terminal can fix. */

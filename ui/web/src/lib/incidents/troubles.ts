@@ -1,7 +1,8 @@
 /** The list of what is wrong now, and how it relates to incidents. */
 
 import type { Schemas } from "../../api/client";
-import { clusterPath, hostPath, scalingPath } from "../navigation/paths";
+import { clusterPath, hostPath, scalingPath, servicesPath } from "../navigation/paths";
+import { isServerPack } from "../setup/serverTypes";
 import { isOfHost } from "../triggers/triggers";
 import type { Incident } from "./incidents";
 
@@ -18,6 +19,13 @@ const PAGES_OF_CHECKS: Record<string, string> = {
 /** The name of the object that it is about: `load` of `counter/load`. */
 export function objectName({ object }: Trouble): string | undefined {
   return object?.slice(object.indexOf("/") + 1);
+}
+
+/** Whether a host answers, but fails to read a server. The counter of a pack has the name of its pack. */
+export function isOfServer(trouble: Trouble): boolean {
+  return (
+    trouble.check === "checks" && Boolean(trouble.node) && !isOfHost(trouble.cause) && isServerPack(objectName(trouble))
+  );
 }
 
 /** Whether it can wait for good. What has failed can't, nor can a paused control plane, in which no trigger fires. */
@@ -43,7 +51,8 @@ export function pageOfTrouble(trouble: Trouble): string {
     return `/${kind}s/${name}`;
   }
   if (node) {
-    return isOfHost(trouble.cause) ? hostPath(node) : `${hostPath(node)}?view=outputs`;
+    const readings = isOfServer(trouble) ? servicesPath(node) : `${hostPath(node)}?view=outputs`;
+    return isOfHost(trouble.cause) ? hostPath(node) : readings;
   }
   return object?.startsWith("counter/") ? `/admin/counters/${name}` : (PAGES_OF_CHECKS[check] ?? "/peers");
 }

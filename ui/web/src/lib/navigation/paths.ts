@@ -76,3 +76,8 @@ export function historyPath(kind: string, object: string): string {
 export function changePath({ run, task }: { run?: number | null; task?: number | null }): string | undefined {
   return run ? `/runs/${run}` : task ? `/tasks/${task}` : undefined;
 }
+
+/** The page of a host, scrolled to its servers and JVMs. */
+export function servicesPath(node: string): string {
+  return `${hostPath(node)}?view=jvms`;
+}

@@ -10,15 +10,35 @@ const ON_THE_PAGE = {
   "scale replace": "“Replace” on the cluster's tab Scaling",
   "actions test": "“Send a test message”",
   "test-connection": "“Test connection”",
-  "host-keys forget": "“Forget these keys” on the host's tab Host keys",
+  "host-keys forget": "“Replace the recorded key” on the host's page",
   "hosts prune": "the button on the cluster's page",
+  "services grant": "“Grant…”",
   "projects sync": "“Fetch now”",
 };
 
 const COMMAND = new RegExp(`(run )?\`rscaler (${Object.keys(ON_THE_PAGE).join("|")})(?: [^\`]*)?\``, "g");
 
-/** Advice about the options of a command, and what a dialog asks for in their place. */
-const OPTIONS: [RegExp, string][] = [
+/** A name may contain dots, but the dot at the end of a sentence is no part of it. */
+const WORD = String.raw`[^\s\x60]*[^\s\x60.,;]`;
+const OPTIONS = `(?: --tls| --[a-z-]+ ${WORD})*`;
+export const ADD_SERVICE = `services add (?<pack>${WORD}) (?<server>${WORD}) --from (?<node>${WORD})(?<options>${OPTIONS})`;
+
+export const CONNECTION_BUTTON = "Address and log-in";
+export const PACK_BUTTON = "Set up the pack";
+export const PACK_IS_MISSING = /(reads this host: )see `rscaler packs list`/;
+
+/** The scripts of packs write their commands without backticks. */
+function commandPattern(pattern: string): RegExp {
+  return new RegExp(`(?:run:? |with |record it with )?\x60?rscaler ${pattern}\x60?`, "g");
+}
+
+/** Commands and options that are replaced together with the words around them. */
+const PHRASES: [RegExp, string][] = [
+  [commandPattern(ADD_SERVICE), `choose “${CONNECTION_BUTTON}”`],
+  [commandPattern(`services grant ${WORD}`), "choose “Grant…”"],
+  [commandPattern(`services ignore ${WORD} ${WORD}`), "choose “Ignore”"],
+  [commandPattern(`host-keys set ${WORD} KEY\x60, or `), ""],
+  [PACK_IS_MISSING, `$1choose “${PACK_BUTTON}”`],
   [/from `rscaler releases [^`]*`, and give it with --\w+/, "from the list"],
   [/add `--forget`/, "give them up there"],
 ];
@@ -29,5 +49,5 @@ export function inPageWords(text: string): string {
     COMMAND,
     (_, verb = "", command: keyof typeof ON_THE_PAGE) => verb.replace("run", "use") + ON_THE_PAGE[command],
   );
-  return OPTIONS.reduce((result, [option, words]) => result.replace(option, words), named);
+  return PHRASES.reduce((result, [phrase, words]) => result.replace(phrase, words), named);
 }

@@ -6,6 +6,11 @@ export const KEY_BYTES_MAX = 64 * 1024;
 /** The secret with the key that a peer makes. Its name is fixed, so that a host that was prepared earlier still accepts the key. */
 export const MADE_KEY_SECRET = "rscaler-ssh-key";
 
+/** The secret that a key or a password refers to, unless it is stored in its own object. */
+export function secretName(text: unknown): string | undefined {
+  return (text as { secret?: string } | null | undefined)?.secret;
+}
+
 /** The line of shell that lets a key log in. It begins a new line, because the file may lack its last line break. */
 export function authorizeCommand(publicKey: string): string {
   const quoted = `'${publicKey.trim().replaceAll("'", "'\\''")}'`;

@@ -1,17 +1,17 @@
 /** Turns the form "Add a database" into an entry of a cluster's `services`. */
 
 import type { Schemas } from "../../api/client";
+import { pathWith } from "../navigation/paths";
+import { advisedValues } from "./commands";
 import { CLUSTER } from "./jvm";
+import { secretName } from "./key";
+import { ADD_SERVER } from "./paths";
+import { isServerPack } from "./serverTypes";
 
-/** The packs that read servers at an address, with an example of such an address. */
-export const SERVER_TYPES = [
-  { value: "postgresql", label: "PostgreSQL", example: "db.example.org:5432" },
-  { value: "mysql", label: "MySQL or MariaDB", example: "db.example.org:3306" },
-  { value: "redis", label: "Redis or Valkey", example: "cache.example.org:6379" },
-  { value: "nginx", label: "nginx", example: "http://127.0.0.1:8080/stub_status" },
-  { value: "haproxy", label: "HAProxy", example: "http://127.0.0.1:8404/stats" },
-  { value: "spring-boot", label: "Spring Boot", example: "127.0.0.1:8080" },
-];
+type Entry = Schemas["NamedServer"];
+
+/** Marks the secrets that this form has made. It replaces no other secret. */
+export const SECRET_DESCRIPTION = "A server's password, entered in the form “Add a database”.";
 
 export interface ServerForm {
   pack: string;
@@ -36,6 +36,37 @@ export function readerOf(place: string, nodes: readonly Schemas["Node"][]) {
 export function entryOf({ pack, server, user, tls, ca, timeout, owner }: ServerForm): Schemas["NamedServer"] {
   const texts = Object.entries({ server, user, ca, timeout, owner }).map(([field, text]) => [field, text.trim()]);
   return { pack, tls: tls || ca.trim() !== "", ...Object.fromEntries(texts.filter(([, text]) => text)) };
+}
+
+/** The entry for a server that one host reads, or without a `node`, that each host of the cluster reads. */
+export function findEntry(entries: readonly Entry[], wanted: Pick<Entry, "pack" | "server" | "node">) {
+  const keyOf = ({ pack, server, node }: typeof wanted) => JSON.stringify([pack, server, node]);
+  return entries.find((entry) => keyOf(entry) === keyOf(wanted));
+}
+
+/** The form that corrects a server, filled in from its entry and its reason. `undefined` if the form can't help. */
+export function serverFormPath(service: Schemas["ServiceStatus"], entries: readonly Entry[]): string | undefined {
+  const { pack, server, node, cluster, state, reason } = service;
+  const advice = advisedValues(reason ?? "");
+  if (!advice && !(state === "unreadable" && isServerPack(pack))) {
+    return undefined;
+  }
+  const entry = findEntry(entries, service) ?? findEntry(entries, { pack, server });
+  const place = entry && !entry.node ? { cluster } : { node };
+  return pathWith(ADD_SERVER, { pack, server, ...place, user: entry?.user, tls: entry?.tls ? "tls" : null, ...advice });
+}
+
+/** The secret that a new password replaces: this form has made it for the entry, and no other entry uses it. */
+export function replaceableSecret(
+  entry: Entry | undefined,
+  clusters: readonly Pick<Schemas["Cluster"], "services">[],
+  secrets: readonly Schemas["Secret"][],
+): string | undefined {
+  const name = secretName(entry?.password);
+  const entries = clusters.flatMap(({ services }) => services ?? []);
+  const uses = entries.filter(({ password }) => secretName(password) === name).length;
+  const isMadeHere = secrets.find((secret) => secret.name === name)?.description === SECRET_DESCRIPTION;
+  return isMadeHere && uses === 1 ? name : undefined;
 }
 
 /** A reading from before the change says nothing about the new entry, so its server still waits for one. */

@@ -10,6 +10,7 @@ const { failedRuns, heldRuns, nodeStates, objects, peers, running, triggerStates
 const { scaling } = await import("../../api/scaling");
 const { steadiness } = await import("../../api/steadiness");
 const { RECENT_INCIDENTS } = await import("./useConcerns");
+const { servicesOn } = await import("../../api/services");
 const { Concerns } = await import("./Concerns");
 
 type Answers = NonNullable<Parameters<typeof rendered>[1]>;
@@ -44,4 +45,23 @@ it("says that all is quiet only after it has read every source of trouble", () =
 it("names a mute even if nothing fires", () => {
   const mute = { name: "work", cluster: "web", from: "1960-01-01T00:00:00Z", to: "2999-01-01T00:00:00Z" };
   expect(home([...CALM, [muteWindows, [mute]]])).toContain("Muted: cluster web");
+});
+
+it("has the button for a server's password on its row, instead of a command", async () => {
+  const reason = "wants its password: rscaler services add redis cache --from web1 --password-secret SECRET";
+  const place = { node: "web1", cluster: "web" };
+  const trouble = {
+    ...place,
+    check: "checks",
+    cause: "exit",
+    status: "failed",
+    object: "counter/redis",
+    message: reason,
+  };
+  const service = { ...place, pack: "redis", counter: "redis", server: "cache", state: "unreadable", reason };
+  const answers: Answers = [...CALM, [troubles, [trouble]], [servicesOn("web1"), [service]]];
+  const row = () => rendered(<Concerns clusters={1} nodes={1} />, answers).html;
+  await expect.poll(row, { timeout: 4000 }).toContain("/hosts/+add-server?pack=redis&amp;server=cache&amp;node=web1");
+  expect(row()).toContain("/hosts/web1?view=jvms");
+  expect(row()).not.toContain("rscaler services");
 });

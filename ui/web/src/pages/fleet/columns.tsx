@@ -5,6 +5,7 @@ import { Badge, When, Words } from "../../components/parts";
 import type { Column } from "../../components/Table";
 import { type Host, labelsOf, severity, standText } from "../../lib/fleet/nodes";
 import { clusterPath } from "../../lib/navigation/paths";
+import { inPageWords } from "../../lib/plane/commands";
 import { addressText } from "../../lib/setup/address";
 import { covering, type Window } from "../../lib/triggers/maintenance";
 import "./usage.css";
@@ -79,7 +80,7 @@ function State({ host: { stand, health }, muted }: { host: Host; muted: Window |
         </div>
       )}
       {stand?.failure && (
-        <div className="desc host-failure" title={stand.failure.detail}>
+        <div className="desc host-failure" title={inPageWords(stand.failure.detail)}>
           <Words text={`${worst === stand.state ? "" : `${standText(stand)}: `}${stand.failure.detail}`} />
         </div>
       )}

@@ -25,6 +25,7 @@ import { SessionTable } from "../../components/runs/SessionTable";
 import { hostsOf, standText } from "../../lib/fleet/nodes";
 import { plural } from "../../lib/graphs/value";
 import { incidentPath } from "../../lib/navigation/paths";
+import { inPageWords } from "../../lib/plane/commands";
 import { type Alert, pageOf } from "../../lib/triggers/alerts";
 import { covering } from "../../lib/triggers/maintenance";
 import { FindServices } from "../setup/FindServices";
@@ -149,7 +150,7 @@ function Wrong({ alerts: [first, ...others], stand }: { alerts: Alert[]; stand: 
             className="link cut"
             to={typeof first.incident === "number" ? incidentPath(first.incident) : pageOf(first)}
           >
-            {first.trigger}: {first.summary}
+            {first.trigger}: {inPageWords(first.summary ?? "")}
           </Link>
         )}
         {others.length > 0 && (

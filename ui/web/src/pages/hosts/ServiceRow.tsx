@@ -1,24 +1,16 @@
 import { Button } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
-import { type ReactNode, useState } from "react";
+import type { ReactNode } from "react";
 import { Link } from "react-router";
 import { client, objects } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { type Service, servicesOn, setIgnored } from "../../api/services";
-import { acceptSuggestions } from "../../api/suggestions";
 import { sayProblem } from "../../app/toast";
+import { ServiceFixes } from "../../components/fixes/ServiceFixes";
 import { Badge, Words } from "../../components/parts";
 import { dashboardPath, parameterOf } from "../../lib/dashboards/paths";
 import { type Range, searchOf } from "../../lib/graphs/range";
 import { jvmPath, pathWith } from "../../lib/navigation/paths";
-import {
-  advisedFormPath,
-  CONNECTION_BUTTON,
-  PACK_BUTTON,
-  PACK_IS_MISSING,
-  withoutCommands,
-} from "../../lib/setup/commands";
-import { Grant } from "./Grant";
 import "./ServiceRow.css";
 
 /** What each state says about two questions: does the server work, and can rscaler read it? The first word chooses the colour. */
@@ -50,17 +42,10 @@ function usePlace({ pack, server, counter, node, cluster }: Service) {
 
 /** A server or a JVM on one host, with a button for each fix that the person may use. */
 export function ServiceRow({ service, range }: { service: Service; range: Range }) {
-  const { node, cluster, state, temporary, reason, grant } = service;
+  const { node, cluster, state, temporary, reason } = service;
   const mayEdit = useMay("admin", { cluster });
-  const mayRun = useMay("operator", { node });
-  const [isGranting, setGranting] = useState(false);
   const ignore = useMutation({
     mutationFn: () => setIgnored(service, state !== "ignored"),
-    onSuccess: () => client.invalidateQueries(servicesOn(node)),
-    onError: sayProblem,
-  });
-  const setUpPack = useMutation({
-    mutationFn: () => acceptSuggestions(cluster, [service.pack]),
     onSuccess: () => client.invalidateQueries(servicesOn(node)),
     onError: sayProblem,
   });
@@ -71,32 +56,14 @@ export function ServiceRow({ service, range }: { service: Service; range: Range 
       <span className="quiet small">{state === "up" && temporary ? "no alert yet if it stops" : reading}</span>
     </>
   );
-  const formPath = advisedFormPath(reason ?? "");
   return (
     <Row {...usePlace(service)} range={range} badge={badge} reason={reason}>
-      {grant && mayRun && (
-        <Button size="xs" onClick={() => setGranting(true)}>
-          Grant…
+      <ServiceFixes service={service} />
+      {mayEdit && (
+        <Button size="xs" variant="subtle" disabled={ignore.isPending} onClick={() => ignore.mutate()}>
+          {state === "ignored" ? "Watch" : "Ignore"}
         </Button>
       )}
-      {mayEdit && (
-        <>
-          {PACK_IS_MISSING.test(reason ?? "") && (
-            <Button size="xs" loading={setUpPack.isPending} onClick={() => setUpPack.mutate()}>
-              {PACK_BUTTON}
-            </Button>
-          )}
-          {formPath && (
-            <Button size="xs" component={Link} to={formPath}>
-              {CONNECTION_BUTTON}
-            </Button>
-          )}
-          <Button size="xs" variant="subtle" disabled={ignore.isPending} onClick={() => ignore.mutate()}>
-            {state === "ignored" ? "Watch" : "Ignore"}
-          </Button>
-        </>
-      )}
-      {isGranting && <Grant service={service} onClose={() => setGranting(false)} />}
     </Row>
   );
 }
@@ -123,7 +90,7 @@ export function Row({ name, detail, to, range, badge, reason, children }: RowPro
       </div>
       {reason && (
         <p className="small">
-          <Words text={withoutCommands(reason)} />
+          <Words text={reason} />
         </p>
       )}
     </div>

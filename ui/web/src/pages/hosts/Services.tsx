@@ -16,13 +16,14 @@ interface Props {
   range: Range;
 }
 
-/** The servers, JVMs and exporters of a host. Each leads to its graphs, for this host and this time. */
+/** The servers, JVMs, exporters and probes of a host. Each leads to its graphs, for this host and this time. */
 export function Services({ node: { name: node, cluster }, readings, range }: Props) {
   const counters = useQuery(objects("counter")).data ?? [];
   const services = useQuery(servicesOn(node)).data;
-  const exporters = readings.filter(({ counter }) =>
-    counters.some((one) => one.name === counter && one.type === "scrape"),
+  const types = new Map(
+    counters.flatMap((one) => (one.type === "scrape" ? [[one.name, one.probe ? "probe" : "exporter"]] : [])),
   );
+  const scraped = readings.filter(({ counter }) => types.has(counter));
   const add = useMay("admin", { cluster }) && (
     <Link className="link" to={pathWith(ADD_SERVER, { node })}>
       Add a server or a password
@@ -31,17 +32,17 @@ export function Services({ node: { name: node, cluster }, readings, range }: Pro
   return (
     <Section title="Services" more={add}>
       <div className="card">
-        {services?.length === 0 && exporters.length === 0 && (
+        {services?.length === 0 && scraped.length === 0 && (
           <p className="pad quiet">No JVM, pack or exporter is watched on this host.</p>
         )}
         {services?.map((service) => (
           <ServiceRow key={`${service.pack} ${service.server} ${service.counter}`} service={service} range={range} />
         ))}
-        {exporters.map(({ counter, failure }) => (
+        {scraped.map(({ counter, failure }) => (
           <Row
             key={counter}
             name={counter}
-            detail="exporter"
+            detail={String(types.get(counter))}
             to={pathWith("/monitor", { node, counter })}
             range={range}
             badge={failure && <Badge state="warning" text="unreadable" />}

@@ -1,12 +1,12 @@
 import { Button, FileButton, PasswordInput, SegmentedControl, Select, TextInput } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useRef } from "react";
-import { api, must } from "../../api/client";
 import { say, sayProblem } from "../../app/toast";
 import { CopyBlock } from "../../components/CopyBlock";
 import { Masked } from "../../components/form/Masked";
 import { authorizeCommand, KEY_BYTES_MAX, MADE_KEY_SECRET, needsPassphrase } from "../../lib/setup/key";
 import type { Existing, FormErrors, HostsForm } from "../../lib/setup/plan";
+import { requestMadeKey } from "./AuthorizeKey";
 
 interface Props {
   form: HostsForm;
@@ -91,7 +91,7 @@ function MadeKey({ publicKey, onChange }: { publicKey: string } & Pick<Props, "o
 
 function OwnKey({ form, onChange, errors }: Props) {
   const make = useMutation({
-    mutationFn: () => must(api.POST("/api/v1/secrets/{name}/ssh-key", { params: { path: { name: MADE_KEY_SECRET } } })),
+    mutationFn: requestMadeKey,
     onSuccess: ({ public_key }) => onChange({ publicKey: public_key }),
     onError: sayProblem,
   });

@@ -6,7 +6,7 @@ import { DONE } from "../../components/editor/Unsaved";
 import { fingerprintCommand } from "../../components/hosts/connection";
 import { Badge, Meter, Words } from "../../components/parts";
 import { plural } from "../../lib/graphs/value";
-import { withoutCommands } from "../../lib/setup/commands";
+import { AuthorizeKey } from "./AuthorizeKey";
 import type { Adding, Row } from "./adding";
 
 /** For each stage: the state whose colour it has, and its words. */
@@ -46,6 +46,7 @@ export function Progress({ adding, rows, next }: { adding: Adding; rows: Row[]; 
           <code>{[...commands].join("; ")}</code>
         </p>
       )}
+      <AuthorizeKey failed={failed} />
       <div className="row">
         {fresh.length > 0 && (
           <Button variant="filled" size="sm" onClick={() => adding.trust(fresh)}>
@@ -89,9 +90,7 @@ const Line = memo(function Line({ row, adding, hasButton }: { row: Row; adding: 
           {act.verb}
         </Button>
       )}
-      <p className="outcome">
-        {stage === "failed" ? <Words text={withoutCommands(problem)} /> : <code>{offered?.fingerprint}</code>}
-      </p>
+      <p className="outcome">{stage === "failed" ? <Words text={problem} /> : <code>{offered?.fingerprint}</code>}</p>
     </li>
   );
 });

@@ -1,6 +1,5 @@
 import type { ReactNode } from "react";
 import { Words } from "../../components/parts";
-import { withoutCommands } from "../../lib/setup/commands";
 
 interface Props {
   search: { node: { name: string }; isFetching: boolean; error: Error | null };
@@ -16,7 +15,7 @@ export function SearchLine({ search: { node, isFetching, error }, children }: Pr
       {isFetching ? (
         <span className="quiet">looking…</span>
       ) : error ? (
-        <Words text={`could not be searched: ${withoutCommands(error.message)}`} />
+        <Words text={`could not be searched: ${error.message}`} />
       ) : (
         children
       )}

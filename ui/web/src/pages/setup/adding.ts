@@ -6,7 +6,7 @@
  */
 
 import { api, must, Once, type Schemas, send } from "../../api/client";
-import { client, objects } from "../../api/queries";
+import { fresh } from "../../api/queries";
 import {
   type ConnectionTest,
   type OfferedKey,
@@ -159,10 +159,6 @@ export class Adding {
     }
     once.done();
   }
-}
-
-function fresh<K extends "node" | "ssh-profile" | "cluster">(kind: K) {
-  return client.fetchQuery({ ...objects(kind), staleTime: 0 });
 }
 
 function check({ steps }: ConnectionTest): void {

@@ -7,7 +7,8 @@ import { Fold } from "../../../components/form/Fold";
 import { MONO } from "../../../components/form/field";
 import { Trouble } from "../../../components/parts";
 import { placeOptions, placesIn } from "../../../lib/setup/jvm";
-import { SERVER_TYPES, type ServerForm } from "../../../lib/setup/server";
+import type { ServerForm } from "../../../lib/setup/server";
+import { SERVER_TYPES } from "../../../lib/setup/serverTypes";
 import { GuidePage } from "../GuidePage";
 import { useFields } from "../useFields";
 import { WithHosts } from "../WithHosts";
@@ -35,7 +36,7 @@ function Form({ params, nodes }: { params: URLSearchParams; nodes: Schemas["Node
     server: params.get("server") ?? "",
     // Of several hosts none is chosen, because the password would go to it.
     place: placesIn(params)[0] ?? (ownHosts.length === 1 ? String(ownHosts[0]?.name) : ""),
-    user: "",
+    user: params.get("user") ?? "",
     password: "",
     tls: params.has("tls"),
     ca: "",
@@ -44,8 +45,8 @@ function Form({ params, nodes }: { params: URLSearchParams; nodes: Schemas["Node
   });
   const save = useMutation({
     mutationFn: () => saveServer(form, nodes),
-    // The entry keeps its password, and sending it again would make another secret.
-    onSuccess: () => change({ password: "" }),
+    // The entry keeps its password. A correction finds the entry by the name that the peer has given it.
+    onSuccess: ({ server }) => change({ server, password: "" }),
   });
   return (
     <div className="add-hosts">

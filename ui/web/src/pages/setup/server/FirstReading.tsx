@@ -6,7 +6,7 @@ import type { Service } from "../../../api/services";
 import { Loaded, Words } from "../../../components/parts";
 import { Notified } from "../../../components/receivers/Notified";
 import { DEFAULT_RANGE } from "../../../lib/graphs/range";
-import { hostPath } from "../../../lib/navigation/paths";
+import { servicesPath } from "../../../lib/navigation/paths";
 import { sinceChange } from "../../../lib/setup/server";
 import { ServiceRow } from "../../hosts/ServiceRow";
 import type { SavedServer } from "./save";
@@ -44,7 +44,7 @@ export function FirstReading({ saved }: { saved: SavedServer }) {
         {(services) =>
           services.map((service) => (
             <Fragment key={service.node}>
-              <Link className="link host-service" to={`${hostPath(service.node)}?view=jvms`}>
+              <Link className="link host-service" to={servicesPath(service.node)}>
                 Services of {service.node}
               </Link>
               <ServiceRow service={sinceChange(service, changed_at ?? "")} range={DEFAULT_RANGE} />

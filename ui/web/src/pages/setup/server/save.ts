@@ -1,16 +1,14 @@
 import { api, must, type Schemas, send } from "../../../api/client";
-import { client, objects } from "../../../api/queries";
+import { fresh } from "../../../api/queries";
 import { takeName } from "../../../lib/setup/plan";
-import { entryOf, readerOf, type ServerForm } from "../../../lib/setup/server";
-
-/** Stores a password as a new secret, so that no other server's password is replaced. Returns its name. */
-async function storePassword({ pack, server, password }: ServerForm, cluster: string): Promise<string> {
-  const secrets = await client.fetchQuery({ ...objects("secret"), staleTime: 0 });
-  const name = takeName(`${pack}-${server.trim()}`, new Set(secrets.map((secret) => secret.name)));
-  // With this label, the admins of the cluster may use the secret.
-  await send("POST", "/api/v1/secrets", { name, value: password, labels: { cluster } });
-  return name;
-}
+import {
+  entryOf,
+  findEntry,
+  readerOf,
+  replaceableSecret,
+  SECRET_DESCRIPTION,
+  type ServerForm,
+} from "../../../lib/setup/server";
 
 /** Saves a server, and sets up its pack. */
 export async function saveServer(form: ServerForm, nodes: readonly Schemas["Node"][]) {
@@ -25,7 +23,24 @@ export async function saveServer(form: ServerForm, nodes: readonly Schemas["Node
   if (!form.password) {
     return add({});
   }
-  const secret = await storePassword(form, cluster);
+  const [clusters, secrets] = await Promise.all([fresh("cluster"), fresh("secret")]);
+  const entries = clusters.find(({ name }) => name === cluster)?.services ?? [];
+  const replaced = replaceableSecret(findEntry(entries, { ...entryOf(form), node }), clusters, secrets);
+  if (replaced) {
+    // The entry is saved first, so that the new password is never sent without a TLS option that comes with it.
+    const added = await add({});
+    const { updated } = await send<Schemas["Secret"]>("PATCH", `/api/v1/secrets/${replaced}`, { value: form.password });
+    return { ...added, changed_at: updated };
+  }
+  const secret = takeName(`${form.pack}-${form.server.trim()}`, new Set(secrets.map(({ name }) => name)));
+  // With this label, the admins of the cluster may use the secret.
+  const labels = { cluster };
+  await send("POST", "/api/v1/secrets", {
+    name: secret,
+    description: SECRET_DESCRIPTION,
+    value: form.password,
+    labels,
+  });
   return add({ password: { secret } }).catch(async (error) => {
     // If only the answer was lost, the entry uses the secret, and the API refuses to delete it.
     await send("DELETE", `/api/v1/secrets/${secret}`).catch(() => {});

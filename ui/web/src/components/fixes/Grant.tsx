@@ -4,7 +4,7 @@ import { useState } from "react";
 import { Link } from "react-router";
 import { api, must, Once } from "../../api/client";
 import { readNow, runGrant, type Service } from "../../api/services";
-import { Trouble } from "../../components/parts";
+import { Trouble } from "../parts";
 
 const LOOK_EVERY_MS = 700;
 const LOOKS_MAX = 90;
