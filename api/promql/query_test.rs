@@ -46,6 +46,7 @@ fn a_refusal_names_its_cause() {
         ("rate(x[$__interval])", "unexpected character: '$'"),
         ("sum((x)", "1:4: parse error: unclosed left parenthesis"),
         ("x)", "unexpected right parenthesis"),
+        ("rate(orders-pending[5m])", "read as a subtraction"),
         ("x[5m", "unclosed left bracket"),
         ("x[]", "expected a duration"),
         ("x[5min]", "bad number or duration"),

@@ -57,9 +57,24 @@ fn parse_tokens(query: &str, tokens: &[Token]) -> Result<Expr> {
 fn lower(query: &str, tokens: &[Token]) -> Result<(Expr, Vec<Vec<Matcher>>)> {
     let mut texts = Texts::default();
     let tree = parser::parse(&rewrite(query, tokens, &mut texts)?);
-    let tree = tree.map_err(|why| Error::BadQuery(format!("parse error: {}", texts.restore(&why))))?;
+    let tree = tree.map_err(|why| {
+        Error::BadQuery(format!("parse error: {}{}", texts.restore(&why), advice_on_hyphens(tokens)))
+    })?;
     let lowering = Lowering::new(&texts);
     Ok((lowering.expr(&tree)?, lowering.selectors.take()))
+}
+
+/// Explains the error for a range after a name with a hyphen, as in `orders-pending[5m]`. For other queries, it is empty.
+fn advice_on_hyphens(tokens: &[Token]) -> &'static str {
+    let has_such_name = tokens.windows(3).any(|three| {
+        let [hyphen, word, bracket] = three else { return false };
+        hyphen.is_any(&["-"]) && word.at == hyphen.at + 1 && bracket.text.starts_with('[')
+    });
+    if has_such_name {
+        r#". A hyphen is read as a subtraction: write such a name as {"my-name"}"#
+    } else {
+        ""
+    }
 }
 
 fn rewrite(query: &str, tokens: &[Token], texts: &mut Texts) -> Result<String> {

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rscaler_documents::packs::TRIGGER_LABEL;
 use rscaler_labels::{MatchOp, NAME};
-use rscaler_model::{Counter, CounterSource, Kind, Name, Spec};
+use rscaler_model::{Action, ActionKind, Counter, CounterSource, Kind, Name, Spec};
 use rscaler_promql::Query;
 
 use super::consequences::Future;
@@ -82,11 +82,16 @@ impl<'a> MetricCheck<'a> {
         before: Option<&'a Spec>,
         after: Option<&'a Spec>,
     ) -> Option<String> {
-        if let Some(counter) = before.and_then(Spec::get::<Counter>) {
-            return self.lost_metrics(name, counter, after.and_then(Spec::get::<Counter>));
+        if let Some(counter) = before.and_then(Spec::get::<Counter>)
+            && let Some(warning) = self.lost_metrics(name, counter, after.and_then(Spec::get::<Counter>))
+        {
+            return Some(warning);
         }
         let spec = after?;
-        let mut reader = Reader::of(name, spec)?;
+        let Some(mut reader) = Reader::of(name, spec) else {
+            return self
+                .seeming_subtraction(&Reader { expressions: other_expressions(spec), clusters: vec![None] });
+        };
         // An edit of another field is no occasion to repeat a warning.
         if let Some(earlier) = before.and_then(|spec| Reader::of(name, spec))
             && earlier.clusters == reader.clusters
@@ -115,6 +120,9 @@ impl<'a> MetricCheck<'a> {
     fn seeming_subtraction(&self, reader: &Reader<'_>) -> Option<String> {
         let words =
             Vec::from_iter(reader.expressions.iter().flat_map(|expression| unquoted_words(expression)));
+        if !words.iter().any(|word| word.contains('-')) {
+            return None;
+        }
         let counters = self.counters_of(reader);
         let (name, _) = counters.iter().find(|(name, counter)| {
             !counter.is_labelled() && name.as_str().contains('-') && words.contains(&name.as_str())
@@ -126,16 +134,24 @@ impl<'a> MetricCheck<'a> {
 
     fn missing_metric(&self, reader: &Reader<'_>) -> Option<String> {
         let counters = self.counters_of(reader);
-        let Selected { metric, .. } =
-            reader.metrics().into_iter().find(|Selected { metric, is_alternative }| {
-                !is_alternative
-                    && counters.iter().all(|(name, counter)| self.gives(name, counter, metric) == Gives::No)
-            })?;
-        let advice = match optional_group(&metric) {
-            Some(group) => format!(": add `{group}` to `collect` in a counter of type linux"),
-            None => ", so the expression has no data".to_string(),
+        let is_missing = |selected: &Selected| {
+            counters.iter().all(|(name, counter)| self.gives(name, counter, &selected.metric) == Gives::No)
         };
-        Some(format!("no counter of its clusters gives the metric `{metric}` at present{advice}"))
+        let metric = reader.expressions.iter().find_map(|expression| {
+            let metrics = metrics_of(expression);
+            // One side of an `or` may well be missing, but not all of them.
+            let has_none = metrics.iter().all(is_missing);
+            let needed = metrics
+                .into_iter()
+                .find(|selected| has_none || !selected.is_alternative && is_missing(selected));
+            needed.map(|selected| selected.metric)
+        })?;
+        let advice = optional_group(&metric)
+            .map(|group| format!(": add `{group}` to `collect` in a counter of type linux"));
+        Some(format!(
+            "no counter of its clusters gives the metric `{metric}` at present{}",
+            advice.unwrap_or_default()
+        ))
     }
 
     fn lost_metrics(&self, name: &Name, before: &Counter, after: Option<&Counter>) -> Option<String> {
@@ -151,7 +167,8 @@ impl<'a> MetricCheck<'a> {
                     continue;
                 }
                 let counters = self.counters_of(&reader);
-                let lost = reader.metrics().into_iter().find(|Selected { metric, .. }| {
+                let mut metrics = reader.expressions.iter().flat_map(|expression| metrics_of(expression));
+                let lost = metrics.find(|Selected { metric, .. }| {
                     self.gives(name, before, metric) == Gives::Yes
                         && successor.is_none_or(|counter| self.gives(name, counter, metric) == Gives::No)
                         && counters
@@ -235,25 +252,43 @@ impl<'a> Reader<'a> {
         counter.clusters.is_empty()
             || self.clusters.iter().any(|cluster| cluster.is_none_or(|name| counter.covers(name)))
     }
+}
 
-    fn metrics(&self) -> Vec<Selected> {
-        let mut metrics = Vec::new();
-        for query in self.expressions.iter().filter_map(|expression| Query::parse(expression).ok()) {
-            for input in query.inputs().selectors {
-                let name = input
-                    .matchers
-                    .iter()
-                    .find(|matcher| matcher.name() == NAME && matcher.op() == MatchOp::Equal);
-                if let Some(name) = name.filter(|name| !is_built_in(name.value())) {
-                    metrics.push(Selected {
-                        metric: name.value().to_string(),
-                        is_alternative: input.is_alternative,
-                    });
-                }
-            }
+/// The PromQL in the objects that are no [`Reader`]. They may run in any cluster, or later, so their metrics are not checked.
+fn other_expressions(spec: &Spec) -> Vec<&str> {
+    match spec {
+        Spec::Action(action) => conditions_of(action),
+        Spec::Job(job) => {
+            job.steps.iter().filter_map(|step| step.action_in(|_| None)).flat_map(conditions_of).collect()
         }
-        metrics
+        Spec::Counter(counter) => match &counter.source {
+            CounterSource::Query(query) => vec![&query.query],
+            CounterSource::Record(record) => vec![&record.rule.expr],
+            _ => Vec::new(),
+        },
+        _ => Vec::new(),
     }
+}
+
+fn conditions_of(action: &Action) -> Vec<&str> {
+    match &action.kind {
+        ActionKind::Verify(verify) => verify.expressions().map(String::as_str).collect(),
+        _ => Vec::new(),
+    }
+}
+
+/// The metrics that an expression selects by name, except those that rscaler itself makes.
+fn metrics_of(expression: &str) -> Vec<Selected> {
+    let Ok(query) = Query::parse(expression) else { return Vec::new() };
+    let mut metrics = Vec::new();
+    for input in query.inputs().selectors {
+        let name =
+            input.matchers.iter().find(|matcher| matcher.name() == NAME && matcher.op() == MatchOp::Equal);
+        if let Some(name) = name.filter(|name| !is_built_in(name.value())) {
+            metrics.push(Selected { metric: name.value().to_string(), is_alternative: input.is_alternative });
+        }
+    }
+    metrics
 }
 
 /// Whether rscaler itself makes a metric.

@@ -1,13 +1,11 @@
 //! Warns of the selectors and templates in what a schedule or a trigger runs: its own steps, or those of the job that it names.
 
-use rscaler_model::{
-    Action, ActionKind, Cause, CommandAction, Job, JobCall, Kind, Name, Run, Spec, Step, Target, Value,
-};
+use rscaler_model::{Action, Cause, Job, JobCall, Kind, Name, Run, Spec, Step, Target};
 use rscaler_state::State;
 
 use super::placement::PlacedJob;
 use super::selectors::{self, RunCluster};
-use super::{Future, in_step, stages};
+use super::{Future, in_step, stages, templates};
 
 /// The warnings for a schedule or a trigger that is applied, changed or not. Other objects have none.
 pub(in crate::routes::resources) fn of_schedule_or_trigger<'a>(
@@ -22,11 +20,7 @@ pub(in crate::routes::resources) fn of_schedule_or_trigger<'a>(
         },
         Spec::Trigger(trigger) => match &trigger.job {
             Some(call) => of_job_call(future, call, trigger.only_cluster()),
-            None => {
-                let mut warnings = of_own_steps(future, &trigger.steps, trigger.only_cluster());
-                warnings.extend(of_templates(future, &trigger.steps));
-                warnings
-            }
+            None => of_own_steps(future, &trigger.steps, trigger.only_cluster()),
         },
         _ => Vec::new(),
     }
@@ -60,26 +54,9 @@ fn of_own_steps<'a>(future: &Future<'a>, steps: &'a [Step], cluster: Option<&'a 
     let mut warnings = Vec::new();
     for (position, step) in steps.iter().enumerate() {
         let Some(action) = step.action_in(|name| future.stored_action(name)) else { continue };
-        warnings.extend(in_step(position, of_own_step(future, action, &step.target, cluster)));
-    }
-    warnings
-}
-
-/// Only annotations are templates. A script that has `{{ $labels.x }}` runs with that text, and fails at the first incident.
-fn of_templates<'a>(future: &Future<'a>, steps: &'a [Step]) -> Vec<String> {
-    let mut warnings = Vec::new();
-    for (position, step) in steps.iter().enumerate() {
-        let Some(action) = step.action_in(|name| future.stored_action(name)) else { continue };
-        let ActionKind::Command(CommandAction { script: Value::Inline(script), .. }) = &action.kind else {
-            continue;
-        };
-        let mut after_braces = script.split("{{").skip(1);
-        let rest = after_braces.find_map(|text| text.trim_start_matches([' ', '-']).strip_prefix("$labels."));
-        let label = rest.and_then(|rest| rest.split(|c: char| !c.is_ascii_alphanumeric() && c != '_').next());
-        let warning = label.map(|label| {
-            format!("the script is no template, so `{{{{ $labels.{label} }}}}` stays as it is: write `$RSCALER_LABEL_{label}`")
-        });
-        warnings.extend(in_step(position, Vec::from_iter(warning)));
+        let mut of_step = of_own_step(future, action, &step.target, cluster);
+        of_step.extend(templates::warning(&future.with_script(action), &[]));
+        warnings.extend(in_step(position, of_step));
     }
     warnings
 }

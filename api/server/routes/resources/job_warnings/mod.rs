@@ -5,6 +5,7 @@ mod placement;
 mod runs;
 mod selectors;
 mod stages;
+mod templates;
 
 use std::borrow::Cow;
 
@@ -57,9 +58,10 @@ impl<'a> Future<'a> {
         let action = self.with_script(action);
         let mut warnings = Vec::from_iter(rolling_reboot(&action));
         let mut steps = self.all(Kind::Job).filter_map(Spec::get::<Job>).flat_map(|job| &job.steps);
-        // In a job, that depends on the job's own pace.
+        // In a job, these depend on the job's own pace and parameters.
         if !steps.any(|step| step.named() == Some(name)) {
             warnings.extend(unstopped_batches(&action));
+            warnings.extend(templates::warning(&action, &[]));
         }
         for (job_name, object) in self.state.objects_of(Kind::Job) {
             let Some(job) = object.spec.get::<Job>() else { continue };
@@ -88,6 +90,7 @@ impl<'a> Future<'a> {
             batches,
             self.strict_without_drain(job, action),
             self.unknown_parameter(job, position, action),
+            self.template_in_step(job, position, action),
             placed.as_ref().and_then(|placed| placed.guess_of_rollback(position)),
         ]
         .into_iter()
@@ -116,6 +119,14 @@ impl<'a> Future<'a> {
         let mut conditions = verify.expressions().map(|condition| with_any_numbers(condition));
         let error = conditions.find_map(|it| rscaler_promql::with_values(&it, value_of).err())?;
         Some(format!("`verify` will fail: {error}"))
+    }
+
+    fn template_in_step(&self, job: &'a Job, position: usize, action: &Action) -> Option<String> {
+        let mut names = Vec::from_iter(job.parameters.iter().map(|parameter| &parameter.name));
+        for step in &job.steps[..position] {
+            names.extend(step.result_in(|name| self.stored_action(name)));
+        }
+        templates::warning(action, &names)
     }
 
     fn stored_action(&self, name: &Name) -> Option<&'a Action> {

@@ -48,6 +48,31 @@ async fn expressions_and_counters_are_checked_against_each_other() {
         (format!("{{{linux}, collect: [all]}}"), None),
         (format!("{{{linux}, collect: [vmstat], drop: ['node_vmstat_.*']}}"), Some("trigger `kills`")),
         (repair("ls {{ $labels.mountpoint }}"), Some("`$RSCALER_LABEL_mountpoint`")),
+        (repair("echo {{ $value | humanize }}"), Some("`$RSCALER_VALUE`")),
+        (
+            "{kind: job, name: new, cluster: web, parameters: [{name: version}], steps: [{script: 'get {{version}}'}]}".to_string(),
+            Some("`$version`"),
+        ),
+        (
+            "{kind: action, name: new, type: command, parameters: [{name: version}], script: 'get {{ .version }}'}".to_string(),
+            Some("`$version`"),
+        ),
+        (
+            format!(
+                "[{{kind: file, name: fix, content: 'ls {{{{ .Labels.node }}}}'}}, {}]",
+                trigger("expr: depth > 1, steps: [{target: firing-node, script: {file: fix}}]")
+            ),
+            Some("`$RSCALER_LABEL_node`"),
+        ),
+        (trigger("expr: dept > 1 or dep > 1"), Some("gives the metric `dept`")),
+        (
+            "{kind: job, name: new, cluster: web, steps: [{verify: orders-pending < 1}]}".to_string(),
+            Some("as a subtraction"),
+        ),
+        (
+            "{kind: counter, name: all, type: query, clusters: [web], query: sum(orders-pending)}".to_string(),
+            Some("as a subtraction"),
+        ),
         (repair("docker ps --format {{.Labels}}"), None),
     ] {
         let answer = apply(&fixture, "?dry_run=true", &document).await;
