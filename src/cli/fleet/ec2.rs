@@ -1,7 +1,7 @@
 //! `ec2`: checks EC2 profiles, launches single machines, and prints the permissions that they need.
 
 use clap::Subcommand;
-use rscaler_client::{Client, launch_ec2};
+use rscaler_client::{Client, TaskFilter, launch_ec2};
 use rscaler_types::{Ec2Finding, Ec2Launch, Kind, Name, Span};
 
 use super::nodes::name_given_or_only;
@@ -59,7 +59,12 @@ pub(crate) async fn ec2(client: &Client, format: Format, command: Ec2Command) ->
                 timeout,
             };
             let started = launch_ec2(client, profile.as_str(), &launch).await?;
-            runs::run::attend(client, format, started.run, runs::follow::Layout::default()).await
+            runs::run::attend(client, format, started.run, runs::follow::Layout::default()).await?;
+            let tasks = client.tasks(&TaskFilter::of_run(started.run), 1).await?;
+            if let Some(host) = tasks.into_iter().find_map(|task| task.node) {
+                eprintln!("host `{host}` is now in cluster `{}`", launch.cluster);
+            }
+            Ok(())
         }
         Ec2Command::Policy { profile } => policy(client, format, &profile).await,
     }

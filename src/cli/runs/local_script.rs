@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 use crate::failure::Failure;
 use crate::objects::change;
-use crate::objects::projects::ignored::Ignored;
+use crate::objects::projects::ignored::{Ignored, is_ignored_directory};
 use crate::objects::projects::{push, size};
 use crate::output;
 
@@ -50,10 +50,16 @@ pub(super) struct LocalScript {
 
 /// The files that a run gets.
 pub(super) struct Files {
-    root: PathBuf,
-    /// The path of the script, from the root.
+    /// The path of the script, from the directory that is sent.
     script: PathBuf,
+    /// The archive of the files.
+    pieces: Vec<Vec<u8>>,
+}
+
+/// The entries of a directory that are sent, and the paths that are not.
+struct Listing {
     entries: Vec<Entry>,
+    left_out: Vec<PathBuf>,
 }
 
 fn assignment(text: &str) -> Result<String, &'static str> {
@@ -85,27 +91,34 @@ impl LocalScript {
         let script = script.canonicalize()?;
         let root = match &self.directory {
             Some(directory) => directory.canonicalize()?,
-            None => script.parent().unwrap_or(&script).to_path_buf(),
+            None => self.directory_of(&script).to_path_buf(),
         };
         let script = below(&root, &script)?;
         let mut named = vec![script.clone()];
         for path in &self.send {
             named.push(below(&root, path)?);
         }
-        let is_alone = self.directory.is_none() && is_shared(&root)?;
-        if is_alone {
-            eprintln!(
-                "{} is not the script's own directory, so only files that you name with --send go with it",
-                root.display()
-            );
-        }
-        let entries = list(&root, &named, is_alone)?;
+        let is_alone = self.directory.is_none() && (is_shared(&root)? || is_ignored_directory(&root));
+        let Listing { entries, left_out } = list(&root, &named, is_alone)?;
         if let Some(link) = rscaler_archive::links_to_outside(&entries).first() {
             return Err(io::Error::other(format!(
                 "{} links to a path outside of {}. Name a directory that has both with --directory, or let Git ignore the link",
                 link.path.display(),
                 root.display()
             )));
+        }
+        // The files are read before anything is printed, because the output may go to a log among them.
+        let pieces = pack::pack(&root, &entries)?;
+        if is_alone {
+            eprintln!(
+                "{} is shared, or ignored by Git, so only files that you name with --send go with the script",
+                root.display()
+            );
+        } else if !left_out.is_empty() {
+            eprintln!(
+                "left out what Git ignores: {}. --send PATH sends one of these too",
+                in_a_row(left_out.iter())
+            );
         }
         let (count, bytes) = rscaler_archive::totals(&entries);
         let paths = entries
@@ -114,21 +127,29 @@ impl LocalScript {
             .map(|entry| &entry.path);
         let noun = if count == 1 { "file" } else { "files" };
         eprintln!("{count} {noun} from {}, {}: {}", root.display(), size(bytes), in_a_row(paths));
-        Ok(Files { root, script, entries })
+        Ok(Files { script, pieces })
+    }
+
+    /// The directory of a script. For a manifest in `manifests`, that is the one above, where Puppet has its modules and data.
+    fn directory_of<'a>(&self, script: &'a Path) -> &'a Path {
+        let directory = script.parent().unwrap_or(script);
+        match directory.parent() {
+            Some(environment) if self.puppet.is_some() && directory.ends_with("manifests") => environment,
+            _ => directory,
+        }
     }
 
     /// Stores the files in the control plane. `options` are further fields of the action, and `words` those after `--`.
     pub(super) async fn send(
         &self,
         client: &Client,
-        files: &Files,
+        files: Files,
         options: Value,
         words: &[String],
     ) -> Result<SentScript, Failure> {
         let action = self.action(&files.script, options, words)?;
-        let pieces = pack::pack(&files.root, &files.entries)?;
-        let hashes = pieces.iter().map(|piece| hex::encode(Piece::digest(piece))).collect();
-        push::send(client, "local-files", pieces.into_iter().map(Bytes::from).collect()).await?;
+        let hashes = files.pieces.iter().map(|piece| hex::encode(Piece::digest(piece))).collect();
+        push::send(client, "local-files", files.pieces.into_iter().map(Bytes::from).collect()).await?;
         Ok(SentScript { action, pieces: hashes })
     }
 
@@ -191,8 +212,8 @@ fn is_shared(directory: &Path) -> io::Result<bool> {
 }
 
 /// The entries below `root` that are `named`, and unless the script is sent alone, all that Git does not ignore.
-fn list(root: &Path, named: &[PathBuf], is_alone: bool) -> io::Result<Vec<Entry>> {
-    let mut ignored = if is_alone { None } else { Some(Ignored::below(root)?) };
+fn list(root: &Path, named: &[PathBuf], is_alone: bool) -> io::Result<Listing> {
+    let mut ignored = if is_alone { None } else { Some(Ignored::in_checkout(root)?) };
     let mut ignored_directories: Vec<PathBuf> = Vec::new();
     let mut left_out = Vec::new();
     let entries = pack::list(root, |path| {
@@ -219,14 +240,8 @@ fn list(root: &Path, named: &[PathBuf], is_alone: bool) -> io::Result<Vec<Entry>
         left_out.push(path.to_path_buf());
         Ok(true)
     })?;
-    if !is_alone && !left_out.is_empty() {
-        left_out.sort();
-        eprintln!(
-            "left out what Git ignores: {}. --send PATH sends one of these too",
-            in_a_row(left_out.iter())
-        );
-    }
-    Ok(entries)
+    left_out.sort();
+    Ok(Listing { entries, left_out })
 }
 
 fn in_a_row<'a>(paths: impl Iterator<Item = &'a PathBuf>) -> String {
@@ -270,10 +285,57 @@ mod tests {
             ("fabfile.py tasks/a.py", true, "fabfile.py tasks/a.py"),
         ] {
             let named = Vec::from_iter(named.split(' ').map(PathBuf::from));
-            let mut entries = list(root.path(), &named, is_alone).unwrap();
+            let mut entries = list(root.path(), &named, is_alone).unwrap().entries;
             entries.retain(|entry| !matches!(entry.kind, EntryKind::Directory));
             let paths = Vec::from_iter(entries.iter().map(|entry| entry.path.to_str().unwrap()));
             assert_eq!(paths.join(" "), expected, "{named:?}");
+        }
+    }
+
+    #[test]
+    #[ignore = "needs clients"]
+    fn the_rules_of_a_checkout_hold_in_its_new_and_in_its_ignored_directories() {
+        let root = tempfile::tempdir().unwrap();
+        assert!(
+            std::process::Command::new("git").arg("init").arg(root.path()).output().unwrap().status.success()
+        );
+        for path in [
+            "new/site.pp",
+            "new/.env",
+            "private/site.pp",
+            "private/key",
+            "env/manifests/site.pp",
+            "env/hiera.yaml",
+        ] {
+            std::fs::create_dir_all(root.path().join(path).parent().unwrap()).unwrap();
+            std::fs::write(root.path().join(path), "").unwrap();
+        }
+        std::fs::write(root.path().join(".gitignore"), ".env\nprivate/\n").unwrap();
+        for (script, directory, path, is_sent) in [
+            ("new/site.pp", None, ".env", false),
+            ("private/site.pp", None, "key", false),
+            ("private/site.pp", None, "site.pp", true),
+            ("private/site.pp", Some("private"), "key", true),
+            ("env/manifests/site.pp", None, "hiera.yaml", true),
+        ] {
+            let arguments = LocalScript {
+                fabfile: Vec::new(),
+                playbook: None,
+                puppet: Some(root.path().join(script)),
+                directory: directory.map(|directory| root.path().join(directory)),
+                send: Vec::new(),
+                set: Vec::new(),
+            };
+            let archive = arguments.files().unwrap().unwrap().pieces.concat();
+            let target = tempfile::tempdir().unwrap();
+            std::fs::write(target.path().join("archive"), archive).unwrap();
+            let listed = std::process::Command::new("tar")
+                .arg("-tf")
+                .arg(target.path().join("archive"))
+                .output()
+                .unwrap();
+            let listed = String::from_utf8(listed.stdout).unwrap();
+            assert_eq!(listed.lines().any(|line| line == path), is_sent, "{script}: {listed}");
         }
     }
 }

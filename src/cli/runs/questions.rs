@@ -13,7 +13,7 @@ use tokio::task::JoinHandle;
 
 use super::common_answers::CommonAnswers;
 use crate::failure::{Done, Failure};
-use crate::output::{cell, printable};
+use crate::output::printable;
 use crate::prompt;
 
 /// How often to check whether a task asks something.
@@ -150,7 +150,8 @@ pub(crate) async fn answer(client: &Client, task: u64, question: Option<u32>, te
 fn shown(task: &Task, question: &Question) -> String {
     let default = question.default.as_deref().filter(|default| !default.is_empty() && !question.secret);
     let default = default.map_or_else(String::new, |default| format!(" [{}]", printable(default)));
-    format!("{} asks: {}{default}", cell(&task.node), printable(&question.text))
+    let asker = task.node.as_ref().map_or("the script", |node| node.as_str());
+    format!("{asker} asks: {}{default}", printable(&question.text))
 }
 
 fn read(text: &str, is_secret: bool) -> io::Result<String> {

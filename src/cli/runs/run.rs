@@ -55,7 +55,7 @@ pub struct RunArgs {
     #[arg(long, conflicts_with = "action", value_name = "DURATION", value_parser = values::duration)]
     timeout: Option<Span>,
     /// If the command fails or times out on a host, try it up to this many more times. The pause is 5s, and doubles each time
-    #[arg(long, conflicts_with = "action", value_name = "COUNT", value_parser = clap::value_parser!(u32).range(0..100))]
+    #[arg(long, conflicts_with = "action", value_name = "COUNT", value_parser = clap::value_parser!(u32).range(0..=99))]
     retry: Option<u32>,
     /// The maximum number of hosts that run it at the same time
     #[arg(long, conflicts_with = "action", value_name = "COUNT", value_parser = values::limit)]
@@ -207,7 +207,7 @@ impl RunArgs {
         }
         if let Some(files) = self.local.files()? {
             let options = serde_json::json!(self.options());
-            let script = self.local.send(client, &files, options, &self.command).await?;
+            let script = self.local.send(client, files, options, &self.command).await?;
             return Ok(RunRequest { script: Some(script), ..RunRequest::default() });
         }
         let (command, args) = match self.command.as_slice() {

@@ -12,13 +12,26 @@ pub(crate) struct Ignored {
     root: PathBuf,
     paths: BTreeSet<PathBuf>,
     has_git: bool,
+    /// Whether the rules of a checkout further up count, although it tracks no file of the directory.
+    obeys_checkout_above: bool,
 }
 
 impl Ignored {
     pub(crate) fn below(root: &Path) -> io::Result<Ignored> {
+        Ignored::new(root, false)
+    }
+
+    /// Like [`Ignored::below`], but a checkout around the directory counts even if nothing in the directory is committed yet.
+    pub(crate) fn in_checkout(root: &Path) -> io::Result<Ignored> {
+        let is_inside = git(root, &["rev-parse", "--show-toplevel"], None).is_ok();
+        Ignored::new(root, is_inside && !is_ignored_directory(root))
+    }
+
+    fn new(root: &Path, obeys_checkout_above: bool) -> io::Result<Ignored> {
         let has_git =
             !git(root, &["--version"], None).is_err_and(|error| error.kind() == io::ErrorKind::NotFound);
-        let mut ignored = Ignored { root: root.to_path_buf(), paths: BTreeSet::new(), has_git };
+        let mut ignored =
+            Ignored { root: root.to_path_buf(), paths: BTreeSet::new(), has_git, obeys_checkout_above };
         if has_git {
             ignored.ask_git("".as_ref())?;
         }
@@ -46,7 +59,8 @@ impl Ignored {
     fn ask_git(&mut self, below: &Path) -> io::Result<()> {
         let directory = self.root.join(below);
         // A checkout further up only counts if the directory is a part of it. It may ignore the directory as a whole.
-        let is_checkout = directory.join(".git").exists()
+        let is_checkout = self.obeys_checkout_above
+            || directory.join(".git").exists()
             || git(&directory, &["ls-files"], None).is_ok_and(|tracked| !tracked.is_empty());
         let empty = if is_checkout { None } else { Some(tempfile::tempdir()?) };
         let repository = empty.as_ref().map(tempfile::TempDir::path);
@@ -59,6 +73,12 @@ impl Ignored {
         self.paths.extend(paths.map(|path| below.join(OsStr::from_bytes(path))));
         Ok(())
     }
+}
+
+/// Whether a checkout further up ignores a directory as a whole.
+pub(crate) fn is_ignored_directory(directory: &Path) -> bool {
+    let is_top = directory.join(".git").exists();
+    !is_top && git(directory, &["check-ignore", "--quiet", "."], None).is_ok()
 }
 
 /// Runs git in `directory`, as if that were a checkout of `repository`, and returns its output.
