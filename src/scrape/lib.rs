@@ -57,7 +57,7 @@ fn advice(status: u16) -> &'static str {
         400 => ": if the server speaks TLS, the URL must start with https://",
         401 => ": the credentials are missing or wrong",
         403 => ": these credentials, or this address, may not read the URL",
-        404 => ": check the path of the URL; that of most exporters is /metrics",
+        404 => ": check the path of the URL. If it is an exporter, try /metrics",
         500.. => ": the server failed, and its log may say why",
         _ => " instead of 200",
     }

@@ -229,7 +229,7 @@ pub fn detail(trouble: &Trouble, audience: Audience) -> String {
         ),
         Cause::Unhealthy { hosts, is_kept } => {
             let fate = if *is_kept { " rscaler replaces only machines that it has made." } else { "" };
-            format!("`unhealthy` names host {hosts}.{fate}")
+            format!("The health check fails on host {hosts}.{fate}")
         }
         Cause::HealthUnconfirmed { hosts } => {
             format!("Only a healthy reading brings host {hosts} back into service.")

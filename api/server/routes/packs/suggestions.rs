@@ -32,17 +32,25 @@ async fn list(request: Request) -> Answer {
     let mut query = request.query()?;
     let cluster = query.value::<Name>("cluster")?;
     let packs = if query.flag("packs")? { packs::ALL } else { &[] };
-    let caller = request.caller()?;
-    let items = request.ctx.handle().read(|state| {
-        let mut items = Vec::new();
-        if let Some(cluster) = &cluster {
-            caller.need_to_see(state, &ResourceRef::Object(Kind::Cluster, cluster.clone()))?;
-            items = versioned::suggest(state, caller, cluster, packs);
-        }
-        items.push(peers(state));
-        Ok::<_, rscaler_types::Problem>(items)
-    })?;
+    let mut items = match &cluster {
+        Some(cluster) => for_cluster(&request, cluster, packs)?,
+        None => Vec::new(),
+    };
+    items.push(request.ctx.handle().read(peers));
     reply::paged(query, items)
+}
+
+/// The suggestions for a cluster that the caller sees, including these packs.
+pub(in crate::routes) fn for_cluster(
+    request: &Request,
+    cluster: &Name,
+    packs: &[Pack],
+) -> Result<Vec<Suggestion>, rscaler_types::Problem> {
+    let caller = request.caller()?;
+    request.ctx.handle().read(|state| {
+        caller.need_to_see(state, &ResourceRef::Object(Kind::Cluster, cluster.clone()))?;
+        Ok(versioned::suggest(state, caller, cluster, packs))
+    })
 }
 
 fn peers(state: &State) -> Suggestion {

@@ -26,19 +26,19 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
                 "A failure of the last day is listed until a later run has repeated it, or has done the same work on the same \
                  target. If that run fails too, it is listed instead. An automatic rollback counts as a part of its release.",
             )
-            .answers::<List<rscaler_types::Run>>(200, "At most 500 runs, newest first."),
+            .pages()
+            .answers::<List<rscaler_types::Run>>(200, "One page of the newest 500, newest first."),
     ]
 }
 
 async fn list(request: Request) -> Answer {
-    request.query()?.finish()?;
+    let query = request.query()?;
     let caller = request.caller()?;
     let found: Vec<RunRows> = request.ctx.handle().read(|state| {
         let seen = unfixed(state).into_iter().filter(|run| caller.sees(state, &ResourceRef::Run(run.id)));
         seen.take(LISTED_MAX).map(|run| RunRows::new(state, run)).collect()
     });
-    let items = Vec::from_iter(found.into_iter().map(|rows| rows.show(rscaler_types::Run::new)));
-    reply::ok(&List { items, next: None })
+    reply::paged(query, found.into_iter().map(|rows| rows.show(rscaler_types::Run::new)))
 }
 
 fn unfixed(state: &State) -> Vec<&Arc<Run>> {

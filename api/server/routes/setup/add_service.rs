@@ -9,9 +9,10 @@ use serde_json::{Value, json};
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::fleet::services::of_host;
+use crate::routes::packs::suggestions;
+use crate::routes::reply;
 use crate::routes::resources::{TRIES_MAX, apply_derived, stored_document};
 use crate::routes::runs::act::existing;
-use crate::routes::{reply, versioned};
 
 pub(super) fn endpoints() -> Vec<Endpoint> {
     vec![
@@ -80,9 +81,7 @@ fn cluster_with(
 
 /// The objects of a pack that a cluster lacks.
 fn missing_documents(request: &Request, cluster: &Name, pack: &Name) -> Result<Vec<Value>, Problem> {
-    let caller = request.caller()?;
-    let suggestions =
-        request.ctx.handle().read(|state| versioned::suggest(state, caller, cluster, packs::ALL));
+    let suggestions = suggestions::for_cluster(request, cluster, packs::ALL)?;
     let of_pack =
         suggestions.into_iter().find(|suggestion| suggestion.pack && suggestion.id == pack.as_str());
     let mut documents = of_pack.map(|suggestion| suggestion.documents).unwrap_or_default();

@@ -120,9 +120,8 @@ async fn test(request: &Request, jvm: &Jvm, fields: &Value) -> Result<JvmTest, P
     let draft = read_document::<JvmProfile>(fields.clone()).map_err(Problem::invalid)?;
     let spec = match draft.spec.convert().map_err(Problem::invalid)? {
         Fields::Ready(spec) => spec,
-        Fields::Credentials(convert) => {
-            convert(&mut |_, _| Err(Problem::internal(&"a found JVM has no credentials")))?
-        }
+        // The search finds no passwords, so there is nothing to seal.
+        Fields::Credentials(convert) => convert(&mut |_, _| Ok(None))?,
         _ => return Err(Problem::internal(&"this is no profile")),
     };
     let profile =

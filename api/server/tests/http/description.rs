@@ -81,6 +81,8 @@ async fn answers_are_as_the_description_says() {
     let pushed = json!({"samples": [{"counter": "queue", "node": "web01", "t": at + 1000, "v": 1.5}]});
     assert_eq!(fixture.post("/api/v1/samples", pushed).await.status, 200);
     assert_eq!(fixture.post("/api/v1/nodes/web01/run", json!({"action": "tidy"})).await.status, 202);
+    assert_eq!(fixture.post("/api/v1/nodes/web01/run", json!({"action": "tidy"})).await.status, 202);
+    assert!(fixture.post("/api/v1/runs/2/cancel", json!({})).await.status < 300);
     push_project(&fixture.client(ADMIN)).await;
     let description = fixture.get("/api/openapi.json").await.json();
     let all = description["components"]["schemas"].clone();
@@ -109,6 +111,7 @@ async fn answers_are_as_the_description_says() {
         let path = path
             .replace("{name}", named.as_str().unwrap_or_default())
             .replace("web/follow", "zones/follow")
+            .replace("{id}/retry-plan", "2/retry-plan")
             .replace("{id}", "1")
             .replace("{counter}", "queue")
             .replace("selected-nodes", "selected-nodes?cluster=web")

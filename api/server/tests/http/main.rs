@@ -22,7 +22,6 @@ mod resources;
 mod run_search;
 mod runs;
 mod samples;
-mod setup;
 mod streams;
 mod support;
 mod terminals;

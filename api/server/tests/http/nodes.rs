@@ -1,3 +1,4 @@
+mod setup;
 mod summary;
 
 use rscaler_command::{CheckBatch, CheckReport, Command};
