@@ -11,16 +11,18 @@ async fn one_command_launches_a_machine_and_says_how_to_end_the_wait_for_its_key
     let world = World::start(1).await;
     world.plane.cli_ok(&["patch", "ssh-profile", "ops", "host_key=strict"]);
     let mut launch = world.plane.cli_command(&["ec2", "launch", "web", "--timeout", "3m"]);
-    let mut launch = launch.stderr(Stdio::piped()).spawn().unwrap();
-    let mut lines = BufReader::new(launch.stderr.take().unwrap()).lines().map_while(Result::ok);
+    let mut launch = launch.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    let mut lines = BufReader::new(launch.stdout.take().unwrap()).lines().map_while(Result::ok);
     let advice =
         tokio::task::block_in_place(|| lines.find(|line| line.contains("more for the keys"))).unwrap();
 
     let command = advice.split('`').rfind(|part| part.starts_with("rscaler ")).unwrap();
     world.plane.cli_ok(&Vec::from_iter(command.split(' ').skip(1)));
     let rest = tokio::task::block_in_place(|| Vec::from_iter(lines));
-    assert!(launch.wait().unwrap().success(), "{rest:?}");
-    assert_eq!(rest.last().unwrap(), "host `web-1` is now in cluster `web`");
+    let ended = launch.wait_with_output().unwrap();
+    let said = String::from_utf8_lossy(&ended.stderr);
+    assert!(ended.status.success(), "{rest:?}\n{said}");
+    assert!(said.ends_with("host `web-1` is now in cluster `web`\n"), "{said}");
     assert_eq!(world.plane.cli_ok(&["run", "--host", "web-1", "--", "echo here"]), "here\n");
     let (running, balanced) = world.instances().await;
     assert_eq!((running.len(), &balanced), (1, &running));

@@ -4,6 +4,7 @@ use std::fs;
 
 use rscaler_test_support::hosts::Host;
 use rscaler_test_support::plane::Plane;
+use rscaler_test_support::sshd::Setup;
 use serde_json::json;
 
 use crate::first_path::nodes;
@@ -27,10 +28,11 @@ const MANIFEST: &str = r#"file { "${facts['target']}/puppet": content => file('a
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow, needs venv, puppet, clients"]
 async fn each_tool_runs_a_local_script_with_its_files_and_leaves_no_object() {
-    let host = Host::start();
+    let host =
+        Host::start_as(Setup { config: vec!["Subsystem sftp internal-sftp".into()], ..Setup::default() });
     let plane = Plane::start(1).await;
     plane.apply(&nodes(std::slice::from_ref(&host)));
-    let objects = plane.cli_ok(&["export"]);
+    let objects = plane.cli_ok(&["get", "all", "-o", "yaml"]);
     let checkout = tempfile::tempdir().unwrap();
     fs::create_dir_all(checkout.path().join("modules/app/files")).unwrap();
     for (path, content) in [
@@ -61,7 +63,7 @@ async fn each_tool_runs_a_local_script_with_its_files_and_leaves_no_object() {
         assert_eq!(host.read(tool).unwrap(), "workers: 4\n");
     }
     assert_eq!(host.read("seen").unwrap(), ".gitignore app.conf fabfile.py modules site.pp site.yml\n");
-    assert_eq!(plane.cli_ok(&["export"]), objects);
+    assert_eq!(plane.cli_ok(&["get", "all", "-o", "yaml"]), objects);
     assert_eq!(plane.get("projects/local-files/content").await.unwrap_err().0, 404);
     assert_eq!(plane.post("runs/1/retry", json!({})).await.unwrap_err().0, 409);
 }

@@ -81,7 +81,9 @@ async fn answers_are_as_the_description_says() {
     let pushed = json!({"samples": [{"counter": "queue", "node": "web01", "t": at + 1000, "v": 1.5}]});
     assert_eq!(fixture.post("/api/v1/samples", pushed).await.status, 200);
     assert_eq!(fixture.post("/api/v1/nodes/web01/run", json!({"action": "tidy"})).await.status, 202);
-    assert_eq!(fixture.post("/api/v1/nodes/web01/run", json!({"action": "tidy"})).await.status, 202);
+    // Only a run that has ended has a plan for its retry.
+    fixture.apply("{kind: job, name: wait, cluster: web, steps: [{script: ls, approve: true}]}").await;
+    assert_eq!(fixture.post("/api/v1/jobs/wait/run", json!({})).await.status, 202);
     assert!(fixture.post("/api/v1/runs/2/cancel", json!({})).await.status < 300);
     push_project(&fixture.client(ADMIN)).await;
     let description = fixture.get("/api/openapi.json").await.json();
