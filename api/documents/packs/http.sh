@@ -5,7 +5,7 @@ page_seconds=3 with_proxy_protocol=''
 http_get() {
     # Addresses are read all at once, so each may take most of the time of the reading.
     seconds=${RSCALER_SERVER_TIMEOUT:-0}
-    [ "$address" ] && [ $seconds -gt $page_seconds ] || seconds=$page_seconds
+    [ "$address" ] && [ "$seconds" -gt $page_seconds ] || seconds=$page_seconds
     seconds=${own_seconds:-$seconds}
     set -- "$1" "$2" "${3:+Host: $3}" --insecure
     if [ "$tls" ] || { [ "$address" ] && ! is_own "$host:$port"; }; then find_authorities && set -- "$1" "$2" "$3" "$authorities"; fi
