@@ -2,7 +2,7 @@
 
 import type { Schemas } from "../../api/client";
 import { clusterPath, hostPath, scalingPath, servicesPath } from "../navigation/paths";
-import { isServerPack } from "../setup/serverTypes";
+import { SERVER_TYPES } from "../setup/serverTypes";
 import { isOfHost } from "../triggers/triggers";
 import type { Incident } from "./incidents";
 
@@ -21,11 +21,12 @@ export function objectName({ object }: Trouble): string | undefined {
   return object?.slice(object.indexOf("/") + 1);
 }
 
-/** Whether a host answers, but fails to read a server. The counter of a pack has the name of its pack. */
-export function isOfServer(trouble: Trouble): boolean {
-  return (
-    trouble.check === "checks" && Boolean(trouble.node) && !isOfHost(trouble.cause) && isServerPack(objectName(trouble))
-  );
+/** Whether a host answers, but fails to read a server. */
+export function isOfServer({ check, node, cause, object, cluster }: Trouble): boolean {
+  // The counter of a pack is named after it. The peer may add the cluster, and a number if the name is taken.
+  const packs = SERVER_TYPES.map(({ value }) => value).join("|");
+  const isOfPack = new RegExp(`^counter/(${packs})(-${cluster})?(-\\d+)?$`).test(String(object));
+  return check === "checks" && Boolean(node) && !isOfHost(cause) && isOfPack;
 }
 
 /** Whether it can wait for good. What has failed can't, nor can a paused control plane, in which no trigger fires. */

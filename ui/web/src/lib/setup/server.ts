@@ -6,7 +6,7 @@ import { advisedValues } from "./commands";
 import { CLUSTER } from "./jvm";
 import { secretName } from "./key";
 import { ADD_SERVER } from "./paths";
-import { isServerPack } from "./serverTypes";
+import { SERVER_TYPES } from "./serverTypes";
 
 type Entry = Schemas["NamedServer"];
 
@@ -48,7 +48,8 @@ export function findEntry(entries: readonly Entry[], wanted: Pick<Entry, "pack" 
 export function serverFormPath(service: Schemas["ServiceStatus"], entries: readonly Entry[]): string | undefined {
   const { pack, server, node, cluster, state, reason } = service;
   const advice = advisedValues(reason ?? "");
-  if (!advice && !(state === "unreadable" && isServerPack(pack))) {
+  const isServer = SERVER_TYPES.some(({ value }) => value === pack);
+  if (!advice && !(isServer && state === "unreadable")) {
     return undefined;
   }
   const entry = findEntry(entries, service) ?? findEntry(entries, { pack, server });

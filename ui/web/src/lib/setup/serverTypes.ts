@@ -7,7 +7,3 @@ export const SERVER_TYPES = [
   { value: "haproxy", label: "HAProxy", example: "http://127.0.0.1:8404/stats" },
   { value: "spring-boot", label: "Spring Boot", example: "127.0.0.1:8080" },
 ];
-
-export function isServerPack(name: string | undefined): boolean {
-  return SERVER_TYPES.some(({ value }) => value === name);
-}

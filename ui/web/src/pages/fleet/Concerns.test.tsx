@@ -47,21 +47,24 @@ it("names a mute even if nothing fires", () => {
   expect(home([...CALM, [muteWindows, [mute]]])).toContain("Muted: cluster web");
 });
 
-it("has the button for a server's password on its row, instead of a command", async () => {
-  const reason = "wants its password: rscaler services add redis cache --from web1 --password-secret SECRET";
-  const place = { node: "web1", cluster: "web" };
-  const trouble = {
-    ...place,
-    check: "checks",
-    cause: "exit",
-    status: "failed",
-    object: "counter/redis",
-    message: reason,
-  };
-  const service = { ...place, pack: "redis", counter: "redis", server: "cache", state: "unreadable", reason };
-  const answers: Answers = [...CALM, [troubles, [trouble]], [servicesOn("web1"), [service]]];
-  const row = () => rendered(<Concerns clusters={1} nodes={1} />, answers).html;
-  await expect.poll(row, { timeout: 4000 }).toContain("/hosts/+add-server?pack=redis&amp;server=cache&amp;node=web1");
-  expect(row()).toContain("/hosts/web1?view=jvms");
-  expect(row()).not.toContain("rscaler services");
-});
+it.each(["redis", "redis-web", "redis-2"])(
+  "has the button for a password on the row of %s, instead of a command",
+  async (counter) => {
+    const reason = "wants its password: rscaler services add redis cache --from web1 --password-secret SECRET";
+    const place = { node: "web1", cluster: "web" };
+    const trouble = {
+      ...place,
+      check: "checks",
+      cause: "exit",
+      status: "failed",
+      object: `counter/${counter}`,
+      message: reason,
+    };
+    const service = { ...place, pack: "redis", counter, server: "cache", state: "unreadable", reason };
+    const answers: Answers = [...CALM, [troubles, [trouble]], [servicesOn("web1"), [service]]];
+    const row = () => rendered(<Concerns clusters={1} nodes={1} />, answers).html;
+    await expect.poll(row, { timeout: 4000 }).toContain("/hosts/+add-server?pack=redis&amp;server=cache&amp;node=web1");
+    expect(row()).toContain("/hosts/web1?view=jvms");
+    expect(row()).not.toContain("rscaler services");
+  },
+);
