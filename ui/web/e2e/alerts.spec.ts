@@ -188,7 +188,7 @@ test("the form of a trigger keeps its evidence, and puts more before the repair"
   await step(2).getByRole("textbox", { name: "Script" }).fill("uptime");
   await page.getByRole("button", { name: "Save", exact: true }).click();
   await expect(page).toHaveURL(`${peer(0)}/triggers/al-one`);
-  await expect(page.locator("dl.facts")).toContainText(/Evidence1\. Who it was.*2\. uptime.*Thenal-mend/);
+  await expect(page.locator("dl.facts")).toContainText(/Evidence1\. Who it was.*2\. uptime.*Thenal-mend/s);
   expect((await read("triggers/al-one")).steps).toMatchObject([
     { evidence: true },
     { evidence: true, script: "uptime" },
@@ -235,16 +235,16 @@ test("a shipped trigger folds its evidence, takes a threshold for one host, and 
   expect((await ask("POST", "apply", [{ ...shipped, enabled: false }], 0)).ok).toBe(true);
   await logIn(page, "ada", 0, "/admin/triggers/disk-filling");
   await expect(page.getByRole("button", { name: "Evidence: The largest directories" })).toBeVisible();
-  await expect(page.getByRole("textbox", { name: "Script" })).toHaveCount(0);
+  const script = page.getByRole("textbox", { name: "Script", exact: true });
+  await expect(script).toHaveCount(0);
 
   await page.getByRole("button", { name: "Use a different threshold on one host" }).click();
   await page.getByRole("button", { name: "Save", exact: true }).click();
-  await expect(page.getByText("Choose a host.")).toBeVisible();
+  await expect(page.getByText("Choose a host.", { exact: true })).toBeVisible();
   await page.getByRole("combobox", { name: "Except on the host" }).click();
   await page.getByRole("option", { name: "web01" }).click();
   await page.getByLabel("Its threshold").fill("97");
   await page.getByRole("button", { name: "Add a script" }).click();
-  const script = page.getByRole("textbox", { name: "Script" });
   await script.fill('ls "{{ $labels.mountpoint }}"');
   const warning = page.getByRole("status").filter({ hasText: "$RSCALER_LABEL_mountpoint" });
   await expect(warning).toContainText("no template");

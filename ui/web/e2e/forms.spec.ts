@@ -212,7 +212,7 @@ test("a Fabric action needs four fields, offers the tasks of its file, and waits
   await logIn(page, "ada", 0, "/admin/actions/+new");
   await field(page, "/name").fill("shop-release");
   await choose(field(page, "/type"), "fabric");
-  await expect(page.locator("form [data-pointer]")).toHaveCount(4);
+  await expect(page.locator('form [data-pointer^="/"]')).toHaveCount(4);
   await expect(page.getByRole("button", { name: /^Timeout \(30m\)/ })).toHaveAttribute("aria-expanded", "false");
   await shot(page, "fabric-form");
   await choose(field(page, "/fabfile"), "from a file");
@@ -224,6 +224,8 @@ test("a Fabric action needs four fields, offers the tasks of its file, and waits
   await shot(page, "fabric-form-tasks");
   await page.getByRole("button", { name: "Create action" }).click();
   await expect(page).toHaveURL(/\/actions\/shop-release$/);
+  // The address changes before the form is gone, and the form would ask before it is left.
+  await expect(page.getByRole("button", { name: "Create action" })).toBeHidden();
   expect(await stored("actions/shop-release")).toMatchObject({
     tasks: ["release", "status"],
     timeout: "30m",
@@ -239,7 +241,7 @@ test("a Fabric action needs four fields, offers the tasks of its file, and waits
 test("a health check and the check of a release are written from a URL, with one probe", async ({ page }) => {
   const site = createServer((request, response) => response.writeHead(request.url === "/typo" ? 404 : 200).end("up"));
   await new Promise<void>((done) => site.listen(0, "127.0.0.1", done));
-  const url = `http://127.0.0.1:${(site.address() as AddressInfo).port}/up?name="a"`;
+  const url = `http://127.0.0.1:${(site.address() as AddressInfo).port}/up?name=a`;
   const dialog = page.getByRole("dialog");
   const useUrl = async (text: string) => {
     await dialog.getByRole("textbox", { name: "URL" }).fill(text);

@@ -188,5 +188,5 @@ test("Fleet has buttons for a stranded host and for a server that no counter rea
   await expect(problems).not.toContainText("broken and out of service");
   await problems.getByRole("button", { name: "Set up redis" }).click();
   await expect(page.getByText("The pack redis is set up.")).toBeVisible();
-  expect((await ask("GET", "counters/redis", undefined, 0)).ok).toBe(true);
+  expect((await ask("GET", "counters/redis-fixes", undefined, 0)).ok).toBe(true);
 });
