@@ -131,7 +131,7 @@ function useActions({ title, queries, unit, range, stack, cluster, counter, inte
       queries: queries
         .filter(({ expr }) => expr.trim())
         .map(({ expr, legend }) => (legend ? { expr, legend } : { expr })),
-      unit,
+      unit: unit ?? undefined,
       stack: stack ?? undefined,
     },
   );
