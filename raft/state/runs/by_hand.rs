@@ -32,7 +32,7 @@ impl State {
     /// Whether the script of a step names a label. With an empty one, it might act on the wrong files.
     fn reads_labels(&self, step: &Step) -> bool {
         let Some(action) = self.action_of_step(step) else { return false };
-        matches!(&action.kind, ActionKind::Command(it) if matches!(&it.script, Value::Inline(text) if text.contains("RSCALER_LABEL_")))
+        matches!(&action.kind, ActionKind::Command(command) if matches!(&command.script, Value::Inline(text) if text.contains("RSCALER_LABEL_")))
     }
 
     /// Refuses steps that act on the run's node. Called for a run that has none.
@@ -74,7 +74,7 @@ pub(super) fn alerts_by_hand(
 ) -> Result<Option<RunAlerts>, Rejection> {
     let firing = state
         .phases_of(name)
-        .find(|(it, phase)| phase.is_active() && state.node_of_subject(it).as_ref() == node);
+        .find(|(subject, phase)| phase.is_active() && state.node_of_subject(subject).as_ref() == node);
     if let Some(alert) = firing.and_then(|(subject, _)| state.alert_of(name, subject)) {
         return Ok(Some(RunAlerts::of_repair(None, Some(alert))));
     }

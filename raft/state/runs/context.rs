@@ -19,7 +19,7 @@ impl State {
             let mut earlier = self.steps_with_results(task);
             let is_result = earlier
                 .any(|(_, step, variable)| step.has_tasks() && *variable == parameter.name)
-                || self.run(task.run).is_some_and(|it| it.results.contains_key(&parameter.name));
+                || self.run(task.run).is_some_and(|run| run.results.contains_key(&parameter.name));
             let default = || parameter.default.clone().filter(|_| !is_result).map(Argument::Text);
             let given = step.with.get(&parameter.name).cloned();
             let value = given.or_else(|| self.secret_result(task, &parameter.name)).or_else(default);
@@ -77,7 +77,7 @@ impl State {
                 .cluster
                 .as_ref()
                 .filter(|of_run| own_cluster.is_some_and(|own| own != *of_run))
-                .map(|it| ("RSCALER_FOR_CLUSTER", it.to_string())),
+                .map(|cluster| ("RSCALER_FOR_CLUSTER", cluster.to_string())),
         );
         if let Some(machine) = self.machine_of_step(run, task.step) {
             all.push(("RSCALER_MACHINE", machine.to_string()));

@@ -84,7 +84,7 @@ impl State {
         for step in steps {
             let mut parameters = self.parameters_of(step.action());
             parameters
-                .retain(|it| step.arguments().contains_key(&it.name) || !results.contains(it.name.as_str()));
+                .retain(|parameter| step.arguments().contains_key(&parameter.name) || !results.contains(parameter.name.as_str()));
             Parameter::check_arguments(&parameters, step.arguments(), "/with", &mut errors);
             if let Some(result) = &step.action().result {
                 results.extend(versioned::parameter_filled_by(self, result));

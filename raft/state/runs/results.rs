@@ -142,7 +142,7 @@ impl State {
         let source = self
             .task_on(step, task.node.as_ref())
             .or_else(only)
-            .filter(|it| it.state == TaskState::Succeeded)?;
+            .filter(|source| source.state == TaskState::Succeeded)?;
         let (_, file) =
             self.files_of(source.id).find(|(_, file)| file.name == ScriptOptions::SECRET_RESULT)?;
         Some(Argument::Hidden(Credential::Sealed(rscaler_codec::decode_plain(&file.content).ok()?)))

@@ -164,12 +164,12 @@ impl State {
 
     /// The hosts that a step of a release has left out, after an earlier step had found them dead.
     fn dead_hosts_missed_by(&self, run: &Run, step: &RunStep) -> Vec<Name> {
-        let dead = run.left_out.iter().filter(|it| it.reason == Some(LeftOutFor::Unreachable));
+        let dead = run.left_out.iter().filter(|left_out| left_out.reason == Some(LeftOutFor::Unreachable));
         let was_tried =
-            |node: &Name| dead.clone().any(|it| it.node == *node && run.steps[it.step as usize].excused > 0);
+            |node: &Name| dead.clone().any(|left_out| left_out.node == *node && run.steps[left_out.step as usize].excused > 0);
         let missed =
-            dead.clone().filter(|it| std::ptr::eq(&run.steps[it.step as usize], step) && was_tried(&it.node));
-        missed.map(|it| it.node.clone()).filter(|node| self.node(node).is_some()).collect()
+            dead.clone().filter(|left_out| std::ptr::eq(&run.steps[left_out.step as usize], step) && was_tried(&left_out.node));
+        missed.map(|left_out| left_out.node.clone()).filter(|node| self.node(node).is_some()).collect()
     }
 
     /// What is left to do of a step.

@@ -137,7 +137,7 @@ impl State {
         let cancelled = was_stopped || self.is_cut_short(run, index);
         // If no host answers, it is probably the control plane that is cut off.
         let is_cut_off = step.excused == step.tasks.count
-            && self.task(step.tasks.first).is_some_and(|it| it.node.is_some());
+            && self.task(step.tasks.first).is_some_and(|task| task.node.is_some());
         let Some(run) = self.runs.by_id.get_mut(&id) else { return };
         let step = &mut run.steps[index as usize];
         if is_cut_off {
@@ -206,7 +206,7 @@ impl State {
 
 /// Whether all that has failed in a run before its step `index` were hosts that it goes on without.
 fn has_only_missed_dead_hosts(run: &Run, index: u32) -> bool {
-    let has_missed = run.left_out.iter().any(|it| it.reason == Some(LeftOutFor::Unreachable));
+    let has_missed = run.left_out.iter().any(|left_out| left_out.reason == Some(LeftOutFor::Unreachable));
     match &run.rollout {
         Some(rollout) => has_missed && rollout.failures == 0 && rollout.stop.is_none(),
         None => has_missed && !run.steps[..index as usize].iter().any(RunStep::has_failed),

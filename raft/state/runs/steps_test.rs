@@ -134,11 +134,11 @@ fn arguments_are_checked_and_defaults_fill_the_gaps() {
     driver.put(
         "tidy",
         asking(vec![
-            parameter("version", |it| (it.required, it.pattern) = (true, Some("[0-9.]+".to_string()))),
-            parameter("stage", |it| {
-                (it.default, it.choices) = (Some("test".to_string()), vec!["test".to_string()])
+            parameter("version", |parameter| (parameter.required, parameter.pattern) = (true, Some("[0-9.]+".to_string()))),
+            parameter("stage", |parameter| {
+                (parameter.default, parameter.choices) = (Some("test".to_string()), vec!["test".to_string()])
             }),
-            parameter("password", |it| it.secret = true),
+            parameter("password", |parameter| parameter.secret = true),
         ]),
     );
     for (with, wrong) in [
@@ -158,7 +158,7 @@ fn arguments_are_checked_and_defaults_fill_the_gaps() {
 #[test]
 fn a_typed_secret_is_erased_when_its_run_ends_and_is_given_again_for_a_retry() {
     let mut driver = fleet(&["web01"]);
-    driver.put("tidy", asking(vec![parameter("password", |it| it.secret = true)]));
+    driver.put("tidy", asking(vec![parameter("password", |parameter| parameter.secret = true)]));
     let password = Argument::Hidden(Credential::Sealed(sealed()));
     start(&mut driver, &[("password", password.clone())]).unwrap();
     driver.carry_out(1, Failed);
@@ -173,7 +173,7 @@ fn a_typed_secret_is_erased_when_its_run_ends_and_is_given_again_for_a_retry() {
 fn an_action_gets_no_required_parameter_that_a_trigger_does_not_give() {
     let mut driver = fleet(&["web01"]);
     driver.put("hot", trigger(|_| ()));
-    let required = asking(vec![parameter("version", |it| it.required = true)]);
+    let required = asking(vec![parameter("version", |parameter| parameter.required = true)]);
     assert!(
         driver.refused("tidy", required.clone()).message.starts_with("trigger `hot` could no longer run")
     );
@@ -365,9 +365,9 @@ fn a_retry_outside_a_job_may_mix_results_once_no_peer_would_refuse_that() {
     for (level, is_allowed) in [(level::JOBS, false), (level::FEATURE_LEVEL, true)] {
         let mut driver = Driver::at_level(level, 1);
         driver.fleet(&["web01", "web02"]);
-        driver.put("build", Spec::Action(Arc::new(command(|it| it.result = Some("version".to_string())))));
+        driver.put("build", Spec::Action(Arc::new(command(|action| action.result = Some("version".to_string())))));
         let version = Parameter { name: "version".to_string(), ..Parameter::default() };
-        driver.put("use", Spec::Action(Arc::new(command(|it| it.parameters = vec![version]))));
+        driver.put("use", Spec::Action(Arc::new(command(|action| action.parameters = vec![version]))));
         let reader = step("use", Target::Cluster, |_| ());
         execute(&mut driver, vec![step("build", Target::Node, |_| ()), reader.clone(), reader]);
         driver.carry_out(1, Succeeded);

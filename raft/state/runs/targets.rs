@@ -89,7 +89,7 @@ impl State {
                 let selector = self.selector_in(run, written);
                 if selector != **written {
                     elsewhere = self.select_among(written, |node| {
-                        self.node(node).map(|it| &it.cluster) != selector.cluster.as_ref()
+                        self.node(node).map(|host| &host.cluster) != selector.cluster.as_ref()
                     });
                 }
                 self.select_among(&selector, |node| {
@@ -123,7 +123,7 @@ impl State {
     /// Why the steps of a run that act on a cluster leave out a node, whatever its machine does.
     pub(crate) fn why_left_out(&self, run: RunId, node: &Name) -> Option<LeftOutFor> {
         // It must not get only the later steps.
-        let is_about_it = |it: &&LeftOut| it.node == *node && it.reason != Some(LeftOutFor::OtherCluster);
+        let is_about_it = |left_out: &&LeftOut| left_out.node == *node && left_out.reason != Some(LeftOutFor::OtherCluster);
         let earlier = self.run(run).and_then(|run| run.left_out.iter().find(is_about_it)?.reason);
         let cordoned = self.cordon(node).map(|_| LeftOutFor::Cordoned);
         let muted = || {
@@ -142,7 +142,7 @@ impl State {
                 _ if run
                     .rollout
                     .iter()
-                    .any(|it| it.hosts.get(node).is_some_and(|host| host.changed.is_some())) =>
+                    .any(|rollout| rollout.hosts.get(node).is_some_and(|host| host.changed.is_some())) =>
                 {
                     false
                 }

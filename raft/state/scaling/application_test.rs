@@ -11,21 +11,21 @@ use rscaler_model::*;
 
 /// An action whose summary is its name.
 pub(crate) fn put_command(driver: &mut Driver, action: &str, parameter: Option<&str>) {
-    let spec = command(|it| {
-        if let ActionKind::Command(command) = &mut it.kind {
+    let spec = command(|spec| {
+        if let ActionKind::Command(command) = &mut spec.kind {
             command.script = Value::Inline(action.to_string());
         }
-        it.parameters
+        spec.parameters
             .extend(parameter.map(|name| Parameter { name: name.to_string(), ..Parameter::default() }));
-        it.timeout = secs(3600);
+        spec.timeout = secs(3600);
     });
     driver.put(action, Spec::Action(Arc::new(spec)));
 }
 
 pub(crate) fn put_policy(driver: &mut Driver, change: impl FnOnce(&mut ScalingPolicy)) {
-    let policy = policy(|it| {
-        (it.min, it.rules) = (0, Vec::new());
-        change(it);
+    let policy = policy(|policy| {
+        (policy.min, policy.rules) = (0, Vec::new());
+        change(policy);
     });
     driver.put("web", policy);
 }
@@ -43,7 +43,7 @@ pub(crate) fn cluster_of(machines: u32, change: impl FnOnce(&mut ScalingPolicy))
     let steps =
         vec![step("migrate", Target::Named(name("lb")), |_| ()), step("install", Target::Cluster, |_| ())];
     let parameters = vec![Parameter { name: "version".to_string(), ..Parameter::default() }];
-    driver.put("release", job(|it| (it.is_release, it.steps, it.parameters) = (true, steps, parameters)));
+    driver.put("release", job(|job| (job.is_release, job.steps, job.parameters) = (true, steps, parameters)));
     put_policy(&mut driver, change);
     set_desired(&mut driver, machines);
     work(&mut driver, "nothing");
@@ -81,7 +81,7 @@ pub(crate) fn describe(driver: &Driver, (task, what, node): &(u64, String, Strin
         .state
         .arguments_of(task)
         .into_values()
-        .map(|it| if let Argument::Text(text) = it { text } else { String::new() });
+        .map(|argument| if let Argument::Text(text) = argument { text } else { String::new() });
     let context = driver.state.context_of(task).into_iter();
     let told = context
         .filter(|(name, _)| node == "lb" && matches!(*name, "RSCALER_MEMBERS" | "RSCALER_MACHINE_ADDRESS"));
@@ -258,7 +258,7 @@ fn steps_on_other_nodes_run_at_every_kind_of_end() {
         driver.put(
             "drop",
             with_dns(
-                Spec::Action(Arc::new(command(|it| it.kind = ActionKind::RemoveNode(removal.clone())))),
+                Spec::Action(Arc::new(command(|action| action.kind = ActionKind::RemoveNode(removal.clone())))),
                 "delete",
             ),
         );
@@ -415,7 +415,7 @@ fn a_new_machine_gets_what_was_released_whatever_is_edited_later() {
     driver.put("install", Spec::Action(Arc::new(install)));
     start_release(&mut driver, "2");
     work(&mut driver, "nothing");
-    driver.put("release", job(|it| it.is_release = true));
+    driver.put("release", job(|job| job.is_release = true));
     driver.try_delete(Kind::Action, "install").unwrap();
     assert!(driver.try_delete(Kind::Secret, "token").unwrap_err().message.contains("release"));
     set_desired(&mut driver, 1);
@@ -436,7 +436,7 @@ pub(crate) fn put_playbook(driver: &mut Driver, text: &str) {
         network: false,
         extra_vars: None,
     };
-    driver.put("site", Spec::Action(Arc::new(command(|it| it.kind = ActionKind::Ansible(playbook)))));
+    driver.put("site", Spec::Action(Arc::new(command(|action| action.kind = ActionKind::Ansible(playbook)))));
 }
 
 #[test]
@@ -445,7 +445,7 @@ fn a_release_with_chosen_tags_is_remembered_with_the_whole_playbook_as_it_was_at
     put_playbook(&mut driver, "released");
     let steps =
         vec![step("migrate", Target::Named(name("lb")), |_| ()), step("site", Target::Cluster, |_| ())];
-    driver.put("release", job(|it| (it.is_release, it.steps) = (true, steps)));
+    driver.put("release", job(|job| (job.is_release, job.steps) = (true, steps)));
     let choose = |start: &mut rscaler_command::StartJob| {
         start.choices.tags = vec!["config".to_string()];
         start.choices.skip_tags = vec!["slow".to_string()];
@@ -469,7 +469,7 @@ fn an_older_run_does_not_become_the_release_again() {
     work(&mut driver, "nothing");
     let again = rscaler_command::RetryRun { run, failed_only: true, with: Arguments::new() };
     assert!(driver.apply(Command::RetryRun(again)).unwrap_err().message.contains("released"));
-    driver.refused("release", job(|it| (it.is_release, it.overlap) = (true, Overlap::Allow)));
+    driver.refused("release", job(|job| (job.is_release, job.overlap) = (true, Overlap::Allow)));
 }
 
 #[test]
@@ -530,7 +530,7 @@ fn a_trigger_repairs_no_machine_that_leaves_and_a_new_one_only_once_it_serves() 
         let mut driver = cluster_of(u32::from(is_leaving), |_| ());
         driver.put(
             "hot",
-            trigger(|it| (it.hold, it.steps) = (secs(0), vec![step("migrate", Target::FiringNode, |_| ())])),
+            trigger(|trigger| (trigger.hold, trigger.steps) = (secs(0), vec![step("migrate", Target::FiringNode, |_| ())])),
         );
         set_desired(&mut driver, u32::from(!is_leaving));
         let last = if is_leaving { "delete" } else { "true" };

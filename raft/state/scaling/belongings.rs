@@ -80,8 +80,8 @@ impl State {
         if let Some(cordon) = stay.cordon.as_ref().filter(|_| was_deleted) {
             self.scaling.cordons.insert(node.clone(), cordon.clone());
         }
-        let Some(cluster) = self.node(node).map(|it| it.cluster.clone()) else { return };
-        if self.object(Kind::Cluster, &cluster).is_none_or(|it| it.meta.uid != stay.cluster_uid) {
+        let Some(cluster) = self.node(node).map(|host| host.cluster.clone()) else { return };
+        if self.object(Kind::Cluster, &cluster).is_none_or(|object| object.meta.uid != stay.cluster_uid) {
             return;
         }
         if !has_releases {
@@ -133,7 +133,7 @@ impl State {
     }
 
     pub(crate) fn give_back_to_policy(&mut self, policy: &Name, kept: &OfPolicy) {
-        let Some(cluster) = self.scaling_policy(policy).map(|it| it.cluster.clone()) else { return };
+        let Some(cluster) = self.scaling_policy(policy).map(|policy| policy.cluster.clone()) else { return };
         // The cluster keeps the nodes that people have added meanwhile, and does not replace those that they have deleted.
         let desired = (kept.scaling.desired + self.size_of(&cluster).staying()).saturating_sub(kept.nodes);
         // Nobody knows whether the conditions of its rules have held all the time.

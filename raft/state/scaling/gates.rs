@@ -42,14 +42,14 @@ impl State {
         let Some(node) = self.machine_of_step(run, index) else {
             return Gate::Open;
         };
-        let Some(machine) = self.machine(node).filter(|it| it.run == Some(run.id)).cloned() else {
+        let Some(machine) = self.machine(node).filter(|machine| machine.run == Some(run.id)).cloned() else {
             return Gate::Open;
         };
         let kind_of = |step: &RunStep| self.plan(&step.plan).map(|action| &action.kind);
         let first = first_part(run, index).and_then(kind_of);
         let own = kind_of(&run.steps[index as usize]);
         let since = self.due_since(run, index);
-        let is_deletion = matches!(own, Some(ActionKind::RemoveNode(it)) if it.part == RemovePart::Terminate);
+        let is_deletion = matches!(own, Some(ActionKind::RemoveNode(remove)) if remove.part == RemovePart::Terminate);
         let gate = match (first, own) {
             (Some(ActionKind::RemoveNode(_)), _) | (_, Some(ActionKind::RemoveNode(_)))
                 if self.cordon(node).is_some() =>
@@ -92,7 +92,7 @@ impl State {
     fn has_run_steps(&self, run: &Run, index: u32, node: &Name) -> bool {
         let steps = || run.steps[..index as usize].iter().rev().take_while(|step| step.is_inner);
         run.steps[index as usize].is_inner
-            && steps().any(|step| matches!(&step.target, Target::Named(it) if it == node))
+            && steps().any(|step| matches!(&step.target, Target::Named(name) if name == node))
             && steps().all(|step| step.state == StepState::Succeeded)
     }
 

@@ -118,7 +118,7 @@ impl State {
                 MachineState::Unhealthy | MachineState::Retiring | MachineState::Healthy => {
                     let unhealthy = seen.state != MachineState::Healthy;
                     self.scaling
-                        .change_application(node, |it| it.is_retiring = seen.state == MachineState::Retiring);
+                        .change_application(node, |application| application.is_retiring = seen.state == MachineState::Retiring);
                     if unhealthy != self.machine_facts(node).is_some_and(|facts| facts.unhealthy) {
                         self.change_facts(node, |facts| facts.unhealthy = unhealthy);
                         let fact = if unhealthy {
@@ -132,7 +132,7 @@ impl State {
                 MachineState::Interrupted => self.interrupt(node, &machine.cluster, &reason),
                 MachineState::Moved => self.move_node(index, node, &seen.reason),
                 MachineState::Unseen => {
-                    self.set_waiting(node, Some(reason.as_str()).filter(|it| !it.is_empty()))
+                    self.set_waiting(node, Some(reason.as_str()).filter(|reason| !reason.is_empty()))
                 }
                 MachineState::Orphaned => {}
             }

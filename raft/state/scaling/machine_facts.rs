@@ -61,9 +61,9 @@ impl State {
         let mut all = [known.unwrap_or_default().as_slice(), new].concat();
         all.sort();
         all.dedup();
-        let fits = |it: &Registration| {
-            let (Balancer::Classic(name) | Balancer::TargetGroup(name)) = &it.balancer;
-            name.len() <= Machine::TEXT_BYTES_MAX && it.target.len() <= Machine::TEXT_BYTES_MAX
+        let fits = |registration: &Registration| {
+            let (Balancer::Classic(name) | Balancer::TargetGroup(name)) = &registration.balancer;
+            name.len() <= Machine::TEXT_BYTES_MAX && registration.target.len() <= Machine::TEXT_BYTES_MAX
         };
         if all.len() > MachineFacts::LIST_MAX || !all.iter().all(fits) {
             return false;
@@ -76,15 +76,15 @@ impl State {
     /// A machine can get the address of one that has ended. The removal of that one must then leave the address registered.
     fn take_over_addresses(&mut self, node: &Name, new: &[Registration]) {
         let instance = self.machine(node).and_then(|machine| machine.instance.as_ref());
-        if new.iter().all(|it| Some(&it.target) == instance) {
+        if new.iter().all(|registration| Some(&registration.target) == instance) {
             return;
         }
-        let has_one = |facts: &MachineFacts| facts.registered.iter().flatten().any(|it| new.contains(it));
+        let has_one = |facts: &MachineFacts| facts.registered.iter().flatten().any(|registration| new.contains(registration));
         let others = self.machines().map(|(other, _)| other).filter(|other| *other != node);
         let former = others.filter(|other| self.machine_facts(other).is_some_and(|facts| has_one(facts)));
         for other in former.cloned().collect::<Vec<_>>() {
             self.change_facts(&other, |facts| {
-                facts.registered.iter_mut().for_each(|all| all.retain(|it| !new.contains(it)));
+                facts.registered.iter_mut().for_each(|all| all.retain(|registration| !new.contains(registration)));
             });
         }
     }
@@ -99,7 +99,7 @@ impl State {
             Some(registered) => !registered.is_empty(),
             None => {
                 let profile = self.machine(node).and_then(|machine| self.profile_of(machine));
-                self.keeps_machine_facts() && profile.is_some_and(|it| balancers(it).next().is_some())
+                self.keeps_machine_facts() && profile.is_some_and(|profile| balancers(profile).next().is_some())
             }
         }
     }
@@ -108,7 +108,7 @@ impl State {
     /// the next machine that gets it.
     pub(crate) fn is_registered_by_address(&self, node: &Name, instance: &str) -> bool {
         let registered = self.machine_facts(node).and_then(|facts| facts.registered.as_ref());
-        registered.is_some_and(|all| all.iter().any(|it| it.target != instance))
+        registered.is_some_and(|all| all.iter().any(|registration| registration.target != instance))
     }
 
     /// Only their profile tells where the machines of earlier releases are registered, and in which market they were bought. So

@@ -142,7 +142,7 @@ impl State {
         self.stop_rollouts_at_alerts();
         let balanced = self
             .objects_of(Kind::Cluster)
-            .filter(|(_, it)| !it.spec.steps().0.is_empty())
+            .filter(|(_, cluster)| !cluster.spec.steps().0.is_empty())
             .map(|(name, _)| name);
         for cluster in self.scaling.policies.keys().chain(balanced).cloned().collect::<BTreeSet<_>>() {
             self.scale(&cluster);

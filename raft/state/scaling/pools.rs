@@ -53,10 +53,10 @@ impl State {
         let free = self.free_hosts(hosts, Some(node));
         let known = self
             .machine(node)
-            .filter(|it| self.is_check(it))
-            .and_then(|it| self.scaling.pool_keys.get(profile_of(it)?));
+            .filter(|machine| self.is_check(machine))
+            .and_then(|machine| self.scaling.pool_keys.get(profile_of(machine)?));
         let unknown: Vec<_> =
-            free.iter().copied().filter(|host| known.is_some_and(|it| !it.contains_key(*host))).collect();
+            free.iter().copied().filter(|host| known.is_some_and(|keys| !keys.contains_key(*host))).collect();
         if unknown.is_empty() { free } else { unknown }
     }
 
@@ -74,25 +74,25 @@ impl State {
         let steps = self.run(machine.made_by).into_iter().flat_map(|run| &run.steps);
         let mut actions = steps.filter_map(|step| self.plan(&step.plan));
         actions
-            .any(|action| matches!(&action.kind, ActionKind::DeployNode(it) if it.part == DeployPart::Check))
+            .any(|action| matches!(&action.kind, ActionKind::DeployNode(deploy) if deploy.part == DeployPart::Check))
     }
 
     /// Whether an SSH profile logs in only to hosts whose keys are recorded, and checks of pools can record them.
     pub fn needs_recorded_keys(&self, ssh_profile: &Name) -> bool {
         let profile = self.ssh_profile(ssh_profile).filter(|_| self.has_rotation());
         profile
-            .is_some_and(|it| it.host_key == HostKeyPolicy::Strict && it.options.host_authorities.is_empty())
+            .is_some_and(|profile| profile.host_key == HostKeyPolicy::Strict && profile.options.host_authorities.is_empty())
     }
 
     /// How many free hosts of a pool have no recorded keys.
     pub fn unknown_hosts(&self, profile: &Name) -> usize {
-        let Some(Supply::Pool { hosts, .. }) = self.machine_profile(profile).map(|it| &it.supply) else {
+        let Some(Supply::Pool { hosts, .. }) = self.machine_profile(profile).map(|profile| &profile.supply) else {
             return 0;
         };
         let known = self.scaling.pool_keys.get(profile);
         self.free_hosts(hosts, None)
             .into_iter()
-            .filter(|host| known.is_none_or(|it| !it.contains_key(*host)))
+            .filter(|host| known.is_none_or(|keys| !keys.contains_key(*host)))
             .count()
     }
 
@@ -100,8 +100,8 @@ impl State {
     pub(crate) fn keep_pool_keys(&mut self, node: &Name) {
         let is_needed = self
             .node(node)
-            .and_then(|it| it.ssh_profile.as_ref())
-            .is_some_and(|it| self.needs_recorded_keys(it));
+            .and_then(|host| host.ssh_profile.as_ref())
+            .is_some_and(|ssh_profile| self.needs_recorded_keys(ssh_profile));
         let profile = self.machine(node).and_then(|machine| profile_of(machine)).cloned();
         let (true, Some(profile), Some(host), Some(path)) =
             (is_needed, profile, self.standby_host(node).cloned(), self.host_path(node))
@@ -129,7 +129,7 @@ impl State {
 
     /// Called when a machine profile has changed. Forgets the keys of hosts that have left its pool.
     pub(crate) fn trim_pool_keys(&mut self, profile: &Name) {
-        let supply = self.machine_profile(profile).map(|it| it.supply.clone());
+        let supply = self.machine_profile(profile).map(|profile| profile.supply.clone());
         let stays =
             |host: &String| matches!(&supply, Some(Supply::Pool { hosts, .. }) if hosts.contains(host));
         self.change_pool_keys(profile, |all| all.retain(|host, _| stays(host)));

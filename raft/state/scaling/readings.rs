@@ -56,7 +56,7 @@ impl State {
 
     pub(crate) fn take_policy_readings(&mut self, readings: &PolicyReadings) -> Outcome {
         let cluster = &readings.cluster;
-        if self.expressions_of(cluster).is_none_or(|it| it.version != readings.version) {
+        if self.expressions_of(cluster).is_none_or(|expressions| expressions.version != readings.version) {
             return Err(Rejection::stale("the policy has changed"));
         }
         // A peer whose clock is ahead must not keep all later readings out.
@@ -67,7 +67,7 @@ impl State {
         }
         for (purpose, result) in &readings.results {
             let has_failed =
-                before.as_ref().and_then(|it| it.results.get(purpose)).is_some_and(Result::is_err);
+                before.as_ref().and_then(|readings| readings.results.get(purpose)).is_some_and(Result::is_err);
             if let (Err(why), false) = (result, has_failed) {
                 let is_own =
                     *purpose == Purpose::Unhealthy && self.own_service_of(cluster).unhealthy.is_some();
@@ -122,7 +122,7 @@ impl State {
         let busy_at = self.scaling.host(node).leaving.busy_at.filter(|at| *at > since);
         let may_still_work = busy_at.is_some_and(|at| self.globals.clock.wall.since(at) < GRACEFUL_STOP);
         match (readings.and_then(|readings| readings.results.get(&Purpose::Busy)), sign) {
-            (_, None) if readings.is_some_and(|it| it.unmatched.contains_key(&Purpose::Busy)) => {
+            (_, None) if readings.is_some_and(|readings| readings.unmatched.contains_key(&Purpose::Busy)) => {
                 Some(Busy::NoSeries)
             }
             (Some(Err(_)), _) => Some(Busy::QueryFailed),

@@ -37,7 +37,7 @@ impl State {
         };
         let entry = (name.clone(), hostname);
         let mut all = self.scaling.removed.get(&cluster).map(|all| (**all).clone()).unwrap_or_default();
-        all.retain(|it| *it != entry);
+        all.retain(|removed| *removed != entry);
         all.truncate(REMEMBERED_MAX - 1);
         all.push_front(entry);
         self.scaling.removed.insert(cluster, all);
@@ -55,7 +55,7 @@ impl State {
     /// The run that removes a sound machine, if that run has not got past a balancer that is down.
     pub(super) fn reversible_removal(&self, node: &Name) -> Option<RunId> {
         let machine =
-            self.machine(node).filter(|it| it.stage == MachineStage::Leaving && it.failures == 0)?;
+            self.machine(node).filter(|machine| machine.stage == MachineStage::Leaving && machine.failures == 0)?;
         self.balancing_failure(&machine.cluster)?;
         let run = self.run(machine.run?)?;
         let is_sound =
@@ -68,8 +68,8 @@ impl State {
 
     pub(super) fn reverse_removal(&mut self, node: &Name, run: RunId) {
         let now = self.globals.clock.wall;
-        self.change_machine(node, |it| {
-            (it.stage, it.since, it.run, it.replace) = (MachineStage::InService, now, None, None)
+        self.change_machine(node, |machine| {
+            (machine.stage, machine.since, machine.run, machine.replace) = (MachineStage::InService, now, None, None)
         });
         self.set_waiting(node, None);
         let attachment = if self.may_drain(node) { Attachment::Detached } else { Attachment::Attached };
@@ -137,7 +137,7 @@ impl State {
             let step = self.plan_named(&name, &Target::Named(node.clone()), OnFailure::Stop).ok();
             let cause = match step.filter(|step| has_steps_to_come(step.action())) {
                 None => FactCause::ActionChanged,
-                Some(_) if arguments.values().any(|it| *it == Argument::Erased) => FactCause::SecretsErased,
+                Some(_) if arguments.values().any(|argument| *argument == Argument::Erased) => FactCause::SecretsErased,
                 Some(step) => return self.run_removal(node, step.with(arguments), WHY),
             };
             self.change_facts(node, |facts| facts.unfinished = None);
@@ -197,7 +197,7 @@ impl State {
 
 /// Whether an action takes a node out of service, and then runs steps on it.
 fn has_steps_to_come(action: &Action) -> bool {
-    matches!(&action.kind, ActionKind::RemoveNode(it) if it.part == RemovePart::LeaveService && !it.steps.is_empty())
+    matches!(&action.kind, ActionKind::RemoveNode(remove) if remove.part == RemovePart::LeaveService && !remove.steps.is_empty())
 }
 
 /// The action with which the control plane removes machines by itself.

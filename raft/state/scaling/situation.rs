@@ -111,7 +111,7 @@ impl State {
         let warming = self.machines_of(cluster).filter(|(node, machine)| {
             machine.stage == MachineStage::InService
                 && !self.is_warm(node, policy)
-                && self.absences(node).iter().all(|it| *it == Absence::Untried)
+                && self.absences(node).iter().all(|absence| *absence == Absence::Untried)
         });
         let warming: Vec<_> = warming.collect();
         let is_warming = !warming.is_empty();
@@ -179,7 +179,7 @@ impl State {
                     self.value_at(measure, node.as_str()).is_none()
                         && self.series_at(measure, node.as_str()).any(|id| self.was_lately_measured(id))
                 }
-                None => readings.is_some_and(|it| it.sign(Purpose::of_rule(at), Some(node)).is_some()),
+                None => readings.is_some_and(|readings| readings.sign(Purpose::of_rule(at), Some(node)).is_some()),
             };
             nodes.iter().copied().find(is_silent)
         })
@@ -322,7 +322,7 @@ impl State {
             Some(instance) => self
                 .series
                 .key(*id)
-                .is_some_and(|key| key.parts().instance_text().is_some_and(|it| it == instance)),
+                .is_some_and(|key| key.parts().instance_text().is_some_and(|text| text == instance)),
         };
         let series =
             measure.source.counter().map(|counter| self.series.of_counter_on(counter.as_str(), place));

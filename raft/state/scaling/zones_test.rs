@@ -131,7 +131,7 @@ impl World {
             }
             self.driver.begin(task);
             let launches =
-                matches!(&action.kind, ActionKind::DeployNode(it) if it.part == DeployPart::Launch);
+                matches!(&action.kind, ActionKind::DeployNode(deploy) if deploy.part == DeployPart::Launch);
             tasks.push((task, launches.then(|| self.order(task, &node, None)), node, action));
         }
         for (task, choice, node, action) in tasks {
@@ -193,7 +193,7 @@ impl World {
     /// How many machines are in service in each zone and market, such as `2 a, 1 b spot`.
     fn spread(&self) -> String {
         let mut counts = BTreeMap::<_, u32>::new();
-        for (_, machine) in self.driver.state.machines().filter(|(_, it)| it.stage == MachineStage::InService)
+        for (_, machine) in self.driver.state.machines().filter(|(_, machine)| machine.stage == MachineStage::InService)
         {
             *counts.entry(machine.details["small, ".len()..].replace(',', "")).or_default() += 1;
         }
@@ -214,7 +214,7 @@ impl World {
 
     fn replaced(&self) -> Vec<&str> {
         let marked =
-            self.driver.state.machines().filter(|(_, it)| it.replace == Some(ReplaceReason::Unhealthy));
+            self.driver.state.machines().filter(|(_, machine)| machine.replace == Some(ReplaceReason::Unhealthy));
         marked.map(|(node, _)| node.as_str()).collect()
     }
 }
@@ -343,7 +343,7 @@ fn machines_that_fail_together_in_a_zone_are_replaced_in_another() {
 
 #[test]
 fn the_base_is_on_demand_and_stays_and_the_fallback_comes_after_all_spot_choices() {
-    let mut world = World::new(&["a1", "b1"], |it| (it.spot, it.options.on_demand_base) = (true, 2));
+    let mut world = World::new(&["a1", "b1"], |profile| (profile.spot, profile.options.on_demand_base) = (true, 2));
     world.scale(4);
     assert_eq!(world.spread(), "1 a, 1 a spot, 1 b, 1 b spot");
     world.renew(1, 30);
@@ -355,7 +355,7 @@ fn the_base_is_on_demand_and_stays_and_the_fallback_comes_after_all_spot_choices
         [(false, "small (spot) in subnet-a1", ""), (true, "small in subnet-a1", "1 a")]
     {
         let mut world =
-            World::new(&["a1", "b1"], |it| (it.spot, it.options.on_demand_fallback) = (true, fallback));
+            World::new(&["a1", "b1"], |profile| (profile.spot, profile.options.on_demand_fallback) = (true, fallback));
         world.miss = |choice| choice.spot.then_some(OrderMiss::Capacity);
         world.scale(1);
         let spot = [
@@ -371,7 +371,7 @@ fn the_base_is_on_demand_and_stays_and_the_fallback_comes_after_all_spot_choices
 
 /// A cluster whose two machines are both taken back.
 fn interrupted(level: u16) -> World {
-    let mut world = World::at_level(level, &["a1"], |it| it.spot = true);
+    let mut world = World::at_level(level, &["a1"], |profile| profile.spot = true);
     world.scale(2);
     for _ in 0..2 {
         world.see(&["web-1", "web-2"], MachineState::Interrupted, "no capacity");

@@ -43,7 +43,7 @@ impl State {
         let fires = self.is_raised(trigger, &unit);
         let has_acted = self.has_run_acted(run);
         let about = self.window_target(run).filter(|_| !self.cleans_up(run, step));
-        let hold = about.and_then(|it| OpenWindows::new(self).of_part(WindowPart::Steps, it));
+        let hold = about.and_then(|target| OpenWindows::new(self).of_part(WindowPart::Steps, target));
         // It may be this run that drains the node.
         let hold = hold.filter(|hold| run.rollout.is_none() || *hold != TriggerHold::Drain);
         if !fires && !has_acted && self.runs.held.contains(&id) {
@@ -140,7 +140,7 @@ impl State {
     fn has_acted(&self, step: &RunStep) -> bool {
         step.has_tasks()
             && !step.is_evidence
-            && self.plan(&step.plan).is_some_and(|it| !matches!(it.kind, ActionKind::Pause(_)))
+            && self.plan(&step.plan).is_some_and(|action| !matches!(action.kind, ActionKind::Pause(_)))
     }
 
     pub(super) fn skip_step(&mut self, id: RunId, index: u32, cause: FactCause) {
@@ -223,7 +223,7 @@ impl State {
     pub(super) fn index_slots(&mut self) {
         let open = self.runs.open.iter().filter_map(|id| self.run(*id));
         let is_running = |run: &&Arc<Run>| {
-            run.steps.get(run.current as usize).is_some_and(|it| it.state == StepState::Running)
+            run.steps.get(run.current as usize).is_some_and(|step| step.state == StepState::Running)
         };
         let limited: Vec<_> = open
             .filter(is_running)
@@ -259,7 +259,7 @@ pub(super) fn firing_machine<'a>(
     }
     let node = run.scope.node.as_ref()?;
     let machine =
-        state.machine(node).filter(|it| it.stage != MachineStage::InService && it.run != Some(run.id))?;
+        state.machine(node).filter(|machine| machine.stage != MachineStage::InService && machine.run != Some(run.id))?;
     Some((node, machine.stage))
 }
 

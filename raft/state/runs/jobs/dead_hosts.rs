@@ -50,7 +50,7 @@ impl State {
             let cluster = &self.node(node)?.cluster;
             let job = &self.job_of(task.run)?.name;
             let release = self.releases_of(cluster).iter().find(|release| release.job == *job)?;
-            let is_outdated = self.absences(node).iter().any(|it| matches!(it, Absence::Outdated(_)));
+            let is_outdated = self.absences(node).iter().any(|absence| matches!(absence, Absence::Outdated(_)));
             let was_left_out = is_outdated && self.joined(node)? <= release.at;
             was_left_out.then(|| self.nodes_of(cluster).filter(|other| *other != node).cloned().collect())
         };
@@ -89,7 +89,7 @@ impl State {
         let Some(cluster) = self.cluster_released_by(run) else { return false };
         let step = run.steps.get(task.step as usize);
         step.is_some_and(|step| step.when.is_forward() && self.is_step_for_members(step))
-            && self.node(node).is_some_and(|it| it.cluster == *cluster)
+            && self.node(node).is_some_and(|host| host.cluster == *cluster)
             // Otherwise it may be the release itself that kills its hosts.
             && !self.has_worked_on(run, task.step, node)
     }
@@ -173,14 +173,14 @@ mod tests {
             drains: false,
             stops_on_alert: false,
         });
-        driver.put("release", job(|it| *it = release));
+        driver.put("release", job(|job| *job = release));
         driver
     }
 
     /// Lets the open tasks on these nodes succeed without them.
     fn miss(driver: &mut Driver, nodes: &[&str]) {
         for (task, ..) in open(driver) {
-            let Some(node) = driver.task(task).node.clone().filter(|it| nodes.contains(&it.as_str())) else {
+            let Some(node) = driver.task(task).node.clone().filter(|node| nodes.contains(&node.as_str())) else {
                 continue;
             };
             let ending = Ending {

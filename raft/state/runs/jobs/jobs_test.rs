@@ -22,10 +22,10 @@ fn plane(change: impl FnOnce(&mut Job)) -> Driver {
     let mut driver = Driver::with_peers(1);
     driver.fleet(&["web01", "web02"]);
     driver.put("plain", Spec::Action(Arc::new(command(|_| ()))));
-    driver.put("install", Spec::Action(Arc::new(command(|it| it.parameters = vec![version(true)]))));
-    let release = job(|it| {
-        it.steps = vec![step("plain", ONE(), |_| ())];
-        change(it);
+    driver.put("install", Spec::Action(Arc::new(command(|action| action.parameters = vec![version(true)]))));
+    let release = job(|job| {
+        job.steps = vec![step("plain", ONE(), |_| ())];
+        change(job);
     });
     driver.put("release", release);
     driver
@@ -54,7 +54,7 @@ fn states(driver: &Driver, run: RunId) -> Vec<StepState> {
 fn a_value_reaches_all_scripts_and_a_missing_one_is_refused_before_the_first() {
     let mut driver = plane(installing);
     assert!(driver.apply(start_job("release", |_| ())).unwrap_err().message.contains("`version`"));
-    let run = start(&mut driver, start_job("release", |it| it.with = with("2")));
+    let run = start(&mut driver, start_job("release", |start| start.with = with("2")));
     let steps = &driver.state.run(run).unwrap().steps;
     assert_eq!((&steps[0].with, &steps[1].with), (&with("2"), &with("2")));
     assert!(driver.state.context_of(driver.task(1)).contains(&("RSCALER_JOB", "release".to_string())));
@@ -80,10 +80,10 @@ fn runs_of_a_job_take_turns_also_across_a_restart_and_a_retry() {
 
 #[test]
 fn a_job_may_refuse_a_second_run_or_let_it_overlap() {
-    let mut driver = plane(|it| it.overlap = Overlap::Skip);
+    let mut driver = plane(|job| job.overlap = Overlap::Skip);
     release(&mut driver);
     assert_eq!(driver.apply(start_job("release", |_| ())).unwrap_err().kind, RejectionKind::Conflict);
-    let mut driver = plane(|it| it.overlap = Overlap::Allow);
+    let mut driver = plane(|job| job.overlap = Overlap::Allow);
     let runs = [(); 2].map(|()| release(&mut driver));
     assert_eq!(runs.map(|run| states(&driver, run)[0]), [StepState::Running; 2]);
 }
@@ -92,8 +92,8 @@ fn a_job_may_refuse_a_second_run_or_let_it_overlap() {
 fn a_schedule_runs_the_job_that_it_names_and_keeps_it_from_changes_that_would_break_it() {
     let mut driver = plane(installing);
     let naming = |with| {
-        schedule(|it| {
-            (it.cluster, it.steps, it.job) = (None, Vec::new(), Some(JobCall { name: name("release"), with }))
+        schedule(|schedule| {
+            (schedule.cluster, schedule.steps, schedule.job) = (None, Vec::new(), Some(JobCall { name: name("release"), with }))
         })
     };
     assert_eq!(driver.refused("nightly", naming(Arguments::new())).fields[0].pointer, "/with");
@@ -101,7 +101,7 @@ fn a_schedule_runs_the_job_that_it_names_and_keeps_it_from_changes_that_would_br
     let run = start(&mut driver, Command::ExecuteSchedule(name("nightly")));
     assert_eq!(driver.state.job_of(run).unwrap().with, with("3"));
     assert_eq!(driver.state.run(run).unwrap().scope.cluster, Some(name("web")));
-    let without_version = job(|it| it.steps = vec![step("plain", ONE(), |_| ())]);
+    let without_version = job(|job| job.steps = vec![step("plain", ONE(), |_| ())]);
     assert!(
         driver.refused("release", without_version).message.contains("schedule `nightly` could no longer run")
     );
@@ -111,19 +111,19 @@ fn a_schedule_runs_the_job_that_it_names_and_keeps_it_from_changes_that_would_br
 #[test]
 fn a_parameter_or_a_choice_that_no_step_would_follow_is_refused() {
     let mut driver = plane(|_| ());
-    let idle = job(|it| {
-        (it.parameters, it.steps) =
+    let idle = job(|job| {
+        (job.parameters, job.steps) =
             (vec![Parameter { secret: true, ..version(false) }], vec![step("plain", ONE(), |_| ())])
     });
     assert_eq!(driver.refused("idle", idle).fields[0].pointer, "/parameters/0/name");
-    driver.put("anywhere", job(|it| (it.cluster, it.steps) = (None, vec![step("plain", ONE(), |_| ())])));
+    driver.put("anywhere", job(|job| (job.cluster, job.steps) = (None, vec![step("plain", ONE(), |_| ())])));
     for (pointer, start) in [
-        ("/check", start_job("release", |it| it.choices.check = true)),
-        ("/tags", start_job("release", |it| it.choices.tags = vec!["a".to_string()])),
-        ("/ref", start_job("release", |it| it.choices.reference = Some("v2".to_string()))),
-        ("/nodes", start_job("release", |it| it.scope.node = Some(name("web02")))),
-        ("/cluster", start_job("release", |it| it.scope.cluster = Some(name("db")))),
-        ("/cluster", start_job("anywhere", |it| it.scope.cluster = Some(name("web")))),
+        ("/check", start_job("release", |start| start.choices.check = true)),
+        ("/tags", start_job("release", |start| start.choices.tags = vec!["a".to_string()])),
+        ("/ref", start_job("release", |start| start.choices.reference = Some("v2".to_string()))),
+        ("/nodes", start_job("release", |start| start.scope.node = Some(name("web02")))),
+        ("/cluster", start_job("release", |start| start.scope.cluster = Some(name("db")))),
+        ("/cluster", start_job("anywhere", |start| start.scope.cluster = Some(name("web")))),
     ] {
         assert_eq!(driver.apply(start).unwrap_err().fields[0].pointer, pointer);
     }
@@ -131,7 +131,7 @@ fn a_parameter_or_a_choice_that_no_step_would_follow_is_refused() {
 
 fn cleaning(job: &mut Job) {
     let whens = [When::Always, When::Cancelled, When::Finally];
-    job.steps.extend(whens.map(|when| step("plain", ONE(), |it| it.when = when)));
+    job.steps.extend(whens.map(|when| step("plain", ONE(), |step| step.when = when)));
 }
 
 #[test]
@@ -173,7 +173,7 @@ fn only_a_second_cancel_ends_a_step_that_cleans_up() {
 fn a_repeated_delivery_starts_one_run_and_their_rate_is_limited() {
     let mut driver = plane(|_| ());
     let deliver =
-        |id| start_job("release", |it| it.delivery = Some(Delivery { ids: vec![id], kept_for: secs(90) }));
+        |id| start_job("release", |start| start.delivery = Some(Delivery { ids: vec![id], kept_for: secs(90) }));
     let first = start(&mut driver, deliver(0));
     driver.restart();
     assert_eq!(driver.apply(deliver(0)), Ok(Reply::Repeated(first)));
@@ -188,8 +188,8 @@ fn a_repeated_delivery_starts_one_run_and_their_rate_is_limited() {
 
 #[test]
 fn alerts_that_are_told_again_and_again_push_no_others_out_of_memory() {
-    let mut driver = plane(|it| it.overlap = Overlap::Allow);
-    let deliver = |ids| start_job("release", |it| it.delivery = Some(Delivery { ids, kept_for: DAY }));
+    let mut driver = plane(|job| job.overlap = Overlap::Allow);
+    let deliver = |ids| start_job("release", |start| start.delivery = Some(Delivery { ids, kept_for: DAY }));
     let first = start(&mut driver, deliver(vec![0]));
     for last in 440..446 {
         driver.pass(61_000);
@@ -213,7 +213,7 @@ fn a_run_is_not_repeated_past_what_its_job_has_become() {
     let run = release(&mut driver);
     driver.carry_out(1, EndingResult::Failed);
     driver.pass(1000);
-    driver.put("release", job(|it| it.steps = vec![step("plain", ONE(), |it| it.approval = Some(APPROVAL))]));
+    driver.put("release", job(|job| job.steps = vec![step("plain", ONE(), |step| step.approval = Some(APPROVAL))]));
     assert!(driver.apply(retry(run)).unwrap_err().message.contains("has been changed"));
 }
 
@@ -234,24 +234,24 @@ fn a_check_waits_for_the_approval_of_a_step_that_it_skips() {
         network: false,
         extra_vars: None,
     };
-    driver.put("site", Spec::Action(Arc::new(command(|it| it.kind = ActionKind::Ansible(playbook)))));
-    let steps = vec![step("plain", ONE(), |it| it.approval = Some(APPROVAL)), step("site", ONE(), |_| ())];
-    driver.put("release", job(|it| it.steps = steps));
-    let run = start(&mut driver, start_job("release", |it| it.choices.check = true));
+    driver.put("site", Spec::Action(Arc::new(command(|action| action.kind = ActionKind::Ansible(playbook)))));
+    let steps = vec![step("plain", ONE(), |step| step.approval = Some(APPROVAL)), step("site", ONE(), |_| ())];
+    driver.put("release", job(|job| job.steps = steps));
+    let run = start(&mut driver, start_job("release", |start| start.choices.check = true));
     assert!(driver.task_states().is_empty() && driver.run_state(run) == RunState::Running);
 }
 
 /// Starts a job with these steps. `build` has the result `version`, and `use` has a default for it.
 fn with_results(steps: &[(&str, Target)]) -> (Driver, RunId) {
     let mut driver = plane(|_| ());
-    driver.put("build", Spec::Action(Arc::new(command(|it| it.result = Some("version".to_string())))));
+    driver.put("build", Spec::Action(Arc::new(command(|action| action.result = Some("version".to_string())))));
     let parameter = Parameter { default: Some("old".to_string()), ..version(false) };
-    driver.put("use", Spec::Action(Arc::new(command(|it| it.parameters = vec![parameter]))));
+    driver.put("use", Spec::Action(Arc::new(command(|action| action.parameters = vec![parameter]))));
     let go_on = |(action, target): &(&str, Target)| Step {
         on_failure: OnFailure::Continue,
         ..step(action, target.clone(), |_| ())
     };
-    driver.put("release", job(|it| it.steps = steps.iter().map(go_on).collect()));
+    driver.put("release", job(|job| job.steps = steps.iter().map(go_on).collect()));
     let run = release(&mut driver);
     (driver, run)
 }
@@ -282,10 +282,10 @@ fn a_host_gets_its_own_newest_result_and_neither_a_stale_one_nor_a_default() {
 #[test]
 fn an_unusable_result_stops_the_next_step_but_not_the_rollback() {
     let mut driver = plane(|_| ());
-    driver.put("build", Spec::Action(Arc::new(command(|it| it.result = Some("version".to_string())))));
-    let rollback = step("plain", ONE(), |it| it.when = When::Failed);
+    driver.put("build", Spec::Action(Arc::new(command(|action| action.result = Some("version".to_string())))));
+    let rollback = step("plain", ONE(), |step| step.when = When::Failed);
     let steps = vec![step("build", ONE(), |_| ()), step("plain", ONE(), |_| ()), rollback];
-    driver.put("release", job(|it| it.steps = steps));
+    driver.put("release", job(|job| job.steps = steps));
     release(&mut driver);
     print(&mut driver, 1, "no\0text");
     assert!(driver.state.results_for(driver.task(2)).is_err());

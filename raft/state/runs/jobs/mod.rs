@@ -61,7 +61,7 @@ impl State {
     /// The newest run of each job that is still kept.
     pub fn last_runs_of_jobs(&self) -> BTreeMap<&Name, RunId> {
         let runs = self.runs.by_id.iter().filter(|(id, run)| run.job.is_some() && !self.is_catch_up(**id));
-        runs.filter_map(|(id, it)| Some((&it.job.as_ref()?.name, *id))).collect()
+        runs.filter_map(|(id, run)| Some((&run.job.as_ref()?.name, *id))).collect()
     }
 
     /// Whether a run of a job only repeats a release for one machine.
@@ -249,7 +249,7 @@ impl State {
     ) -> Result<Vec<Planned>, Rejection> {
         let job = self.job(name).ok_or_else(|| Rejection::not_found(Kind::Job, name))?;
         let mut values = job.values(with);
-        for value in values.values_mut().filter(|it| matches!(it, Argument::Hidden(Credential::Sealed(_)))) {
+        for value in values.values_mut().filter(|argument| matches!(argument, Argument::Hidden(Credential::Sealed(_)))) {
             *value = Argument::Erased;
         }
         let cluster = job.cluster.clone();
@@ -284,7 +284,7 @@ impl State {
             return Ok(planned);
         }
         let with_actions: Vec<_> =
-            steps.iter().zip(&planned).map(|(step, it)| (step, &**it.action())).collect();
+            steps.iter().zip(&planned).map(|(step, planned)| (step, &**planned.action())).collect();
         let parts = Pace::parts(&with_actions).map_err(|(position, why)| {
             Rejection::new(RejectionKind::Invalid, format!("step {} of job `{name}`: {why}", position + 1))
         })?;

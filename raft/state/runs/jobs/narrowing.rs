@@ -24,7 +24,7 @@ impl State {
         move |node| {
             let Some((hosts, has_name)) = hosts.zip(has_name.as_ref()) else { return true };
             let is_own = is_many
-                && run.scope.cluster.iter().all(|own| self.node(node).is_some_and(|it| it.cluster == *own));
+                && run.scope.cluster.iter().all(|own| self.node(node).is_some_and(|host| host.cluster == *own));
             if is_own { has_name(node) && self.has_labels(node, hosts) } else { !hosts.excludes(node) }
         }
     }
@@ -157,5 +157,5 @@ pub(in crate::runs) fn selects_within(state: &State, job: &Job, cluster: Option<
             _ => None,
         })
         .peekable();
-    selectors.peek().is_some() && selectors.all(|it| !state.select_among(&it, |_| true).is_empty())
+    selectors.peek().is_some() && selectors.all(|selector| !state.select_among(&selector, |_| true).is_empty())
 }

@@ -114,7 +114,7 @@ fn conflicts(state: &State, own: &Queued<'_>, ignored: &[RunId]) -> Vec<ReleaseC
     }
     // An automatic rollback gets no entry in the history, so the order stays.
     let keeps_order =
-        job.choices.source.as_ref().is_some_and(|it| matches!(it.kind, SourceKind::AutomaticRollback(_)));
+        job.choices.source.as_ref().is_some_and(|source| matches!(source.kind, SourceKind::AutomaticRollback(_)));
     if !keeps_order && let Some(&other) = releases::reordered_jobs(state, cluster, &job.name).first() {
         found.push(ReleaseConflict::Order(other.clone()));
     }
@@ -150,8 +150,8 @@ impl State {
         if own.job.overlap != Overlap::Queue && !own.is_release {
             return None;
         }
-        let (_, earlier) = competitors(self, &own).find(|(other, it)| {
-            let is_ahead = position(other) < position(run) && own.waits_for(it);
+        let (_, earlier) = competitors(self, &own).find(|(other, competitor)| {
+            let is_ahead = position(other) < position(run) && own.waits_for(competitor);
             versioned::waits_for_run(self, run, other, is_ahead)
         })?;
         Some(earlier.job.name.clone())

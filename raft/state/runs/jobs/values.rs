@@ -20,7 +20,7 @@ pub(in crate::runs) fn share(
         let action = step.action().clone();
         let secret_results = earlier_results
             .iter()
-            .filter(|(name, is_secret)| **is_secret && parameters.iter().all(|it| it.name != **name));
+            .filter(|(name, is_secret)| **is_secret && parameters.iter().all(|parameter| parameter.name != **name));
         let secret_results = secret_results.map(|(name, _)| Parameter {
             name: name.clone(),
             secret: true,
@@ -84,7 +84,7 @@ fn takes(action: &Action, name: &str, is_secret: bool) -> bool {
 pub(crate) fn gets_undeclared(action: &Action, name: &str, is_secret: bool) -> bool {
     match &action.kind {
         ActionKind::Command(_) => action.script.is_inline || !is_secret,
-        ActionKind::Verify(verify) => !is_secret && verify.expressions().any(|it| it.contains(name)),
+        ActionKind::Verify(verify) => !is_secret && verify.expressions().any(|expression| expression.contains(name)),
         _ => false,
     }
 }

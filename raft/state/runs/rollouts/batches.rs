@@ -161,8 +161,8 @@ impl State {
                 Some(self.left_out_of(self.plan(&step.plan)?, &step.target, run, first))
             })
             .unwrap_or_default();
-        left_out.retain(|it| {
-            !rollout.hosts.contains_key(&it.node) && run.left_out.iter().all(|old| old.node != it.node)
+        left_out.retain(|new| {
+            !rollout.hosts.contains_key(&new.node) && run.left_out.iter().all(|old| old.node != new.node)
         });
         // If no host answers, it is probably the control plane that is cut off.
         let is_cut_off = rollout.hosts.values().all(|host| host.state == HostState::LeftOut)

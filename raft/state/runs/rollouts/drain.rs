@@ -18,7 +18,7 @@ const JOINING_MAX: Duration = Duration::from_secs(900);
 impl State {
     /// A check changes nothing, so its hosts keep serving.
     pub(super) fn drains(&self, run: &Run) -> bool {
-        run.rollout.as_ref().is_some_and(|it| it.pace.drains)
+        run.rollout.as_ref().is_some_and(|rollout| rollout.pace.drains)
             && run.job.as_ref().is_some_and(|job| !job.choices.check)
     }
 
@@ -172,7 +172,7 @@ impl State {
     }
 
     fn stays_out(&self, run: &Run, node: &Name, host: &RolloutHost) -> bool {
-        let is_tested = || self.node(node).is_some_and(|it| self.acts_on_health(&it.cluster));
+        let is_tested = || self.node(node).is_some_and(|member| self.acts_on_health(&member.cluster));
         match host.state {
             HostState::RollbackFailed => true,
             HostState::RolledBack => false,
@@ -192,8 +192,8 @@ impl State {
                 continue;
             }
             for (node, host) in rollout.in_batch() {
-                let was_stranded = self.absences(node).iter().any(|it| matches!(it, Absence::Stranded(..)));
-                let has_check = self.node(node).is_some_and(|it| self.acts_on_health(&it.cluster));
+                let was_stranded = self.absences(node).iter().any(|absence| matches!(absence, Absence::Stranded(..)));
+                let has_check = self.node(node).is_some_and(|member| self.acts_on_health(&member.cluster));
                 if has_check && !was_stranded && !self.stays_out(run, node, host) {
                     hosts.push(node.clone());
                 }

@@ -79,8 +79,8 @@ impl State {
                     || run
                         .steps
                         .iter()
-                        .filter(|it| it.part == StepPart::Once)
-                        .any(|it| self.calls_for_rollback(run, it) || only_tells && super::can_be_undone(it))
+                        .filter(|step| step.part == StepPart::Once)
+                        .any(|step| self.calls_for_rollback(run, step) || only_tells && super::can_be_undone(step))
             }
             (StepPart::Once, When::Always | When::Finally) => true,
             (StepPart::Once, When::Cancelled) => run.cancel_requested,

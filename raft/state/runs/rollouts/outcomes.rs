@@ -123,7 +123,7 @@ impl State {
     }
 
     fn has_left_out(&self, run: &Run, step: u32, node: &Name) -> bool {
-        run.left_out.iter().any(|it| it.step == step && it.node == *node)
+        run.left_out.iter().any(|left_out| left_out.step == step && left_out.node == *node)
     }
 
     /// Whether it is certain that a task has changed nothing. One whose health check has failed looks the same, but has.
@@ -132,7 +132,7 @@ impl State {
             action.kind.content().is_resumable() && action.spread.health.is_none()
         };
         self.action_of(task.id).is_some_and(|action| tells(&action))
-            && task.history.iter().all(|it| it.ran_nothing())
+            && task.history.iter().all(|attempt| attempt.ran_nothing())
     }
 
     /// Marks a step that does not run. Hosts that miss a part of the change this way are unfinished.
@@ -185,7 +185,7 @@ impl State {
             .filter(|step| step.part != StepPart::Once && step.when.is_forward() && step.failed > 0);
         let effects = steps.flat_map(|step| step.tasks.iter()).flat_map(|task| self.effects_of(run, task));
         // These have gone on only because of `on_failure: continue`.
-        let flawed: Vec<Name> = effects.filter(|it| !it.has_succeeded).map(|it| it.node).collect();
+        let flawed: Vec<Name> = effects.filter(|effect| !effect.has_succeeded).map(|effect| effect.node).collect();
         self.change_rollout(id, |rollout| {
             for node in flawed {
                 let host = rollout.hosts.get_mut(&node).filter(|host| host.state == HostState::Running);
@@ -293,7 +293,7 @@ impl State {
             .filter(|(_, host)| host.changed.is_some() && !host.has_failed && !host.was_broken)
             .map(|(node, _)| node)
             .collect();
-        let mut open = self.current_incidents().map(|(_, incident)| incident).filter(|it| it.end.is_none());
+        let mut open = self.current_incidents().map(|(_, incident)| incident).filter(|incident| incident.end.is_none());
         open.find_map(|incident| {
             let node = incident.alert.node.as_ref().filter(|node| changed.contains(node))?;
             (Some(incident.fired) >= rollout.hosts.get(node)?.changed)

@@ -62,11 +62,11 @@ fn plane(steps: Vec<Step>, change: impl FnOnce(&mut Pace)) -> Driver {
         stops_on_alert: false,
     };
     change(&mut pace);
-    let release = job(|it| {
-        it.is_release = true;
-        it.parameters = vec![Parameter { name: "version".to_string(), ..Parameter::default() }];
-        it.steps = steps;
-        it.pace = Some(pace);
+    let release = job(|job| {
+        job.is_release = true;
+        job.parameters = vec![Parameter { name: "version".to_string(), ..Parameter::default() }];
+        job.steps = steps;
+        job.pace = Some(pace);
     });
     driver.put("release", release);
     driver
@@ -345,7 +345,7 @@ fn a_playbook_that_has_not_reached_a_host_has_given_it_no_release_and_is_tried_a
     let mut release = driver.state.job(&name("release")).unwrap().clone();
     release.parameters.clear();
     release.steps = vec![step("site", Target::Cluster, |_| ())];
-    driver.put("release", job(|it| *it = release));
+    driver.put("release", job(|job| *job = release));
     cordon(&mut driver, "c", None);
     start(&mut driver, start_job("release", |_| ()));
     finish(&mut driver);
@@ -427,7 +427,7 @@ fn two_jobs_never_drain_one_cluster_at_once() {
         assert!(
             absent.count() <= 1,
             "{:?}",
-            open(&driver).iter().map(|it| describe(&driver, it)).collect::<Vec<_>>()
+            open(&driver).iter().map(|task| describe(&driver, task)).collect::<Vec<_>>()
         );
         open(&driver).first().into_iter().for_each(|task| do_task(&mut driver, task));
         read(&mut driver, Purpose::Unhealthy, &[]);
@@ -441,10 +441,10 @@ fn a_selector_stays_in_the_cluster_that_the_start_has_chosen_and_the_run_names_t
     let everywhere =
         Target::Selected(Box::new(NodeSelector { names: vec!["*".to_string()], ..NodeSelector::default() }));
     let steps = vec![Step { target: everywhere, ..script("migrate") }, script("install")];
-    driver.put("any", job(|it| (it.cluster, it.steps) = (None, steps)));
+    driver.put("any", job(|job| (job.cluster, job.steps) = (None, steps)));
     let run = start(&mut driver, start_job("any", |start| start.scope.cluster = Some(name("web"))));
     assert_eq!(work(&mut driver, "nothing"), ["a: migrate", "a: install"]);
-    let left_out = driver.state.run(run).unwrap().left_out.iter().map(|it| (it.node.as_str(), it.reason));
+    let left_out = driver.state.run(run).unwrap().left_out.iter().map(|left_out| (left_out.node.as_str(), left_out.reason));
     assert_eq!(left_out.collect::<Vec<_>>(), [("lb", Some(LeftOutFor::OtherCluster))]);
 }
 
@@ -524,7 +524,7 @@ fn a_cluster_does_not_shrink_while_a_job_drains_one_of_its_hosts() {
     let mut driver = cluster_of(2, balanced);
     let pace =
         plane(vec![script("patch")], |pace| pace.drains = true).state.job(&name("release")).unwrap().pace;
-    driver.put("patch", job(|it| (it.steps, it.pace) = (vec![script("patch")], pace)));
+    driver.put("patch", job(|job| (job.steps, job.pace) = (vec![script("patch")], pace)));
     start(&mut driver, start_job("patch", |_| ()));
     work(&mut driver, "patch");
     set_desired(&mut driver, 1);
@@ -546,9 +546,9 @@ fn a_script_gets_the_result_in_place_of_the_given_value() {
 fn only_logs_of_earlier_levels_refuse_a_start_for_the_text_of_a_script() {
     let mut driver = Driver::at_level(level::ROLLOUTS, 1);
     driver.put("web", cluster());
-    let install = job(|it| {
-        it.parameters = vec![Parameter { name: "host".to_string(), ..Parameter::default() }];
-        it.steps = vec![script("echo '$host'")];
+    let install = job(|job| {
+        job.parameters = vec![Parameter { name: "host".to_string(), ..Parameter::default() }];
+        job.steps = vec![script("echo '$host'")];
     });
     driver.put("install", install);
     let refusal = driver.apply(start_job("install", |_| ())).unwrap_err();

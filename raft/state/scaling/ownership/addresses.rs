@@ -6,9 +6,9 @@ use crate::State;
 
 /// Whether a machine's host has the address that its provider listed last. False if a release before 0.4.0 has edited the host.
 pub fn has_listed_address(state: &State, host: &Name) -> bool {
-    let is_unedited = state.object(Kind::Node, host).is_some_and(|it| it.meta.version == 1);
+    let is_unedited = state.object(Kind::Node, host).is_some_and(|object| object.meta.version == 1);
     let listed = state.scaling.host(host).listed_address.as_ref();
-    is_unedited || state.node(host).is_some_and(|it| Some(&it.hostname) == listed)
+    is_unedited || state.node(host).is_some_and(|node| Some(&node.hostname) == listed)
 }
 
 /// Called before a host is edited. `listed` is the provider's new address, if that is the reason for the edit.

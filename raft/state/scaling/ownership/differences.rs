@@ -28,7 +28,7 @@ pub fn known_machines(state: &State) -> impl Iterator<Item = (&Name, &Arc<Machin
 /// The ids of the disowned machines whose hosts a person has deleted or moved. They must not come back.
 pub fn dismissed_instances(state: &State) -> BTreeSet<&str> {
     let dismissed = state.scaling.disowned.iter().filter(|(node, _)| state.backed_up_machine(node).is_none());
-    dismissed.filter_map(|(_, it)| it.row.machine.instance.as_deref()).collect()
+    dismissed.filter_map(|(_, disowned)| disowned.row.machine.instance.as_deref()).collect()
 }
 
 /// Whether a host or a dismissed machine has this name.
@@ -74,7 +74,7 @@ pub(super) fn apply(
 
 fn node_of(state: &State, source: &MachineSource, instance: &str) -> Option<Name> {
     known_machines(state)
-        .find(|(_, it)| it.source == *source && it.instance.as_deref() == Some(instance))
+        .find(|(_, machine)| machine.source == *source && machine.instance.as_deref() == Some(instance))
         .map(|(node, _)| node.clone())
 }
 
@@ -94,7 +94,7 @@ fn remove(state: &mut State, node: &Name) {
 fn put_node(state: &mut State, index: u64, found: &LaunchedMachine) -> Result<u64, Rejection> {
     let name = &found.node;
     let is_another =
-        state.node(name).is_some_and(|it| it.hostname != found.hostname || it.cluster != found.cluster);
+        state.node(name).is_some_and(|node| node.hostname != found.hostname || node.cluster != found.cluster);
     if is_another || state.machine(name).or(state.backed_up_machine(name)).is_some() {
         return Err(Rejection::conflict(format!("the name `{name}` is taken")));
     }
@@ -113,7 +113,7 @@ fn put_node(state: &mut State, index: u64, found: &LaunchedMachine) -> Result<u6
         }
         state.record(Actor::System, NewFact::new(FactType::HostInService).host(name));
     }
-    state.object(Kind::Node, name).map(|it| it.meta.uid).ok_or_else(|| Rejection::not_found("node", name))
+    state.object(Kind::Node, name).map(|object| object.meta.uid).ok_or_else(|| Rejection::not_found("node", name))
 }
 
 /// The original has given its machines this release or a later one. They lack only the releases since the restore.

@@ -37,18 +37,18 @@ pub(super) fn are_pending(state: &State, cluster: &Name, known_at: Timestamp) ->
 }
 
 fn is_untried(state: &State, host: &Name, created_by: Timestamp) -> bool {
-    state.object(Kind::Node, host).is_some_and(|it| it.meta.created <= created_by)
+    state.object(Kind::Node, host).is_some_and(|object| object.meta.created <= created_by)
         && state.absences(host) == [Absence::Untried]
 }
 
 pub(super) fn do_members_pass(state: &State, cluster: &Name, known_at: Timestamp) -> bool {
     // The first evaluation may come before the first readings.
     let not_before = known_at.max(state.resumed_at()) + state.service_of(cluster).patience() / 2;
-    let readings = state.fresh_readings(cluster).filter(|it| it.at >= not_before);
-    let Some(Ok(named)) = readings.and_then(|it| it.results.get(&Purpose::Unhealthy)) else { return false };
+    let readings = state.fresh_readings(cluster).filter(|readings| readings.at >= not_before);
+    let Some(Ok(named)) = readings.and_then(|readings| readings.results.get(&Purpose::Unhealthy)) else { return false };
     state.members_of(cluster).into_iter().all(|host| {
         // The planner may not have stored its view of this evaluation yet.
         !named.contains_key(&Some(host.clone()))
-            && state.scaling.host(host).notes.last_check.is_none_or(|it| it == CheckResult::Passed)
+            && state.scaling.host(host).notes.last_check.is_none_or(|result| result == CheckResult::Passed)
     })
 }

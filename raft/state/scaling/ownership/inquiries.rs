@@ -136,8 +136,8 @@ pub(crate) fn may_new_host_be_ahead(state: &State, cluster: &Name) -> bool {
 /// The clusters that only a person can let go on, as long as their providers and readings stay as they are.
 pub fn unconfirmed_clusters(state: &State) -> Vec<Name> {
     let clusters = state.objects_of(Kind::Cluster).map(|(name, _)| name);
-    let stuck = clusters.filter(|it| unanswerable_wait(state, it).is_some());
-    stuck.filter(|it| wait_of(state, it) != Some(Wait::FirstReadings)).cloned().collect()
+    let stuck = clusters.filter(|cluster| unanswerable_wait(state, cluster).is_some());
+    stuck.filter(|cluster| wait_of(state, cluster) != Some(Wait::FirstReadings)).cloned().collect()
 }
 
 /// Called when a person resumes a control plane that is not paused.
@@ -200,7 +200,7 @@ fn does_inventory_fail(state: &State, cluster: &Name) -> bool {
 pub fn inquiries(state: &State) -> BTreeMap<&MachineSource, &Inquiry> {
     let Some(owners) = state.scaling.owners.get(&()) else { return BTreeMap::new() };
     let open =
-        owners.inquiries.providers.iter().filter(|(_, it)| !it.is_answered || !owners.disowned.is_empty());
+        owners.inquiries.providers.iter().filter(|(_, inquiry)| !inquiry.is_answered || !owners.disowned.is_empty());
     open.filter(|(source, _)| can_list(state, source)).collect()
 }
 
@@ -220,7 +220,7 @@ pub fn asks_about_others(state: &State) -> bool {
 pub fn doubtful_pools(state: &State) -> BTreeMap<Name, Vec<String>> {
     let mut pools = BTreeMap::new();
     for (pool, _) in state.objects_of(Kind::MachineProfile) {
-        if let Some(Supply::Pool { hosts, .. }) = state.machine_profile(pool).map(|it| &it.supply) {
+        if let Some(Supply::Pool { hosts, .. }) = state.machine_profile(pool).map(|profile| &profile.supply) {
             pools.insert(pool.clone(), state.free_hosts(hosts, None).into_iter().cloned().collect());
         }
     }
@@ -238,7 +238,7 @@ pub fn await_providers_at(state: &mut State, peer_level: u16) {
 pub fn await_providers(state: &mut State) {
     let mut all = questions(state);
     for cluster in Vec::from_iter(state.objects_of(Kind::Cluster).map(|(name, _)| name.clone())) {
-        let sources = Vec::from_iter(all.providers.iter().filter(|(_, it)| it.clusters.contains(&cluster)));
+        let sources = Vec::from_iter(all.providers.iter().filter(|(_, inquiry)| inquiry.clusters.contains(&cluster)));
         let has_source = !sources.is_empty() || follows(state, &cluster);
         let can_ask = has_source && sources.iter().all(|(source, _)| can_list(state, source));
         if !can_ask && sends_lists(state, &cluster) {
@@ -265,7 +265,7 @@ fn questions(state: &State) -> Inquiries {
     }
     for (cluster, _) in state.objects_of(Kind::Cluster) {
         let action = state.policy_of(cluster).and_then(|(_, policy)| state.action(&policy.deploy));
-        if let Some(ActionKind::DeployNode(deploy)) = action.map(|it| &it.kind) {
+        if let Some(ActionKind::DeployNode(deploy)) = action.map(|action| &action.kind) {
             all.providers.entry(deploy.source.clone()).or_default().clusters.insert(cluster.clone());
         }
         if follows(state, cluster) && state.is_managed(cluster) {
@@ -290,7 +290,7 @@ fn begin(state: &mut State, mut all: Inquiries) {
 
 /// Whether this report ends a cluster's wait for its inventory. Hosts that are kept in doubt may well be deleted ones.
 pub fn ends_wait(state: &State, cluster: &Name, report: &FollowReport) -> bool {
-    state.scaling.owners.get(&()).is_some_and(|it| it.inquiries.inventories.contains(cluster))
+    state.scaling.owners.get(&()).is_some_and(|owners| owners.inquiries.inventories.contains(cluster))
         && report.failure.is_none()
         && (report.doubt.is_none() || report.missing.is_empty())
 }
@@ -317,7 +317,7 @@ pub(crate) fn note_provider(state: &mut State, index: u64, answer: &ProviderAnsw
             // No list may go out between two parts of an answer.
             inquiry.is_answered = false;
             change(state, |all| all.answered.retain(|cluster| !inquiry.clusters.contains(cluster)));
-            differences::apply(state, index, source, &mut inquiry, found).err().map(|it| it.message)
+            differences::apply(state, index, source, &mut inquiry, found).err().map(|rejection| rejection.message)
         }
         Comparison::Failed(why) => Some(why.clone()),
     };
@@ -341,7 +341,7 @@ pub(super) fn ask_again(state: &mut State) {
 /// Called before the disowned machines are given up. A provider that has not answered yet is asked until it has.
 pub(super) fn give_up(state: &mut State) {
     let disowned = state.disowned_owners();
-    if inquiries(state).values().all(|it| it.is_answered) {
+    if inquiries(state).values().all(|inquiry| inquiry.is_answered) {
         drop_abandoned(state);
     } else {
         change(state, |all| all.abandoned.extend(disowned));
@@ -350,7 +350,7 @@ pub(super) fn give_up(state: &mut State) {
 
 /// Whether the disowned machines were given up, and are kept only for the comparison with their providers.
 pub(super) fn has_abandoned(state: &State) -> bool {
-    state.scaling.owners.get(&()).is_some_and(|it| !it.inquiries.abandoned.is_empty())
+    state.scaling.owners.get(&()).is_some_and(|owners| !owners.inquiries.abandoned.is_empty())
 }
 
 /// Deletes the rows that were kept after a person's decision only for the comparison.
@@ -397,7 +397,7 @@ fn change(state: &mut State, change: impl FnOnce(&mut Inquiries)) {
 /// False for a pool, and for a profile that was deleted.
 fn can_list(state: &State, source: &MachineSource) -> bool {
     match source {
-        MachineSource::Profile(name) => state.machine_profile(name).is_some_and(|it| !it.is_pool()),
+        MachineSource::Profile(name) => state.machine_profile(name).is_some_and(|profile| !profile.is_pool()),
         _ => source.profile().is_none_or(|(kind, name)| state.object(kind, name).is_some()),
     }
 }

@@ -113,7 +113,7 @@ impl State {
     /// comes before [`State::refound`].
     pub fn remember_original(&mut self, original: &str) {
         let has_profile =
-            [Kind::Ec2Profile, Kind::MachineProfile].iter().any(|it| self.objects_of(*it).next().is_some());
+            [Kind::Ec2Profile, Kind::MachineProfile].iter().any(|kind| self.objects_of(*kind).next().is_some());
         if !has_profile && self.scaling.machines.is_empty() {
             return;
         }

@@ -96,7 +96,7 @@ fn no_removal_chooses_or_deletes_a_machine_before_the_provider_has_answered() {
         part: RemovePart::LeaveService,
         source: None,
     };
-    driver.put("shrink", Spec::Action(command(|it| it.kind = ActionKind::RemoveNode(remove)).into()));
+    driver.put("shrink", Spec::Action(command(|action| action.kind = ActionKind::RemoveNode(remove)).into()));
     set_desired(&mut driver, 2);
     driver.change_outside_log(await_providers);
     assert_eq!(only(&work(&mut driver, "nothing"), "delete"), [""; 0]);
@@ -130,7 +130,7 @@ fn unanswered(is_pool: bool, change: impl FnOnce(&mut ScalingPolicy)) -> Driver 
         use_pool(&mut driver, (1..=5).map(|number| format!("web-{number}.example")).collect());
         driver.change_outside_log(|state| {
             for host in ["web-1", "web-2", "web-3"] {
-                state.change_machine(&name(host), |it| it.source = MachineSource::Profile(name("spare")));
+                state.change_machine(&name(host), |machine| machine.source = MachineSource::Profile(name("spare")));
             }
         });
     }

@@ -75,7 +75,7 @@ fn host(state: &State, cluster: &Name, rows: &HostRows<'_>, is_member: bool) -> 
         is_still_listed: !is_member && state.is_listed(cluster, name),
         is_attached: false,
         orders: Orders {
-            is_protected: machine.is_some() && object.is_some_and(|it| places::has_protection(it)),
+            is_protected: machine.is_some() && object.is_some_and(|object| places::has_protection(object)),
             is_cordoned: state.cordon(name).is_some(),
             is_in_batch: row.turn.is_some(),
             is_worked_on: row.turn.is_some_and(|turn| turn.is_drained)
@@ -107,7 +107,7 @@ fn readings_of(state: &State, cluster: &Name, host: &Host, all: Option<&PolicyRe
     }
     readings.is_silent = verdict::has_failing_reading(state, name) && state.is_silent(name);
     readings.application_answers = readings.is_silent && state.application_answers(name);
-    if let Some(machine) = host.machine.as_ref().filter(|it| it.unreachable.is_some()) {
+    if let Some(machine) = host.machine.as_ref().filter(|machine| machine.unreachable.is_some()) {
         readings.is_outage_confirmed = crate::opinions::is_outage_confirmed(state, name, machine);
     }
     readings.is_busy = (host.mark().is_some() || host.verdict.is_broken()) && state.is_busy(cluster, name);
@@ -142,13 +142,13 @@ fn progress(state: &State, cluster: &Name, host: &Host) -> Progress {
 fn health_check(state: &State, cluster: &Name, readings: Option<&PolicyReadings>) -> Option<HealthCheck> {
     let service = state.service_of(cluster);
     service.unhealthy?;
-    let evaluated = readings.filter(|it| it.results.get(&Purpose::Unhealthy).is_some_and(Result::is_ok));
+    let evaluated = readings.filter(|readings| readings.results.get(&Purpose::Unhealthy).is_some_and(Result::is_ok));
     Some(HealthCheck {
         is_own: state.own_service_of(cluster).unhealthy.is_some(),
         is_enforced: state.acts_on_health(cluster),
         unhealthy_for: service.patience(),
         warm_up: state.policy_of(cluster).map_or(Duration::ZERO, |(_, policy)| policy.warm_up),
-        evaluated_at: evaluated.map(|it| it.at),
+        evaluated_at: evaluated.map(|readings| readings.at),
     })
 }
 

@@ -57,7 +57,7 @@ pub(super) fn progress(state: &mut State, host: &Name, cluster: &Name) -> CatchU
 /// Begins the run that gives a host the wanted release with this number. With `drain`, a host in service only leaves it, and a
 /// later plan begins the run.
 pub(crate) fn install(state: &mut State, cluster: &Name, host: &Name, number: u64) {
-    let Some(release) = state.releases_of(cluster).iter().find(|it| it.number == number).cloned() else {
+    let Some(release) = state.releases_of(cluster).iter().find(|release| release.number == number).cloned() else {
         return;
     };
     if versioned::is_busy_with_release(state, cluster, host) {
@@ -70,7 +70,7 @@ pub(crate) fn install(state: &mut State, cluster: &Name, host: &Name, number: u6
     match state.begin_catch_up(host, cluster, &release) {
         Ok(None) => {}
         Ok(Some(id)) => {
-            state.scaling.change_application(host, |it| it.catch_up = Some((id, number)));
+            state.scaling.change_application(host, |application| application.catch_up = Some((id, number)));
             if let Some(run) = state.run(id).filter(|run| run.state != RunState::Running).cloned() {
                 record(state, &run);
             }
@@ -91,7 +91,7 @@ pub(super) fn record(state: &mut State, run: &Run) {
     let Some((_, number)) = state.scaling.application(host).catch_up.filter(|(id, _)| *id == run.id) else {
         return;
     };
-    state.scaling.change_application(host, |it| it.catch_up = None);
+    state.scaling.change_application(host, |application| application.catch_up = None);
     if state.node(host).is_none() {
         return;
     }
@@ -99,12 +99,12 @@ pub(super) fn record(state: &mut State, run: &Run) {
     let was_unreachable = tasks.iter().any(|task| has_failed_to_connect(state, task));
     let has_run = tasks.iter().any(|task| task.has_begun() && !has_failed_to_connect(state, task));
     let is_undone =
-        run.steps.iter().any(|it| matches!(it.when, When::Failed | When::Cancelled) && it.has_tasks());
+        run.steps.iter().any(|step| matches!(step.when, When::Failed | When::Cancelled) && step.has_tasks());
     let is_whole = run.state == RunState::Succeeded
         || !is_undone
-            && required_steps(state, run.steps.iter()).iter().all(|it| it.state == StepState::Succeeded);
+            && required_steps(state, run.steps.iter()).iter().all(|step| step.state == StepState::Succeeded);
     if has_run || is_whole {
-        match super::wanted(state, cluster, &job.name).filter(|it| it.number == number).cloned() {
+        match super::wanted(state, cluster, &job.name).filter(|release| release.number == number).cloned() {
             Some(release) => {
                 state.note_release(host, &release, is_whole);
                 repeat_later_releases(state, cluster, host, number);
@@ -127,8 +127,8 @@ pub(super) fn record(state: &mut State, run: &Run) {
 
 /// An older release may have overwritten a later one of another job, such as a hotfix.
 pub(crate) fn repeat_later_releases(state: &mut State, cluster: &Name, host: &Name, number: u64) {
-    let later = difference::install_order(state, cluster).into_iter().skip_while(|it| it.number != number);
-    let jobs: Vec<Name> = later.filter(|it| it.number > number).map(|it| it.job.clone()).collect();
+    let later = difference::install_order(state, cluster).into_iter().skip_while(|release| release.number != number);
+    let jobs: Vec<Name> = later.filter(|release| release.number > number).map(|release| release.job.clone()).collect();
     state.scaling.change_host(host, |row| {
         for (job, has) in &mut row.releases {
             has.is_whole &= !jobs.contains(job);
@@ -141,7 +141,7 @@ pub(crate) fn needs_repeat(state: &State, host: &Name, release: &Release) -> boo
     let row = state.scaling.host(host);
     let installed = row.releases.get(&release.job);
     row.backlog.is_none()
-        && installed.is_some_and(|it| it.run == release.run && !it.is_whole && it.unconfirmed.is_none())
+        && installed.is_some_and(|installed| installed.run == release.run && !installed.is_whole && installed.unconfirmed.is_none())
 }
 
 /// Stores the planner's answer to a failure. Without `retry_at`, the host serves on without the releases that it lacks.
@@ -158,13 +158,13 @@ pub(crate) fn fail(
     state.scaling.change_host(host, |row| row.install_failure = None);
     if let Some(not_before) = retry_at {
         let failures =
-            state.scaling.host(host).backlog.as_ref().map_or(0, |it| it.failures).saturating_add(1);
+            state.scaling.host(host).backlog.as_ref().map_or(0, |backlog| backlog.failures).saturating_add(1);
         let backlog =
             Backlog { failure: Some(shorten(&reason, Scaling::REASON_BYTES_MAX)), failures, not_before };
         state.change_service(host, |tables| tables.change_host(host, |row| row.backlog = Some(backlog)));
     } else {
         let newest = difference::newest_number(state, cluster);
-        state.scaling.change_application(host, |it| it.release = newest);
+        state.scaling.change_application(host, |application| application.release = newest);
     }
     if replaces {
         let fact = NewFact::new(FactType::ReplacementStarted).cause(FactCause::Outdated).reason(&reason);
@@ -205,7 +205,7 @@ impl State {
         self.change_service(node, |tables| {
             tables.change_host(node, |host| (host.backlog, host.doubt) = (None, doubt));
             // What was found before is of another version.
-            tables.change_application(node, |it| (it.ailing, it.is_unhealthy) = (None, false));
+            tables.change_application(node, |application| (application.ailing, application.is_unhealthy) = (None, false));
         });
     }
 
@@ -252,7 +252,7 @@ impl State {
             let git = self.project(&action.project).and_then(|project| project.git.as_ref());
             let present = self.current_version(&action.project).and_then(|version| version.commit.as_ref());
             git.is_none_or(|git| {
-                git.sync == SyncPolicy::OnRequest && present.is_some_and(|it| it.hash == commit)
+                git.sync == SyncPolicy::OnRequest && present.is_some_and(|version| version.hash == commit)
             })
         })
     }

@@ -48,7 +48,7 @@ pub(super) fn missing<'a>(state: &'a State, cluster: &Name, host: &Name) -> Vec<
         return Vec::new();
     }
     let mut releases = install_order(state, cluster);
-    releases.retain(|it| it.number > baseline && !state.has_whole(host, it) && is_for(state, it, host));
+    releases.retain(|release| release.number > baseline && !state.has_whole(host, release) && is_for(state, release, host));
     releases
 }
 
@@ -65,7 +65,7 @@ pub(super) fn newest_number(state: &State, cluster: &Name) -> u64 {
 pub(super) fn settle(state: &mut State, cluster: &Name, host: &Name) {
     if is_kept_current(state, host) && missing(state, cluster, host).is_empty() {
         let newest = newest_number(state, cluster);
-        state.scaling.change_application(host, |it| it.release = newest);
+        state.scaling.change_application(host, |application| application.release = newest);
     }
 }
 
@@ -95,7 +95,7 @@ pub(super) fn lacking(state: &State, cluster: &Name, release: &Release) -> BTree
 /// Lets a cluster want a release that the planner has accepted.
 pub(crate) fn accept_incomplete(state: &mut State, cluster: &Name, number: u64) {
     if let Some(entry) =
-        history::entry(state, cluster, number).filter(|it| it.status == ReleaseStatus::Incomplete)
+        history::entry(state, cluster, number).filter(|entry| entry.status == ReleaseStatus::Incomplete)
     {
         let outdated = lacking(state, cluster, &entry.release);
         accept(state, cluster, number, &outdated);
@@ -111,7 +111,7 @@ pub(super) fn accept(state: &mut State, cluster: &Name, number: u64, outdated: &
     if let Some(row) = state.scaling.releases.get_mut(cluster) {
         row.last.retain(|earlier| earlier.job != release.job);
         row.last.push(release.clone());
-        row.last.sort_by_key(|it| it.number);
+        row.last.sort_by_key(|release| release.number);
     }
     demand(state, cluster, &release, outdated);
     let fact = NewFact::new(FactType::ReleaseAdded).cluster(cluster).job(&release.job).run(release.run);
@@ -125,14 +125,14 @@ pub(super) fn demand(state: &mut State, cluster: &Name, release: &Release, outda
         let has = state.releases_on(&host).get(&release.job);
         // This release is newer than anything that the host can have got since the backup.
         if !is_for(state, release, &host)
-            || has.is_some_and(|it| it.unconfirmed == Some(Unconfirmed::Restored))
+            || has.is_some_and(|installed| installed.unconfirmed == Some(Unconfirmed::Restored))
         {
             state.scaling.change_host(&host, |row| _ = row.releases.remove(&release.job));
         }
         if outdated.contains(&host) {
             hold_out(state, &host, release.number);
         } else if is_kept_current(state, &host) {
-            state.scaling.change_application(&host, |it| it.release = it.release.min(release.number - 1));
+            state.scaling.change_application(&host, |application| application.release = application.release.min(release.number - 1));
         }
         if state.is_set_up(&host) {
             settle(state, cluster, &host);
@@ -144,7 +144,7 @@ pub(super) fn demand(state: &mut State, cluster: &Name, release: &Release, outda
 pub(crate) fn hold_out(state: &mut State, host: &Name, number: u64) {
     let baseline =
         if is_kept_current(state, host) { state.scaling.application(host).release } else { u64::MAX };
-    state.scaling.change_application(host, |it| it.release = baseline.min(number - 1));
+    state.scaling.change_application(host, |application| application.release = baseline.min(number - 1));
     mark_outdated(state, host);
 }
 

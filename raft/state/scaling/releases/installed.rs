@@ -57,7 +57,7 @@ pub fn unconfirmed(state: &State, host: &Name, job: &Name) -> Option<Unconfirmed
         return Some(Unconfirmed::Changing(run.id));
     }
     if let Some((run, _)) = state.scaling.application(host).catch_up
-        && state.job_of(run).is_some_and(|it| it.name == *job)
+        && state.job_of(run).is_some_and(|running| running.name == *job)
     {
         return Some(Unconfirmed::Changing(run));
     }
@@ -105,8 +105,8 @@ pub fn unconfirmed_hosts<'a>(
 /// A host without a record gets one without values, if its cluster wants a release of the job.
 pub(super) fn unconfirm(state: &mut State, host: &Name, job: &Name, why: Unconfirmed) {
     let wanted = state.node(host).and_then(|node| history::wanted(state, &node.cluster, job));
-    let blank = wanted.map(|it| HostRelease {
-        run: it.run,
+    let blank = wanted.map(|release| HostRelease {
+        run: release.run,
         values: String::new(),
         is_whole: false,
         unconfirmed: None,
@@ -123,13 +123,13 @@ pub(super) fn unconfirm(state: &mut State, host: &Name, job: &Name, why: Unconfi
 /// Called by a restore, because any host may have got a later release since the backup.
 pub(super) fn unconfirm_all(state: &mut State) {
     for cluster in Vec::from_iter(state.scaling.releases.iter().map(|(cluster, _)| cluster.clone())) {
-        for job in Vec::from_iter(history::incomplete(state, &cluster).map(|it| it.job.clone())) {
+        for job in Vec::from_iter(history::incomplete(state, &cluster).map(|release| release.job.clone())) {
             history::abandon(state, &cluster, &job);
         }
         for host in Vec::from_iter(state.nodes_of(&cluster).cloned()) {
             let installed = state.releases_on(&host);
-            let wanted = state.releases_of(&cluster).iter().filter(|it| difference::is_for(state, it, &host));
-            let mut jobs: Vec<Name> = wanted.map(|it| it.job.clone()).collect();
+            let wanted = state.releases_of(&cluster).iter().filter(|release| difference::is_for(state, release, &host));
+            let mut jobs: Vec<Name> = wanted.map(|release| release.job.clone()).collect();
             let may_be_bare = jobs.iter().any(|job| installed.get(job).is_none_or(|has| !has.is_whole));
             jobs.extend(installed.keys().cloned());
             for job in jobs {

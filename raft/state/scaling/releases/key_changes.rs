@@ -129,7 +129,7 @@ fn greatest_value(state: &State, host: &Name, metric: &str, times: &Range<i64>) 
 fn series_of(state: &State, host: &Name, metric: &str) -> Vec<SeriesId> {
     let mut series = Vec::new();
     for (counter, _) in state.objects_of(Kind::Counter) {
-        if state.counter(counter).is_some_and(|it| matches!(it.source, CounterSource::Linux(_))) {
+        if state.counter(counter).is_some_and(|counter| matches!(counter.source, CounterSource::Linux(_))) {
             series.extend(state.series.of_counter_on(counter.as_str(), host.as_str()));
         }
     }

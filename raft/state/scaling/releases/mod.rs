@@ -195,7 +195,7 @@ impl State {
     pub(crate) fn is_unreachable_for(&self, run: RunId, node: &Name) -> bool {
         let Some(run) = self.run(run) else { return false };
         let Some(cluster) = self.cluster_released_by(run) else { return false };
-        self.node(node).is_some_and(|it| it.cluster == *cluster)
+        self.node(node).is_some_and(|host| host.cluster == *cluster)
             && versioned::is_unreachable(self, run, cluster, node)
     }
 
@@ -309,7 +309,7 @@ impl State {
         let Some((cluster, job)) = self.cluster_released_by(run).zip(self.job_of(run.id)) else {
             return Ok(());
         };
-        match self.releases_of(cluster).iter().find(|it| it.job == job.name && it.run > run.id) {
+        match self.releases_of(cluster).iter().find(|release| release.job == job.name && release.run > run.id) {
             Some(later) => Err(Rejection::conflict(format!(
                 "run {} has released to cluster `{cluster}` since: to go back, repeat all of run {}",
                 later.run, run.id
@@ -324,7 +324,7 @@ impl State {
             .scaling
             .releases
             .iter()
-            .flat_map(|(cluster, row)| row.last.iter().map(move |it| (cluster, it)));
+            .flat_map(|(cluster, row)| row.last.iter().map(move |release| (cluster, release)));
         all.flat_map(|(cluster, release)| {
             release.needs().into_iter().map(move |object| (object, cluster, &release.job))
         })
@@ -333,7 +333,7 @@ impl State {
     /// The first cluster whose new machines would get an edit of this file or project without a release, with the job.
     pub fn unpinned_user(&self, kind: Kind, name: &Name) -> Option<(&Name, &Name)> {
         let is_pinned = |cluster: &Name, job: &Name| {
-            self.releases_of(cluster).iter().any(|it| it.job == *job && is_pinned(self, it))
+            self.releases_of(cluster).iter().any(|release| release.job == *job && is_pinned(self, release))
         };
         let mut users = self.needed_by_releases().filter(|((of, needed), ..)| *of == kind && needed == name);
         users.find(|(_, cluster, job)| !is_pinned(cluster, job)).map(|(_, cluster, job)| (cluster, job))
@@ -345,7 +345,7 @@ impl State {
             let tasks = run.steps.get(run.current as usize).into_iter().flat_map(|step| step.tasks.iter());
             tasks
                 .filter_map(|id| self.task(id))
-                .any(|task| !task.state.is_final() && task.node.as_ref().is_none_or(|it| it == node))
+                .any(|task| !task.state.is_final() && task.node.as_ref().is_none_or(|host| host == node))
         };
         self.open_releases(cluster).find(works_there).map(|run| run.id)
     }
@@ -356,7 +356,7 @@ impl State {
             return;
         }
         self.forget_versions(job);
-        let rows = self.scaling.releases.iter().filter(|(_, row)| row.last.iter().any(|it| it.job == *job));
+        let rows = self.scaling.releases.iter().filter(|(_, row)| row.last.iter().any(|release| release.job == *job));
         for cluster in rows.map(|(cluster, _)| cluster.clone()).collect::<Vec<_>>() {
             if let Some(row) = self.scaling.releases.get_mut(&cluster) {
                 row.last.retain(|release| release.job != *job);
@@ -372,7 +372,7 @@ pub(crate) fn is_for_members(action: &Action, target: &Target) -> bool {
     let is_open = match target {
         // A new machine may get the name of an old one, and is another host all the same.
         Target::Selected(selector) => {
-            selector.included().next().is_none() || selector.included().any(|it| it.contains(['*', '?']))
+            selector.included().next().is_none() || selector.included().any(|pattern| pattern.contains(['*', '?']))
         }
         _ => *target == Target::Cluster,
     };

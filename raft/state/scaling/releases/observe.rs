@@ -27,7 +27,7 @@ pub(crate) fn observe(state: &State, cluster: &Name) -> Releases {
     Releases {
         has_open_run,
         rekeyed: key_changes::observe(state, cluster),
-        incomplete: history::incomplete(state, cluster).map(|it| incomplete(state, cluster, it)).collect(),
+        incomplete: history::incomplete(state, cluster).map(|release| incomplete(state, cluster, release)).collect(),
         hosts: state
             .nodes_of(cluster)
             .filter_map(|host| lagging(state, cluster, host, has_open_run))
@@ -65,7 +65,7 @@ fn lagging(state: &State, cluster: &Name, host: &Name, has_open_run: bool) -> Op
     Some(LaggingHost {
         name: host.clone(),
         next: next.map(|release| release.number),
-        may_be_ahead: installed.is_some_and(|it| it.unconfirmed == Some(Unconfirmed::Restored)),
+        may_be_ahead: installed.is_some_and(|installed| installed.unconfirmed == Some(Unconfirmed::Restored)),
         is_installing,
         is_in_release: versioned::is_busy_with_release(state, cluster, host),
         is_outdated: row.backlog.is_some(),
@@ -82,9 +82,9 @@ fn lagging(state: &State, cluster: &Name, host: &Name, has_open_run: bool) -> Op
         },
         failure: row.install_failure.as_ref().map(|failure| FailedInstall {
             was_unreachable: failure.was_unreachable,
-            count: row.backlog.as_ref().map_or(0, |it| it.failures).saturating_add(1),
+            count: row.backlog.as_ref().map_or(0, |backlog| backlog.failures).saturating_add(1),
             serves_until_retry: serves_after_failure(state, host),
         }),
-        not_before: row.backlog.as_ref().map_or(Elapsed(0), |it| it.not_before),
+        not_before: row.backlog.as_ref().map_or(Elapsed(0), |backlog| backlog.not_before),
     })
 }

@@ -80,7 +80,7 @@ impl State {
         {
             return Ok(Some(Pins::clone(pins)));
         }
-        let Some(job) = job.map(|it| &it.name).filter(|it| self.job(it).is_some_and(|job| job.pins_files))
+        let Some(job) = job.map(|job| &job.name).filter(|name| self.job(name).is_some_and(|job| job.pins_files))
         else {
             return Ok(None);
         };
@@ -92,7 +92,7 @@ impl State {
             if let Some(file) = self.spec(kind, &name).and_then(|spec| spec.get::<File>()) {
                 pins.files.entry(name).or_insert_with(|| file.clone());
             } else if let Some(version) =
-                self.current_version(&name).filter(|it| kind == Kind::Project && it.commit.is_none())
+                self.current_version(&name).filter(|version| kind == Kind::Project && version.commit.is_none())
             {
                 pins.projects.entry(name).or_insert_with(|| version.clone());
             }
@@ -124,7 +124,7 @@ impl State {
             in_history.contains(&run)
                 || self.scaling.shelf.contains(&run)
                 || rows.any(|row| {
-                    row.last.iter().chain(row.candidate.iter().map(|it| &it.release)).any(|it| it.run == run)
+                    row.last.iter().chain(row.candidate.iter().map(|candidate| &candidate.release)).any(|release| release.run == run)
                 })
         };
         let needless = self

@@ -22,7 +22,7 @@ const ONE_BY_ONE: Pace = Pace {
 fn edit_job(driver: &mut Driver, change: impl FnOnce(&mut Job)) {
     let mut release = driver.state.job(&name("release")).unwrap().clone();
     change(&mut release);
-    driver.put("release", job(|it| *it = release));
+    driver.put("release", job(|job| *job = release));
 }
 
 fn on_hosts(action: &str) -> Step {
@@ -44,12 +44,12 @@ fn work_and_fail(driver: &mut Driver, words: &str) -> Vec<String> {
 }
 
 fn wanted_run(driver: &Driver) -> Option<RunId> {
-    wanted(&driver.state, &name("web"), &name("release")).map(|it| it.run)
+    wanted(&driver.state, &name("web"), &name("release")).map(|release| release.run)
 }
 
 /// Runs a second release job, whose step is `migrate`.
 fn run_other(driver: &mut Driver) -> Vec<String> {
-    driver.put("other", job(|it| (it.is_release, it.steps) = (true, vec![on_hosts("migrate")])));
+    driver.put("other", job(|job| (job.is_release, job.steps) = (true, vec![on_hosts("migrate")])));
     driver.apply(start_job("other", |_| ())).unwrap();
     work(driver, "nothing")
 }
@@ -61,7 +61,7 @@ fn the_history_keeps_twenty_releases_beside_the_failed_ones() {
     start_release(&mut driver, "23");
     work_and_fail(&mut driver, "install");
     let entries = history(&driver.state, &name("web"));
-    assert!(entries.iter().map(|it| it.release.number).eq((3..=23).rev()));
+    assert!(entries.iter().map(|entry| entry.release.number).eq((3..=23).rev()));
     assert_eq!(entries[0].status, ReleaseStatus::Abandoned);
     assert_eq!(Some(entries[1].release.run), wanted_run(&driver));
     driver.try_delete(Kind::Job, "release").unwrap();
@@ -75,7 +75,7 @@ fn a_later_optional_step_voids_no_release_and_fails_no_new_machine() {
             let mut driver = cluster_of(1, |_| ());
             let optional =
                 Step { on_failure: OnFailure::Continue, ..step("migrate", target.clone(), |_| ()) };
-            edit_job(&mut driver, |it| (it.pace, it.steps) = (pace, vec![on_hosts("install"), optional]));
+            edit_job(&mut driver, |job| (job.pace, job.steps) = (pace, vec![on_hosts("install"), optional]));
             start_release(&mut driver, "2");
             work_and_fail(&mut driver, "migrate");
             set_desired(&mut driver, 2);
@@ -95,9 +95,9 @@ fn a_lost_closing_message_undoes_nothing_but_a_failed_smoke_test_does() {
         driver.put("chat", webhook());
         let is_message = last.target == Target::Nowhere;
         let undo =
-            step("migrate", Target::Cluster, |it| (it.when, it.is_full_rollback) = (When::Failed, true));
-        edit_job(&mut driver, |it| {
-            (it.pace, it.steps) = (Some(ONE_BY_ONE), vec![on_hosts("install"), undo, last])
+            step("migrate", Target::Cluster, |step| (step.when, step.is_full_rollback) = (When::Failed, true));
+        edit_job(&mut driver, |job| {
+            (job.pace, job.steps) = (Some(ONE_BY_ONE), vec![on_hosts("install"), undo, last])
         });
         let run = start_release(&mut driver, "2");
         let install = open(&driver).remove(0);
@@ -117,8 +117,8 @@ fn without_batches_a_lost_message_undoes_the_release_only_if_it_skips_work() {
         if skips_work {
             steps.push(step("balance", Target::Named(name("lb")), |_| ()));
         }
-        steps.push(step("migrate", Target::Cluster, |it| it.when = When::Failed));
-        edit_job(&mut driver, |it| it.steps = steps);
+        steps.push(step("migrate", Target::Cluster, |step| step.when = When::Failed));
+        edit_job(&mut driver, |job| job.steps = steps);
         let run = start_release(&mut driver, "2");
         let install = open(&driver).remove(0);
         do_task(&mut driver, &install);
@@ -132,8 +132,8 @@ fn without_batches_a_lost_message_undoes_the_release_only_if_it_skips_work() {
 fn a_host_that_was_out_of_service_stops_no_release() {
     for pace in [None, Some(ONE_BY_ONE)] {
         let mut driver = hosts(&["a", "b"]);
-        edit_job(&mut driver, |it| {
-            (it.pace, it.steps) = (pace, vec![on_hosts("migrate"), on_hosts("install")])
+        edit_job(&mut driver, |job| {
+            (job.pace, job.steps) = (pace, vec![on_hosts("migrate"), on_hosts("install")])
         });
         scrape_exporter(&mut driver, "a");
         read(&mut driver, Purpose::Unhealthy, &[("a", 0.0)]);
@@ -151,7 +151,7 @@ fn a_rollout_leaves_out_an_unread_unhealthy_host_unless_all_were_unhealthy() {
     let all = [("a", 0.0), ("b", 0.0)];
     for (unhealthy_at_start, is_left_out) in [(&all[..], false), (&all[1..], true), (&all[..0], true)] {
         let mut driver = hosts(&["a", "b"]);
-        edit_job(&mut driver, |it| (it.pace, it.steps) = (Some(ONE_BY_ONE), vec![on_hosts("install")]));
+        edit_job(&mut driver, |job| (job.pace, job.steps) = (Some(ONE_BY_ONE), vec![on_hosts("install")]));
         read(&mut driver, Purpose::Unhealthy, unhealthy_at_start);
         let run = start_release(&mut driver, "2");
         work(&mut driver, "install");
@@ -168,7 +168,7 @@ fn a_job_keeps_its_place_only_if_another_comes_after_it() {
     for (after, first) in [(None, "web-1: install 1"), (Some(name("other")), "web-1: migrate")] {
         let mut driver = cluster_of(0, |_| ());
         run_other(&mut driver);
-        edit_job(&mut driver, |it| it.after.clone_from(&after));
+        edit_job(&mut driver, |job| job.after.clone_from(&after));
         release(&mut driver, "1");
         assert_eq!(reordered_jobs(&driver.state, &name("web"), &name("other")).is_empty(), after.is_some());
         run_other(&mut driver);
@@ -176,7 +176,7 @@ fn a_job_keeps_its_place_only_if_another_comes_after_it() {
         let done = work(&mut driver, "nothing");
         assert_eq!((done.len(), done[2].as_str()), (5, first));
         let back = Job { after: Some(name("release")), ..driver.state.job(&name("other")).unwrap().clone() };
-        assert_eq!(driver.try_put("other", job(|it| *it = back)).is_err(), after.is_some());
+        assert_eq!(driver.try_put("other", job(|job| *job = back)).is_err(), after.is_some());
     }
 }
 
@@ -189,7 +189,7 @@ fn a_host_that_gets_an_older_release_late_gets_the_hotfix_again() {
     fail(&mut driver, "b: install");
     let mut installed = run_other(&mut driver);
     installed.extend(work(&mut driver, "nothing"));
-    installed.retain(|it| it.starts_with("b:"));
+    installed.retain(|line| line.starts_with("b:"));
     assert_eq!(installed, ["b: migrate", "b: install 5", "b: migrate"]);
 }
 
@@ -197,8 +197,8 @@ fn a_host_that_gets_an_older_release_late_gets_the_hotfix_again() {
 fn a_users_rollback_leaves_the_version_unconfirmed_until_the_next_release() {
     for pace in [None, Some(ONE_BY_ONE)] {
         let mut driver = cluster_of(1, |_| ());
-        let undo = step("migrate", Target::Cluster, |it| it.when = When::Failed);
-        edit_job(&mut driver, |it| (it.pace, it.steps) = (pace, vec![on_hosts("install"), undo]));
+        let undo = step("migrate", Target::Cluster, |step| step.when = When::Failed);
+        edit_job(&mut driver, |job| (job.pace, job.steps) = (pace, vec![on_hosts("install"), undo]));
         release(&mut driver, "2");
         let run = start_release(&mut driver, "3");
         assert_eq!(work_and_fail(&mut driver, "install"), ["web-1: migrate 3"]);
@@ -237,8 +237,8 @@ fn an_upgrade_keeps_the_remembered_release_and_the_one_in_flight() {
         let parameters = vec![Parameter { name: "version".to_string(), ..Parameter::default() }];
         driver.put(
             "release",
-            job(|it| {
-                (it.is_release, it.steps, it.parameters) = (true, vec![on_hosts("install")], parameters)
+            job(|job| {
+                (job.is_release, job.steps, job.parameters) = (true, vec![on_hosts("install")], parameters)
             }),
         );
         let first = release(&mut driver, "1");
@@ -253,14 +253,14 @@ fn an_upgrade_keeps_the_remembered_release_and_the_one_in_flight() {
         assert_eq!(wanted_run(&driver), Some(first));
         cordon(&mut driver, "b", Some(1));
         assert_eq!(work(&mut driver, "nothing"), ["b: install 2"]);
-        assert!(history(&driver.state, &name("web")).iter().map(|it| it.release.run).eq([second, first]));
+        assert!(history(&driver.state, &name("web")).iter().map(|entry| entry.release.run).eq([second, first]));
     }
 }
 
 #[test]
 fn a_machine_that_catches_up_does_not_change_the_previous_release() {
     let mut driver = cluster_of(1, |_| ());
-    edit_job(&mut driver, |it| it.rolls_back = true);
+    edit_job(&mut driver, |job| job.rolls_back = true);
     release(&mut driver, "1");
     release(&mut driver, "2");
     start_release(&mut driver, "3");

@@ -30,7 +30,7 @@ pub(super) fn record(state: &mut State, run: &Run) {
         rollbacks::entry_of(state, cluster, run.id).unwrap_or_else(|| new_entry(state, cluster, run, job));
     let outcomes = outcomes(state, cluster, run, &entry.release);
     // Leaving machines have no outcome, but their removal may still be cancelled.
-    for host in Vec::from_iter(state.nodes_of(cluster).filter(|it| leaves_changed(state, run, it)).cloned()) {
+    for host in Vec::from_iter(state.nodes_of(cluster).filter(|host| leaves_changed(state, run, host)).cloned()) {
         state.note_release(&host, &entry.release, false);
     }
     // A host that is added during a rollback catches up with that very release.
@@ -103,12 +103,12 @@ fn store(
 
 /// Whether a machine is being removed, and the run may have changed it before that began.
 fn leaves_changed(state: &State, run: &Run, host: &Name) -> bool {
-    if state.machine(host).is_none_or(|it| it.stage != MachineStage::Leaving) {
+    if state.machine(host).is_none_or(|machine| machine.stage != MachineStage::Leaving) {
         return false;
     }
     let steps = run.steps.iter().filter(|step| state.is_step_for_members(step));
     let mut tasks = steps.flat_map(RunStep::all_tasks).filter_map(|id| state.task(id));
-    tasks.any(|task| task.has_begun() && task.node.as_ref().is_none_or(|it| it == host))
+    tasks.any(|task| task.has_begun() && task.node.as_ref().is_none_or(|node| node == host))
 }
 
 pub(super) fn new_entry(state: &State, cluster: &Name, run: &Run, job: &JobRun) -> HistoryEntry {
@@ -121,7 +121,7 @@ pub(super) fn new_entry(state: &State, cluster: &Name, run: &Run, job: &JobRun) 
         ..history::bare_entry(state, cluster, &state.release_of(run, job))
     };
     // The run of a rollback has only a part of the release's steps.
-    if let Some(source) = job.choices.source.as_ref().filter(|it| it.kind != SourceKind::Promotion)
+    if let Some(source) = job.choices.source.as_ref().filter(|source| source.kind != SourceKind::Promotion)
         && let Some(earlier) = history::entry(state, cluster, source.number)
     {
         let id = if source.kind == SourceKind::Rollback { run.id } else { earlier.release.run };
@@ -182,7 +182,7 @@ pub(super) fn unbatched_work<'a>(state: &State, run: &'a Run) -> Vec<&'a RunStep
 
 fn lacks_only_optional_steps(run: &Run, required: &[&RunStep], host: &Name) -> bool {
     let Some(rollout) = &run.rollout else { return false };
-    rollout.hosts.get(host).is_some_and(|it| it.state == HostState::Unverified && !it.has_failed)
+    rollout.hosts.get(host).is_some_and(|member| member.state == HostState::Unverified && !member.has_failed)
         && rollout.stop.is_none()
         && !run.cancel_requested
         && required.iter().all(|step| step.on_failure == OnFailure::Stop)
@@ -193,7 +193,7 @@ fn was_rebuilt_during(state: &State, run: &Run, host: &Name) -> bool {
     let Some(last) = state.scaling.host(host).application.serves_after else { return false };
     let steps = run.steps.iter().filter(|step| state.is_step_for_members(step));
     let tasks = steps.flat_map(|step| step.all_tasks().take_while(move |id| *id <= last));
-    tasks.filter_map(|id| state.task(id)).any(|task| task.node.as_ref().is_none_or(|it| it == host))
+    tasks.filter_map(|id| state.task(id)).any(|task| task.node.as_ref().is_none_or(|node| node == host))
 }
 
 /// The hosts on which the user's own rollback steps have begun. Only the user knows which version these install.
@@ -214,7 +214,7 @@ fn undone_hosts(state: &State, run: &Run, outcomes: &BTreeMap<Name, Got>) -> BTr
         for task in step.tasks.iter().filter_map(|id| state.task(id)).filter(|task| task.has_begun()) {
             match &task.node {
                 Some(host) => _ = undone.insert(host.clone()),
-                None => undone.extend(outcomes.keys().filter(|it| state.chooser(&step.target)(it)).cloned()),
+                None => undone.extend(outcomes.keys().filter(|host| state.chooser(&step.target)(host)).cloned()),
             }
         }
     }
@@ -243,7 +243,7 @@ fn status(
         return if has_missed_all { ReleaseStatus::Abandoned } else { ReleaseStatus::Accepted };
     }
     // The release itself may be what has taken hosts out after it was stopped.
-    let was_stopped = run.cancel_requested || run.rollout.as_ref().is_some_and(|it| it.stop.is_some());
+    let was_stopped = run.cancel_requested || run.rollout.as_ref().is_some_and(|rollout| rollout.stop.is_some());
     let was_cut_short = was_stopped
         && lacking.iter().any(|(host, got)| *got != Got::Excused && !was_absent(state, run.id, host));
     if !has_reached_any || was_cut_short || run.steps.iter().any(|step| is_veto(state, run, step)) {
@@ -267,7 +267,7 @@ fn is_veto(state: &State, run: &Run, step: &RunStep) -> bool {
     if !has_failed || !step.when.is_forward() || step.on_failure == OnFailure::Continue {
         return false;
     }
-    let is_approved = step.approval.as_ref().is_none_or(|it| matches!(it.decision, Some((_, true))));
+    let is_approved = step.approval.as_ref().is_none_or(|approval| matches!(approval.decision, Some((_, true))));
     // The outcomes of the hosts cover these steps.
     let is_on_hosts = match run.rollout {
         Some(_) => {

@@ -29,7 +29,7 @@ pub(crate) struct Shelved {
 impl State {
     /// The releases on the shelf that belong to a job of this name, each with its cluster.
     pub fn shelved_releases<'a>(&'a self, job: &'a Name) -> impl Iterator<Item = (&'a Name, &'a Release)> {
-        let all = self.scaling.shelf.iter().map(|(_, it)| (&it.cluster, &it.release));
+        let all = self.scaling.shelf.iter().map(|(_, shelved)| (&shelved.cluster, &shelved.release));
         all.filter(move |(_, release)| release.job == *job)
     }
 
@@ -63,20 +63,20 @@ impl State {
         if !matches!(kind, Kind::Job | Kind::Cluster) {
             return;
         }
-        let has_uid = |kind, name: &Name, uid| self.object(kind, name).is_some_and(|it| it.meta.uid == uid);
-        let is_wanted = |it: &&Arc<Shelved>| {
-            let job = &it.release.job;
-            belongs_to(&it.cluster, &it.release, kind, name)
-                && has_uid(Kind::Job, job, it.job_uid)
-                && has_uid(Kind::Cluster, &it.cluster, it.cluster_uid)
+        let has_uid = |kind, name: &Name, uid| self.object(kind, name).is_some_and(|object| object.meta.uid == uid);
+        let is_wanted = |shelved: &&Arc<Shelved>| {
+            let job = &shelved.release.job;
+            belongs_to(&shelved.cluster, &shelved.release, kind, name)
+                && has_uid(Kind::Job, job, shelved.job_uid)
+                && has_uid(Kind::Cluster, &shelved.cluster, shelved.cluster_uid)
                 && self.job(job).is_some_and(|job| job.is_release)
         };
         // If a job has several for a cluster, the newest one counts.
-        let all = self.scaling.shelf.iter().rev().map(|(_, it)| it);
+        let all = self.scaling.shelf.iter().rev().map(|(_, shelved)| shelved);
         let wanted: Vec<_> = all.filter(is_wanted).cloned().collect();
         for one in &wanted {
             self.scaling.shelf.remove(&one.release.run);
-            if self.releases_of(&one.cluster).iter().all(|it| it.job != one.release.job) {
+            if self.releases_of(&one.cluster).iter().all(|release| release.job != one.release.job) {
                 self.put_back_release(one);
             }
         }
@@ -89,7 +89,7 @@ impl State {
         let mut row = self.scaling.releases.get(cluster).map(|row| (**row).clone()).unwrap_or_default();
         row.count = row.count.max(release.number);
         row.last.push(release.clone());
-        row.last.sort_by_key(|it| it.number);
+        row.last.sort_by_key(|release| release.number);
         self.scaling.releases.insert(cluster.clone(), row);
         for node in self.nodes_of(cluster).cloned().collect::<Vec<_>>() {
             let has_come_since = match self.machine(&node) {
@@ -124,7 +124,7 @@ impl State {
     /// Deletes the releases that were to be kept until this time, or less long. Returns how many bytes the others take.
     pub(crate) fn expire_shelf(&mut self, over: Elapsed) -> u64 {
         let expired: Vec<RunId> =
-            self.scaling.shelf.iter().filter(|(_, it)| it.until <= over).map(|(run, _)| *run).collect();
+            self.scaling.shelf.iter().filter(|(_, shelved)| shelved.until <= over).map(|(run, _)| *run).collect();
         for run in &expired {
             self.scaling.shelf.remove(run);
         }

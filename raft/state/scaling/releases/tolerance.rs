@@ -71,14 +71,14 @@ pub(super) fn note_absent_hosts(state: &mut State, run: &Run, step: &RunStep) {
     }
     // Each bad release strands one more host. A version that fails on those again must not reach the last one that serves.
     let source = run.job.as_ref().and_then(|job| job.choices.source.as_ref());
-    let guards_last_member = members.len() == 1 && source.is_none_or(|it| it.kind == SourceKind::Promotion);
+    let guards_last_member = members.len() == 1 && source.is_none_or(|source| source.kind == SourceKind::Promotion);
     let absent = state.nodes_of(cluster).filter(|host| {
         let is_canary =
             guards_last_member && state.scaling.host(host).stranding.is_some() && !state.is_out(host);
         !is_canary
             && !members.contains(host)
             && state.is_set_up(host)
-            && state.turn_of(host).is_none_or(|it| it == run.id)
+            && state.turn_of(host).is_none_or(|holder| holder == run.id)
     });
     for host in Vec::from_iter(absent.cloned()) {
         state.scaling.change_host(&host, |row| row.absent_before = Some(run.id));
@@ -92,7 +92,7 @@ pub(super) fn is_closing_message(state: &State, run: &Run, step: &RunStep) -> bo
     let is_work = |other: &RunStep| {
         state.is_step_for_members(other)
             || step.on_failure == OnFailure::Stop
-                && state.plan(&other.plan).is_some_and(|it| it.kind.works_on_nodes())
+                && state.plan(&other.plan).is_some_and(|action| action.kind.works_on_nodes())
     };
     is_message(state, step)
         && state.cluster_released_by(run).is_some()
@@ -112,7 +112,7 @@ pub(super) fn required_steps<'a>(
     let steps: Vec<&RunStep> = steps.filter(|step| step.when == When::Succeeded).collect();
     let last_work = steps.iter().rposition(|step| {
         step.on_failure == OnFailure::Stop
-            && state.plan(&step.plan).is_some_and(|it| it.kind.works_on_nodes())
+            && state.plan(&step.plan).is_some_and(|action| action.kind.works_on_nodes())
     });
     let (earlier, later) = steps.split_at(last_work.unwrap_or(steps.len()));
     earlier.iter().chain(later.iter().filter(|step| step.on_failure == OnFailure::Stop)).copied().collect()

@@ -83,7 +83,7 @@ impl State {
             }
         }
         found.retain(|job, groups| {
-            let wanted = self.releases_of(cluster).iter().find(|it| it.job == **job).map(|it| it.run);
+            let wanted = self.releases_of(cluster).iter().find(|release| release.job == **job).map(|release| release.run);
             groups.iter().any(|(has, _)| !has.is_whole || Some(has.run) != wanted)
         });
         found
@@ -100,7 +100,7 @@ impl State {
         };
         let mut late: Vec<&Name> = self.nodes_of(cluster).filter(is_late).collect();
         if !late.is_empty() {
-            let choosers: Vec<_> = release.steps.iter().map(|it| self.chooser(&it.target)).collect();
+            let choosers: Vec<_> = release.steps.iter().map(|step| self.chooser(&step.target)).collect();
             late.retain(|node| self.has_rotation() && choosers.iter().any(|is_chosen| is_chosen(node)));
         }
         late
@@ -141,7 +141,7 @@ impl State {
         let got = |node: &Name| match rollout.hosts.get(node) {
             Some(host) if host.state == HostState::Done && !missed.contains(node.as_str()) => Got::All,
             Some(host) if host.changed.is_some() => Got::Part,
-            _ if run.left_out.iter().any(|it| it.node == *node) || self.cordon(node).is_some() => {
+            _ if run.left_out.iter().any(|left_out| left_out.node == *node) || self.cordon(node).is_some() => {
                 Got::Excused
             }
             _ => Got::Nothing,
@@ -166,7 +166,7 @@ impl State {
         for step in needed {
             // The newest try of each node counts.
             let tries = line.iter().rev().flat_map(|run| {
-                run.steps.iter().filter(|it| key_of(it) == key_of(step)).map(move |it| (run, it))
+                run.steps.iter().filter(|attempt| key_of(attempt) == key_of(step)).map(move |attempt| (run, attempt))
             });
             let tasks = tries.flat_map(|(run, step)| {
                 step.tasks.iter().filter_map(move |id| Some((*run, &**self.task(id)?)))
@@ -175,7 +175,7 @@ impl State {
             let is_chosen = self.chooser(&step.target);
             for node in self.nodes_of(cluster).filter(|node| self.is_set_up(node) && is_chosen(node)) {
                 let is_named =
-                    |run: &Run| run.left_out.iter().any(|it| it.node == *node) || self.cordon(node).is_some();
+                    |run: &Run| run.left_out.iter().any(|left_out| left_out.node == *node) || self.cordon(node).is_some();
                 let joint = tasks.get(&None).filter(|(run, task)| {
                     let is_in = self.start_filter(run, &step.target)(node);
                     is_in && !is_named(run) && self.was_there_for(node, task)
@@ -197,9 +197,9 @@ impl State {
             let has_caught_up = self
                 .releases_on(node)
                 .get(job)
-                .is_some_and(|it| it.is_whole && line.iter().any(|run| run.id == it.run));
+                .is_some_and(|installed| installed.is_whole && line.iter().any(|run| run.id == installed.run));
             let got = match () {
-                () if steps.iter().all(|it| *it == Got::All)
+                () if steps.iter().all(|outcome| *outcome == Got::All)
                     || has_caught_up && !steps.contains(&Got::Part) =>
                 {
                     Got::All
@@ -249,11 +249,11 @@ impl State {
     /// Whether a node is dead or cordoned.
     pub(super) fn is_out(&self, node: &Name) -> bool {
         let is_dead =
-            self.machine(node).is_some_and(|it| it.is_failing() || it.stage == MachineStage::Leaving);
+            self.machine(node).is_some_and(|machine| machine.is_failing() || machine.stage == MachineStage::Leaving);
         is_dead || self.is_silent(node) || self.is_unhealthy(node) || self.cordon(node).is_some()
     }
 
     pub(crate) fn has_whole(&self, node: &Name, release: &Release) -> bool {
-        self.releases_on(node).get(&release.job).is_some_and(|it| it.run == release.run && it.is_whole)
+        self.releases_on(node).get(&release.job).is_some_and(|installed| installed.run == release.run && installed.is_whole)
     }
 }

@@ -61,9 +61,9 @@ impl State {
         self.change_service(node, |tables| {
             tables.cordons.insert(node.clone(), cordon);
             tables.change_host(node, |host| host.doubt = None);
-            tables.change_application(node, |it| (it.ailing, it.is_unhealthy) = (None, false));
+            tables.change_application(node, |application| (application.ailing, application.is_unhealthy) = (None, false));
         });
-        if self.machine(node).is_some_and(|it| it.stage == MachineStage::InService && it.replace.is_some()) {
+        if self.machine(node).is_some_and(|machine| machine.stage == MachineStage::InService && machine.replace.is_some()) {
             self.change_machine(node, |machine| machine.replace = None);
         }
         self.leave_out_waiting_tasks(node);
@@ -88,7 +88,7 @@ impl State {
 
     pub(crate) fn expire_cordons(&mut self) {
         let now = self.globals.clock.wall;
-        let over = self.scaling.cordons.iter().filter(|(_, it)| it.until.is_some_and(|until| until <= now));
+        let over = self.scaling.cordons.iter().filter(|(_, cordon)| cordon.until.is_some_and(|until| until <= now));
         for node in over.take(EXPIRED_MAX).map(|(node, _)| node.clone()).collect::<Vec<_>>() {
             if self.cordon(&node).is_some() {
                 self.end_cordon(Actor::System.into(), &node, Some(FactCause::Expired));
@@ -104,7 +104,7 @@ impl State {
         self.record(origin, NewFact::new(FactType::HostUncordoned).host(node).cause(cause));
         self.forget_failures_of_machine(node);
         let is_tested =
-            self.node(node).is_some_and(|it| self.acts_on_health(&it.cluster)) && self.is_set_up(node);
+            self.node(node).is_some_and(|host| self.acts_on_health(&host.cluster)) && self.is_set_up(node);
         let until = now + self.time_for_new_readings(node);
         self.change_service(node, |tables| {
             if let Some(cordon) = tables.cordons.get_mut(node) {
@@ -118,8 +118,8 @@ impl State {
     pub(super) fn forget_failures_of_machine(&mut self, node: &Name) {
         let now = self.globals.clock.wall;
         if self.machine(node).is_some_and(|machine| machine.stage == MachineStage::InService) {
-            self.change_machine(node, |it| {
-                (it.impaired, it.unreachable) = (false, it.unreachable.map(|_| now))
+            self.change_machine(node, |machine| {
+                (machine.impaired, machine.unreachable) = (false, machine.unreachable.map(|_| now))
             });
             self.change_facts(node, |facts| facts.unhealthy = false);
         }

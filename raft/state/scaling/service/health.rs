@@ -13,7 +13,7 @@ impl State {
     /// Whether the test of health decides which nodes serve. That of a policy with `dry_run` does not.
     pub(crate) fn acts_on_health(&self, cluster: &Name) -> bool {
         let is_of_policy =
-            self.policy_of(cluster).is_some_and(|(_, it)| it.unhealthy.is_some() && !it.dry_run);
+            self.policy_of(cluster).is_some_and(|(_, policy)| policy.unhealthy.is_some() && !policy.dry_run);
         self.has_rotation() && (is_of_policy || self.own_service_of(cluster).unhealthy.is_some())
     }
 
@@ -43,7 +43,7 @@ impl State {
     pub(crate) fn tested_nodes<'a>(&'a self, cluster: &'a Name) -> impl Iterator<Item = &'a Name> {
         self.nodes_of(cluster).filter(|node| {
             let is_judged =
-                self.machine(node).map_or(self.has_rotation(), |it| it.stage == MachineStage::InService);
+                self.machine(node).map_or(self.has_rotation(), |machine| machine.stage == MachineStage::InService);
             is_judged
                 && self.cordon(node).is_none()
                 && !self.is_drained_by_job(node)

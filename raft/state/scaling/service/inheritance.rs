@@ -78,7 +78,7 @@ pub(crate) fn give_releases(state: &mut State, node: &Name, stay: &Stay) {
 
 /// Lets a host get the releases as a new host does.
 pub(crate) fn take_releases(state: &mut State, node: &Name) {
-    let Some(cluster) = state.node(node).map(|it| it.cluster.clone()) else { return };
+    let Some(cluster) = state.node(node).map(|host| host.cluster.clone()) else { return };
     state.change_service(node, |tables| {
         tables.change_host(node, |host| {
             host.releases.clear();
@@ -113,6 +113,6 @@ pub(crate) fn catch_up_from(state: &mut State, node: &Name, time: Elapsed) {
 }
 
 fn is_in_cluster_of(state: &State, node: &Name, stay: &Stay) -> bool {
-    let cluster = state.node(node).and_then(|it| state.object(Kind::Cluster, &it.cluster));
-    cluster.is_some_and(|it| it.meta.uid == stay.cluster_uid)
+    let cluster = state.node(node).and_then(|host| state.object(Kind::Cluster, &host.cluster));
+    cluster.is_some_and(|cluster| cluster.meta.uid == stay.cluster_uid)
 }

@@ -181,7 +181,7 @@ impl State {
     pub(crate) fn change_service(&mut self, node: &Name, change: impl FnOnce(&mut super::Tables)) {
         let was_aside = !self.is_capacity(node);
         change(&mut self.scaling);
-        let Some(cluster) = self.node(node).map(|it| it.cluster.clone()) else { return };
+        let Some(cluster) = self.node(node).map(|host| host.cluster.clone()) else { return };
         let is_unmarked = self.machine(node).is_none_or(|machine| machine.replace.is_none());
         if was_aside && is_unmarked && self.is_in_service(node) && self.acting_policy(&cluster).is_ok() {
             self.cancel_replacement(&cluster, std::slice::from_ref(node));
@@ -235,7 +235,7 @@ impl State {
         if before.unhealthy != after.unhealthy || before.unhealthy.is_some() && !is_tested {
             for node in self.nodes_of(cluster).cloned().collect::<Vec<_>>() {
                 if before.unhealthy != after.unhealthy {
-                    self.scaling.change_application(&node, |it| (it.ailing, it.is_unhealthy) = (None, false));
+                    self.scaling.change_application(&node, |application| (application.ailing, application.is_unhealthy) = (None, false));
                     self.scaling.change_host(&node, |host| {
                         if !host.notes.is_needed {
                             host.record.clear();

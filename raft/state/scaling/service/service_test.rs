@@ -143,7 +143,7 @@ fn a_run_on_the_cluster_leaves_out_a_cordoned_host_and_one_that_names_it_does_no
     assert_eq!(work(&mut driver, "nothing"), ["a: true"]);
     let left_out = &driver.state.run(run).unwrap().left_out[0];
     assert_eq!((&left_out.node, left_out.reason), (&name("b"), Some(LeftOutFor::Cordoned)));
-    driver.put("fix", job(|it| it.steps = vec![step("migrate", Target::Named(name("b")), |_| ())]));
+    driver.put("fix", job(|job| job.steps = vec![step("migrate", Target::Named(name("b")), |_| ())]));
     driver.apply(start_job("fix", |_| ())).unwrap();
     assert_eq!(work(&mut driver, "nothing"), ["b: migrate"]);
 }
@@ -153,7 +153,7 @@ fn a_trigger_repairs_no_cordoned_host() {
     let mut driver = hosts(&["a"]);
     driver.put(
         "hot",
-        trigger(|it| (it.hold, it.steps) = (secs(0), vec![step("migrate", Target::FiringNode, |_| ())])),
+        trigger(|trigger| (trigger.hold, trigger.steps) = (secs(0), vec![step("migrate", Target::FiringNode, |_| ())])),
     );
     cordon(&mut driver, "a", None);
     driver.push(&[("a", driver.state.clock().wall.0 / 1000 - BEGIN, 99.0)]);
@@ -170,7 +170,7 @@ fn a_trigger_repairs_no_cordoned_host() {
 #[test]
 fn a_rollout_leaves_out_a_host_that_is_cordoned_before_its_turn() {
     let mut driver = hosts(&["a", "b", "c"]);
-    let run = driver.run_on_web(command(|it| it.spread.parallelism = 1));
+    let run = driver.run_on_web(command(|action| action.spread.parallelism = 1));
     cordon(&mut driver, "b", None);
     assert_eq!(only(&work(&mut driver, "nothing"), "true"), ["a: true", "c: true"]);
     assert_eq!(
@@ -264,14 +264,14 @@ fn a_release_with_pinned_files_keeps_them_when_they_are_edited() {
             driver.put("script", Spec::File(File { content: text.as_bytes().into() }))
         };
         put_script(&mut driver, "old");
-        let install = command(|it| {
-            if let ActionKind::Command(command) = &mut it.kind {
+        let install = command(|action| {
+            if let ActionKind::Command(command) = &mut action.kind {
                 command.script = Value::File(name("script"));
             }
         });
         driver.put("setup", Spec::Action(install.into()));
         let steps = vec![step("setup", Target::Cluster, |_| ())];
-        driver.put("release", job(|it| (it.is_release, it.pins_files, it.steps) = (true, pins_files, steps)));
+        driver.put("release", job(|job| (job.is_release, job.pins_files, job.steps) = (true, pins_files, steps)));
         driver.apply(start_job("release", |_| ())).unwrap();
         work(&mut driver, "nothing");
         put_script(&mut driver, "new");

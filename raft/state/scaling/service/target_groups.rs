@@ -21,7 +21,7 @@ const TRIES_MAX: u32 = 5;
 pub fn hosts_by_profile(state: &State) -> BTreeMap<Name, Vec<Host>> {
     let mut all = BTreeMap::<Name, Vec<Host>>::new();
     for (profile, _) in state.objects_of(Kind::Ec2Profile) {
-        let has_addresses = state.scaling.withdrawals.get(profile).is_some_and(|it| !it.addresses.is_empty());
+        let has_addresses = state.scaling.withdrawals.get(profile).is_some_and(|withdrawals| !withdrawals.addresses.is_empty());
         if has_addresses || has_changes_to_undo(state, profile) {
             all.insert(profile.clone(), Vec::new());
         }
@@ -57,7 +57,7 @@ pub fn withdrawals(state: &State, profile: &Name) -> Withdrawals {
 /// Whether rscaler still needs a profile to bring back an instance, or to restore a size limit.
 pub fn has_changes_to_undo(state: &State, profile: &Name) -> bool {
     let row = state.scaling.withdrawals.get(profile);
-    row.is_some_and(|it| !(it.instances.is_empty() && it.minimums.is_empty() && it.maximums.is_empty()))
+    row.is_some_and(|row| !(row.instances.is_empty() && row.minimums.is_empty() && row.maximums.is_empty()))
 }
 
 /// How rscaler has taken a host out of its cluster's target groups, and through which profile.
@@ -130,7 +130,7 @@ pub fn is_draining(state: &State, node: &Name) -> bool {
 
 /// Whether a host is an instance, and its cluster names target groups.
 pub(crate) fn has_target_groups(state: &State, node: &Name) -> bool {
-    state.node(node).is_some_and(|it| !state.own_service_of(&it.cluster).target_groups.is_empty())
+    state.node(node).is_some_and(|host| !state.own_service_of(&host.cluster).target_groups.is_empty())
         && instance_of(state, node).is_some()
 }
 
@@ -232,7 +232,7 @@ fn can_catch_up(state: &State, node: &Name) -> bool {
 }
 
 fn is_pausing(state: &State, node: &Name) -> bool {
-    state.scaling.host(node).backlog.as_ref().is_some_and(|it| it.not_before > state.globals.clock.elapsed)
+    state.scaling.host(node).backlog.as_ref().is_some_and(|backlog| backlog.not_before > state.globals.clock.elapsed)
 }
 
 /// The runs that launch and remove a machine change its load balancers themselves.
@@ -312,7 +312,7 @@ fn next_to_catch_up<'a>(state: &State, wants: &BTreeMap<&'a Name, Want>) -> Opti
         Want::Drained if lacks_only_release(state, node) => {
             *state.attachment(node) != Attachment::Detached
                 || awaits_first_try(state, node)
-                || state.releases_on(node).values().any(|it| !it.is_whole && it.unconfirmed.is_none())
+                || state.releases_on(node).values().any(|installed| !installed.is_whole && installed.unconfirmed.is_none())
         }
         _ => false,
     });
@@ -337,7 +337,7 @@ fn want_of_absent(state: &State, node: &Name, absences: &[Absence<'_>]) -> Want 
         return Want::Cordoned;
     }
     // A load balancer goes on checking a target that it has rejected, and finds a new one healthy itself.
-    if absences.iter().all(|it| matches!(it, Absence::Failed | Absence::Untried)) {
+    if absences.iter().all(|absence| matches!(absence, Absence::Failed | Absence::Untried)) {
         let is_returning = state.machine(node).is_some() && *state.attachment(node) != Attachment::Attached;
         return if is_returning { Want::Serving } else { Want::Unchanged };
     }
@@ -360,7 +360,7 @@ fn memberships(state: &State, cluster: &Name, node: &Name, instance: &str) -> Ve
         of_profile.iter().map(registration).collect()
     });
     if let Some((_, withdrawal)) = withdrawal_of(state, node) {
-        stored.extend(withdrawal.targets.iter().map(|it| it.registration.clone()));
+        stored.extend(withdrawal.targets.iter().map(|target| target.registration.clone()));
     }
     let mut all = BTreeMap::new();
     for Registration { balancer, target } in stored {
@@ -368,7 +368,7 @@ fn memberships(state: &State, cluster: &Name, node: &Name, instance: &str) -> Ve
         all.insert(balancer.clone(), Membership { balancer, target: Some(target), source });
     }
     for balancer in arns_of(state, cluster).into_iter().map(Balancer::TargetGroup) {
-        let target = all.remove(&balancer).and_then(|it| it.target);
+        let target = all.remove(&balancer).and_then(|membership| membership.target);
         all.insert(balancer.clone(), Membership { balancer, target, source: Source::Cluster });
     }
     all.into_values().collect()

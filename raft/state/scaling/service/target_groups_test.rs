@@ -121,10 +121,10 @@ fn rolling(of_b: Attachment) -> (Driver, RunId) {
     add_instance(&mut driver, "a");
     add_instance(&mut driver, "b");
     note(&mut driver, "b", of_b);
-    let release = job(|it| {
-        it.parameters = vec![Parameter { name: "version".to_string(), ..Parameter::default() }];
-        it.steps = vec![step("install", Target::Cluster, |_| ())];
-        it.pace = Some(Pace {
+    let release = job(|job| {
+        job.parameters = vec![Parameter { name: "version".to_string(), ..Parameter::default() }];
+        job.steps = vec![step("install", Target::Cluster, |_| ())];
+        job.pace = Some(Pace {
             batch: Some(HostCount::Hosts(1)),
             canary: 0,
             max_failures: HostCount::Hosts(0),

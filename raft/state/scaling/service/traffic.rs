@@ -23,7 +23,7 @@ pub enum Traffic {
 
 /// The traffic of a host. Only a job with `drain` waits for it.
 pub fn of(state: &State, host: &Name) -> Traffic {
-    let Some(cluster) = state.node(host).map(|it| &it.cluster) else { return Traffic::Withheld };
+    let Some(cluster) = state.node(host).map(|node| &node.cluster) else { return Traffic::Withheld };
     let absences = state.absences(host);
     let is_kept_out_by_aws = matches!(state.attachment(host), Attachment::Withheld(_))
         && state.run_awaiting_target(host).is_none();

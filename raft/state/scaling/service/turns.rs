@@ -48,13 +48,13 @@ impl State {
         let clusters: BTreeSet<&Name> =
             batch.iter().filter_map(|node| Some(&self.node(node)?.cluster)).collect();
         let turns = self.scaling.hosts.iter().filter_map(|(node, host)| Some((host.turn?.run, node)));
-        turns.filter(move |(_, node)| self.node(node).is_some_and(|it| clusters.contains(&it.cluster)))
+        turns.filter(move |(_, node)| self.node(node).is_some_and(|host| clusters.contains(&host.cluster)))
     }
 
     /// Whether a run that drains has a batch in a cluster.
     pub(crate) fn has_turn_in(&self, cluster: &Name) -> bool {
         let is_there = |node: &Name| {
-            self.turn_of(node).is_some() && self.node(node).is_some_and(|it| it.cluster == *cluster)
+            self.turn_of(node).is_some() && self.node(node).is_some_and(|host| host.cluster == *cluster)
         };
         self.open_rollouts().any(|rollout| rollout.batch.iter().any(is_there))
     }
@@ -64,7 +64,7 @@ impl State {
             && self
                 .absences(node)
                 .iter()
-                .all(|it| matches!(it, Absence::Stranded(..) | Absence::Unproven | Absence::Untried));
+                .all(|absence| matches!(absence, Absence::Stranded(..) | Absence::Unproven | Absence::Untried));
         self.scaling.change_host(node, |host| host.turn = Some(Turn { run, is_drained: false, must_return }));
     }
 
@@ -84,7 +84,7 @@ impl State {
                 host.turn = host.turn.map(|turn| Turn { is_drained: true, ..turn });
                 host.doubt = None;
             });
-            tables.change_application(node, |it| (it.ailing, it.is_unhealthy) = (None, false));
+            tables.change_application(node, |application| (application.ailing, application.is_unhealthy) = (None, false));
             tables.quiet.insert(node.clone(), Timestamp(i64::MAX));
         });
         self.release_held_steps();
@@ -95,7 +95,7 @@ impl State {
         self.record(Actor::System, NewFact::new(FactType::HostUndrained).host(node).run(run));
         let now = self.globals.clock.wall;
         let until = now + self.time_for_new_readings(node);
-        let is_tested = self.node(node).is_some_and(|it| self.acts_on_health(&it.cluster));
+        let is_tested = self.node(node).is_some_and(|host| self.acts_on_health(&host.cluster));
         self.forget_failures_of_machine(node);
         self.change_service(node, |tables| {
             tables.change_host(node, |host| {
@@ -108,7 +108,7 @@ impl State {
 
     /// Whether a balancer may still send requests to a node that is drained.
     pub fn may_get_requests(&self, node: &Name) -> bool {
-        let Some(cluster) = self.node(node).map(|it| &it.cluster) else { return false };
+        let Some(cluster) = self.node(node).map(|host| &host.cluster) else { return false };
         let has_balancers = !self.service_of(cluster).balancers.is_empty();
         // A listed name that no host has may be this host's name from before a rename.
         let mut listed = super::balancers::records(self, cluster).flat_map(|record| &record.listed);
@@ -127,8 +127,8 @@ impl State {
         let cluster = &self.node(node)?.cluster;
         self.scaling.host(node).turn.filter(|turn| turn.must_return)?;
         let absences = self.absences(node);
-        let is_for_health = |it: &Absence<'_>| {
-            matches!(it, Absence::Unproven | Absence::Unhealthy | Absence::Silent | Absence::Failed)
+        let is_for_health = |absence: &Absence<'_>| {
+            matches!(absence, Absence::Unproven | Absence::Unhealthy | Absence::Silent | Absence::Failed)
         };
         if !absences.is_empty() {
             return absences.iter().all(is_for_health).then_some(NotBack::NoHealthyReading);
@@ -189,7 +189,7 @@ impl State {
 
     /// Called when a job has done its work on a node, or has undone it.
     pub(crate) fn end_stranding_by(&mut self, node: &Name, job: &Name) {
-        if self.scaling.host(node).stranding.as_ref().is_some_and(|it| it.job == *job) {
+        if self.scaling.host(node).stranding.as_ref().is_some_and(|stranding| stranding.job == *job) {
             self.end_stranding(Actor::System.into(), node);
         }
     }
@@ -197,7 +197,7 @@ impl State {
     pub(crate) fn end_stranding(&mut self, origin: Origin, node: &Name) {
         let Some(Stranding { run, .. }) = self.scaling.host(node).stranding.clone() else { return };
         let now = self.globals.clock.wall;
-        let is_tested = self.node(node).is_some_and(|it| self.acts_on_health(&it.cluster))
+        let is_tested = self.node(node).is_some_and(|host| self.acts_on_health(&host.cluster))
             && !self.is_drained_by_job(node);
         self.change_service(node, |tables| {
             tables.change_host(node, |host| {

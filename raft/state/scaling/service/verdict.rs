@@ -33,14 +33,14 @@ pub(crate) fn of_rows(state: &State, host: &Name, row: &Host, machine: Option<&A
     let health = health(row, machine);
     let last_check = health.notes.last_check;
     let has_fault = health.failing_since.is_some()
-        || last_check.is_some_and(|it| it != CheckResult::Passed)
-        || machine.is_some_and(|it| it.is_failing() || it.application.is_retiring)
+        || last_check.is_some_and(|result| result != CheckResult::Passed)
+        || machine.is_some_and(|machine| machine.is_failing() || machine.application.is_retiring)
         || machine.is_none() && has_failing_reading(state, host) && state.is_silent(host);
     if has_fault {
         return Verdict::Suspect;
     }
     let has_passed = health.is_proven || last_check.is_some();
-    if !has_passed && machine.is_some_and(|it| state.checks_health(&it.cluster)) {
+    if !has_passed && machine.is_some_and(|machine| state.checks_health(&machine.cluster)) {
         return Verdict::Unconfirmed;
     }
     Verdict::Healthy
@@ -54,12 +54,12 @@ fn out_of_service(row: &Host, machine: Option<&Arc<Machine>>) -> Option<Verdict>
         Doubt::Unhealthy => Verdict::Unhealthy,
         Doubt::Silent => Verdict::Silent,
     });
-    let Some(machine) = machine.filter(|it| it.stage == MachineStage::InService) else { return of_check };
+    let Some(machine) = machine.filter(|machine| machine.stage == MachineStage::InService) else { return of_check };
     if is_given_up_for_dead(machine) || row.notes.is_dead && machine.is_failing() {
         return Some(Verdict::Dead);
     }
     let is_rejected =
-        machine.facts.as_ref().is_some_and(|it| it.unhealthy) && !machine.application.is_retiring;
+        machine.facts.as_ref().is_some_and(|facts| facts.unhealthy) && !machine.application.is_retiring;
     of_check.into_iter().chain(is_rejected.then_some(Verdict::Rejected)).min()
 }
 
@@ -68,13 +68,13 @@ pub(crate) fn absences<'a>(state: &'a State, host: &Name) -> Vec<Absence<'a>> {
     let machine = state.machine(host);
     let mut all = Vec::from_iter(state.cordon(host).map(Absence::Cordoned));
     all.extend(row.turn.filter(|turn| turn.is_drained).map(|turn| Absence::Drained(turn.run)));
-    all.extend(row.stranding.as_ref().map(|it| Absence::Stranded(it.run, &it.job)));
+    all.extend(row.stranding.as_ref().map(|stranding| Absence::Stranded(stranding.run, &stranding.job)));
     match machine.map(|machine| machine.stage) {
         None | Some(MachineStage::InService) => {}
         Some(MachineStage::Leaving) => all.push(Absence::Leaving),
         Some(_) => all.push(Absence::SettingUp),
     }
-    all.extend(row.backlog.as_ref().map(|it| Absence::Outdated(it.failure.as_deref())));
+    all.extend(row.backlog.as_ref().map(|backlog| Absence::Outdated(backlog.failure.as_deref())));
     all.extend(out_of_service(row, machine).map(|verdict| match verdict {
         Verdict::Untried => Absence::Untried,
         Verdict::Returning => Absence::Unproven,

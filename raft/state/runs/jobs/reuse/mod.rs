@@ -29,7 +29,7 @@ use rscaler_model::{
 /// not carry them.
 pub fn local_parameters(job: &Job, entry: &HistoryEntry) -> BTreeSet<String> {
     let mut names = BTreeSet::from_iter(job.per_cluster.iter().cloned());
-    names.extend(job.parameters.iter().filter(|it| it.secret).map(|it| it.name.clone()));
+    names.extend(job.parameters.iter().filter(|parameter| parameter.secret).map(|parameter| parameter.name.clone()));
     let hidden = entry.release.with.iter().filter(|(_, value)| !matches!(value, Argument::Text(_)));
     names.extend(hidden.map(|(name, _)| name.clone()));
     for template in entry.steps.iter().filter_map(|(step, _)| step.target_template.as_deref()) {
@@ -114,7 +114,7 @@ pub(in crate::runs) fn most_urgent_first(state: &State, run: &Run, mut hosts: Ve
 
 /// The open releases that a start cancels, because it is a rollback of their job in their cluster. Oldest first.
 pub(super) fn undone_runs(state: &State, start: &StartJob) -> Vec<RunId> {
-    let Some(source) = start.choices.source.as_ref().filter(|it| it.kind == SourceKind::Rollback) else {
+    let Some(source) = start.choices.source.as_ref().filter(|source| source.kind == SourceKind::Rollback) else {
         return Vec::new();
     };
     let open = releases::open_runs(state, &source.cluster, &start.job);
@@ -131,7 +131,7 @@ pub(super) fn plan(
 ) -> Result<(Scope, Vec<Planned>), Rejection> {
     let title = format!("release {} of cluster `{}`", source.number, source.cluster);
     let entry =
-        releases::entry(state, &source.cluster, source.number).filter(|it| it.release.job == start.job);
+        releases::entry(state, &source.cluster, source.number).filter(|entry| entry.release.job == start.job);
     let entry = entry.ok_or_else(|| Rejection::not_found("release", source.number))?;
     let is_promotion = source.kind == SourceKind::Promotion;
     let cluster = match &start.scope.cluster {
@@ -233,7 +233,7 @@ fn job_run(state: &State, job: &Job, entry: &HistoryEntry, start: &StartJob, clu
         Some(SourceKind::AutomaticRollback(failed)) => {
             run.overlap = Overlap::Allow;
             // Only the runs that have waited for the failed one may wait for this. Others may be in the middle of a batch.
-            run.queues_by_cluster = state.job_of(failed).is_some_and(|it| it.queues_by_cluster);
+            run.queues_by_cluster = state.job_of(failed).is_some_and(|job| job.queues_by_cluster);
         }
         Some(SourceKind::Promotion) | None => {}
     }

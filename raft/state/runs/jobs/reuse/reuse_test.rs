@@ -140,7 +140,7 @@ fn an_automatic_rollback_brings_back_a_hotfix_before_a_waiting_release_begins() 
     fail(&mut driver, "b: install");
     assert_eq!(work(&mut driver, "b: install 2").join("; "), "a: install 1; b: install 1; a: install 2");
     assert_eq!(work(&mut driver, "migrate"), ["b: install 2"]);
-    assert!(driver.state.releases_on(&name("b")).values().all(|it| it.is_whole));
+    assert!(driver.state.releases_on(&name("b")).values().all(|installed| installed.is_whole));
     finish(&mut driver);
     assert_eq!(versions(&driver), ["4"; 3]);
 }
@@ -208,7 +208,7 @@ fn a_step_of_the_batches_stays_in_its_cluster_after_the_job_has_lost_them() {
     let some =
         Target::Selected(Box::new(NodeSelector { names: vec!["*b".to_string()], ..NodeSelector::default() }));
     let mut driver =
-        plane(|job| job.steps.push(step("balance", some, |it| it.runs = Some(StepRuns::InBatches))));
+        plane(|job| job.steps.push(step("balance", some, |step| step.runs = Some(StepRuns::InBatches))));
     save_as(&mut driver, "release", |job| {
         job.pace = None;
         job.steps.pop();
@@ -229,7 +229,7 @@ fn an_entry_that_was_too_large_to_keep_its_steps_gets_batches() {
         None,
     );
     let paced = steps::at_pace(chosen, Some(ONE_BY_ONE));
-    assert_eq!(Vec::from_iter(paced.iter().map(|it| it.step.part)), [StepPart::Batch]);
+    assert_eq!(Vec::from_iter(paced.iter().map(|planned| planned.step.part)), [StepPart::Batch]);
 }
 
 #[test]
@@ -250,7 +250,7 @@ fn a_promotion_notices_that_the_file_of_its_migration_has_changed() {
     let mut driver = plane(|job| job.pins_files = true);
     save_as(&mut driver, "release", |job| job.cluster = None);
     driver.put("schema", Spec::File(File { content: "old".as_bytes().into() }));
-    let migrate = command(|it| it.kind = ActionKind::Command(CommandAction::of(Value::File(name("schema")))));
+    let migrate = command(|action| action.kind = ActionKind::Command(CommandAction::of(Value::File(name("schema")))));
     driver.put("migrate", Spec::Action(migrate.into()));
     start(&mut driver, release_to("release", "staging", "2"));
     finish(&mut driver);
@@ -297,9 +297,9 @@ fn a_release_cannot_fetch_a_secret_from_a_host_that_its_rollback_may_leave_out()
     let vault = NodeSelector { names: vec!["c*".to_string()], ..NodeSelector::default() };
     let mut driver = plane(|job| job.rolls_back = true);
     let mut job = driver.state.job(&name("release")).unwrap().clone();
-    job.steps[0] = step("dns", Target::Selected(Box::new(vault)), |it| {
-        it.result = Some("key".to_string());
-        it.has_secret_result = true;
+    job.steps[0] = step("dns", Target::Selected(Box::new(vault)), |step| {
+        step.result = Some("key".to_string());
+        step.has_secret_result = true;
     });
     let refusal = driver.try_put("release", Spec::Job(Box::new(job))).unwrap_err();
     assert_eq!(refusal.fields[0].pointer, "/steps/0/secret");
@@ -312,10 +312,10 @@ fn the_receivers_of_a_schedule_hear_that_its_rollback_has_failed() {
     let with = [("version".to_string(), Argument::Text("2".to_string()))].into();
     driver.put(
         "often",
-        schedule(|it| {
-            it.steps.clear();
-            it.job = Some(JobCall { name: name("release"), with });
-            it.notify = Some(vec![name("chat")]);
+        schedule(|schedule| {
+            schedule.steps.clear();
+            schedule.job = Some(JobCall { name: name("release"), with });
+            schedule.notify = Some(vec![name("chat")]);
         }),
     );
     driver.pass(1000);

@@ -90,7 +90,7 @@ pub(super) fn of_entry(state: &State, cluster: &Name, entry: &HistoryEntry) -> V
 /// are unknown. Then it returns the strictest one, which comes before all steps.
 pub(super) fn take_approvals(steps: &mut [EntryStep], job: &Job, entry: &HistoryEntry) -> Option<Approval> {
     let present = job.steps.iter().map(|step| step.options.approval);
-    let earlier = entry.steps.iter().map(|(step, _)| step.approval.as_ref().map(|it| it.rule));
+    let earlier = entry.steps.iter().map(|(step, _)| step.approval.as_ref().map(|approval| approval.rule));
     if !present.clone().eq(earlier) {
         return present.fold(None, Approval::stricter);
     }
@@ -138,15 +138,15 @@ pub(super) fn pace(job: &Job, entry: &HistoryEntry) -> Option<Pace> {
 
 /// Puts the steps into batches, or takes them out, if the job has gained or lost `batch` since the release.
 pub(super) fn at_pace(steps: Vec<Planned>, pace: Option<Pace>) -> Vec<Planned> {
-    let had_batches = steps.iter().any(|it| it.step.part != StepPart::Once);
+    let had_batches = steps.iter().any(|planned| planned.step.part != StepPart::Once);
     if had_batches == pace.is_some() {
         return steps;
     }
-    let preparations = steps.iter().take_while(|it| !it.action().kind.content().needs_node());
+    let preparations = steps.iter().take_while(|planned| !planned.action().kind.content().needs_node());
     let once = if had_batches { steps.len() } else { preparations.count() };
     let numbered = steps.into_iter().enumerate();
     numbered
-        .map(|(index, it)| it.in_rollout(if index < once { StepPart::Once } else { StepPart::Batch }))
+        .map(|(index, planned)| planned.in_rollout(if index < once { StepPart::Once } else { StepPart::Batch }))
         .collect()
 }
 
@@ -163,7 +163,7 @@ pub(super) fn with_values(mut planned: Planned, old: &Arguments, new: &Arguments
     let action = Arc::clone(planned.action());
     let with = &mut planned.step.with;
     let names: Vec<String> =
-        with.keys().chain(action.parameters.iter().map(|it| &it.name)).cloned().collect();
+        with.keys().chain(action.parameters.iter().map(|parameter| &parameter.name)).cloned().collect();
     for name in names {
         if with.get(&name) != old.get(&name) {
             continue;
@@ -181,7 +181,7 @@ pub(super) fn plan_all(entry: &HistoryEntry) -> Vec<Planned> {
     let mut steps = Vec::new();
     for (step, action) in &entry.steps {
         // The run may have chosen tags. Hosts with another version need the whole playbook, as new hosts do.
-        let whole = for_new_hosts.iter().find(|it| it.action.kind.is_playbook() && it.name == step.action);
+        let whole = for_new_hosts.iter().find(|candidate| candidate.action.kind.is_playbook() && candidate.name == step.action);
         let mut planned = Planned::like(step, action);
         if let Some(whole) = whole {
             planned =
@@ -221,8 +221,8 @@ fn is_repeated(state: &State, cluster: &Name, planned: &Planned, main_target: &T
     }
     match planned.target() {
         Target::Cluster => true,
-        Target::Selected(it) if it.names.is_empty() && it.labels.0.is_empty() => {
-            it.cluster.as_ref() == Some(cluster)
+        Target::Selected(selector) if selector.names.is_empty() && selector.labels.0.is_empty() => {
+            selector.cluster.as_ref() == Some(cluster)
         }
         // A step that picks out one host, such as the primary, does something for the whole cluster.
         target => target == main_target || member_count(state, cluster, target) > 1,
@@ -232,5 +232,5 @@ fn is_repeated(state: &State, cluster: &Name, planned: &Planned, main_target: &T
 /// How many hosts of the cluster a selector chooses.
 fn member_count(state: &State, cluster: &Name, target: &Target) -> usize {
     let Target::Selected(selector) = target else { return 0 };
-    state.select_among(selector, |host| state.node(host).is_some_and(|it| it.cluster == *cluster)).len()
+    state.select_among(selector, |host| state.node(host).is_some_and(|node| node.cluster == *cluster)).len()
 }

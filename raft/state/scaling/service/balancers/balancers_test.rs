@@ -61,7 +61,7 @@ fn describe(state: &crate::State, task: &Task) -> String {
 /// Ends the first open task whose description has these words.
 fn end_one(driver: &mut Driver, words: &str, result: EndingResult) -> Option<String> {
     driver.pass(1000);
-    let open: Vec<_> = driver.state.open_tasks().map(|it| (it.id.0, describe(&driver.state, it))).collect();
+    let open: Vec<_> = driver.state.open_tasks().map(|task| (task.id.0, describe(&driver.state, task))).collect();
     let (id, text) = open.into_iter().filter(|(_, text)| text.contains(words)).min()?;
     driver.carry_out(id, result);
     Some(text)
@@ -142,7 +142,7 @@ fn an_action_with_batches_keeps_its_hosts_in_one_run_and_waits_for_their_older_l
     let mut driver = site(vec![on_edge("reload")]);
     cordon(&mut driver, "a", None);
     assert_eq!(succeed(&mut driver, "lb1"), ["lb1 reload bc"]);
-    driver.put("reload", Spec::Action(Arc::new(command(|it| it.spread.batch = 1))));
+    driver.put("reload", Spec::Action(Arc::new(command(|action| action.spread.batch = 1))));
     cordon(&mut driver, "b", None);
     assert_eq!(succeed(&mut driver, "lb1"), NOTHING);
     end_one(&mut driver, "lb2 reload bc", EndingResult::Succeeded).unwrap();
@@ -180,8 +180,8 @@ fn set_key(driver: &mut Driver, key: &str) {
 
 fn put_script(driver: &mut Driver, content: &str) {
     driver.put("script", Spec::File(File { content: content.as_bytes().into() }));
-    let action = command(|it| {
-        if let ActionKind::Command(command) = &mut it.kind {
+    let action = command(|action| {
+        if let ActionKind::Command(command) = &mut action.kind {
             command.script = Value::File(name("script"));
         }
     });
@@ -197,23 +197,23 @@ fn move_host(driver: &mut Driver) {
 fn a_balancer_is_told_again_if_it_may_have_lost_its_list() {
     type Case = (&'static str, fn(&mut Driver), &'static [&'static str]);
     let cases: [Case; 13] = [
-        ("idle", |it| it.pass(10_000), &[]),
+        ("idle", |driver| driver.pass(10_000), &[]),
         ("address", move_host, &["lb1"]),
-        ("first key", |it| set_key(it, "AAAA"), &[]),
-        ("other key", |it| set_key(it, "BBBB"), &["lb1"]),
-        ("first boot time", |it| sample(it, "node_boot_time_seconds", &[], 1000.0), &[]),
-        ("adjusted clock", |it| sample(it, "node_boot_time_seconds", &[], 1001.0), &[]),
-        ("reboot", |it| sample(it, "node_boot_time_seconds", &[], 2000.0), &["lb1"]),
-        ("unreachable", |it| log_in(it, "lb1", "login", false), &[]),
-        ("back", |it| log_in(it, "lb1", "login", true), &["lb1"]),
-        ("action", |it| put_script(it, "one"), &["lb1", "lb2"]),
-        ("file", |it| put_script(it, "two"), &["lb1", "lb2"]),
+        ("first key", |driver| set_key(driver, "AAAA"), &[]),
+        ("other key", |driver| set_key(driver, "BBBB"), &["lb1"]),
+        ("first boot time", |driver| sample(driver, "node_boot_time_seconds", &[], 1000.0), &[]),
+        ("adjusted clock", |driver| sample(driver, "node_boot_time_seconds", &[], 1001.0), &[]),
+        ("reboot", |driver| sample(driver, "node_boot_time_seconds", &[], 2000.0), &["lb1"]),
+        ("unreachable", |driver| log_in(driver, "lb1", "login", false), &[]),
+        ("back", |driver| log_in(driver, "lb1", "login", true), &["lb1"]),
+        ("action", |driver| put_script(driver, "one"), &["lb1", "lb2"]),
+        ("file", |driver| put_script(driver, "two"), &["lb1", "lb2"]),
         (
             "restore",
-            |it| it.change_outside_log(|state| super::forget_lists(state, &name("web"))),
+            |driver| driver.change_outside_log(|state| super::forget_lists(state, &name("web"))),
             &["lb1", "lb2"],
         ),
-        ("further host", |it| it.put("lb3", node("edge")), &["lb3"]),
+        ("further host", |driver| driver.put("lb3", node("edge")), &["lb3"]),
     ];
     let mut driver = site(vec![on_edge("reload")]);
     for (case, change, told) in cases {

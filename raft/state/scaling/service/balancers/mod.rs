@@ -56,7 +56,7 @@ fn listings<'a>(state: &'a State, cluster: &Name) -> impl Iterator<Item = Listin
 
 /// Whether any balancer has accepted a list that is not empty.
 pub(crate) fn has_members(state: &State, cluster: &Name) -> bool {
-    listings(state, cluster).filter_map(|it| it.confirmed).any(|members| !members.is_empty())
+    listings(state, cluster).filter_map(|listing| listing.confirmed).any(|members| !members.is_empty())
 }
 
 /// Whether a balancer of a host's cluster can't be updated.
@@ -85,12 +85,12 @@ impl State {
 
     /// Why a balancer of a cluster does not have its present members.
     pub fn balancing_failure(&self, cluster: &Name) -> Option<&ScalingFailure> {
-        listings(self, cluster).find_map(|it| it.failure)
+        listings(self, cluster).find_map(|listing| listing.failure)
     }
 
     /// Whether a node may still get requests from a balancer, or be answering them.
     pub(crate) fn is_listed(&self, cluster: &Name, node: &Name) -> bool {
-        listings(self, cluster).any(|it| it.listed.contains(node))
+        listings(self, cluster).any(|listing| listing.listed.contains(node))
             || records(self, cluster).any(|record| record.draining.contains_key(node))
     }
 
@@ -198,7 +198,7 @@ pub(crate) fn delete_records(state: &mut State, cluster: &Name) {
 /// Records that the balancers of a cluster may list any of its hosts. The planner then tells each of them again.
 pub(crate) fn forget_lists(state: &mut State, cluster: &Name) {
     let nodes: Vec<Name> = state.nodes_of(cluster).cloned().collect();
-    for mut record in records(state, cluster).map(|it| BalancerRecord::clone(it)).collect::<Vec<_>>() {
+    for mut record in records(state, cluster).map(|record| BalancerRecord::clone(record)).collect::<Vec<_>>() {
         record.baseline.configuration = None;
         record.listed.extend(nodes.iter().cloned());
         store(state, cluster, record);

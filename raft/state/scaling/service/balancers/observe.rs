@@ -58,7 +58,7 @@ pub(crate) fn observe(state: &State, cluster: &Name, members: Members) -> Balanc
         for metrics in &SERVER_METRICS {
             let Some(Argument::Text(group)) = entry.step.options.with.get(metrics.argument) else { continue };
             for host in hosts.keys().filter(|host| entry.hosts.contains_key(*host)) {
-                entry.readings.extend(servers(state, host, metrics, group).map(|it| (host.clone(), it)));
+                entry.readings.extend(servers(state, host, metrics, group).map(|server| (host.clone(), server)));
             }
         }
     }
@@ -139,7 +139,7 @@ fn entry(state: &State, cluster: &Name, step: &Step, planned: &Planned) -> Entry
         Target::These(hosts) => hosts.clone(),
         Target::Selected(selector) => state.select(selector),
         Target::Cluster => {
-            state.nodes_of(cluster).filter(|it| state.serves_in(RunId(0), it)).cloned().collect()
+            state.nodes_of(cluster).filter(|host| state.serves_in(RunId(0), host)).cloned().collect()
         }
         _ => Vec::new(),
     };
