@@ -13,7 +13,10 @@ impl State {
 
     /// The alerts that a run, or the one that it repeats, repairs or tells of, and how many of these are left out.
     pub fn alerts_of_run<'a>(&'a self, run: &'a Run) -> (&'a [RunAlert], u32) {
-        self.first_run(run).alerts.as_ref().map_or((&[], 0), |delivered| (&delivered.alerts, delivered.left_out))
+        self.first_run(run)
+            .alerts
+            .as_ref()
+            .map_or((&[], 0), |delivered| (&delivered.alerts, delivered.left_out))
     }
 
     /// The [key](rscaler_model::Paging::key) of the message that a run, or the one that it repeats, sends.
@@ -22,7 +25,11 @@ impl State {
     }
 
     pub(super) fn trim_alerts_of(&mut self, id: RunId) {
-        if self.run(id).and_then(|run| run.alerts.as_ref()).is_none_or(|delivered| delivered.alerts.len() <= 1) {
+        if self
+            .run(id)
+            .and_then(|run| run.alerts.as_ref())
+            .is_none_or(|delivered| delivered.alerts.len() <= 1)
+        {
             return;
         }
         self.runs.change_run(id, |run| {

@@ -20,9 +20,11 @@ impl State {
             let is_result = earlier
                 .any(|(_, step, variable)| step.has_tasks() && *variable == parameter.name)
                 || self.run(task.run).is_some_and(|run| run.results.contains_key(&parameter.name));
-            let default = || parameter.default.clone().filter(|_| !is_result).map(Argument::Text);
+            let default = if is_result { None } else { parameter.default.as_ref() };
             let given = step.with.get(&parameter.name).cloned();
-            let value = given.or_else(|| self.secret_result(task, &parameter.name)).or_else(default);
+            let value = given
+                .or_else(|| self.secret_result(task, &parameter.name))
+                .or_else(|| default.cloned().map(Argument::Text));
             Some((parameter.name.clone(), value?))
         });
         values.collect()

@@ -83,8 +83,9 @@ impl State {
         let mut results = BTreeSet::<&str>::new();
         for step in steps {
             let mut parameters = self.parameters_of(step.action());
-            parameters
-                .retain(|parameter| step.arguments().contains_key(&parameter.name) || !results.contains(parameter.name.as_str()));
+            parameters.retain(|parameter| {
+                step.arguments().contains_key(&parameter.name) || !results.contains(parameter.name.as_str())
+            });
             Parameter::check_arguments(&parameters, step.arguments(), "/with", &mut errors);
             if let Some(result) = &step.action().result {
                 results.extend(versioned::parameter_filled_by(self, result));
@@ -181,7 +182,8 @@ impl State {
         let results = if job.is_some() { results } else { Default::default() };
         let alerts = alerts.map(Arc::new);
         let begun = Run::new(id, cause, scope, self.globals.clock.wall);
-        let continued = retry_of.filter(|_| job.as_ref().is_some_and(|job| job.is_continued));
+        let is_continued = job.as_ref().is_some_and(|job| job.is_continued);
+        let continued = if is_continued { retry_of } else { None };
         let rollout = job.as_ref().and_then(|job| job.pace).map(|pace| self.new_rollout(pace, continued));
         self.runs.insert_run(Run { steps, retry_of, alerts, job, results, own_tags, rollout, ..begun });
         self.index_job_run(id);

@@ -137,15 +137,22 @@ impl State {
         let steps =
             self.steps_with_results(task).filter(|(_, step, its)| *its == variable && step.has_tasks());
         let (_, step, _) = steps.last().filter(|(_, step, _)| self.has_secret_result(step))?;
-        let only =
-            || self.task(step.all_tasks().next().filter(|_| step.task_count() == 1)?).map(|task| &**task);
+
         let source = self
             .task_on(step, task.node.as_ref())
-            .or_else(only)
+            .or_else(|| self.only_task_of(step))
             .filter(|source| source.state == TaskState::Succeeded)?;
         let (_, file) =
             self.files_of(source.id).find(|(_, file)| file.name == ScriptOptions::SECRET_RESULT)?;
         Some(Argument::Hidden(Credential::Sealed(rscaler_codec::decode_plain(&file.content).ok()?)))
+    }
+
+    /// The task of a step that has exactly one.
+    fn only_task_of(&self, step: &RunStep) -> Option<&Task> {
+        if step.task_count() != 1 {
+            return None;
+        }
+        self.task(step.all_tasks().next()?).map(|task| &**task)
     }
 
     /// Called when a run ends.

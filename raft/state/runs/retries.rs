@@ -47,7 +47,9 @@ impl State {
                 && step.part == StepPart::Once
                 && step.has_tasks()
         };
-        if let Some(step) = run.steps.iter().find(has_undone).filter(|_| retry.failed_only) {
+        if retry.failed_only
+            && let Some(step) = run.steps.iter().find(has_undone)
+        {
             let when = if step.when == When::Failed { "failed" } else { "cancelled" };
             let message =
                 format!("a `when: {when}` step of run {id} may have undone what succeeded: repeat all of it");
@@ -128,9 +130,11 @@ impl State {
         };
         let is_repeated = |step: &RunStep| step.when != When::Succeeded || step.state != StepState::Succeeded;
         for (index, step) in run.steps.iter().enumerate() {
-            // In a rollout, each host prints its own.
-            let action = self.plan(&step.plan).filter(|_| step.part == StepPart::Once);
-            let Some(variable) = action.and_then(|action| action.result.as_ref()) else {
+            // In the batches of a rollout, each host prints its own result.
+            if step.part != StepPart::Once {
+                continue;
+            }
+            let Some(variable) = self.plan(&step.plan).and_then(|action| action.result.as_ref()) else {
                 continue;
             };
             let may_read =
@@ -165,10 +169,13 @@ impl State {
     /// The hosts that a step of a release has left out, after an earlier step had found them dead.
     fn dead_hosts_missed_by(&self, run: &Run, step: &RunStep) -> Vec<Name> {
         let dead = run.left_out.iter().filter(|left_out| left_out.reason == Some(LeftOutFor::Unreachable));
-        let was_tried =
-            |node: &Name| dead.clone().any(|left_out| left_out.node == *node && run.steps[left_out.step as usize].excused > 0);
-        let missed =
-            dead.clone().filter(|left_out| std::ptr::eq(&run.steps[left_out.step as usize], step) && was_tried(&left_out.node));
+        let was_tried = |node: &Name| {
+            dead.clone()
+                .any(|left_out| left_out.node == *node && run.steps[left_out.step as usize].excused > 0)
+        };
+        let missed = dead.clone().filter(|left_out| {
+            std::ptr::eq(&run.steps[left_out.step as usize], step) && was_tried(&left_out.node)
+        });
         missed.map(|left_out| left_out.node.clone()).filter(|node| self.node(node).is_some()).collect()
     }
 

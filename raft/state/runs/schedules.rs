@@ -184,11 +184,10 @@ impl State {
     fn startable_time(&self, name: &Name) -> Option<Timestamp> {
         let progress = self.runs.schedules.get(name)?;
         let is_running = progress.run.is_some_and(|run| self.runs.open.contains(&run));
-        progress
-            .waiting
-            .front()
-            .copied()
-            .filter(|_| !is_running || self.schedule(name).is_some_and(|one| one.overlap == Overlap::Allow))
+        let oldest = *progress.waiting.front()?;
+        let may_start =
+            !is_running || self.schedule(name).is_some_and(|schedule| schedule.overlap == Overlap::Allow);
+        may_start.then_some(oldest)
     }
 
     /// Returns whether a time has left the queue.

@@ -184,21 +184,24 @@ impl State {
         let how = self.first_failed_host(step).map_or(how, |node| format!("failed on `{node}`"));
         let action = self.plan(&step.plan);
         let is_message = action.is_some_and(|action| action.kind.content().is_message());
-        let why = self
-            .tasks
-            .by_id()
-            .get(&step.tasks.first)
-            .and_then(|task| task.reason.as_ref())
-            .filter(|_| is_message);
-        let how = why.map_or(how, |why| format!("was not delivered: {why}"));
-        let given = || action.map_or_else(String::new, |action| action.summary());
-        format!("`{}` {how}", step.action.as_ref().map_or_else(given, Name::to_string))
+        let first_task = self.tasks.by_id().get(&step.tasks.first);
+        let how = match first_task.and_then(|task| task.reason.as_ref()) {
+            Some(why) if is_message => format!("was not delivered: {why}"),
+            _ => how,
+        };
+        let title = match &step.action {
+            Some(name) => name.to_string(),
+            None => action.map_or_else(String::new, |action| action.summary()),
+        };
+        format!("`{title}` {how}")
     }
 
-    /// In a rollout, a count would be that of one batch.
+    /// The first host on which a step of a rollout has failed. A count of failures would cover only one batch.
     fn first_failed_host(&self, step: &RunStep) -> Option<Name> {
-        let mut tasks =
-            step.tasks.iter().filter(|_| step.part != StepPart::Once).filter_map(|task| self.task(task));
+        if step.part == StepPart::Once {
+            return None;
+        }
+        let mut tasks = step.tasks.iter().filter_map(|task| self.task(task));
         let task = tasks.find(|task| matches!(task.state, TaskState::Failed | TaskState::TimedOut))?;
         task.node.clone().or_else(|| failed_hosts(self, task)?.nodes.first().cloned())
     }

@@ -134,7 +134,9 @@ fn arguments_are_checked_and_defaults_fill_the_gaps() {
     driver.put(
         "tidy",
         asking(vec![
-            parameter("version", |parameter| (parameter.required, parameter.pattern) = (true, Some("[0-9.]+".to_string()))),
+            parameter("version", |parameter| {
+                (parameter.required, parameter.pattern) = (true, Some("[0-9.]+".to_string()))
+            }),
             parameter("stage", |parameter| {
                 (parameter.default, parameter.choices) = (Some("test".to_string()), vec!["test".to_string()])
             }),
@@ -365,7 +367,10 @@ fn a_retry_outside_a_job_may_mix_results_once_no_peer_would_refuse_that() {
     for (level, is_allowed) in [(level::JOBS, false), (level::FEATURE_LEVEL, true)] {
         let mut driver = Driver::at_level(level, 1);
         driver.fleet(&["web01", "web02"]);
-        driver.put("build", Spec::Action(Arc::new(command(|action| action.result = Some("version".to_string())))));
+        driver.put(
+            "build",
+            Spec::Action(Arc::new(command(|action| action.result = Some("version".to_string())))),
+        );
         let version = Parameter { name: "version".to_string(), ..Parameter::default() };
         driver.put("use", Spec::Action(Arc::new(command(|action| action.parameters = vec![version]))));
         let reader = step("use", Target::Cluster, |_| ());

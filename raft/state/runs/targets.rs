@@ -103,7 +103,8 @@ impl State {
             |node: &Name| self.machine(node).map_or(MachineStage::InService, |machine| machine.stage);
         let out_of_service = nodes.into_iter().map(|node| {
             let stage = stage_of(&node);
-            let reason = self.why_left_out(run.id, &node).filter(|_| stage == MachineStage::InService);
+            let reason =
+                if stage == MachineStage::InService { self.why_left_out(run.id, &node) } else { None };
             LeftOut { step: index, node, stage, reason }
         });
         let reason = Some(LeftOutFor::OtherCluster);
@@ -123,7 +124,8 @@ impl State {
     /// Why the steps of a run that act on a cluster leave out a node, whatever its machine does.
     pub(crate) fn why_left_out(&self, run: RunId, node: &Name) -> Option<LeftOutFor> {
         // It must not get only the later steps.
-        let is_about_it = |left_out: &&LeftOut| left_out.node == *node && left_out.reason != Some(LeftOutFor::OtherCluster);
+        let is_about_it =
+            |left_out: &&LeftOut| left_out.node == *node && left_out.reason != Some(LeftOutFor::OtherCluster);
         let earlier = self.run(run).and_then(|run| run.left_out.iter().find(is_about_it)?.reason);
         let cordoned = self.cordon(node).map(|_| LeftOutFor::Cordoned);
         let muted = || {

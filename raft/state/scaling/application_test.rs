@@ -126,8 +126,8 @@ pub(crate) fn read_with(
     driver.pass(1000);
     let values = values.iter().map(|(node, value)| (Name::new(node).ok(), vec![*value])).collect();
     let at = driver.state.clock().wall;
-    let measured = nodes(driver).into_iter().filter(|_| !matches!(purpose, Purpose::Rule(_)));
-    let signs = measured.map(|node| (Some(name(&node)), sign(&node, at)));
+    let measured = if matches!(purpose, Purpose::Rule(_)) { Vec::new() } else { nodes(driver) };
+    let signs = measured.into_iter().map(|node| (Some(name(&node)), sign(&node, at)));
     let readings = PolicyReadings {
         cluster: name("web"),
         version: driver.state.expressions_of(&name("web")).unwrap().version,
@@ -258,7 +258,9 @@ fn steps_on_other_nodes_run_at_every_kind_of_end() {
         driver.put(
             "drop",
             with_dns(
-                Spec::Action(Arc::new(command(|action| action.kind = ActionKind::RemoveNode(removal.clone())))),
+                Spec::Action(Arc::new(command(|action| {
+                    action.kind = ActionKind::RemoveNode(removal.clone())
+                }))),
                 "delete",
             ),
         );
@@ -530,7 +532,9 @@ fn a_trigger_repairs_no_machine_that_leaves_and_a_new_one_only_once_it_serves() 
         let mut driver = cluster_of(u32::from(is_leaving), |_| ());
         driver.put(
             "hot",
-            trigger(|trigger| (trigger.hold, trigger.steps) = (secs(0), vec![step("migrate", Target::FiringNode, |_| ())])),
+            trigger(|trigger| {
+                (trigger.hold, trigger.steps) = (secs(0), vec![step("migrate", Target::FiringNode, |_| ())])
+            }),
         );
         set_desired(&mut driver, u32::from(!is_leaving));
         let last = if is_leaving { "delete" } else { "true" };

@@ -77,7 +77,7 @@ impl State {
     /// it gets them as a new node does.
     pub(crate) fn continue_stay(&mut self, node: &Name, stay: &Stay, was_deleted: bool, has_releases: bool) {
         // A node that only moves keeps its cordon, which may have ended since.
-        if let Some(cordon) = stay.cordon.as_ref().filter(|_| was_deleted) {
+        if was_deleted && let Some(cordon) = &stay.cordon {
             self.scaling.cordons.insert(node.clone(), cordon.clone());
         }
         let Some(cluster) = self.node(node).map(|host| host.cluster.clone()) else { return };

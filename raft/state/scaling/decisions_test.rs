@@ -11,7 +11,10 @@ fn cluster(machines: u32, rules: Vec<ScalingRule>) -> Driver {
     let mut driver = driver();
     driver.put(
         "web",
-        policy(|policy| (policy.max, policy.rules, policy.cooldown_out, policy.cooldown_in) = (40, rules, secs(1), secs(10))),
+        policy(|policy| {
+            (policy.max, policy.rules, policy.cooldown_out, policy.cooldown_in) =
+                (40, rules, secs(1), secs(10))
+        }),
     );
     set_desired(&mut driver, machines);
     settle(&mut driver, 2);
@@ -52,7 +55,9 @@ fn a_spike_adds_nothing_and_a_load_that_stays_adds_what_it_needs() {
     let mut driver = cluster(2, Vec::new());
     driver.put(
         "web",
-        policy(|policy| (policy.min, policy.max, policy.cooldown_in, policy.warm_up) = (2, 40, secs(240), secs(120))),
+        policy(|policy| {
+            (policy.min, policy.max, policy.cooldown_in, policy.warm_up) = (2, 40, secs(240), secs(120))
+        }),
     );
     load(&mut driver, 300, 1.9);
     load(&mut driver, 10, 200.0);

@@ -49,7 +49,8 @@ impl State {
         let first = first_part(run, index).and_then(kind_of);
         let own = kind_of(&run.steps[index as usize]);
         let since = self.due_since(run, index);
-        let is_deletion = matches!(own, Some(ActionKind::RemoveNode(remove)) if remove.part == RemovePart::Terminate);
+        let is_deletion =
+            matches!(own, Some(ActionKind::RemoveNode(remove)) if remove.part == RemovePart::Terminate);
         let gate = match (first, own) {
             (Some(ActionKind::RemoveNode(_)), _) | (_, Some(ActionKind::RemoveNode(_)))
                 if self.cordon(node).is_some() =>
@@ -98,8 +99,10 @@ impl State {
 
     fn gate_to_service(&mut self, node: &Name, cluster: &Name, since: Timestamp) -> Gate {
         // A release that waits for a person may take hours, and the machine is needed now.
-        let at_work = super::releases::versioned::release_at_work(self, cluster);
-        let at_work = at_work.filter(|_| self.globals.clock.wall.since(since) < RELEASE_WAIT);
+        let at_work = match super::releases::versioned::release_at_work(self, cluster) {
+            Some(run) if self.globals.clock.wall.since(since) < RELEASE_WAIT => Some(run),
+            _ => None,
+        };
         match (super::releases::versioned::catch_up(self, node, cluster, at_work.is_none()), at_work) {
             (CatchUp::Failed(why), _) => Gate::Failed(why),
             (_, Some(run)) => Gate::Closed(StepWait::OpenRelease(Some(run))),
@@ -134,16 +137,13 @@ impl State {
         // An application that hangs may look busy for ever.
         let has_worked = machine.replace != Some(Unhealthy) || self.scaling.application(node).is_retiring;
         let has_served = self.machine_facts(node).is_none_or(|facts| !facts.never_served);
-        let why = idle.filter(|_| has_worked && has_served && !host.leaving.is_idle).and_then(
-            |(since, may_have_stopped)| {
-                self.why_busy(
-                    &machine.cluster,
-                    node,
-                    since.max(host.leaving.unlisted_at.unwrap_or(since)),
-                    may_have_stopped,
-                )
-            },
-        );
+        let must_be_idle = has_worked && has_served && !host.leaving.is_idle;
+        if !must_be_idle {
+            return Gate::Open;
+        }
+        let Some((since, may_have_stopped)) = idle else { return Gate::Open };
+        let since = since.max(host.leaving.unlisted_at.unwrap_or(since));
+        let why = self.why_busy(&machine.cluster, node, since, may_have_stopped);
         why.map_or(Gate::Open, |why| Gate::Closed(StepWait::MachineBusy(why)))
     }
 }

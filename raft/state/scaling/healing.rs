@@ -27,7 +27,7 @@ impl State {
         let Some(machine) = self.machine(node) else { return };
         let now = self.globals.clock.wall;
         let answers = is_answer(failure);
-        let since = machine.unreachable.filter(|_| !answers).unwrap_or(now);
+        let since = if answers { now } else { machine.unreachable.unwrap_or(now) };
         let since = self.has_unreachable_check(node).then_some(since);
         let mut peers = machine.unreached_by.clone();
         if since.is_none() || answers {
@@ -117,8 +117,9 @@ impl State {
                 }
                 MachineState::Unhealthy | MachineState::Retiring | MachineState::Healthy => {
                     let unhealthy = seen.state != MachineState::Healthy;
-                    self.scaling
-                        .change_application(node, |application| application.is_retiring = seen.state == MachineState::Retiring);
+                    self.scaling.change_application(node, |application| {
+                        application.is_retiring = seen.state == MachineState::Retiring
+                    });
                     if unhealthy != self.machine_facts(node).is_some_and(|facts| facts.unhealthy) {
                         self.change_facts(node, |facts| facts.unhealthy = unhealthy);
                         let fact = if unhealthy {

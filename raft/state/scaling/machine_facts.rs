@@ -79,12 +79,17 @@ impl State {
         if new.iter().all(|registration| Some(&registration.target) == instance) {
             return;
         }
-        let has_one = |facts: &MachineFacts| facts.registered.iter().flatten().any(|registration| new.contains(registration));
+        let has_one = |facts: &MachineFacts| {
+            facts.registered.iter().flatten().any(|registration| new.contains(registration))
+        };
         let others = self.machines().map(|(other, _)| other).filter(|other| *other != node);
         let former = others.filter(|other| self.machine_facts(other).is_some_and(|facts| has_one(facts)));
         for other in former.cloned().collect::<Vec<_>>() {
             self.change_facts(&other, |facts| {
-                facts.registered.iter_mut().for_each(|all| all.retain(|registration| !new.contains(registration)));
+                facts
+                    .registered
+                    .iter_mut()
+                    .for_each(|all| all.retain(|registration| !new.contains(registration)));
             });
         }
     }
@@ -99,7 +104,8 @@ impl State {
             Some(registered) => !registered.is_empty(),
             None => {
                 let profile = self.machine(node).and_then(|machine| self.profile_of(machine));
-                self.keeps_machine_facts() && profile.is_some_and(|profile| balancers(profile).next().is_some())
+                self.keeps_machine_facts()
+                    && profile.is_some_and(|profile| balancers(profile).next().is_some())
             }
         }
     }

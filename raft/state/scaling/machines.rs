@@ -79,9 +79,12 @@ impl State {
             }
         }
         let may_have_any = nodes > with_machine && (self.has_cordons() || !self.scaling.hosts.is_empty());
-        let of_people =
-            self.nodes_of(cluster).take_while(|_| may_have_any).filter(|node| self.machine(node).is_none());
-        let aside = of_people.filter(|node| !self.is_capacity(node)).count();
+        let aside = if may_have_any {
+            let without_machine = self.nodes_of(cluster).filter(|node| self.machine(node).is_none());
+            without_machine.filter(|node| !self.is_capacity(node)).count()
+        } else {
+            0
+        };
         size.serving += u32::try_from(nodes.saturating_sub(with_machine + aside)).unwrap_or(u32::MAX);
         size
     }
@@ -301,7 +304,7 @@ impl State {
         // Without a run, it is out of the reach of this run's further steps.
         self.change_machine(node, |machine| (machine.stage, machine.run) = (MachineStage::InService, None));
         let is_own = self.run(task.run).is_some_and(|run| matches!(run.cause, Cause::Scaling { .. }));
-        if let Some(cluster) = self.machine(node).map(|machine| machine.cluster.clone()).filter(|_| !is_own) {
+        if !is_own && let Some(cluster) = self.machine(node).map(|machine| machine.cluster.clone()) {
             self.people_changed(&cluster, 1);
         }
         true
@@ -459,12 +462,11 @@ impl State {
         let tasks = self.tasks_of(run).into_iter().filter_map(|id| self.task(id));
         let mut ended = tasks.filter(|task| task.finished.is_some() && task.state != TaskState::Succeeded);
         let Some(task) = ended.next() else {
-            let reason =
-                self.run(run).and_then(|run| run.reason.as_deref()).filter(|_| self.scales_carefully());
-            return shorten(
-                reason.unwrap_or("it was cancelled, or could not begin"),
-                Scaling::REASON_BYTES_MAX,
-            );
+            let reason = match self.run(run).and_then(|run| run.reason.as_deref()) {
+                Some(reason) if self.scales_carefully() => reason,
+                _ => "it was cancelled, or could not begin",
+            };
+            return shorten(reason, Scaling::REASON_BYTES_MAX);
         };
         let what = self.action_of(task.id).map_or_else(String::new, |action| action.summary());
         let why = match (&task.reason, task.exit_code) {

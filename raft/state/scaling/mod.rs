@@ -397,7 +397,10 @@ impl State {
             // If the last schedule is gone, the one before it holds.
             let has_lost =
                 self.has_rotation() && old.iter().any(|rule| is_schedule(rule) && !new.contains(rule));
-            row.scheduled = new.iter().map(|rule| last(rule).filter(|_| !has_lost).or(Some(since))).collect();
+            row.scheduled = new
+                .iter()
+                .map(|rule| if has_lost { Some(since) } else { last(rule).or(Some(since)) })
+                .collect();
             (row.holding, row.low) = (Vec::new(), None);
         }
         row.min = edited_bound(row.min, &old, &after.rules, |(min, _)| min);

@@ -132,12 +132,17 @@ impl State {
     ) -> Result<Name, Rejection> {
         // A trigger may fire for a node, and then help its cluster.
         let is_for_node = scope.node.is_some() && matches!(cause, Cause::Person(_));
-        let Some(cluster) = scope.cluster.as_ref().filter(|_| !is_for_node) else {
-            let message = "this makes a new node: name the cluster that gets it, and no node";
-            return Err(Rejection::new(RejectionKind::Invalid, message));
+        let cluster = match &scope.cluster {
+            Some(cluster) if !is_for_node => cluster,
+            _ => {
+                let message = "this makes a new node: name the cluster that gets it, and no node";
+                return Err(Rejection::new(RejectionKind::Invalid, message));
+            }
         };
         let taken = places.new.iter().filter(|(_, of, _)| of == cluster).count();
-        if let Some((name, policy)) = self.policy_of(cluster).filter(|_| deploy.part != DeployPart::Check) {
+        if let Some((name, policy)) = self.policy_of(cluster)
+            && deploy.part != DeployPart::Check
+        {
             let max = self.scaling(cluster).map_or(policy.max, |row| scale::bounds(policy, row).1);
             let size = self.size_of(cluster);
             if size.staying() as usize + taken >= max as usize {

@@ -79,14 +79,16 @@ impl State {
 
     /// Whether an SSH profile logs in only to hosts whose keys are recorded, and checks of pools can record them.
     pub fn needs_recorded_keys(&self, ssh_profile: &Name) -> bool {
-        let profile = self.ssh_profile(ssh_profile).filter(|_| self.has_rotation());
-        profile
-            .is_some_and(|profile| profile.host_key == HostKeyPolicy::Strict && profile.options.host_authorities.is_empty())
+        let Some(profile) = self.ssh_profile(ssh_profile) else { return false };
+        self.has_rotation()
+            && profile.host_key == HostKeyPolicy::Strict
+            && profile.options.host_authorities.is_empty()
     }
 
     /// How many free hosts of a pool have no recorded keys.
     pub fn unknown_hosts(&self, profile: &Name) -> usize {
-        let Some(Supply::Pool { hosts, .. }) = self.machine_profile(profile).map(|profile| &profile.supply) else {
+        let Some(Supply::Pool { hosts, .. }) = self.machine_profile(profile).map(|profile| &profile.supply)
+        else {
             return 0;
         };
         let known = self.scaling.pool_keys.get(profile);

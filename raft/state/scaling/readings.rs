@@ -66,8 +66,10 @@ impl State {
             return Ok(Reply::Done);
         }
         for (purpose, result) in &readings.results {
-            let has_failed =
-                before.as_ref().and_then(|readings| readings.results.get(purpose)).is_some_and(Result::is_err);
+            let has_failed = before
+                .as_ref()
+                .and_then(|readings| readings.results.get(purpose))
+                .is_some_and(Result::is_err);
             if let (Err(why), false) = (result, has_failed) {
                 let is_own =
                     *purpose == Purpose::Unhealthy && self.own_service_of(cluster).unhealthy.is_some();

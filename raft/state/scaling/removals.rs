@@ -54,8 +54,9 @@ impl State {
 
     /// The run that removes a sound machine, if that run has not got past a balancer that is down.
     pub(super) fn reversible_removal(&self, node: &Name) -> Option<RunId> {
-        let machine =
-            self.machine(node).filter(|machine| machine.stage == MachineStage::Leaving && machine.failures == 0)?;
+        let machine = self
+            .machine(node)
+            .filter(|machine| machine.stage == MachineStage::Leaving && machine.failures == 0)?;
         self.balancing_failure(&machine.cluster)?;
         let run = self.run(machine.run?)?;
         let is_sound =
@@ -69,7 +70,8 @@ impl State {
     pub(super) fn reverse_removal(&mut self, node: &Name, run: RunId) {
         let now = self.globals.clock.wall;
         self.change_machine(node, |machine| {
-            (machine.stage, machine.since, machine.run, machine.replace) = (MachineStage::InService, now, None, None)
+            (machine.stage, machine.since, machine.run, machine.replace) =
+                (MachineStage::InService, now, None, None)
         });
         self.set_waiting(node, None);
         let attachment = if self.may_drain(node) { Attachment::Detached } else { Attachment::Attached };
@@ -137,7 +139,9 @@ impl State {
             let step = self.plan_named(&name, &Target::Named(node.clone()), OnFailure::Stop).ok();
             let cause = match step.filter(|step| has_steps_to_come(step.action())) {
                 None => FactCause::ActionChanged,
-                Some(_) if arguments.values().any(|argument| *argument == Argument::Erased) => FactCause::SecretsErased,
+                Some(_) if arguments.values().any(|argument| *argument == Argument::Erased) => {
+                    FactCause::SecretsErased
+                }
                 Some(step) => return self.run_removal(node, step.with(arguments), WHY),
             };
             self.change_facts(node, |facts| facts.unfinished = None);
@@ -152,9 +156,11 @@ impl State {
         let policy = self.policy_of(&self.machine(node)?.cluster);
         let named = policy.and_then(|(_, policy)| policy.remove.clone());
         let at = Target::Named(node.clone());
-        let step = match named.filter(|_| part == RemovePart::LeaveService) {
-            Some(action) => self.plan_named(&action, &at, OnFailure::Stop).ok()?,
-            None => Planned::inline(&Arc::new(removal(part, None)), &at, OnFailure::Stop),
+        let step = match named {
+            Some(action) if part == RemovePart::LeaveService => {
+                self.plan_named(&action, &at, OnFailure::Stop).ok()?
+            }
+            _ => Planned::inline(&Arc::new(removal(part, None)), &at, OnFailure::Stop),
         };
         self.run_removal(node, step, why)
     }

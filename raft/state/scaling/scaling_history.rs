@@ -123,7 +123,9 @@ mod tests {
         driver.pass(1000);
         let source = MeasureSource::Expression(text.to_string());
         let measure = ScalingMeasure { source, aggregate: Aggregate::Avg };
-        put_policy(driver, |policy| policy.rules = vec![ScalingRule::Target { measure: measure.clone(), value }]);
+        put_policy(driver, |policy| {
+            policy.rules = vec![ScalingRule::Target { measure: measure.clone(), value }]
+        });
         recorded_measure(&driver.state, &name("web"), &measure)
     }
 

@@ -44,11 +44,20 @@ impl State {
                 let ScalingRule::Schedule { min: low, max: high, desired: size, .. } = other else {
                     continue;
                 };
-                (min, max) = (min.filter(|_| low.is_none()), max.filter(|_| high.is_none()));
-                desired = desired.filter(|_| size.is_none());
+                if low.is_some() {
+                    min = None;
+                }
+                if high.is_some() {
+                    max = None;
+                }
+                if size.is_some() {
+                    desired = None;
+                }
             }
             // Bounds hold until the next schedule, but a size is meant for its moment.
-            desired = desired.filter(|_| at >= object.meta.updated);
+            if at < object.meta.updated {
+                desired = None;
+            }
         }
         if self.has_rotation() {
             let newest = row

@@ -80,8 +80,9 @@ pub(super) fn candidates<'a>(
 /// A reading that has begun to fail since the last evaluation may be that of the health check.
 fn expected_verdict(state: &State, cluster: &Name, host: &Name, verdict: Verdict) -> Verdict {
     let Some(failing_since) = start_of_newest_failure(state, host) else { return verdict };
-    let measured_at =
-        state.fresh_readings(cluster).and_then(|readings| readings.sign(Purpose::Unhealthy, Some(host))?.measured());
+    let measured_at = state
+        .fresh_readings(cluster)
+        .and_then(|readings| readings.sign(Purpose::Unhealthy, Some(host))?.measured());
     let is_new = measured_at.is_none_or(|at| at <= failing_since);
     if is_new && state.checks_health(cluster) { verdict.min(Verdict::Suspect) } else { verdict }
 }

@@ -162,7 +162,10 @@ impl State {
 
     /// A node in service that has had values for a rule, and has none now. It may be too busy to answer, so its cluster does not shrink.
     pub fn silent_node(&self, cluster: &Name) -> Option<&Name> {
-        let (_, policy) = self.policy_of(cluster).filter(|_| self.has_rotation())?;
+        if !self.has_rotation() {
+            return None;
+        }
+        let (_, policy) = self.policy_of(cluster)?;
         self.silent_among(policy, &self.warm_nodes(policy), self.fresh_readings(cluster))
     }
 
@@ -179,7 +182,9 @@ impl State {
                     self.value_at(measure, node.as_str()).is_none()
                         && self.series_at(measure, node.as_str()).any(|id| self.was_lately_measured(id))
                 }
-                None => readings.is_some_and(|readings| readings.sign(Purpose::of_rule(at), Some(node)).is_some()),
+                None => {
+                    readings.is_some_and(|readings| readings.sign(Purpose::of_rule(at), Some(node)).is_some())
+                }
             };
             nodes.iter().copied().find(is_silent)
         })
@@ -226,10 +231,11 @@ impl State {
         source: Source<'_>,
     ) -> Option<f64> {
         let whole = match source {
-            Source::Counter => self.value_at(measure, &cluster_place(cluster.as_str())),
-            Source::Expression(_, values) => Some(fold(values?.get(&None)?, measure.aggregate)),
+            Source::Counter => self.value_at(measure, &cluster_place(cluster.as_str()))?,
+            Source::Expression(_, values) => fold(values?.get(&None)?, measure.aggregate),
         };
-        whole.filter(|_| nodes.iter().all(|node| self.value_on(measure, source, node).is_none()))
+        let nodes_have_values = nodes.iter().any(|node| self.value_on(measure, source, node).is_some());
+        if nodes_have_values { None } else { Some(whole) }
     }
 
     /// A target multiplies an average by the number of nodes. If that were done to a total, each new node would ask for more.

@@ -113,8 +113,11 @@ impl World {
                 ..MachineChoice::default()
             };
         }
-        let told = self.profile.subnets.iter().filter(|_| self.tells_zones);
-        let zones = told.map(|subnet| (subnet.clone(), zone(subnet))).collect();
+        let zones = if self.tells_zones {
+            self.profile.subnets.iter().map(|subnet| (subnet.clone(), zone(subnet))).collect()
+        } else {
+            BTreeMap::new()
+        };
         self.report(task, MachineReport::Ordering { token, zones, missed });
         let choice = self.driver.state.machine_facts(node).unwrap().choice.clone().unwrap();
         self.orders.push(choice.to_string());
@@ -193,7 +196,8 @@ impl World {
     /// How many machines are in service in each zone and market, such as `2 a, 1 b spot`.
     fn spread(&self) -> String {
         let mut counts = BTreeMap::<_, u32>::new();
-        for (_, machine) in self.driver.state.machines().filter(|(_, machine)| machine.stage == MachineStage::InService)
+        for (_, machine) in
+            self.driver.state.machines().filter(|(_, machine)| machine.stage == MachineStage::InService)
         {
             *counts.entry(machine.details["small, ".len()..].replace(',', "")).or_default() += 1;
         }
@@ -213,8 +217,11 @@ impl World {
     }
 
     fn replaced(&self) -> Vec<&str> {
-        let marked =
-            self.driver.state.machines().filter(|(_, machine)| machine.replace == Some(ReplaceReason::Unhealthy));
+        let marked = self
+            .driver
+            .state
+            .machines()
+            .filter(|(_, machine)| machine.replace == Some(ReplaceReason::Unhealthy));
         marked.map(|(node, _)| node.as_str()).collect()
     }
 }
@@ -343,7 +350,8 @@ fn machines_that_fail_together_in_a_zone_are_replaced_in_another() {
 
 #[test]
 fn the_base_is_on_demand_and_stays_and_the_fallback_comes_after_all_spot_choices() {
-    let mut world = World::new(&["a1", "b1"], |profile| (profile.spot, profile.options.on_demand_base) = (true, 2));
+    let mut world =
+        World::new(&["a1", "b1"], |profile| (profile.spot, profile.options.on_demand_base) = (true, 2));
     world.scale(4);
     assert_eq!(world.spread(), "1 a, 1 a spot, 1 b, 1 b spot");
     world.renew(1, 30);
@@ -354,8 +362,9 @@ fn the_base_is_on_demand_and_stays_and_the_fallback_comes_after_all_spot_choices
     for (fallback, last, spread) in
         [(false, "small (spot) in subnet-a1", ""), (true, "small in subnet-a1", "1 a")]
     {
-        let mut world =
-            World::new(&["a1", "b1"], |profile| (profile.spot, profile.options.on_demand_fallback) = (true, fallback));
+        let mut world = World::new(&["a1", "b1"], |profile| {
+            (profile.spot, profile.options.on_demand_fallback) = (true, fallback)
+        });
         world.miss = |choice| choice.spot.then_some(OrderMiss::Capacity);
         world.scale(1);
         let spot = [

@@ -42,15 +42,20 @@ impl State {
         let unit = alerts.unit.clone();
         let fires = self.is_raised(trigger, &unit);
         let has_acted = self.has_run_acted(run);
-        let about = self.window_target(run).filter(|_| !self.cleans_up(run, step));
-        let hold = about.and_then(|target| OpenWindows::new(self).of_part(WindowPart::Steps, target));
+        let hold = match self.window_target(run) {
+            Some(target) if !self.cleans_up(run, step) => {
+                OpenWindows::new(self).of_part(WindowPart::Steps, target)
+            }
+            _ => None,
+        };
         // It may be this run that drains the node.
         let hold = hold.filter(|hold| run.rollout.is_none() || *hold != TriggerHold::Drain);
         if !fires && !has_acted && self.runs.held.contains(&id) {
             self.drop_repair(run, "its alert has ended before its turn came");
         } else if !fires && step.when == When::Firing {
             self.skip_step(id, index, FactCause::AlertEnded);
-        } else if let Some((node, stage)) = versioned::firing_machine(self, run, step).filter(|_| !has_acted)
+        } else if let Some((node, stage)) = versioned::firing_machine(self, run, step)
+            && !has_acted
         {
             if stage == MachineStage::Leaving {
                 self.drop_repair(run, &format!("`{node}` is being removed"));
@@ -240,8 +245,10 @@ pub(super) fn wait_of_repair(state: &State, run: &Run, index: u32, has_acted: bo
     let trigger = run.cause.trigger()?;
     let hold = state.trigger(trigger).map(|trigger| trigger.hold).unwrap_or_default();
     let is_first_repair = !has_acted && !run.steps[index as usize].is_evidence;
-    let alert = state.alert_of_run(run.id).filter(|_| is_first_repair);
-    if alert.is_some_and(|alert| Reachability::new(state, trigger).delays_repair(alert, run.created, hold)) {
+    if is_first_repair
+        && let Some(alert) = state.alert_of_run(run.id)
+        && Reachability::new(state, trigger).delays_repair(alert, run.created, hold)
+    {
         return Some(StepWait::SecondOpinion);
     }
     hosts::wait_of_step(state, run, index, &state.present_target(run, index))
@@ -258,8 +265,9 @@ pub(super) fn firing_machine<'a>(
         return None;
     }
     let node = run.scope.node.as_ref()?;
-    let machine =
-        state.machine(node).filter(|machine| machine.stage != MachineStage::InService && machine.run != Some(run.id))?;
+    let machine = state
+        .machine(node)
+        .filter(|machine| machine.stage != MachineStage::InService && machine.run != Some(run.id))?;
     Some((node, machine.stage))
 }
 

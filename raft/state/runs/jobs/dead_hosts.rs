@@ -46,11 +46,15 @@ impl State {
     /// The other nodes of the cluster, if a task gives its node a release that has left the node out. Empty for a new node.
     pub fn nodes_ahead_of(&self, task: &Task) -> Vec<Name> {
         let others = || {
-            let node = task.node.as_ref().filter(|_| self.is_of_catch_up(task))?;
+            let node = task.node.as_ref()?;
+            if !self.is_of_catch_up(task) {
+                return None;
+            }
             let cluster = &self.node(node)?.cluster;
             let job = &self.job_of(task.run)?.name;
             let release = self.releases_of(cluster).iter().find(|release| release.job == *job)?;
-            let is_outdated = self.absences(node).iter().any(|absence| matches!(absence, Absence::Outdated(_)));
+            let is_outdated =
+                self.absences(node).iter().any(|absence| matches!(absence, Absence::Outdated(_)));
             let was_left_out = is_outdated && self.joined(node)? <= release.at;
             was_left_out.then(|| self.nodes_of(cluster).filter(|other| *other != node).cloned().collect())
         };
@@ -85,7 +89,10 @@ impl State {
 
     /// Whether the release of a task goes on without this node, if the task does not reach it.
     pub fn excuses_if_dead(&self, task: &Task, node: &Name) -> bool {
-        let Some(run) = self.run(task.run).filter(|_| self.has_rotation()) else { return false };
+        if !self.has_rotation() {
+            return false;
+        }
+        let Some(run) = self.run(task.run) else { return false };
         let Some(cluster) = self.cluster_released_by(run) else { return false };
         let step = run.steps.get(task.step as usize);
         step.is_some_and(|step| step.when.is_forward() && self.is_step_for_members(step))
@@ -180,7 +187,8 @@ mod tests {
     /// Lets the open tasks on these nodes succeed without them.
     fn miss(driver: &mut Driver, nodes: &[&str]) {
         for (task, ..) in open(driver) {
-            let Some(node) = driver.task(task).node.clone().filter(|node| nodes.contains(&node.as_str())) else {
+            let Some(node) = driver.task(task).node.clone().filter(|node| nodes.contains(&node.as_str()))
+            else {
                 continue;
             };
             let ending = Ending {

@@ -93,7 +93,8 @@ fn a_schedule_runs_the_job_that_it_names_and_keeps_it_from_changes_that_would_br
     let mut driver = plane(installing);
     let naming = |with| {
         schedule(|schedule| {
-            (schedule.cluster, schedule.steps, schedule.job) = (None, Vec::new(), Some(JobCall { name: name("release"), with }))
+            (schedule.cluster, schedule.steps, schedule.job) =
+                (None, Vec::new(), Some(JobCall { name: name("release"), with }))
         })
     };
     assert_eq!(driver.refused("nightly", naming(Arguments::new())).fields[0].pointer, "/with");
@@ -172,8 +173,9 @@ fn only_a_second_cancel_ends_a_step_that_cleans_up() {
 #[test]
 fn a_repeated_delivery_starts_one_run_and_their_rate_is_limited() {
     let mut driver = plane(|_| ());
-    let deliver =
-        |id| start_job("release", |start| start.delivery = Some(Delivery { ids: vec![id], kept_for: secs(90) }));
+    let deliver = |id| {
+        start_job("release", |start| start.delivery = Some(Delivery { ids: vec![id], kept_for: secs(90) }))
+    };
     let first = start(&mut driver, deliver(0));
     driver.restart();
     assert_eq!(driver.apply(deliver(0)), Ok(Reply::Repeated(first)));
@@ -213,7 +215,10 @@ fn a_run_is_not_repeated_past_what_its_job_has_become() {
     let run = release(&mut driver);
     driver.carry_out(1, EndingResult::Failed);
     driver.pass(1000);
-    driver.put("release", job(|job| job.steps = vec![step("plain", ONE(), |step| step.approval = Some(APPROVAL))]));
+    driver.put(
+        "release",
+        job(|job| job.steps = vec![step("plain", ONE(), |step| step.approval = Some(APPROVAL))]),
+    );
     assert!(driver.apply(retry(run)).unwrap_err().message.contains("has been changed"));
 }
 
@@ -235,7 +240,8 @@ fn a_check_waits_for_the_approval_of_a_step_that_it_skips() {
         extra_vars: None,
     };
     driver.put("site", Spec::Action(Arc::new(command(|action| action.kind = ActionKind::Ansible(playbook)))));
-    let steps = vec![step("plain", ONE(), |step| step.approval = Some(APPROVAL)), step("site", ONE(), |_| ())];
+    let steps =
+        vec![step("plain", ONE(), |step| step.approval = Some(APPROVAL)), step("site", ONE(), |_| ())];
     driver.put("release", job(|job| job.steps = steps));
     let run = start(&mut driver, start_job("release", |start| start.choices.check = true));
     assert!(driver.task_states().is_empty() && driver.run_state(run) == RunState::Running);
@@ -244,7 +250,8 @@ fn a_check_waits_for_the_approval_of_a_step_that_it_skips() {
 /// Starts a job with these steps. `build` has the result `version`, and `use` has a default for it.
 fn with_results(steps: &[(&str, Target)]) -> (Driver, RunId) {
     let mut driver = plane(|_| ());
-    driver.put("build", Spec::Action(Arc::new(command(|action| action.result = Some("version".to_string())))));
+    driver
+        .put("build", Spec::Action(Arc::new(command(|action| action.result = Some("version".to_string())))));
     let parameter = Parameter { default: Some("old".to_string()), ..version(false) };
     driver.put("use", Spec::Action(Arc::new(command(|action| action.parameters = vec![parameter]))));
     let go_on = |(action, target): &(&str, Target)| Step {
@@ -282,7 +289,8 @@ fn a_host_gets_its_own_newest_result_and_neither_a_stale_one_nor_a_default() {
 #[test]
 fn an_unusable_result_stops_the_next_step_but_not_the_rollback() {
     let mut driver = plane(|_| ());
-    driver.put("build", Spec::Action(Arc::new(command(|action| action.result = Some("version".to_string())))));
+    driver
+        .put("build", Spec::Action(Arc::new(command(|action| action.result = Some("version".to_string())))));
     let rollback = step("plain", ONE(), |step| step.when = When::Failed);
     let steps = vec![step("build", ONE(), |_| ()), step("plain", ONE(), |_| ()), rollback];
     driver.put("release", job(|job| job.steps = steps));

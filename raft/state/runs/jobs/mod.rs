@@ -215,7 +215,8 @@ impl State {
     fn check_choices(&self, job: &Job, choices: &JobChoices, errors: &mut ValidationErrors) {
         choices.validate(errors);
         let kinds = || job.steps.iter().filter_map(|step| Some(&self.action_of_step(step)?.kind));
-        if let Some(field) = choices.first_for_playbooks().filter(|_| !kinds().any(|kind| kind.is_playbook()))
+        if let Some(field) = choices.first_for_playbooks()
+            && !kinds().any(|kind| kind.is_playbook())
         {
             errors.fail(
                 &format!("/{field}"),
@@ -228,7 +229,10 @@ impl State {
             "/check",
             "a job that adds or removes hosts has no check mode",
         );
-        let Some(reference) = choices.reference.as_ref().filter(|_| errors.found.is_empty()) else { return };
+        if !errors.found.is_empty() {
+            return;
+        }
+        let Some(reference) = &choices.reference else { return };
         let mut projects = kinds().filter_map(|kind| self.project(&kind.in_project()?.project));
         let detail = "a ref is for projects that come from git, and no step of the job works in one";
         errors.require(projects.any(|project| project.git.is_some()), "/ref", detail);
@@ -249,7 +253,9 @@ impl State {
     ) -> Result<Vec<Planned>, Rejection> {
         let job = self.job(name).ok_or_else(|| Rejection::not_found(Kind::Job, name))?;
         let mut values = job.values(with);
-        for value in values.values_mut().filter(|argument| matches!(argument, Argument::Hidden(Credential::Sealed(_)))) {
+        for value in
+            values.values_mut().filter(|argument| matches!(argument, Argument::Hidden(Credential::Sealed(_))))
+        {
             *value = Argument::Erased;
         }
         let cluster = job.cluster.clone();
@@ -323,8 +329,11 @@ impl State {
         if self.rollout_of(id).is_some() {
             self.runs.rollouts.insert(id);
         }
-        if let Some(job) = self.job_of(id).filter(|_| !self.is_catch_up(id)).map(|job| job.name.clone()) {
-            self.runs.open_of_jobs.entry(job).or_default().insert(id);
+        if let Some(job) = self.job_of(id)
+            && !self.is_catch_up(id)
+        {
+            let name = job.name.clone();
+            self.runs.open_of_jobs.entry(name).or_default().insert(id);
         }
     }
 

@@ -24,7 +24,11 @@ impl State {
         move |node| {
             let Some((hosts, has_name)) = hosts.zip(has_name.as_ref()) else { return true };
             let is_own = is_many
-                && run.scope.cluster.iter().all(|own| self.node(node).is_some_and(|host| host.cluster == *own));
+                && run
+                    .scope
+                    .cluster
+                    .iter()
+                    .all(|own| self.node(node).is_some_and(|host| host.cluster == *own));
             if is_own { has_name(node) && self.has_labels(node, hosts) } else { !hosts.excludes(node) }
         }
     }
@@ -123,7 +127,11 @@ impl State {
 pub(in crate::runs) fn chosen_cluster<'a>(_: &State, run: &'a Run) -> Option<&'a Name> {
     let job = run.job.as_ref().filter(|job| job.cluster.is_none())?;
     let is_needed = run.steps.iter().any(|step| step.target.needs_run_cluster());
-    job.choices.hosts.cluster.as_ref().or(run.scope.cluster.as_ref().filter(|_| is_needed))
+    match &job.choices.hosts.cluster {
+        Some(chosen) => Some(chosen),
+        None if is_needed => run.scope.cluster.as_ref(),
+        None => None,
+    }
 }
 
 /// The same start with its hosts in one place, and with their cluster if the job needs one.
@@ -139,9 +147,13 @@ pub(in crate::runs) fn with_chosen_hosts(state: &State, job: &Job, start: &Start
         let nodes = state.select_among(&start.choices.hosts, |_| true);
         let clusters: BTreeSet<&Name> =
             nodes.iter().filter_map(|node| Some(&state.node(node)?.cluster)).collect();
-        start.scope.cluster = clusters.first().filter(|_| clusters.len() == 1).copied().cloned();
+        if clusters.len() == 1 {
+            start.scope.cluster = clusters.first().copied().cloned();
+        }
     }
-    start.choices.hosts.cluster = start.scope.cluster.clone().filter(|_| job.cluster.is_none());
+    if job.cluster.is_none() {
+        start.choices.hosts.cluster = start.scope.cluster.clone();
+    }
     start
 }
 
@@ -157,5 +169,6 @@ pub(in crate::runs) fn selects_within(state: &State, job: &Job, cluster: Option<
             _ => None,
         })
         .peekable();
-    selectors.peek().is_some() && selectors.all(|selector| !state.select_among(&selector, |_| true).is_empty())
+    selectors.peek().is_some()
+        && selectors.all(|selector| !state.select_among(&selector, |_| true).is_empty())
 }

@@ -113,8 +113,11 @@ fn conflicts(state: &State, own: &Queued<'_>, ignored: &[RunId]) -> Vec<ReleaseC
         found.push(ReleaseConflict::Overlap(run.id, other.job.name.clone()));
     }
     // An automatic rollback gets no entry in the history, so the order stays.
-    let keeps_order =
-        job.choices.source.as_ref().is_some_and(|source| matches!(source.kind, SourceKind::AutomaticRollback(_)));
+    let keeps_order = job
+        .choices
+        .source
+        .as_ref()
+        .is_some_and(|source| matches!(source.kind, SourceKind::AutomaticRollback(_)));
     if !keeps_order && let Some(&other) = releases::reordered_jobs(state, cluster, &job.name).first() {
         found.push(ReleaseConflict::Order(other.clone()));
     }

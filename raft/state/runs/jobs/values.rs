@@ -18,9 +18,9 @@ pub(in crate::runs) fn share(
     let mut earlier_results = BTreeMap::<String, bool>::new();
     let with_values = |step: Planned| {
         let action = step.action().clone();
-        let secret_results = earlier_results
-            .iter()
-            .filter(|(name, is_secret)| **is_secret && parameters.iter().all(|parameter| parameter.name != **name));
+        let secret_results = earlier_results.iter().filter(|(name, is_secret)| {
+            **is_secret && parameters.iter().all(|parameter| parameter.name != **name)
+        });
         let secret_results = secret_results.map(|(name, _)| Parameter {
             name: name.clone(),
             secret: true,
@@ -35,8 +35,10 @@ pub(in crate::runs) fn share(
                 continue;
             }
             // A result wins: it may be what a step has made of the given value.
-            let value = given.get(name).cloned().or_else(|| parameter.default.clone().map(Argument::Text));
-            let value = value.filter(|_| is_result.is_none());
+            let value = match is_result {
+                Some(_) => None,
+                None => given.get(name).cloned().or_else(|| parameter.default.clone().map(Argument::Text)),
+            };
             if value.is_none() && is_result.is_none() && all_results.contains(name) {
                 continue;
             }
@@ -84,7 +86,9 @@ fn takes(action: &Action, name: &str, is_secret: bool) -> bool {
 pub(crate) fn gets_undeclared(action: &Action, name: &str, is_secret: bool) -> bool {
     match &action.kind {
         ActionKind::Command(_) => action.script.is_inline || !is_secret,
-        ActionKind::Verify(verify) => !is_secret && verify.expressions().any(|expression| expression.contains(name)),
+        ActionKind::Verify(verify) => {
+            !is_secret && verify.expressions().any(|expression| expression.contains(name))
+        }
         _ => false,
     }
 }

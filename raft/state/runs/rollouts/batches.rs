@@ -154,7 +154,8 @@ impl State {
     /// No further batch follows. Returns true, because the steps after the batches may begin.
     fn end_batches(&mut self, id: RunId) -> bool {
         let Some((run, rollout)) = self.rollout_of(id) else { return false };
-        let first = first_batch_step(run).filter(|_| rollout.batches > 0 || rollout.stop.is_none());
+        let stopped_before_batches = rollout.batches == 0 && rollout.stop.is_some();
+        let first = if stopped_before_batches { None } else { first_batch_step(run) };
         let step = first.map(|first| (first, &run.steps[first as usize]));
         let mut left_out = step
             .and_then(|(first, step)| {

@@ -99,7 +99,7 @@ impl State {
         for node in hosts {
             let is_changed =
                 run.rollout.as_ref().and_then(|rollout| rollout.hosts.get(node)?.changed).is_some();
-            if let Some(job) = run.job.as_ref().filter(|_| is_changed) {
+            if is_changed && let Some(job) = &run.job {
                 self.end_stranding_by(node, &job.name);
             }
             if versioned::may_undrain(self, run, node) {
@@ -192,7 +192,8 @@ impl State {
                 continue;
             }
             for (node, host) in rollout.in_batch() {
-                let was_stranded = self.absences(node).iter().any(|absence| matches!(absence, Absence::Stranded(..)));
+                let was_stranded =
+                    self.absences(node).iter().any(|absence| matches!(absence, Absence::Stranded(..)));
                 let has_check = self.node(node).is_some_and(|member| self.acts_on_health(&member.cluster));
                 if has_check && !was_stranded && !self.stays_out(run, node, host) {
                     hosts.push(node.clone());

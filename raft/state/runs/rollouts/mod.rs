@@ -76,11 +76,9 @@ impl State {
                 let only_tells = self.plan(&step.plan).is_some_and(|action| !action.kind.works_on_nodes());
                 rollout.stop == Some(Stop::Failure)
                     || rollout.failures > 0 && only_tells
-                    || run
-                        .steps
-                        .iter()
-                        .filter(|step| step.part == StepPart::Once)
-                        .any(|step| self.calls_for_rollback(run, step) || only_tells && super::can_be_undone(step))
+                    || run.steps.iter().filter(|step| step.part == StepPart::Once).any(|step| {
+                        self.calls_for_rollback(run, step) || only_tells && super::can_be_undone(step)
+                    })
             }
             (StepPart::Once, When::Always | When::Finally) => true,
             (StepPart::Once, When::Cancelled) => run.cancel_requested,

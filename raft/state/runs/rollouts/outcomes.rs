@@ -55,7 +55,9 @@ impl State {
             let mut has_broken_good_host = false;
             self.change_rollout(id, |rollout| {
                 let Some(host) = rollout.hosts.get_mut(&node) else { return };
-                host.changed = host.changed.or(changed.filter(|_| is_work));
+                if is_work {
+                    host.changed = host.changed.or(changed);
+                }
                 let is_rollback = matches!(when, When::Failed | When::Cancelled);
                 match host.state {
                     _ if is_left_out => host.state = HostState::LeftOut,
@@ -97,9 +99,11 @@ impl State {
             let is_unreached = !is_spared && failed.as_ref().is_some_and(|failed| failed.were_unreachable);
             let is_missed = self.has_missed(task, &node);
             let began = task.history.iter().find_map(|attempt| attempt.started);
+            let may_have_changed =
+                began.is_some() && !is_unreached && !is_missed && !self.has_run_nothing(task);
             Effect {
                 has_succeeded: task.state == TaskState::Succeeded || is_spared,
-                changed: began.filter(|_| !is_unreached && !is_missed && !self.has_run_nothing(task)),
+                changed: if may_have_changed { began } else { None },
                 is_left_out: (task.state != TaskState::Succeeded || is_missed)
                     && !is_spared
                     && self.has_left_out(run, task.step, &node),
@@ -185,7 +189,8 @@ impl State {
             .filter(|step| step.part != StepPart::Once && step.when.is_forward() && step.failed > 0);
         let effects = steps.flat_map(|step| step.tasks.iter()).flat_map(|task| self.effects_of(run, task));
         // These have gone on only because of `on_failure: continue`.
-        let flawed: Vec<Name> = effects.filter(|effect| !effect.has_succeeded).map(|effect| effect.node).collect();
+        let flawed: Vec<Name> =
+            effects.filter(|effect| !effect.has_succeeded).map(|effect| effect.node).collect();
         self.change_rollout(id, |rollout| {
             for node in flawed {
                 let host = rollout.hosts.get_mut(&node).filter(|host| host.state == HostState::Running);
@@ -245,12 +250,14 @@ impl State {
                 return;
             }
             rollout.stop = Some(stop);
-            let is_changed = |host: &&mut rscaler_model::RolloutHost| {
-                matches!(host.state, HostState::Done | HostState::Unverified) && host.changed.is_some()
-            };
-            for host in rollout.hosts.values_mut().filter(is_changed).filter(|_| is_full) {
-                host.state = HostState::AwaitsRollback;
-                rollout.is_over = false;
+            if !is_full {
+                return;
+            }
+            for host in rollout.hosts.values_mut() {
+                if matches!(host.state, HostState::Done | HostState::Unverified) && host.changed.is_some() {
+                    host.state = HostState::AwaitsRollback;
+                    rollout.is_over = false;
+                }
             }
         });
         self.notify(Notice::Run(id));
@@ -293,7 +300,8 @@ impl State {
             .filter(|(_, host)| host.changed.is_some() && !host.has_failed && !host.was_broken)
             .map(|(node, _)| node)
             .collect();
-        let mut open = self.current_incidents().map(|(_, incident)| incident).filter(|incident| incident.end.is_none());
+        let mut open =
+            self.current_incidents().map(|(_, incident)| incident).filter(|incident| incident.end.is_none());
         open.find_map(|incident| {
             let node = incident.alert.node.as_ref().filter(|node| changed.contains(node))?;
             (Some(incident.fired) >= rollout.hosts.get(node)?.changed)

@@ -444,7 +444,13 @@ fn a_selector_stays_in_the_cluster_that_the_start_has_chosen_and_the_run_names_t
     driver.put("any", job(|job| (job.cluster, job.steps) = (None, steps)));
     let run = start(&mut driver, start_job("any", |start| start.scope.cluster = Some(name("web"))));
     assert_eq!(work(&mut driver, "nothing"), ["a: migrate", "a: install"]);
-    let left_out = driver.state.run(run).unwrap().left_out.iter().map(|left_out| (left_out.node.as_str(), left_out.reason));
+    let left_out = driver
+        .state
+        .run(run)
+        .unwrap()
+        .left_out
+        .iter()
+        .map(|left_out| (left_out.node.as_str(), left_out.reason));
     assert_eq!(left_out.collect::<Vec<_>>(), [("lb", Some(LeftOutFor::OtherCluster))]);
 }
 

@@ -113,7 +113,10 @@ fn put_node(state: &mut State, index: u64, found: &LaunchedMachine) -> Result<u6
         }
         state.record(Actor::System, NewFact::new(FactType::HostInService).host(name));
     }
-    state.object(Kind::Node, name).map(|object| object.meta.uid).ok_or_else(|| Rejection::not_found("node", name))
+    state
+        .object(Kind::Node, name)
+        .map(|object| object.meta.uid)
+        .ok_or_else(|| Rejection::not_found("node", name))
 }
 
 /// The original has given its machines this release or a later one. They lack only the releases since the restore.

@@ -45,7 +45,9 @@ pub(super) fn do_members_pass(state: &State, cluster: &Name, known_at: Timestamp
     // The first evaluation may come before the first readings.
     let not_before = known_at.max(state.resumed_at()) + state.service_of(cluster).patience() / 2;
     let readings = state.fresh_readings(cluster).filter(|readings| readings.at >= not_before);
-    let Some(Ok(named)) = readings.and_then(|readings| readings.results.get(&Purpose::Unhealthy)) else { return false };
+    let Some(Ok(named)) = readings.and_then(|readings| readings.results.get(&Purpose::Unhealthy)) else {
+        return false;
+    };
     state.members_of(cluster).into_iter().all(|host| {
         // The planner may not have stored its view of this evaluation yet.
         !named.contains_key(&Some(host.clone()))

@@ -199,8 +199,11 @@ fn does_inventory_fail(state: &State, cluster: &Name) -> bool {
 /// The providers to ask. One that has answered is asked again until a person decides, because the original may still be at work.
 pub fn inquiries(state: &State) -> BTreeMap<&MachineSource, &Inquiry> {
     let Some(owners) = state.scaling.owners.get(&()) else { return BTreeMap::new() };
-    let open =
-        owners.inquiries.providers.iter().filter(|(_, inquiry)| !inquiry.is_answered || !owners.disowned.is_empty());
+    let open = owners
+        .inquiries
+        .providers
+        .iter()
+        .filter(|(_, inquiry)| !inquiry.is_answered || !owners.disowned.is_empty());
     open.filter(|(source, _)| can_list(state, source)).collect()
 }
 
@@ -238,7 +241,8 @@ pub fn await_providers_at(state: &mut State, peer_level: u16) {
 pub fn await_providers(state: &mut State) {
     let mut all = questions(state);
     for cluster in Vec::from_iter(state.objects_of(Kind::Cluster).map(|(name, _)| name.clone())) {
-        let sources = Vec::from_iter(all.providers.iter().filter(|(_, inquiry)| inquiry.clusters.contains(&cluster)));
+        let sources =
+            Vec::from_iter(all.providers.iter().filter(|(_, inquiry)| inquiry.clusters.contains(&cluster)));
         let has_source = !sources.is_empty() || follows(state, &cluster);
         let can_ask = has_source && sources.iter().all(|(source, _)| can_list(state, source));
         if !can_ask && sends_lists(state, &cluster) {
@@ -317,7 +321,9 @@ pub(crate) fn note_provider(state: &mut State, index: u64, answer: &ProviderAnsw
             // No list may go out between two parts of an answer.
             inquiry.is_answered = false;
             change(state, |all| all.answered.retain(|cluster| !inquiry.clusters.contains(cluster)));
-            differences::apply(state, index, source, &mut inquiry, found).err().map(|rejection| rejection.message)
+            differences::apply(state, index, source, &mut inquiry, found)
+                .err()
+                .map(|rejection| rejection.message)
         }
         Comparison::Failed(why) => Some(why.clone()),
     };

@@ -112,8 +112,9 @@ impl State {
     /// Lets a restored state remember the machines of the control plane with the id `original`, which has made the backup. This
     /// comes before [`State::refound`].
     pub fn remember_original(&mut self, original: &str) {
-        let has_profile =
-            [Kind::Ec2Profile, Kind::MachineProfile].iter().any(|kind| self.objects_of(*kind).next().is_some());
+        let has_profile = [Kind::Ec2Profile, Kind::MachineProfile]
+            .iter()
+            .any(|kind| self.objects_of(*kind).next().is_some());
         if !has_profile && self.scaling.machines.is_empty() {
             return;
         }
@@ -172,7 +173,10 @@ impl State {
             if !is_valid && is_asking {
                 continue;
             }
-            let Some(disowned) = self.scaling.disowned.remove(&node).filter(|_| is_valid) else { continue };
+            let Some(disowned) = self.scaling.disowned.remove(&node) else { continue };
+            if !is_valid {
+                continue;
+            }
             if !forget {
                 self.reclaim(&node, &disowned.row);
             }

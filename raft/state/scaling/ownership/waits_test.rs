@@ -130,7 +130,9 @@ fn unanswered(is_pool: bool, change: impl FnOnce(&mut ScalingPolicy)) -> Driver 
         use_pool(&mut driver, (1..=5).map(|number| format!("web-{number}.example")).collect());
         driver.change_outside_log(|state| {
             for host in ["web-1", "web-2", "web-3"] {
-                state.change_machine(&name(host), |machine| machine.source = MachineSource::Profile(name("spare")));
+                state.change_machine(&name(host), |machine| {
+                    machine.source = MachineSource::Profile(name("spare"))
+                });
             }
         });
     }

@@ -142,7 +142,8 @@ fn progress(state: &State, cluster: &Name, host: &Host) -> Progress {
 fn health_check(state: &State, cluster: &Name, readings: Option<&PolicyReadings>) -> Option<HealthCheck> {
     let service = state.service_of(cluster);
     service.unhealthy?;
-    let evaluated = readings.filter(|readings| readings.results.get(&Purpose::Unhealthy).is_some_and(Result::is_ok));
+    let evaluated =
+        readings.filter(|readings| readings.results.get(&Purpose::Unhealthy).is_some_and(Result::is_ok));
     Some(HealthCheck {
         is_own: state.own_service_of(cluster).unhealthy.is_some(),
         is_enforced: state.acts_on_health(cluster),

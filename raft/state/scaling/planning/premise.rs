@@ -25,7 +25,13 @@ pub(super) fn fingerprint_of(state: &State, cluster: &Name, rows: &[HostRows<'_>
             (machine.made_by, stage, machine.replace, machine.is_failing(), is_rejected)
         });
         let installed = (application.release, application.catch_up, row.releases.len(), row.key_change);
-        hosts.push((installed, object.map(|object| (object.meta.uid, object.meta.version)), row.doubt, orders, machine));
+        hosts.push((
+            installed,
+            object.map(|object| (object.meta.uid, object.meta.version)),
+            row.doubt,
+            orders,
+            machine,
+        ));
     }
     let policy = state.policy_of(cluster).and_then(|(name, _)| version(state, Kind::ScalingPolicy, name));
     let wanted = state.scaling(cluster).map(|row| (row.desired, row.renewal, row.not_before));

@@ -23,8 +23,10 @@ pub(crate) fn store(state: &mut State, cluster: &Name, changes: &[ClusterChange]
             ClusterChange::NoteLaunch(None) => state.node_came(cluster),
             ClusterChange::NoteLaunch(Some(failure)) => state.node_failed(cluster, failure.clone()),
             ClusterChange::CancelLaunch(host) => {
-                if let Some(run) =
-                    state.machine(host).filter(|machine| machine.instance.is_none()).and_then(|machine| machine.run)
+                if let Some(run) = state
+                    .machine(host)
+                    .filter(|machine| machine.instance.is_none())
+                    .and_then(|machine| machine.run)
                 {
                     // This fails only if the run has ended.
                     let _ = state.cancel_run(run);

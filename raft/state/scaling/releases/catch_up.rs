@@ -57,7 +57,8 @@ pub(super) fn progress(state: &mut State, host: &Name, cluster: &Name) -> CatchU
 /// Begins the run that gives a host the wanted release with this number. With `drain`, a host in service only leaves it, and a
 /// later plan begins the run.
 pub(crate) fn install(state: &mut State, cluster: &Name, host: &Name, number: u64) {
-    let Some(release) = state.releases_of(cluster).iter().find(|release| release.number == number).cloned() else {
+    let Some(release) = state.releases_of(cluster).iter().find(|release| release.number == number).cloned()
+    else {
         return;
     };
     if versioned::is_busy_with_release(state, cluster, host) {
@@ -127,8 +128,10 @@ pub(super) fn record(state: &mut State, run: &Run) {
 
 /// An older release may have overwritten a later one of another job, such as a hotfix.
 pub(crate) fn repeat_later_releases(state: &mut State, cluster: &Name, host: &Name, number: u64) {
-    let later = difference::install_order(state, cluster).into_iter().skip_while(|release| release.number != number);
-    let jobs: Vec<Name> = later.filter(|release| release.number > number).map(|release| release.job.clone()).collect();
+    let later =
+        difference::install_order(state, cluster).into_iter().skip_while(|release| release.number != number);
+    let jobs: Vec<Name> =
+        later.filter(|release| release.number > number).map(|release| release.job.clone()).collect();
     state.scaling.change_host(host, |row| {
         for (job, has) in &mut row.releases {
             has.is_whole &= !jobs.contains(job);
@@ -141,7 +144,9 @@ pub(crate) fn needs_repeat(state: &State, host: &Name, release: &Release) -> boo
     let row = state.scaling.host(host);
     let installed = row.releases.get(&release.job);
     row.backlog.is_none()
-        && installed.is_some_and(|installed| installed.run == release.run && !installed.is_whole && installed.unconfirmed.is_none())
+        && installed.is_some_and(|installed| {
+            installed.run == release.run && !installed.is_whole && installed.unconfirmed.is_none()
+        })
 }
 
 /// Stores the planner's answer to a failure. Without `retry_at`, the host serves on without the releases that it lacks.
@@ -205,7 +210,9 @@ impl State {
         self.change_service(node, |tables| {
             tables.change_host(node, |host| (host.backlog, host.doubt) = (None, doubt));
             // What was found before is of another version.
-            tables.change_application(node, |application| (application.ailing, application.is_unhealthy) = (None, false));
+            tables.change_application(node, |application| {
+                (application.ailing, application.is_unhealthy) = (None, false)
+            });
         });
     }
 

@@ -48,7 +48,9 @@ pub(super) fn missing<'a>(state: &'a State, cluster: &Name, host: &Name) -> Vec<
         return Vec::new();
     }
     let mut releases = install_order(state, cluster);
-    releases.retain(|release| release.number > baseline && !state.has_whole(host, release) && is_for(state, release, host));
+    releases.retain(|release| {
+        release.number > baseline && !state.has_whole(host, release) && is_for(state, release, host)
+    });
     releases
 }
 
@@ -132,7 +134,9 @@ pub(super) fn demand(state: &mut State, cluster: &Name, release: &Release, outda
         if outdated.contains(&host) {
             hold_out(state, &host, release.number);
         } else if is_kept_current(state, &host) {
-            state.scaling.change_application(&host, |application| application.release = application.release.min(release.number - 1));
+            state.scaling.change_application(&host, |application| {
+                application.release = application.release.min(release.number - 1)
+            });
         }
         if state.is_set_up(&host) {
             settle(state, cluster, &host);

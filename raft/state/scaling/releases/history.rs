@@ -113,12 +113,16 @@ pub(super) fn bare_entry(state: &State, cluster: &Name, release: &Release) -> Hi
 
 /// The releases that the planner may still accept: at most one of each job.
 pub(crate) fn incomplete<'a>(state: &'a State, cluster: &'a Name) -> impl Iterator<Item = &'a Release> {
-    stored_entries(state, cluster).filter(|entry| entry.status == ReleaseStatus::Incomplete).map(|entry| &entry.release)
+    stored_entries(state, cluster)
+        .filter(|entry| entry.status == ReleaseStatus::Incomplete)
+        .map(|entry| &entry.release)
 }
 
 /// Gives up the incomplete release of a job.
 pub(super) fn abandon(state: &mut State, cluster: &Name, job: &Name) {
-    let Some(number) = incomplete(state, cluster).find(|release| release.job == *job).map(|release| release.number) else {
+    let Some(number) =
+        incomplete(state, cluster).find(|release| release.job == *job).map(|release| release.number)
+    else {
         return;
     };
     if let Some(entry) = state.scaling.release_history.get_mut(&(cluster.clone(), number)) {
@@ -136,7 +140,9 @@ pub(super) fn add(state: &mut State, cluster: &Name, mut entry: HistoryEntry) ->
     let is_accepted = entry.status == ReleaseStatus::Accepted;
     let spared = super::versioned::spared_entry(state, cluster, &entry.release);
     let mut alike = 1;
-    for earlier in history(state, cluster).into_iter().filter(|earlier| earlier.release.job == entry.release.job) {
+    for earlier in
+        history(state, cluster).into_iter().filter(|earlier| earlier.release.job == entry.release.job)
+    {
         let key = (cluster.clone(), earlier.release.number);
         let is_alike = (earlier.status == ReleaseStatus::Accepted) == is_accepted;
         alike += usize::from(is_alike);
@@ -185,7 +191,9 @@ fn make_room(state: &mut State) {
 
 /// Deletes the entries whose job or cluster is gone, once no undo can bring back its release.
 pub(super) fn delete_orphans(state: &mut State) {
-    let shelved = BTreeSet::from_iter(state.scaling.shelf.iter().map(|(_, shelved)| (shelved.cluster_uid, shelved.job_uid)));
+    let shelved = BTreeSet::from_iter(
+        state.scaling.shelf.iter().map(|(_, shelved)| (shelved.cluster_uid, shelved.job_uid)),
+    );
     let orphans = state.scaling.release_history.iter().filter(|((cluster, _), entry)| {
         owners(state, cluster, &entry.release.job) != Some(entry.owners) && !shelved.contains(&entry.owners)
     });
@@ -197,9 +205,12 @@ pub(super) fn delete_orphans(state: &mut State) {
 /// The runs whose pins the history keeps: the newest ones that fit into its budget, and those that the planner may still accept.
 /// Records have their own budget.
 pub(super) fn pinning_runs(state: &State) -> BTreeSet<RunId> {
-    let entries = state.scaling.release_history.iter().map(|(_, entry)| entry).filter(|entry| entry.was_pinned);
+    let entries =
+        state.scaling.release_history.iter().map(|(_, entry)| entry).filter(|entry| entry.was_pinned);
     let mut entries: Vec<_> = entries.collect();
-    entries.sort_by_key(|entry| (entry.status == ReleaseStatus::Abandoned, std::cmp::Reverse(entry.release.run)));
+    entries.sort_by_key(|entry| {
+        (entry.status == ReleaseStatus::Abandoned, std::cmp::Reverse(entry.release.run))
+    });
     let mut bytes = 0;
     let unpinned = state.scaling.release_history.iter().filter(|(_, entry)| !entry.was_pinned);
     let is_record = |run: &RunId| state.scaling.pins.get(run).is_some_and(|pins| pins.is_record);

@@ -128,7 +128,10 @@ pub(super) fn unconfirm_all(state: &mut State) {
         }
         for host in Vec::from_iter(state.nodes_of(&cluster).cloned()) {
             let installed = state.releases_on(&host);
-            let wanted = state.releases_of(&cluster).iter().filter(|release| difference::is_for(state, release, &host));
+            let wanted = state
+                .releases_of(&cluster)
+                .iter()
+                .filter(|release| difference::is_for(state, release, &host));
             let mut jobs: Vec<Name> = wanted.map(|release| release.job.clone()).collect();
             let may_be_bare = jobs.iter().any(|job| installed.get(job).is_none_or(|has| !has.is_whole));
             jobs.extend(installed.keys().cloned());

@@ -309,7 +309,8 @@ impl State {
         let Some((cluster, job)) = self.cluster_released_by(run).zip(self.job_of(run.id)) else {
             return Ok(());
         };
-        match self.releases_of(cluster).iter().find(|release| release.job == job.name && release.run > run.id) {
+        match self.releases_of(cluster).iter().find(|release| release.job == job.name && release.run > run.id)
+        {
             Some(later) => Err(Rejection::conflict(format!(
                 "run {} has released to cluster `{cluster}` since: to go back, repeat all of run {}",
                 later.run, run.id
@@ -356,7 +357,11 @@ impl State {
             return;
         }
         self.forget_versions(job);
-        let rows = self.scaling.releases.iter().filter(|(_, row)| row.last.iter().any(|release| release.job == *job));
+        let rows = self
+            .scaling
+            .releases
+            .iter()
+            .filter(|(_, row)| row.last.iter().any(|release| release.job == *job));
         for cluster in rows.map(|(cluster, _)| cluster.clone()).collect::<Vec<_>>() {
             if let Some(row) = self.scaling.releases.get_mut(&cluster) {
                 row.last.retain(|release| release.job != *job);
@@ -372,7 +377,8 @@ pub(crate) fn is_for_members(action: &Action, target: &Target) -> bool {
     let is_open = match target {
         // A new machine may get the name of an old one, and is another host all the same.
         Target::Selected(selector) => {
-            selector.included().next().is_none() || selector.included().any(|pattern| pattern.contains(['*', '?']))
+            selector.included().next().is_none()
+                || selector.included().any(|pattern| pattern.contains(['*', '?']))
         }
         _ => *target == Target::Cluster,
     };

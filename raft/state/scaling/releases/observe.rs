@@ -27,7 +27,9 @@ pub(crate) fn observe(state: &State, cluster: &Name) -> Releases {
     Releases {
         has_open_run,
         rekeyed: key_changes::observe(state, cluster),
-        incomplete: history::incomplete(state, cluster).map(|release| incomplete(state, cluster, release)).collect(),
+        incomplete: history::incomplete(state, cluster)
+            .map(|release| incomplete(state, cluster, release))
+            .collect(),
         hosts: state
             .nodes_of(cluster)
             .filter_map(|host| lagging(state, cluster, host, has_open_run))

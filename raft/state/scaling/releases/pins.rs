@@ -71,7 +71,10 @@ impl State {
         steps: &[Planned],
         retry_of: Option<RunId>,
     ) -> Result<Option<Pins>, Rejection> {
-        let job = steps.first().and_then(Planned::job).filter(|_| !matches!(cause, Cause::Scaling { .. }));
+        if matches!(cause, Cause::Scaling { .. }) {
+            return Ok(None);
+        }
+        let job = steps.first().and_then(Planned::job);
         let source = job.and_then(|job| job.choices.source.as_ref());
         if let Some(source) = source
             && let Some(entry) = history::entry(self, &source.cluster, source.number)
@@ -80,7 +83,8 @@ impl State {
         {
             return Ok(Some(Pins::clone(pins)));
         }
-        let Some(job) = job.map(|job| &job.name).filter(|name| self.job(name).is_some_and(|job| job.pins_files))
+        let Some(job) =
+            job.map(|job| &job.name).filter(|name| self.job(name).is_some_and(|job| job.pins_files))
         else {
             return Ok(None);
         };
@@ -91,8 +95,9 @@ impl State {
         for ((kind, name), _) in references.found {
             if let Some(file) = self.spec(kind, &name).and_then(|spec| spec.get::<File>()) {
                 pins.files.entry(name).or_insert_with(|| file.clone());
-            } else if let Some(version) =
-                self.current_version(&name).filter(|version| kind == Kind::Project && version.commit.is_none())
+            } else if let Some(version) = self
+                .current_version(&name)
+                .filter(|version| kind == Kind::Project && version.commit.is_none())
             {
                 pins.projects.entry(name).or_insert_with(|| version.clone());
             }
@@ -124,7 +129,10 @@ impl State {
             in_history.contains(&run)
                 || self.scaling.shelf.contains(&run)
                 || rows.any(|row| {
-                    row.last.iter().chain(row.candidate.iter().map(|candidate| &candidate.release)).any(|release| release.run == run)
+                    row.last
+                        .iter()
+                        .chain(row.candidate.iter().map(|candidate| &candidate.release))
+                        .any(|release| release.run == run)
                 })
         };
         let needless = self

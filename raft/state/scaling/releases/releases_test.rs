@@ -94,8 +94,9 @@ fn a_lost_closing_message_undoes_nothing_but_a_failed_smoke_test_does() {
         let mut driver = cluster_of(1, |_| ());
         driver.put("chat", webhook());
         let is_message = last.target == Target::Nowhere;
-        let undo =
-            step("migrate", Target::Cluster, |step| (step.when, step.is_full_rollback) = (When::Failed, true));
+        let undo = step("migrate", Target::Cluster, |step| {
+            (step.when, step.is_full_rollback) = (When::Failed, true)
+        });
         edit_job(&mut driver, |job| {
             (job.pace, job.steps) = (Some(ONE_BY_ONE), vec![on_hosts("install"), undo, last])
         });
@@ -253,7 +254,9 @@ fn an_upgrade_keeps_the_remembered_release_and_the_one_in_flight() {
         assert_eq!(wanted_run(&driver), Some(first));
         cordon(&mut driver, "b", Some(1));
         assert_eq!(work(&mut driver, "nothing"), ["b: install 2"]);
-        assert!(history(&driver.state, &name("web")).iter().map(|entry| entry.release.run).eq([second, first]));
+        assert!(
+            history(&driver.state, &name("web")).iter().map(|entry| entry.release.run).eq([second, first])
+        );
     }
 }
 

@@ -30,7 +30,9 @@ pub(super) fn record(state: &mut State, run: &Run) {
         rollbacks::entry_of(state, cluster, run.id).unwrap_or_else(|| new_entry(state, cluster, run, job));
     let outcomes = outcomes(state, cluster, run, &entry.release);
     // Leaving machines have no outcome, but their removal may still be cancelled.
-    for host in Vec::from_iter(state.nodes_of(cluster).filter(|host| leaves_changed(state, run, host)).cloned()) {
+    for host in
+        Vec::from_iter(state.nodes_of(cluster).filter(|host| leaves_changed(state, run, host)).cloned())
+    {
         state.note_release(&host, &entry.release, false);
     }
     // A host that is added during a rollback catches up with that very release.
@@ -214,7 +216,9 @@ fn undone_hosts(state: &State, run: &Run, outcomes: &BTreeMap<Name, Got>) -> BTr
         for task in step.tasks.iter().filter_map(|id| state.task(id)).filter(|task| task.has_begun()) {
             match &task.node {
                 Some(host) => _ = undone.insert(host.clone()),
-                None => undone.extend(outcomes.keys().filter(|host| state.chooser(&step.target)(host)).cloned()),
+                None => {
+                    undone.extend(outcomes.keys().filter(|host| state.chooser(&step.target)(host)).cloned())
+                }
             }
         }
     }
@@ -243,7 +247,8 @@ fn status(
         return if has_missed_all { ReleaseStatus::Abandoned } else { ReleaseStatus::Accepted };
     }
     // The release itself may be what has taken hosts out after it was stopped.
-    let was_stopped = run.cancel_requested || run.rollout.as_ref().is_some_and(|rollout| rollout.stop.is_some());
+    let was_stopped =
+        run.cancel_requested || run.rollout.as_ref().is_some_and(|rollout| rollout.stop.is_some());
     let was_cut_short = was_stopped
         && lacking.iter().any(|(host, got)| *got != Got::Excused && !was_absent(state, run.id, host));
     if !has_reached_any || was_cut_short || run.steps.iter().any(|step| is_veto(state, run, step)) {
@@ -267,7 +272,8 @@ fn is_veto(state: &State, run: &Run, step: &RunStep) -> bool {
     if !has_failed || !step.when.is_forward() || step.on_failure == OnFailure::Continue {
         return false;
     }
-    let is_approved = step.approval.as_ref().is_none_or(|approval| matches!(approval.decision, Some((_, true))));
+    let is_approved =
+        step.approval.as_ref().is_none_or(|approval| matches!(approval.decision, Some((_, true))));
     // The outcomes of the hosts cover these steps.
     let is_on_hosts = match run.rollout {
         Some(_) => {

@@ -44,7 +44,10 @@ pub(super) fn entry_of(state: &State, cluster: &Name, run: RunId) -> Option<Hist
 /// Called before each step of any run, once that step is approved.
 pub(super) fn before_step(state: &mut State, run: &Run) {
     let Some((cluster, job)) = state.cluster_released_by(run).zip(run.job.as_ref()) else { return };
-    let Some(source) = job.choices.source.as_ref().filter(|_| is_rollback(run)) else { return };
+    let Some(source) = &job.choices.source else { return };
+    if !is_rollback(run) {
+        return;
+    }
     note_broken_hosts(state, run);
     if source.kind != SourceKind::Rollback {
         return restore(state, cluster, source.number);
@@ -134,7 +137,10 @@ fn note_broken_hosts(state: &mut State, run: &Run) {
 
 /// Whether a rollout stops at a `failed` host that is beyond its `max_failures`. A rollback stops only if it breaks working hosts.
 pub(crate) fn stops_at(state: &State, run: &Run, failed: &Name) -> bool {
-    let Some(rollout) = run.rollout.as_ref().filter(|_| is_rollback(run)) else { return true };
+    let Some(rollout) = &run.rollout else { return true };
+    if !is_rollback(run) {
+        return true;
+    }
     if rollout.hosts.get(failed).is_some_and(|progress| progress.was_broken) {
         return false;
     }

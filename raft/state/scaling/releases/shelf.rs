@@ -63,7 +63,8 @@ impl State {
         if !matches!(kind, Kind::Job | Kind::Cluster) {
             return;
         }
-        let has_uid = |kind, name: &Name, uid| self.object(kind, name).is_some_and(|object| object.meta.uid == uid);
+        let has_uid =
+            |kind, name: &Name, uid| self.object(kind, name).is_some_and(|object| object.meta.uid == uid);
         let is_wanted = |shelved: &&Arc<Shelved>| {
             let job = &shelved.release.job;
             belongs_to(&shelved.cluster, &shelved.release, kind, name)
@@ -96,11 +97,12 @@ impl State {
                 Some(machine) => machine.stage != MachineStage::InService || machine.since > *since,
                 None => self.joined(&node).is_some_and(|joined| joined > *since),
             };
-            if let Some(has) = hosts.get(&node).filter(|_| !has_come_since) {
-                self.scaling
-                    .change_host(&node, |host| _ = host.releases.insert(release.job.clone(), has.clone()));
-            } else if has_come_since {
+            if has_come_since {
                 self.let_catch_up_from(&node, cluster, release.number);
+            } else if let Some(installed) = hosts.get(&node) {
+                self.scaling.change_host(&node, |host| {
+                    _ = host.releases.insert(release.job.clone(), installed.clone())
+                });
             }
         }
         let fact =
@@ -123,8 +125,13 @@ impl State {
 
     /// Deletes the releases that were to be kept until this time, or less long. Returns how many bytes the others take.
     pub(crate) fn expire_shelf(&mut self, over: Elapsed) -> u64 {
-        let expired: Vec<RunId> =
-            self.scaling.shelf.iter().filter(|(_, shelved)| shelved.until <= over).map(|(run, _)| *run).collect();
+        let expired: Vec<RunId> = self
+            .scaling
+            .shelf
+            .iter()
+            .filter(|(_, shelved)| shelved.until <= over)
+            .map(|(run, _)| *run)
+            .collect();
         for run in &expired {
             self.scaling.shelf.remove(run);
         }

@@ -71,7 +71,8 @@ pub(super) fn note_absent_hosts(state: &mut State, run: &Run, step: &RunStep) {
     }
     // Each bad release strands one more host. A version that fails on those again must not reach the last one that serves.
     let source = run.job.as_ref().and_then(|job| job.choices.source.as_ref());
-    let guards_last_member = members.len() == 1 && source.is_none_or(|source| source.kind == SourceKind::Promotion);
+    let guards_last_member =
+        members.len() == 1 && source.is_none_or(|source| source.kind == SourceKind::Promotion);
     let absent = state.nodes_of(cluster).filter(|host| {
         let is_canary =
             guards_last_member && state.scaling.host(host).stranding.is_some() && !state.is_out(host);

@@ -83,7 +83,11 @@ impl State {
             }
         }
         found.retain(|job, groups| {
-            let wanted = self.releases_of(cluster).iter().find(|release| release.job == **job).map(|release| release.run);
+            let wanted = self
+                .releases_of(cluster)
+                .iter()
+                .find(|release| release.job == **job)
+                .map(|release| release.run);
             groups.iter().any(|(has, _)| !has.is_whole || Some(has.run) != wanted)
         });
         found
@@ -141,7 +145,9 @@ impl State {
         let got = |node: &Name| match rollout.hosts.get(node) {
             Some(host) if host.state == HostState::Done && !missed.contains(node.as_str()) => Got::All,
             Some(host) if host.changed.is_some() => Got::Part,
-            _ if run.left_out.iter().any(|left_out| left_out.node == *node) || self.cordon(node).is_some() => {
+            _ if run.left_out.iter().any(|left_out| left_out.node == *node)
+                || self.cordon(node).is_some() =>
+            {
                 Got::Excused
             }
             _ => Got::Nothing,
@@ -166,7 +172,10 @@ impl State {
         for step in needed {
             // The newest try of each node counts.
             let tries = line.iter().rev().flat_map(|run| {
-                run.steps.iter().filter(|attempt| key_of(attempt) == key_of(step)).map(move |attempt| (run, attempt))
+                run.steps
+                    .iter()
+                    .filter(|attempt| key_of(attempt) == key_of(step))
+                    .map(move |attempt| (run, attempt))
             });
             let tasks = tries.flat_map(|(run, step)| {
                 step.tasks.iter().filter_map(move |id| Some((*run, &**self.task(id)?)))
@@ -174,8 +183,9 @@ impl State {
             let tasks: BTreeMap<_, _> = tasks.map(|(run, task)| (task.node.as_ref(), (run, task))).collect();
             let is_chosen = self.chooser(&step.target);
             for node in self.nodes_of(cluster).filter(|node| self.is_set_up(node) && is_chosen(node)) {
-                let is_named =
-                    |run: &Run| run.left_out.iter().any(|left_out| left_out.node == *node) || self.cordon(node).is_some();
+                let is_named = |run: &Run| {
+                    run.left_out.iter().any(|left_out| left_out.node == *node) || self.cordon(node).is_some()
+                };
                 let joint = tasks.get(&None).filter(|(run, task)| {
                     let is_in = self.start_filter(run, &step.target)(node);
                     is_in && !is_named(run) && self.was_there_for(node, task)
@@ -194,10 +204,9 @@ impl State {
             }
         }
         let of_node = |(node, steps): (&Name, Vec<Got>)| {
-            let has_caught_up = self
-                .releases_on(node)
-                .get(job)
-                .is_some_and(|installed| installed.is_whole && line.iter().any(|run| run.id == installed.run));
+            let has_caught_up = self.releases_on(node).get(job).is_some_and(|installed| {
+                installed.is_whole && line.iter().any(|run| run.id == installed.run)
+            });
             let got = match () {
                 () if steps.iter().all(|outcome| *outcome == Got::All)
                     || has_caught_up && !steps.contains(&Got::Part) =>
@@ -248,12 +257,15 @@ impl State {
 
     /// Whether a node is dead or cordoned.
     pub(super) fn is_out(&self, node: &Name) -> bool {
-        let is_dead =
-            self.machine(node).is_some_and(|machine| machine.is_failing() || machine.stage == MachineStage::Leaving);
+        let is_dead = self
+            .machine(node)
+            .is_some_and(|machine| machine.is_failing() || machine.stage == MachineStage::Leaving);
         is_dead || self.is_silent(node) || self.is_unhealthy(node) || self.cordon(node).is_some()
     }
 
     pub(crate) fn has_whole(&self, node: &Name, release: &Release) -> bool {
-        self.releases_on(node).get(&release.job).is_some_and(|installed| installed.run == release.run && installed.is_whole)
+        self.releases_on(node)
+            .get(&release.job)
+            .is_some_and(|installed| installed.run == release.run && installed.is_whole)
     }
 }

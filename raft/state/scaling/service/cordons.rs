@@ -50,9 +50,9 @@ impl State {
             since: self.cordon(node).map_or(now, |earlier| earlier.since),
             until: length.map(|length| now + length),
             is_over: false,
-            reason: match self.cordon(node).filter(|_| reason.is_empty()) {
-                Some(earlier) => earlier.reason.clone(),
-                None => shorten(reason, Cordon::REASON_BYTES_MAX),
+            reason: match self.cordon(node) {
+                Some(earlier) if reason.is_empty() => earlier.reason.clone(),
+                _ => shorten(reason, Cordon::REASON_BYTES_MAX),
             },
         };
         let new_reason = (!reason.is_empty()).then(|| FactDetail::Reason(cordon.reason.clone()));
@@ -61,9 +61,14 @@ impl State {
         self.change_service(node, |tables| {
             tables.cordons.insert(node.clone(), cordon);
             tables.change_host(node, |host| host.doubt = None);
-            tables.change_application(node, |application| (application.ailing, application.is_unhealthy) = (None, false));
+            tables.change_application(node, |application| {
+                (application.ailing, application.is_unhealthy) = (None, false)
+            });
         });
-        if self.machine(node).is_some_and(|machine| machine.stage == MachineStage::InService && machine.replace.is_some()) {
+        if self
+            .machine(node)
+            .is_some_and(|machine| machine.stage == MachineStage::InService && machine.replace.is_some())
+        {
             self.change_machine(node, |machine| machine.replace = None);
         }
         self.leave_out_waiting_tasks(node);
@@ -88,7 +93,8 @@ impl State {
 
     pub(crate) fn expire_cordons(&mut self) {
         let now = self.globals.clock.wall;
-        let over = self.scaling.cordons.iter().filter(|(_, cordon)| cordon.until.is_some_and(|until| until <= now));
+        let over =
+            self.scaling.cordons.iter().filter(|(_, cordon)| cordon.until.is_some_and(|until| until <= now));
         for node in over.take(EXPIRED_MAX).map(|(node, _)| node.clone()).collect::<Vec<_>>() {
             if self.cordon(&node).is_some() {
                 self.end_cordon(Actor::System.into(), &node, Some(FactCause::Expired));

@@ -42,8 +42,9 @@ impl State {
 
     pub(crate) fn tested_nodes<'a>(&'a self, cluster: &'a Name) -> impl Iterator<Item = &'a Name> {
         self.nodes_of(cluster).filter(|node| {
-            let is_judged =
-                self.machine(node).map_or(self.has_rotation(), |machine| machine.stage == MachineStage::InService);
+            let is_judged = self
+                .machine(node)
+                .map_or(self.has_rotation(), |machine| machine.stage == MachineStage::InService);
             is_judged
                 && self.cordon(node).is_none()
                 && !self.is_drained_by_job(node)

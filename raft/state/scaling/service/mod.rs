@@ -235,7 +235,9 @@ impl State {
         if before.unhealthy != after.unhealthy || before.unhealthy.is_some() && !is_tested {
             for node in self.nodes_of(cluster).cloned().collect::<Vec<_>>() {
                 if before.unhealthy != after.unhealthy {
-                    self.scaling.change_application(&node, |application| (application.ailing, application.is_unhealthy) = (None, false));
+                    self.scaling.change_application(&node, |application| {
+                        (application.ailing, application.is_unhealthy) = (None, false)
+                    });
                     self.scaling.change_host(&node, |host| {
                         if !host.notes.is_needed {
                             host.record.clear();

@@ -153,7 +153,9 @@ fn a_trigger_repairs_no_cordoned_host() {
     let mut driver = hosts(&["a"]);
     driver.put(
         "hot",
-        trigger(|trigger| (trigger.hold, trigger.steps) = (secs(0), vec![step("migrate", Target::FiringNode, |_| ())])),
+        trigger(|trigger| {
+            (trigger.hold, trigger.steps) = (secs(0), vec![step("migrate", Target::FiringNode, |_| ())])
+        }),
     );
     cordon(&mut driver, "a", None);
     driver.push(&[("a", driver.state.clock().wall.0 / 1000 - BEGIN, 99.0)]);
@@ -271,7 +273,10 @@ fn a_release_with_pinned_files_keeps_them_when_they_are_edited() {
         });
         driver.put("setup", Spec::Action(install.into()));
         let steps = vec![step("setup", Target::Cluster, |_| ())];
-        driver.put("release", job(|job| (job.is_release, job.pins_files, job.steps) = (true, pins_files, steps)));
+        driver.put(
+            "release",
+            job(|job| (job.is_release, job.pins_files, job.steps) = (true, pins_files, steps)),
+        );
         driver.apply(start_job("release", |_| ())).unwrap();
         work(&mut driver, "nothing");
         put_script(&mut driver, "new");

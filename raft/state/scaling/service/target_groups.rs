@@ -21,7 +21,11 @@ const TRIES_MAX: u32 = 5;
 pub fn hosts_by_profile(state: &State) -> BTreeMap<Name, Vec<Host>> {
     let mut all = BTreeMap::<Name, Vec<Host>>::new();
     for (profile, _) in state.objects_of(Kind::Ec2Profile) {
-        let has_addresses = state.scaling.withdrawals.get(profile).is_some_and(|withdrawals| !withdrawals.addresses.is_empty());
+        let has_addresses = state
+            .scaling
+            .withdrawals
+            .get(profile)
+            .is_some_and(|withdrawals| !withdrawals.addresses.is_empty());
         if has_addresses || has_changes_to_undo(state, profile) {
             all.insert(profile.clone(), Vec::new());
         }
@@ -232,7 +236,12 @@ fn can_catch_up(state: &State, node: &Name) -> bool {
 }
 
 fn is_pausing(state: &State, node: &Name) -> bool {
-    state.scaling.host(node).backlog.as_ref().is_some_and(|backlog| backlog.not_before > state.globals.clock.elapsed)
+    state
+        .scaling
+        .host(node)
+        .backlog
+        .as_ref()
+        .is_some_and(|backlog| backlog.not_before > state.globals.clock.elapsed)
 }
 
 /// The runs that launch and remove a machine change its load balancers themselves.
@@ -312,7 +321,10 @@ fn next_to_catch_up<'a>(state: &State, wants: &BTreeMap<&'a Name, Want>) -> Opti
         Want::Drained if lacks_only_release(state, node) => {
             *state.attachment(node) != Attachment::Detached
                 || awaits_first_try(state, node)
-                || state.releases_on(node).values().any(|installed| !installed.is_whole && installed.unconfirmed.is_none())
+                || state
+                    .releases_on(node)
+                    .values()
+                    .any(|installed| !installed.is_whole && installed.unconfirmed.is_none())
         }
         _ => false,
     });

@@ -61,10 +61,9 @@ impl State {
 
     pub(crate) fn begin_turn(&mut self, node: &Name, run: RunId) {
         let must_return = !super::target_groups::stays_withheld(self, node)
-            && self
-                .absences(node)
-                .iter()
-                .all(|absence| matches!(absence, Absence::Stranded(..) | Absence::Unproven | Absence::Untried));
+            && self.absences(node).iter().all(|absence| {
+                matches!(absence, Absence::Stranded(..) | Absence::Unproven | Absence::Untried)
+            });
         self.scaling.change_host(node, |host| host.turn = Some(Turn { run, is_drained: false, must_return }));
     }
 
@@ -84,7 +83,9 @@ impl State {
                 host.turn = host.turn.map(|turn| Turn { is_drained: true, ..turn });
                 host.doubt = None;
             });
-            tables.change_application(node, |application| (application.ailing, application.is_unhealthy) = (None, false));
+            tables.change_application(node, |application| {
+                (application.ailing, application.is_unhealthy) = (None, false)
+            });
             tables.quiet.insert(node.clone(), Timestamp(i64::MAX));
         });
         self.release_held_steps();

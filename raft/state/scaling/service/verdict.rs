@@ -54,7 +54,9 @@ fn out_of_service(row: &Host, machine: Option<&Arc<Machine>>) -> Option<Verdict>
         Doubt::Unhealthy => Verdict::Unhealthy,
         Doubt::Silent => Verdict::Silent,
     });
-    let Some(machine) = machine.filter(|machine| machine.stage == MachineStage::InService) else { return of_check };
+    let Some(machine) = machine.filter(|machine| machine.stage == MachineStage::InService) else {
+        return of_check;
+    };
     if is_given_up_for_dead(machine) || row.notes.is_dead && machine.is_failing() {
         return Some(Verdict::Dead);
     }

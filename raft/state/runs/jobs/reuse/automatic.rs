@@ -75,8 +75,10 @@ fn restore_later_releases(state: &mut State, run: &Run, source: &ReleaseSource, 
 
 /// The job of the first release after the one with this number that some hosts need again, and these hosts.
 fn next_overwritten(state: &State, cluster: &Name, number: u64) -> Option<(Name, NodeSelector)> {
-    for release in
-        releases::install_order(state, cluster).into_iter().skip_while(|release| release.number != number).skip(1)
+    for release in releases::install_order(state, cluster)
+        .into_iter()
+        .skip_while(|release| release.number != number)
+        .skip(1)
     {
         let is_being_replaced = releases::open_runs(state, cluster, &release.job)
             .any(|run| run.steps.iter().any(RunStep::has_tasks));

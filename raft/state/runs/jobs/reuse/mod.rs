@@ -29,7 +29,9 @@ use rscaler_model::{
 /// not carry them.
 pub fn local_parameters(job: &Job, entry: &HistoryEntry) -> BTreeSet<String> {
     let mut names = BTreeSet::from_iter(job.per_cluster.iter().cloned());
-    names.extend(job.parameters.iter().filter(|parameter| parameter.secret).map(|parameter| parameter.name.clone()));
+    names.extend(
+        job.parameters.iter().filter(|parameter| parameter.secret).map(|parameter| parameter.name.clone()),
+    );
     let hidden = entry.release.with.iter().filter(|(_, value)| !matches!(value, Argument::Text(_)));
     names.extend(hidden.map(|(name, _)| name.clone()));
     for template in entry.steps.iter().filter_map(|(step, _)| step.target_template.as_deref()) {
@@ -114,7 +116,8 @@ pub(in crate::runs) fn most_urgent_first(state: &State, run: &Run, mut hosts: Ve
 
 /// The open releases that a start cancels, because it is a rollback of their job in their cluster. Oldest first.
 pub(super) fn undone_runs(state: &State, start: &StartJob) -> Vec<RunId> {
-    let Some(source) = start.choices.source.as_ref().filter(|source| source.kind == SourceKind::Rollback) else {
+    let Some(source) = start.choices.source.as_ref().filter(|source| source.kind == SourceKind::Rollback)
+    else {
         return Vec::new();
     };
     let open = releases::open_runs(state, &source.cluster, &start.job);

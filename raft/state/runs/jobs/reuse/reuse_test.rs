@@ -250,7 +250,8 @@ fn a_promotion_notices_that_the_file_of_its_migration_has_changed() {
     let mut driver = plane(|job| job.pins_files = true);
     save_as(&mut driver, "release", |job| job.cluster = None);
     driver.put("schema", Spec::File(File { content: "old".as_bytes().into() }));
-    let migrate = command(|action| action.kind = ActionKind::Command(CommandAction::of(Value::File(name("schema")))));
+    let migrate =
+        command(|action| action.kind = ActionKind::Command(CommandAction::of(Value::File(name("schema")))));
     driver.put("migrate", Spec::Action(migrate.into()));
     start(&mut driver, release_to("release", "staging", "2"));
     finish(&mut driver);

@@ -146,7 +146,9 @@ pub(super) fn at_pace(steps: Vec<Planned>, pace: Option<Pace>) -> Vec<Planned> {
     let once = if had_batches { steps.len() } else { preparations.count() };
     let numbered = steps.into_iter().enumerate();
     numbered
-        .map(|(index, planned)| planned.in_rollout(if index < once { StepPart::Once } else { StepPart::Batch }))
+        .map(|(index, planned)| {
+            planned.in_rollout(if index < once { StepPart::Once } else { StepPart::Batch })
+        })
         .collect()
 }
 
@@ -181,7 +183,9 @@ pub(super) fn plan_all(entry: &HistoryEntry) -> Vec<Planned> {
     let mut steps = Vec::new();
     for (step, action) in &entry.steps {
         // The run may have chosen tags. Hosts with another version need the whole playbook, as new hosts do.
-        let whole = for_new_hosts.iter().find(|candidate| candidate.action.kind.is_playbook() && candidate.name == step.action);
+        let whole = for_new_hosts
+            .iter()
+            .find(|candidate| candidate.action.kind.is_playbook() && candidate.name == step.action);
         let mut planned = Planned::like(step, action);
         if let Some(whole) = whole {
             planned =

@@ -61,7 +61,8 @@ fn describe(state: &crate::State, task: &Task) -> String {
 /// Ends the first open task whose description has these words.
 fn end_one(driver: &mut Driver, words: &str, result: EndingResult) -> Option<String> {
     driver.pass(1000);
-    let open: Vec<_> = driver.state.open_tasks().map(|task| (task.id.0, describe(&driver.state, task))).collect();
+    let open: Vec<_> =
+        driver.state.open_tasks().map(|task| (task.id.0, describe(&driver.state, task))).collect();
     let (id, text) = open.into_iter().filter(|(_, text)| text.contains(words)).min()?;
     driver.carry_out(id, result);
     Some(text)

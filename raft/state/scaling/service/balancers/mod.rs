@@ -198,7 +198,8 @@ pub(crate) fn delete_records(state: &mut State, cluster: &Name) {
 /// Records that the balancers of a cluster may list any of its hosts. The planner then tells each of them again.
 pub(crate) fn forget_lists(state: &mut State, cluster: &Name) {
     let nodes: Vec<Name> = state.nodes_of(cluster).cloned().collect();
-    for mut record in records(state, cluster).map(|record| BalancerRecord::clone(record)).collect::<Vec<_>>() {
+    for mut record in records(state, cluster).map(|record| BalancerRecord::clone(record)).collect::<Vec<_>>()
+    {
         record.baseline.configuration = None;
         record.listed.extend(nodes.iter().cloned());
         store(state, cluster, record);

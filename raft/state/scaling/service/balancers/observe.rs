@@ -58,7 +58,9 @@ pub(crate) fn observe(state: &State, cluster: &Name, members: Members) -> Balanc
         for metrics in &SERVER_METRICS {
             let Some(Argument::Text(group)) = entry.step.options.with.get(metrics.argument) else { continue };
             for host in hosts.keys().filter(|host| entry.hosts.contains_key(*host)) {
-                entry.readings.extend(servers(state, host, metrics, group).map(|server| (host.clone(), server)));
+                entry
+                    .readings
+                    .extend(servers(state, host, metrics, group).map(|server| (host.clone(), server)));
             }
         }
     }
