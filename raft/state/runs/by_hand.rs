@@ -37,17 +37,20 @@ impl State {
 
     /// Refuses steps that act on the run's node. Called for a run that has none.
     fn check_needs_no_node(&self, steps: &[Step]) -> Result<(), Rejection> {
-        let acts_on_node = |step: &Step| {
-            step.target.needs_run_node()
-                && self.action_of_step(step).is_some_and(|action| action.kind.content().needs_node())
+        let Some(position) = steps.iter().position(|step| self.step_acts_on_run_node(step)) else {
+            return Ok(());
         };
-        let Some(position) = steps.iter().position(acts_on_node) else { return Ok(()) };
         let target = match steps[position].target {
             Target::Node => "node",
             Target::OtherNodes => "other-nodes",
             _ => "firing-node",
         };
         Err(wrong_node(format!("`{target}` needs a node: step {} acts there", position + 1)))
+    }
+
+    fn step_acts_on_run_node(&self, step: &Step) -> bool {
+        step.target.needs_run_node()
+            && self.action_of_step(step).is_some_and(|action| action.kind.content().needs_node())
     }
 
     /// Refuses a node of another cluster than the trigger's.

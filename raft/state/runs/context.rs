@@ -42,12 +42,12 @@ impl State {
 
     /// A variable `RSCALER_LABEL_name` for each label of the alert that a task repairs.
     pub fn labels_for(&self, task: &Task) -> Vec<(String, String)> {
-        let variable = |(name, value): (&String, &String)| {
-            let name = name.replace(|c: char| !c.is_ascii_alphanumeric(), "_");
-            (format!("RSCALER_LABEL_{name}"), value.replace('\0', ""))
-        };
         let alert = self.run(task.run).and_then(|run| self.repaired_by(run));
-        alert.into_iter().flat_map(|alert| &alert.labels).map(variable).collect()
+        alert
+            .into_iter()
+            .flat_map(|alert| &alert.labels)
+            .map(|(name, value)| label_variable(name, value))
+            .collect()
     }
 
     fn repaired_by<'a>(&'a self, run: &'a Run) -> Option<&'a Alert> {
@@ -120,4 +120,9 @@ impl State {
         }
         all
     }
+}
+
+fn label_variable(name: &str, value: &str) -> (String, String) {
+    let name = name.replace(|c: char| !c.is_ascii_alphanumeric(), "_");
+    (format!("RSCALER_LABEL_{name}"), value.replace('\0', ""))
 }

@@ -3,7 +3,7 @@
 use crate::history::NewFact;
 use crate::{Notice, State};
 use rscaler_command::{Outcome, Rejection, Reply};
-use rscaler_model::{FactType, Origin, Run, RunId, RunState, RunStep, StepState, TaskId, TaskState};
+use rscaler_model::{FactType, Origin, Run, RunId, RunState, StepState, TaskId, TaskState};
 
 impl State {
     pub(crate) fn cancel_run_for(&mut self, origin: &Origin, id: RunId) -> Outcome {
@@ -61,16 +61,15 @@ impl State {
     /// Whether a cancel ends the step at `index`, or keeps it from beginning.
     pub(super) fn is_cut_short(&self, run: &Run, index: u32) -> bool {
         let step = &run.steps[index as usize];
-        let has_begun = |other: &RunStep| {
-            !std::ptr::eq(other, step) && other.task_count() > other.unbegun + other.past.unbegun
-        };
+        if !run.cancel_requested {
+            return false;
+        }
         // A run that has done nothing has nothing to clean up, and another run of its job may be at work.
-        let cleans_up = || {
-            step.when.outlasts_cancel()
-                && run.steps.iter().any(has_begun)
-                && self.run(run.id).is_none_or(|present| !present.is_aborted)
-        };
-        run.cancel_requested && !cleans_up()
+        let mut other_steps = run.steps.iter().filter(|other| !std::ptr::eq(*other, step));
+        let cleans_up = step.when.outlasts_cancel()
+            && other_steps.any(|other| other.task_count() > other.unbegun + other.past.unbegun)
+            && self.run(run.id).is_none_or(|present| !present.is_aborted);
+        !cleans_up
     }
 
     pub(crate) fn pause_run(&mut self, origin: &Origin, id: RunId, paused: bool) -> Outcome {

@@ -56,8 +56,7 @@ impl State {
         if start.steps.is_empty() || start.steps.len() > STEPS_MAX {
             return Err(Rejection::new(RejectionKind::Invalid, format!("a run has 1 to {STEPS_MAX} steps")));
         }
-        let is_short = |names: &Vec<Name>| (1..=Target::NODES_MAX).contains(&names.len());
-        if start.steps.iter().any(|step| matches!(&step.target, Target::These(names) if !is_short(names))) {
+        if start.steps.iter().any(|step| !has_valid_node_count(&step.target)) {
             let message = format!("a step names 1 to {} nodes", Target::NODES_MAX);
             return Err(Rejection::new(RejectionKind::Invalid, message));
         }
@@ -458,7 +457,6 @@ impl State {
 
 /// Whether the step at `index` runs, after the results of those before it.
 fn is_to_run(state: &State, run: &Run, index: usize) -> bool {
-    let stops = |step: &RunStep| step.has_failed() && step.on_failure == OnFailure::Stop;
     let step = &run.steps[index];
     let earlier = &run.steps[..index];
     // An action that consists of several steps is its first part and the inner steps after that.
@@ -466,9 +464,9 @@ fn is_to_run(state: &State, run: &Run, index: usize) -> bool {
     match step.when {
         _ if step.is_inner => actions
             .next_back()
-            .is_some_and(|parts| parts[0].state == StepState::Succeeded && !parts.iter().any(stops)),
+            .is_some_and(|parts| parts[0].state == StepState::Succeeded && !parts.iter().any(stops_run)),
         When::Succeeded | When::Firing => {
-            !actions.any(|parts| parts[0].on_failure == OnFailure::Stop && parts.iter().any(stops))
+            !actions.any(|parts| parts[0].on_failure == OnFailure::Stop && parts.iter().any(stops_run))
         }
         When::Failed if state.plan(&step.plan).is_some_and(|action| action.kind.works_on_nodes()) => {
             earlier.iter().any(|failed| state.calls_for_rollback(run, failed))
@@ -476,6 +474,17 @@ fn is_to_run(state: &State, run: &Run, index: usize) -> bool {
         When::Failed => earlier.iter().any(can_be_undone),
         When::Always | When::Finally => true,
         When::Cancelled => false,
+    }
+}
+
+fn stops_run(step: &RunStep) -> bool {
+    step.has_failed() && step.on_failure == OnFailure::Stop
+}
+
+fn has_valid_node_count(target: &Target) -> bool {
+    match target {
+        Target::These(names) => (1..=Target::NODES_MAX).contains(&names.len()),
+        _ => true,
     }
 }
 

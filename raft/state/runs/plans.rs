@@ -281,20 +281,14 @@ fn in_a_row(nodes: &[Name]) -> String {
 }
 
 fn place(target: &Target, scope: &Scope) -> Option<String> {
-    let on_node = |node: &Name| format!("node `{node}`");
-    let on_cluster = |cluster: &Name| format!("cluster `{cluster}`");
     match target {
-        Target::Cluster => scope.cluster.as_ref().map(on_cluster),
-        Target::Node | Target::FiringNode => scope.node.as_ref().map(on_node),
-        Target::Named(node) => Some(on_node(node)),
-        Target::LastNode => {
-            scope.cluster.as_ref().map(|name| format!("the last node of {}", on_cluster(name)))
-        }
+        Target::Cluster => Some(format!("cluster `{}`", scope.cluster.as_ref()?)),
+        Target::Node | Target::FiringNode => Some(format!("node `{}`", scope.node.as_ref()?)),
+        Target::Named(node) => Some(format!("node `{node}`")),
+        Target::LastNode => Some(format!("the last node of cluster `{}`", scope.cluster.as_ref()?)),
         Target::These(nodes) => Some(in_a_row(nodes)),
         Target::Selected(selector) => Some(selector.to_string()),
-        Target::OtherNodes => {
-            scope.cluster.as_ref().map(|name| format!("the other nodes of {}", on_cluster(name)))
-        }
+        Target::OtherNodes => Some(format!("the other nodes of cluster `{}`", scope.cluster.as_ref()?)),
         Target::Script => Some("the hosts that its script chooses".to_string()),
         Target::Nowhere | Target::Job => None,
     }
@@ -394,9 +388,9 @@ impl State {
 
     /// The size of a new run's plans, without those that an unfinished run of `owner` uses already.
     pub(crate) fn new_plan_bytes(&self, owner: &RunOwner, steps: &[Planned]) -> u64 {
-        let is_new = |planned: &&Planned| !self.runs.shares.has_plan(owner, &planned.step.plan);
+        let new_steps = steps.iter().filter(|planned| !self.runs.shares.has_plan(owner, &planned.step.plan));
         let new: BTreeMap<PlanId, &Action> =
-            steps.iter().filter(is_new).map(|planned| (planned.step.plan, &*planned.action)).collect();
+            new_steps.map(|planned| (planned.step.plan, &*planned.action)).collect();
         new.values().map(|action| rscaler_codec::size_plain(*action) as u64).sum()
     }
 

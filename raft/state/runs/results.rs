@@ -122,10 +122,15 @@ impl State {
 
     /// The results of a run on which all nodes of their steps agree.
     pub(crate) fn agreed_results(&self, run: &Run) -> BTreeMap<String, String> {
-        let result = |step: &RunStep| {
-            Some((self.plan(&step.plan)?.result.clone()?, self.result_on(step, None).ok()?.ok()?))
-        };
-        run.steps.iter().filter(|step| !self.has_secret_result(step)).filter_map(result).collect()
+        let mut results = BTreeMap::new();
+        for step in run.steps.iter().filter(|step| !self.has_secret_result(step)) {
+            if let Some(variable) = self.plan(&step.plan).and_then(|action| action.result.as_ref())
+                && let Ok(Ok(value)) = self.result_on(step, None)
+            {
+                results.insert(variable.clone(), value);
+            }
+        }
+        results
     }
 
     fn has_secret_result(&self, step: &RunStep) -> bool {
@@ -183,9 +188,9 @@ impl State {
             }
             None => step.tasks.iter().filter_map(|id| self.task(id)).map(|task| &**task).collect(),
         };
-        let place = |task: &Task| task.node.as_ref().map(|node| format!(" on `{node}`")).unwrap_or_default();
+
         if let Some(failed) = sources.iter().find(|task| task.state != TaskState::Succeeded) {
-            return Ok(Err(format!("it did not succeed{}", place(failed))));
+            return Ok(Err(format!("it did not succeed{}", on_node_suffix(failed))));
         }
         let Some((first, others)) = sources.split_first() else {
             return Ok(Err("it did not run".to_string()));
@@ -198,19 +203,24 @@ impl State {
         // What went wrong on other nodes matters only to a script that uses the result.
         let value = self.result_of(first);
         Ok(match others.iter().find(|other| self.result_of(other) != value) {
-            Some(other) => Err(format!("it printed one value{} and another{}", place(first), place(other))),
+            Some(other) => Err(format!(
+                "it printed one value{} and another{}",
+                on_node_suffix(first),
+                on_node_suffix(other)
+            )),
             None => value,
         })
     }
 
     /// The task of a step on this node. In a rollout, it may be of an earlier batch.
     pub(crate) fn task_on(&self, step: &RunStep, node: Option<&Name>) -> Option<&Task> {
-        let earlier = || {
-            let tasks =
-                step.past.tasks.iter().rev().flat_map(|tasks| tasks.iter()).filter_map(|id| self.task(id));
-            tasks.map(|task| &**task).find(|task| node.is_some() && task.node.as_ref() == node)
-        };
-        self.present_task_on(step, node).or_else(earlier)
+        self.present_task_on(step, node).or_else(|| self.task_of_past_batch(step, node?))
+    }
+
+    fn task_of_past_batch(&self, step: &RunStep, node: &Name) -> Option<&Task> {
+        let tasks =
+            step.past.tasks.iter().rev().flat_map(|tasks| tasks.iter()).filter_map(|id| self.task(id));
+        tasks.map(|task| &**task).find(|task| task.node.as_ref() == Some(node))
     }
 
     fn present_task_on(&self, step: &RunStep, node: Option<&Name>) -> Option<&Task> {
@@ -247,20 +257,20 @@ impl State {
 
     /// What the last attempt of a task printed, or enough of it to show that it is too much.
     fn logged_stdout(&self, task: &Task) -> Result<Vec<u8>, String> {
-        let is_missing = || Err("a part of its output may be missing".to_string());
+        const INCOMPLETE: &str = "a part of its output may be missing";
         let chunks = || self.output(task.id, 0).filter(|(_, chunk)| chunk.attempt == task.attempt);
         // The output that was cut belongs to earlier attempts if the kept end of the output begins with one of them.
         let is_after_cut = chunks().next().is_some_and(|(first, _)| first > task.output.tail_start);
         if task.output.missed_bytes > 0 || (task.output.cut_bytes > 0 && !is_after_cut) {
-            return is_missing();
+            return Err(INCOMPLETE.to_string());
         }
-        // The executor of a command reports in a note that it lost sight of the script. The others have remarks of any kind.
+        // The executor of a command writes a note if it has lost contact with the script. Other executors write notes of any kind.
         let is_command = self.action_of(task.id).is_some_and(|action| action.kind.content().is_resumable());
         let mut printed = Vec::new();
         for (_, chunk) in chunks() {
             match chunk.stream {
                 Stream::Stdout => printed.extend_from_slice(&chunk.bytes),
-                Stream::Note if is_command => return is_missing(),
+                Stream::Note if is_command => return Err(INCOMPLETE.to_string()),
                 Stream::Stderr | Stream::Results | Stream::Recording | Stream::Note => {}
             }
             if printed.len() > RESULT_BYTES_MAX {
@@ -269,6 +279,10 @@ impl State {
         }
         Ok(printed)
     }
+}
+
+fn on_node_suffix(task: &Task) -> String {
+    task.node.as_ref().map(|node| format!(" on `{node}`")).unwrap_or_default()
 }
 
 #[cfg(test)]

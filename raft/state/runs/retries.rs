@@ -27,54 +27,7 @@ impl State {
         let Some(run) = self.runs.by_id.get(&id).map(Arc::clone) else {
             return Err(Rejection::not_found("run", id));
         };
-        if run.state == RunState::Running {
-            return Err(Rejection::conflict(format!("run {id} is still going on: cancel it first")));
-        }
-        let is_terminal = |step: &RunStep| {
-            self.plan(&step.plan).is_some_and(|action| action.kind.content().is_interactive())
-        };
-        if run.steps.iter().any(is_terminal) {
-            return Err(Rejection::conflict(format!("run {id} was a person's terminal: open a new one")));
-        }
-        if self.has_sent_files(id) {
-            return Err(Rejection::conflict(format!(
-                "the files that were sent with run {id} were deleted when it ended: repeat the command"
-            )));
-        }
-        // A rollout knows which hosts it has rolled back, and these take all their steps again.
-        let has_undone = |step: &&RunStep| {
-            matches!(step.when, When::Failed | When::Cancelled)
-                && step.part == StepPart::Once
-                && step.has_tasks()
-        };
-        if retry.failed_only
-            && let Some(step) = run.steps.iter().find(has_undone)
-        {
-            let when = if step.when == When::Failed { "failed" } else { "cancelled" };
-            let message =
-                format!("a `when: {when}` step of run {id} may have undone what succeeded: repeat all of it");
-            return Err(Rejection::conflict(message));
-        }
-        // It has skipped the job's approvals, and the cluster may want another release by now.
-        if let Some(SourceKind::AutomaticRollback(_)) = reuse::kind_of(&run) {
-            return Err(Rejection::conflict(format!(
-                "run {id} was an automatic rollback: use `rscaler releases rollback`"
-            )));
-        }
-        if let Some(rollback) = run.rollback_run
-            && retry.failed_only
-        {
-            return Err(Rejection::conflict(format!(
-                "run {rollback} has rolled back run {id}: repeat all of it"
-            )));
-        }
-        self.check_job_unchanged(&run)?;
-        if retry.failed_only {
-            self.check_not_superseded(&run)?;
-            if let Some(risk) = versioned::refused_risk(self, &run) {
-                return Err(Rejection::conflict(format!("{risk}: repeat all of it")));
-            }
-        }
+        self.check_retry_allowed(&run, retry.failed_only)?;
         let is_continued = retry.failed_only && run.rollout.is_some();
         let job = run.job.as_ref().map(|job| Arc::new(JobRun { is_continued, ..(**job).clone() }));
         let mut steps = Vec::new();
@@ -107,6 +60,49 @@ impl State {
         Ok((run.scope.clone(), steps))
     }
 
+    fn check_retry_allowed(&self, run: &Run, failed_only: bool) -> Result<(), Rejection> {
+        let id = run.id;
+        if run.state == RunState::Running {
+            return Err(Rejection::conflict(format!("run {id} is still going on: cancel it first")));
+        }
+        let mut actions = run.steps.iter().filter_map(|step| self.plan(&step.plan));
+        if actions.any(|action| action.kind.content().is_interactive()) {
+            return Err(Rejection::conflict(format!("run {id} was a person's terminal: open a new one")));
+        }
+        if self.has_sent_files(id) {
+            return Err(Rejection::conflict(format!(
+                "the files that were sent with run {id} were deleted when it ended: repeat the command"
+            )));
+        }
+        if failed_only && let Some(step) = run.steps.iter().find(|step| may_have_undone_work(step)) {
+            let when = if step.when == When::Failed { "failed" } else { "cancelled" };
+            let message =
+                format!("a `when: {when}` step of run {id} may have undone what succeeded: repeat all of it");
+            return Err(Rejection::conflict(message));
+        }
+        // An automatic rollback has skipped the job's approvals, and the cluster may want another release by now.
+        if let Some(SourceKind::AutomaticRollback(_)) = reuse::kind_of(run) {
+            return Err(Rejection::conflict(format!(
+                "run {id} was an automatic rollback: use `rscaler releases rollback`"
+            )));
+        }
+        if let Some(rollback) = run.rollback_run
+            && failed_only
+        {
+            return Err(Rejection::conflict(format!(
+                "run {rollback} has rolled back run {id}: repeat all of it"
+            )));
+        }
+        self.check_job_unchanged(run)?;
+        if failed_only {
+            self.check_not_superseded(run)?;
+            if let Some(risk) = versioned::refused_risk(self, run) {
+                return Err(Rejection::conflict(format!("{risk}: repeat all of it")));
+            }
+        }
+        Ok(())
+    }
+
     /// The old steps would pass by an approval or a limit that the job has got since.
     fn check_job_unchanged(&self, run: &Run) -> Result<(), Rejection> {
         let Some(job) = self.job_of(run.id).map(|job| &job.name) else { return Ok(()) };
@@ -121,14 +117,9 @@ impl State {
         )))
     }
 
-    /// A step with a result is repeated, and may print another. So in a retry of the failed nodes, a node may do one step with the
-    /// old result, and the next with the new.
+    /// A retry repeats a step that has a result, and the step may then print another value. So in a retry of the failed nodes, a
+    /// node may do one step with the old result, and the next step with the new result.
     pub fn risk_of_mixed_results(&self, run: &Run) -> Option<String> {
-        let has_succeeded = |step: &RunStep| {
-            step.all_tasks()
-                .any(|task| self.task(task).is_some_and(|task| task.state == TaskState::Succeeded))
-        };
-        let is_repeated = |step: &RunStep| step.when != When::Succeeded || step.state != StepState::Succeeded;
         for (index, step) in run.steps.iter().enumerate() {
             // In the batches of a rollout, each host prints its own result.
             if step.part != StepPart::Once {
@@ -137,26 +128,7 @@ impl State {
             let Some(variable) = self.plan(&step.plan).and_then(|action| action.result.as_ref()) else {
                 continue;
             };
-            let may_read =
-                |step: &&RunStep| self.plan(&step.plan).is_some_and(|action| may_read(action, variable));
-            let mut readers = run.steps[index + 1..].iter().filter(may_read);
-            let is_mixed = match &run.rollout {
-                // The hosts that are not done take all steps of the batches again.
-                Some(rollout) => {
-                    let has_done_host = rollout.hosts.values().any(|host| host.state == HostState::Done);
-                    let is_kept = |step: &RunStep| {
-                        step.when == When::Succeeded
-                            && if step.part == StepPart::Once { has_succeeded(step) } else { has_done_host }
-                    };
-                    readers.clone().any(is_kept)
-                        && readers.any(|step| step.part != StepPart::Once || is_repeated(step))
-                }
-                None => {
-                    readers.any(|step| step.when == When::Succeeded && has_succeeded(step))
-                        && readers.any(is_repeated)
-                }
-            };
-            if is_mixed {
+            if self.mixes_results_in_retry(run, &run.steps[index + 1..], variable) {
                 return Some(format!(
                     "some hosts have used the result `{variable}` of run {}, which may differ next time",
                     run.id
@@ -166,17 +138,48 @@ impl State {
         None
     }
 
+    /// Whether a retry keeps the work of one of the `later` steps that may read `variable`, and repeats another.
+    fn mixes_results_in_retry(&self, run: &Run, later: &[RunStep], variable: &str) -> bool {
+        let mut readers = later
+            .iter()
+            .filter(|step| self.plan(&step.plan).is_some_and(|action| may_read(action, variable)));
+        let Some(rollout) = &run.rollout else {
+            return readers.any(|step| step.when == When::Succeeded && self.step_succeeded_anywhere(step))
+                && readers.any(is_repeated);
+        };
+        // The hosts that are not done take all steps of the batches again.
+        let has_done_host = rollout.hosts.values().any(|host| host.state == HostState::Done);
+        let keeps_work = readers.clone().any(|step| {
+            step.when == When::Succeeded
+                && if step.part == StepPart::Once {
+                    self.step_succeeded_anywhere(step)
+                } else {
+                    has_done_host
+                }
+        });
+        keeps_work && readers.any(|step| step.part != StepPart::Once || is_repeated(step))
+    }
+
+    fn step_succeeded_anywhere(&self, step: &RunStep) -> bool {
+        step.all_tasks().any(|id| self.task(id).is_some_and(|task| task.state == TaskState::Succeeded))
+    }
+
     /// The hosts that a step of a release has left out, after an earlier step had found them dead.
     fn dead_hosts_missed_by(&self, run: &Run, step: &RunStep) -> Vec<Name> {
         let dead = run.left_out.iter().filter(|left_out| left_out.reason == Some(LeftOutFor::Unreachable));
-        let was_tried = |node: &Name| {
-            dead.clone()
-                .any(|left_out| left_out.node == *node && run.steps[left_out.step as usize].excused > 0)
-        };
-        let missed = dead.clone().filter(|left_out| {
-            std::ptr::eq(&run.steps[left_out.step as usize], step) && was_tried(&left_out.node)
-        });
-        missed.map(|left_out| left_out.node.clone()).filter(|node| self.node(node).is_some()).collect()
+        let mut missed = Vec::new();
+        for left_out in dead.clone() {
+            if !std::ptr::eq(&run.steps[left_out.step as usize], step) {
+                continue;
+            }
+            let node = &left_out.node;
+            let was_tried =
+                dead.clone().any(|other| other.node == *node && run.steps[other.step as usize].excused > 0);
+            if was_tried && self.node(node).is_some() {
+                missed.push(node.clone());
+            }
+        }
+        missed
     }
 
     /// What is left to do of a step.
@@ -218,6 +221,15 @@ impl State {
         }
         Ok((!nodes.is_empty()).then(|| planned.at(Target::These(nodes))))
     }
+}
+
+/// The steps of batches do not count: a rollout knows which hosts it has rolled back, and these take all their steps again.
+fn may_have_undone_work(step: &RunStep) -> bool {
+    matches!(step.when, When::Failed | When::Cancelled) && step.part == StepPart::Once && step.has_tasks()
+}
+
+fn is_repeated(step: &RunStep) -> bool {
+    step.when != When::Succeeded || step.state != StepState::Succeeded
 }
 
 /// Why a retry of a run would be refused, whatever values it is given.

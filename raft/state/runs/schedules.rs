@@ -48,16 +48,11 @@ impl State {
         before: Option<&Arc<Object>>,
         after: Option<&Arc<Object>>,
     ) {
-        let times = |object: Option<&Arc<Object>>| {
-            object?
-                .spec
-                .get::<Schedule>()
-                .filter(|schedule| schedule.enabled)
-                .map(|schedule| schedule.times.clone())
-        };
+        let old_times = enabled_schedule(before).map(|schedule| &schedule.times);
+        let new_times = enabled_schedule(after).map(|schedule| &schedule.times);
         if after.is_none() {
             self.runs.schedules.remove(name);
-        } else if before.is_none() || times(before) != times(after) {
+        } else if before.is_none() || old_times != new_times {
             let old = self.runs.schedules.get(name);
             let applied = old.map_or(Timestamp(0), |old| old.applied).max(self.globals.clock.wall);
             let run = old.and_then(|old| old.run);
@@ -81,8 +76,8 @@ impl State {
             return Err(State::too_many("these are too many times of schedules at once".to_string()));
         }
         for DueTimes { schedule, version, times } in due {
-            let is_current = |object: &Arc<Object>| (object.meta.uid, object.meta.version) == *version;
-            if self.object(Kind::Schedule, schedule).is_some_and(is_current) {
+            let object = self.object(Kind::Schedule, schedule);
+            if object.is_some_and(|object| (object.meta.uid, object.meta.version) == *version) {
                 self.take_times(schedule, times);
                 self.begin_scheduled_run(schedule);
             }
@@ -169,15 +164,18 @@ impl State {
 
     /// Begins the runs that wait, the oldest time first.
     pub(crate) fn begin_scheduled_runs(&mut self) {
-        let next_of = |state: &State, name: &Name| Some((state.startable_time(name)?, name.clone()));
         let mut next: BTreeSet<_> =
-            self.runs.waiting_schedules.iter().filter_map(|name| next_of(self, name)).collect();
+            self.runs.waiting_schedules.iter().filter_map(|name| self.next_scheduled_start(name)).collect();
         for _ in 0..BEGUN_MAX {
             let Some((_, name)) = next.pop_first() else { break };
             if self.begin_scheduled_run(&name) {
-                next.extend(next_of(self, &name));
+                next.extend(self.next_scheduled_start(&name));
             }
         }
+    }
+
+    fn next_scheduled_start(&self, name: &Name) -> Option<(Timestamp, Name)> {
+        Some((self.startable_time(name)?, name.clone()))
     }
 
     /// The oldest time that waits, unless it has to wait for the end of an earlier run.
@@ -229,4 +227,8 @@ impl State {
         let waiting = self.runs.schedules.iter().filter(|(_, progress)| !progress.waiting.is_empty());
         self.runs.waiting_schedules = waiting.map(|(name, _)| name.clone()).collect();
     }
+}
+
+fn enabled_schedule(object: Option<&Arc<Object>>) -> Option<&Schedule> {
+    object?.spec.get::<Schedule>().filter(|schedule| schedule.enabled)
 }

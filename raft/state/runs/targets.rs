@@ -78,12 +78,11 @@ impl State {
         run: &Run,
         index: u32,
     ) -> Vec<LeftOut> {
-        let is_out = |node: &Name| !self.is_in_run(run, node);
         let mut elsewhere = Vec::new();
         let mut nodes = match (target, &run.scope.cluster) {
             _ if !action.kind.content().needs_node() => Vec::new(),
             (Target::Cluster | Target::OtherNodes, Some(cluster)) => {
-                self.nodes_of(cluster).filter(|node| is_out(node)).cloned().collect()
+                self.nodes_of(cluster).filter(|node| !self.is_in_run(run, node)).cloned().collect()
             }
             (Target::Selected(written), _) => {
                 let selector = self.selector_in(run, written);
@@ -93,27 +92,36 @@ impl State {
                     });
                 }
                 self.select_among(&selector, |node| {
-                    is_out(node) && !self.is_target_of(run.id, &selector, node)
+                    !self.is_in_run(run, node) && !self.is_target_of(run.id, &selector, node)
                 })
             }
             _ => Vec::new(),
         };
         nodes.retain(self.start_filter(run, target));
-        let stage_of =
-            |node: &Name| self.machine(node).map_or(MachineStage::InService, |machine| machine.stage);
+
         let out_of_service = nodes.into_iter().map(|node| {
-            let stage = stage_of(&node);
+            let stage = self.stage_of_node(&node);
             let reason =
                 if stage == MachineStage::InService { self.why_left_out(run.id, &node) } else { None };
             LeftOut { step: index, node, stage, reason }
         });
         let reason = Some(LeftOutFor::OtherCluster);
-        let elsewhere =
-            elsewhere.into_iter().map(|node| LeftOut { step: index, stage: stage_of(&node), node, reason });
+        let elsewhere = elsewhere.into_iter().map(|node| LeftOut {
+            step: index,
+            stage: self.stage_of_node(&node),
+            node,
+            reason,
+        });
         out_of_service.chain(elsewhere).collect()
     }
 
-    /// Whether the steps of a run that act on many nodes take this one. One that the start names is meant, even if it is cordoned.
+    /// The stage of a node's machine. A node without a machine counts as in service.
+    fn stage_of_node(&self, node: &Name) -> MachineStage {
+        self.machine(node).map_or(MachineStage::InService, |machine| machine.stage)
+    }
+
+    /// Whether the steps of a run that act on many nodes include this node. If the start of the run names the node, they include
+    /// it even if it is cordoned.
     fn is_in_run(&self, run: &Run, node: &Name) -> bool {
         match &run.job {
             Some(job) => self.is_target_of(run.id, &job.choices.hosts, node),
@@ -123,43 +131,32 @@ impl State {
 
     /// Why the steps of a run that act on a cluster leave out a node, whatever its machine does.
     pub(crate) fn why_left_out(&self, run: RunId, node: &Name) -> Option<LeftOutFor> {
-        // It must not get only the later steps.
-        let is_about_it =
-            |left_out: &&LeftOut| left_out.node == *node && left_out.reason != Some(LeftOutFor::OtherCluster);
-        let earlier = self.run(run).and_then(|run| run.left_out.iter().find(is_about_it)?.reason);
-        let cordoned = self.cordon(node).map(|_| LeftOutFor::Cordoned);
-        let muted = || {
-            matches!(versioned::hold_on_host(self, run, node), Some(TriggerHold::Window(_)))
-                .then_some(LeftOutFor::Muted)
-        };
-        let unreachable = || self.is_unreachable_for(run, node).then_some(LeftOutFor::Unreachable);
-        earlier.or(cordoned).or_else(muted).or_else(unreachable)
+        // A node that an earlier step has left out stays out, because it must not get only the later steps.
+        let earlier = self.run(run).and_then(|run| {
+            run.left_out
+                .iter()
+                .find(|left_out| left_out.node == *node && left_out.reason != Some(LeftOutFor::OtherCluster))
+        });
+        if let Some(reason) = earlier.and_then(|left_out| left_out.reason) {
+            Some(reason)
+        } else if self.cordon(node).is_some() {
+            Some(LeftOutFor::Cordoned)
+        } else if matches!(versioned::hold_on_host(self, run, node), Some(TriggerHold::Window(_))) {
+            Some(LeftOutFor::Muted)
+        } else if self.is_unreachable_for(run, node) {
+            Some(LeftOutFor::Unreachable)
+        } else {
+            None
+        }
     }
 
     /// Ends the tasks that wait for their turn on a node that was just cordoned, unless their step names it.
     pub(crate) fn leave_out_waiting_tasks(&mut self, node: &Name) {
-        let is_unnamed = |task: &Task| {
-            self.run(task.run).is_some_and(|run| match &run.steps[task.step as usize].target {
-                // A host that has begun its steps takes all of them.
-                _ if run
-                    .rollout
-                    .iter()
-                    .any(|rollout| rollout.hosts.get(node).is_some_and(|host| host.changed.is_some())) =>
-                {
-                    false
-                }
-                Target::Cluster | Target::OtherNodes => !self.is_in_run(run, node),
-                Target::Selected(selector) => {
-                    !self.is_in_run(run, node) && !self.is_target_of(run.id, selector, node)
-                }
-                _ => false,
-            })
-        };
         let waiting = self.open_tasks().filter(|task| {
             task.node.as_ref() == Some(node)
                 && task.state == TaskState::Queued
                 && !task.has_begun()
-                && is_unnamed(task)
+                && self.step_now_leaves_out(task, node)
         });
         for (id, run, step) in waiting.map(|task| (task.id, task.run, task.step)).collect::<Vec<_>>() {
             let reason = Some(LeftOutFor::Cordoned);
@@ -174,21 +171,38 @@ impl State {
         }
     }
 
+    /// Whether the step of a task no longer includes this node.
+    fn step_now_leaves_out(&self, task: &Task, node: &Name) -> bool {
+        let Some(run) = self.run(task.run) else { return false };
+        // A host that has begun its steps in a rollout takes all of them.
+        let progress = run.rollout.as_ref().and_then(|rollout| rollout.hosts.get(node));
+        let has_begun = progress.is_some_and(|host| host.changed.is_some());
+        match &run.steps[task.step as usize].target {
+            _ if has_begun => false,
+            Target::Cluster | Target::OtherNodes => !self.is_in_run(run, node),
+            Target::Selected(selector) => {
+                !self.is_in_run(run, node) && !self.is_target_of(run.id, selector, node)
+            }
+            _ => false,
+        }
+    }
+
     /// Whether a task was ended because its node was cordoned. That is no failure of its step.
     pub(super) fn is_excused(&self, task: TaskId) -> bool {
         self.task(task)
             .is_some_and(|task| task_facts::failure(self, task).as_deref() == Some(&TaskFailure::Cordoned))
     }
 
-    /// Whether a step acts on a node that its selector chooses. One that it names is meant, even if it is cordoned,
-    /// unless a trigger has started the run.
+    /// Whether a step acts on a node that its selector chooses. If the selector names the node, the step acts on it even if it
+    /// is cordoned, unless a trigger has started the run.
     fn is_target_of(&self, run: RunId, selector: &NodeSelector, node: &Name) -> bool {
-        let is_named = || {
-            selector.names.iter().any(|name| name == node.as_str())
-                && versioned::hold_on_host(self, run, node).is_none()
-        };
-        self.serves_in(run, node)
-            || self.is_set_up(node) && self.why_left_out(run, node).is_some() && is_named()
+        if self.serves_in(run, node) {
+            return true;
+        }
+        self.is_set_up(node)
+            && self.why_left_out(run, node).is_some()
+            && selector.names.iter().any(|name| name == node.as_str())
+            && versioned::hold_on_host(self, run, node).is_none()
     }
 
     /// The nodes that a task acts on. If it acts on all nodes of its step, these are the present ones. Empty if its script chooses them.
@@ -218,18 +232,19 @@ impl State {
 
     /// The node that the last step of a run that adds nodes has added. `None` if no earlier step adds nodes.
     fn node_added_in(&self, run: &Run) -> Option<Result<Name, String>> {
-        let adds = |step: &&RunStep| {
-            // Such a step has a single task.
-            step.tasks.count == 1
-                && self.plan(&step.plan).is_some_and(|action| match &action.kind {
-                    ActionKind::AddNode(_) => true,
-                    ActionKind::DeployNode(deploy) => deploy.part == DeployPart::Launch,
-                    _ => false,
-                })
-        };
-        let step = run.steps.iter().rev().find(adds)?;
+        let step = run.steps.iter().rev().find(|step| self.step_has_node_to_add(step))?;
         let added = self.tasks.by_id().get(&step.tasks.first).and_then(|task| task.added_node.clone());
         Some(added.ok_or("the step that should add a node has added none".to_string()))
+    }
+
+    /// Whether a step adds a node and has its task. Such a step has a single task.
+    fn step_has_node_to_add(&self, step: &RunStep) -> bool {
+        step.tasks.count == 1
+            && self.plan(&step.plan).is_some_and(|action| match &action.kind {
+                ActionKind::AddNode(_) => true,
+                ActionKind::DeployNode(deploy) => deploy.part == DeployPart::Launch,
+                _ => false,
+            })
     }
 
     /// The nodes that a target stands for in a run.
@@ -248,28 +263,22 @@ impl State {
     /// The nodes that a target stands for, whatever the start has chosen.
     fn all_nodes_at(&self, target: &Target, run: &Run) -> Result<Vec<Name>, String> {
         let scope = &run.scope;
-        let cluster = || scope.cluster.as_ref().ok_or("the run has no cluster".to_string());
-        let known_one = |name: &Name| {
-            self.node(name).map(|_| name.clone()).ok_or(Missing { kind: "node", name }.to_string())
-        };
-        let known = |name: &Name| known_one(name).map(|node| vec![node]);
         match target {
             Target::Cluster => {
-                let cluster = cluster()?;
+                let cluster = cluster_of(run)?;
                 let nodes: Vec<_> =
                     self.nodes_of(cluster).filter(|node| self.is_in_run(run, node)).cloned().collect();
-                let but = || but_cordoned(self.nodes_of(cluster).find(|node| self.cordon(node).is_some()));
                 if nodes.is_empty() {
-                    Err(format!("cluster `{cluster}` has no nodes{}", but()))
-                } else {
-                    Ok(nodes)
+                    let cordoned = self.nodes_of(cluster).find(|node| self.cordon(node).is_some());
+                    return Err(format!("cluster `{cluster}` has no nodes{}", but_cordoned(cordoned)));
                 }
+                Ok(nodes)
             }
             Target::OtherNodes => {
                 let mut nodes = self.all_nodes_at(&Target::Cluster, run)?;
                 nodes.retain(|node| Some(node) != scope.node.as_ref());
                 if nodes.is_empty() {
-                    Err(format!("cluster `{}` has no other nodes", cluster()?))
+                    Err(format!("cluster `{}` has no other nodes", cluster_of(run)?))
                 } else {
                     Ok(nodes)
                 }
@@ -279,16 +288,18 @@ impl State {
                 let nodes = self.select_among(selector, |node| {
                     self.is_in_run(run, node) || self.is_target_of(run.id, selector, node)
                 });
-                let but =
-                    || but_cordoned(self.select_among(selector, |node| self.cordon(node).is_some()).first());
-                if nodes.is_empty() { Err(format!("there are no {selector}{}", but())) } else { Ok(nodes) }
+                if nodes.is_empty() {
+                    let cordoned = self.select_among(selector, |node| self.cordon(node).is_some());
+                    return Err(format!("there are no {selector}{}", but_cordoned(cordoned.first())));
+                }
+                Ok(nodes)
             }
             Target::LastNode => {
-                // Never another node instead: what follows may set up a new machine.
+                // If the run has failed to add its node, no other node replaces it, because the next steps may set up a new machine.
                 if let Some(added) = self.node_added_in(run) {
-                    return known(&added?);
+                    return Ok(vec![self.existing_node_name(&added?)?]);
                 }
-                let cluster = cluster()?;
+                let cluster = cluster_of(run)?;
                 let last = self.newest_node_of(cluster);
                 last.map(|name| vec![name.clone()]).ok_or(format!("cluster `{cluster}` has no nodes"))
             }
@@ -297,15 +308,23 @@ impl State {
                     .node
                     .as_ref()
                     .ok_or("no node is given, and the step acts on the run's node".to_string())?;
-                known(node)
+                Ok(vec![self.existing_node_name(node)?])
             }
-            Target::Named(name) => known(name),
+            Target::Named(name) => Ok(vec![self.existing_node_name(name)?]),
             // Each node gets one task, however often it is named.
             Target::These(names) => {
-                names.iter().collect::<BTreeSet<_>>().into_iter().map(known_one).collect()
+                let distinct = BTreeSet::from_iter(names);
+                distinct.into_iter().map(|name| self.existing_node_name(name)).collect()
             }
             Target::Script => Ok(Vec::new()),
             Target::Nowhere | Target::Job => Err("a command needs a node or a cluster to run on".to_string()),
+        }
+    }
+
+    fn existing_node_name(&self, name: &Name) -> Result<Name, String> {
+        match self.node(name) {
+            Some(_) => Ok(name.clone()),
+            None => Err(Missing { kind: "node", name }.to_string()),
         }
     }
 
@@ -357,16 +376,24 @@ impl State {
             }
             return;
         };
-        let key = |node: &Name| {
-            let value = self.object(Kind::Node, node)?.meta.labels.get(label)?;
-            Some((value.parse::<i64>().ok(), value))
-        };
         if order.is_reversed {
-            nodes.sort_by_cached_key(|node| std::cmp::Reverse(key(node)));
+            nodes.sort_by_cached_key(|node| std::cmp::Reverse(self.label_sort_key(node, label)));
         } else {
-            nodes.sort_by_cached_key(|node| key(node).map_or((true, None), |key| (false, Some(key))));
+            nodes.sort_by_cached_key(|node| {
+                self.label_sort_key(node, label).map_or((true, None), |key| (false, Some(key)))
+            });
         }
     }
+
+    /// The value of a node's label: as a number if it is one, and as text.
+    fn label_sort_key(&self, node: &Name, label: &str) -> Option<(Option<i64>, &String)> {
+        let value = self.object(Kind::Node, node)?.meta.labels.get(label)?;
+        Some((value.parse().ok(), value))
+    }
+}
+
+fn cluster_of(run: &Run) -> Result<&Name, String> {
+    run.scope.cluster.as_ref().ok_or_else(|| "the run has no cluster".to_string())
 }
 
 fn but_cordoned(node: Option<&Name>) -> String {

@@ -91,10 +91,10 @@ impl State {
 
     /// Whether the removal whose last step is at `index` has run a step on its node, and all its steps have succeeded.
     fn has_run_steps(&self, run: &Run, index: u32, node: &Name) -> bool {
-        let steps = || run.steps[..index as usize].iter().rev().take_while(|step| step.is_inner);
+        let mut steps = run.steps[..index as usize].iter().rev().take_while(|step| step.is_inner);
         run.steps[index as usize].is_inner
-            && steps().any(|step| matches!(&step.target, Target::Named(name) if name == node))
-            && steps().all(|step| step.state == StepState::Succeeded)
+            && steps.clone().any(|step| matches!(&step.target, Target::Named(name) if name == node))
+            && steps.all(|step| step.state == StepState::Succeeded)
     }
 
     fn gate_to_service(&mut self, node: &Name, cluster: &Name, since: Timestamp) -> Gate {

@@ -61,11 +61,7 @@ impl State {
         let mut all = [known.unwrap_or_default().as_slice(), new].concat();
         all.sort();
         all.dedup();
-        let fits = |registration: &Registration| {
-            let (Balancer::Classic(name) | Balancer::TargetGroup(name)) = &registration.balancer;
-            name.len() <= Machine::TEXT_BYTES_MAX && registration.target.len() <= Machine::TEXT_BYTES_MAX
-        };
-        if all.len() > MachineFacts::LIST_MAX || !all.iter().all(fits) {
+        if all.len() > MachineFacts::LIST_MAX || !all.iter().all(is_short_enough) {
             return false;
         }
         self.change_facts(node, |facts| facts.registered = Some(all));
@@ -79,11 +75,11 @@ impl State {
         if new.iter().all(|registration| Some(&registration.target) == instance) {
             return;
         }
-        let has_one = |facts: &MachineFacts| {
-            facts.registered.iter().flatten().any(|registration| new.contains(registration))
-        };
         let others = self.machines().map(|(other, _)| other).filter(|other| *other != node);
-        let former = others.filter(|other| self.machine_facts(other).is_some_and(|facts| has_one(facts)));
+        let former = others.filter(|other| {
+            let registered = self.machine_facts(other).and_then(|facts| facts.registered.as_ref());
+            registered.is_some_and(|all| all.iter().any(|registration| new.contains(registration)))
+        });
         for other in former.cloned().collect::<Vec<_>>() {
             self.change_facts(&other, |facts| {
                 facts
@@ -190,4 +186,9 @@ impl State {
 pub(super) fn balancers(profile: &Ec2Profile) -> impl Iterator<Item = Balancer> {
     let classic = profile.load_balancers.iter().cloned().map(Balancer::Classic);
     classic.chain(profile.target_groups.iter().cloned().map(Balancer::TargetGroup))
+}
+
+fn is_short_enough(registration: &Registration) -> bool {
+    let (Balancer::Classic(name) | Balancer::TargetGroup(name)) = &registration.balancer;
+    name.len() <= Machine::TEXT_BYTES_MAX && registration.target.len() <= Machine::TEXT_BYTES_MAX
 }

@@ -13,7 +13,7 @@ use rscaler_command::{Change, Expect, Rejection};
 use rscaler_model::{
     Action, ActionKind, Actor, Cause, Elapsed, FactDetail, FactType, Kind, Machine, MachineFacts,
     MachineReport, MachineStage, MaintenanceWindow, Name, Node, OrderMiss, RunId, Scaling, ScalingFailure,
-    Spec, Target, Task, TaskId, TaskState, WindowScope,
+    Spec, Target, Task, TaskId, TaskState, Timestamp, WindowScope,
 };
 
 /// How many nodes a cluster has.
@@ -151,10 +151,8 @@ impl State {
         {
             remove_from(&mut self.scaling.machines_in, &run, node);
         }
-        let place = |machine: &Machine| {
-            (machine.run.is_none() && machine.stage == MachineStage::Leaving).then_some(machine.not_before)
-        };
-        if let Some(at) = place(before).filter(|at| now.and_then(place) != Some(*at)) {
+        if let Some(at) = next_removal_time(before).filter(|at| now.and_then(next_removal_time) != Some(*at))
+        {
             self.scaling.removals.remove(&(at, node.clone()));
         }
     }
@@ -169,8 +167,8 @@ impl State {
     /// Takes the places of a run that begins.
     pub(crate) fn take_places(&mut self, run: RunId, cause: &Cause, places: Places) {
         if !matches!(cause, Cause::Scaling { .. }) {
-            let of = |node: &Name| self.machine(node).map(|machine| machine.cluster.clone());
-            for cluster in places.leaving.iter().filter_map(of).collect::<Vec<_>>() {
+            let leaving = places.leaving.iter().filter_map(|node| self.machine(node));
+            for cluster in leaving.map(|machine| machine.cluster.clone()).collect::<Vec<_>>() {
                 self.people_changed(&cluster, -1);
             }
         }
@@ -208,15 +206,10 @@ impl State {
     /// Takes the report of a task about the machine of its node. Returns false if the machine is no longer the task's.
     pub(crate) fn take_machine_report(&mut self, index: u64, task: &Task, report: &MachineReport) -> bool {
         let now = self.globals.clock.wall;
-        let text = |text: &String| shorten(text, Machine::TEXT_BYTES_MAX);
+
         let Some(node) = &task.node else { return false };
         let machine = self.machine(node).filter(|machine| machine.run == Some(task.run));
         let Some(mut machine) = machine.map(|machine| (**machine).clone()) else { return false };
-        let reached = |stage: MachineStage, machine: &mut Machine| {
-            if machine.stage < stage {
-                (machine.stage, machine.since) = (stage, now);
-            }
-        };
         let stage = machine.stage;
         match report {
             MachineReport::Requested { token } => {
@@ -224,21 +217,21 @@ impl State {
                 if machine.instance.is_some() && machine.token.as_ref() != Some(token) {
                     return false;
                 }
-                machine.token = Some(text(token));
-                reached(MachineStage::Requested, &mut machine);
+                machine.token = Some(shorten(token, Machine::TEXT_BYTES_MAX));
+                advance_stage(&mut machine, MachineStage::Requested, now);
             }
             MachineReport::Made { instance, details } => {
-                machine.instance = Some(text(instance));
-                machine.details = text(details);
+                machine.instance = Some(shorten(instance, Machine::TEXT_BYTES_MAX));
+                machine.details = shorten(details, Machine::TEXT_BYTES_MAX);
             }
             MachineReport::Started { hostname, port } => {
                 if !self.create_node_of(index, task, &machine.cluster, hostname, *port) {
                     return false;
                 }
                 self.use_pool_keys(node);
-                reached(MachineStage::Started, &mut machine);
+                advance_stage(&mut machine, MachineStage::Started, now);
             }
-            MachineReport::Reached(stage) => reached(*stage, &mut machine),
+            MachineReport::Reached(stage) => advance_stage(&mut machine, *stage, now),
             MachineReport::Gone => {
                 self.retire_token(node, &machine);
                 self.forget_machine(node, NewFact::new(FactType::MachineDeleted).run(task.run));
@@ -251,8 +244,10 @@ impl State {
                     return false;
                 }
                 self.retire_token(node, &machine);
-                (machine.token, machine.instance, machine.details) = (Some(text(token)), None, String::new());
-                reached(MachineStage::Requested, &mut machine);
+                machine.token = Some(shorten(token, Machine::TEXT_BYTES_MAX));
+                machine.instance = None;
+                machine.details = String::new();
+                advance_stage(&mut machine, MachineStage::Requested, now);
                 self.choose_next(node, zones, *missed);
             }
             MachineReport::Registering(new) => return self.add_registrations(node, new),
@@ -490,4 +485,17 @@ fn remove_from<K: Ord>(index: &mut BTreeMap<K, std::collections::BTreeSet<Name>>
             index.remove(key);
         }
     }
+}
+
+/// Moves a machine to `stage`, unless it is at that stage or a later one.
+fn advance_stage(machine: &mut Machine, stage: MachineStage, now: Timestamp) {
+    if machine.stage < stage {
+        machine.stage = stage;
+        machine.since = now;
+    }
+}
+
+/// The earliest time for the next removal of a machine that is leaving and has no run.
+fn next_removal_time(machine: &Machine) -> Option<Elapsed> {
+    (machine.run.is_none() && machine.stage == MachineStage::Leaving).then_some(machine.not_before)
 }

@@ -119,9 +119,10 @@ impl State {
                 None => Name::new(&key.node).ok().and_then(|node| Some(self.node(&node)?.cluster.clone())),
             };
             let Some(cluster) = cluster else { continue };
-            let is_small =
-                || self.objects.nodes().get(&cluster).is_none_or(|nodes| nodes.len() <= PROMPT_NODES_MAX);
-            if readers.contains(&cluster) && !clusters.contains(&cluster) && is_small() {
+            if readers.contains(&cluster)
+                && !clusters.contains(&cluster)
+                && self.objects.nodes().get(&cluster).is_none_or(|nodes| nodes.len() <= PROMPT_NODES_MAX)
+            {
                 clusters.insert(cluster);
             }
         }
@@ -342,9 +343,9 @@ impl State {
         if self.object(Kind::Cluster, cluster).is_none() {
             return Err(Rejection::not_found("cluster", cluster));
         }
-        let none =
-            || Rejection::conflict(format!("cluster `{cluster}` has no scaling-policy: create one first"));
-        self.policy_of(cluster).ok_or_else(none)
+        self.policy_of(cluster).ok_or_else(|| {
+            Rejection::conflict(format!("cluster `{cluster}` has no scaling-policy: create one first"))
+        })
     }
 
     /// The policy of a cluster, unless it only records what it would do.
@@ -364,12 +365,9 @@ impl State {
         before: Option<&Arc<Object>>,
         after: Option<&Arc<Object>>,
     ) {
-        let policy = |object: Option<&Arc<Object>>| {
-            object.and_then(|object| object.spec.get::<ScalingPolicy>().cloned())
-        };
         let old_object = before;
-        let before = policy(before);
-        let after = policy(after);
+        let before = before.and_then(|object| object.spec.get::<ScalingPolicy>().cloned());
+        let after = after.and_then(|object| object.spec.get::<ScalingPolicy>().cloned());
         self.forget_measured(before.as_ref(), after.as_ref());
         if let Some(before) = &before
             && after.as_ref().is_none_or(|after| after.cluster != before.cluster)
@@ -391,17 +389,20 @@ impl State {
         let new = Vec::from_iter(after.rules.iter().map(as_seen));
         if old != new {
             // The leader then enters the last time of a new schedule, whose bounds hold at once.
-            let last = |rule| *row.scheduled.get(old.iter().position(|old| old == rule)?)?;
             let since = self.globals.clock.wall
                 - if self.scales_carefully() { SCHEDULE_PAST } else { Duration::ZERO };
             // If the last schedule is gone, the one before it holds.
             let has_lost =
                 self.has_rotation() && old.iter().any(|rule| is_schedule(rule) && !new.contains(rule));
-            row.scheduled = new
-                .iter()
-                .map(|rule| if has_lost { Some(since) } else { last(rule).or(Some(since)) })
-                .collect();
-            (row.holding, row.low) = (Vec::new(), None);
+            let mut scheduled = Vec::new();
+            for rule in &new {
+                let position = if has_lost { None } else { old.iter().position(|old| old == rule) };
+                let last = position.and_then(|position| *row.scheduled.get(position)?);
+                scheduled.push(last.or(Some(since)));
+            }
+            row.scheduled = scheduled;
+            row.holding = Vec::new();
+            row.low = None;
         }
         row.min = edited_bound(row.min, &old, &after.rules, |(min, _)| min);
         row.max = edited_bound(row.max, &old, &after.rules, |(_, max)| max);

@@ -69,16 +69,13 @@ impl State {
         steps: &mut Vec<Planned>,
     ) -> Result<(), Rejection> {
         let at = Target::Named(node.clone());
-        let part = |part| {
-            with_kind(step.action(), ActionKind::DeployNode(DeployNodeAction { part, ..deploy.clone() }))
-        };
         if deploy.part == DeployPart::Check {
-            steps.push(step.part(part(DeployPart::Check), &at, false));
+            steps.push(step.part(deploy_part(step, deploy, DeployPart::Check), &at, false));
             let deletion = removal(RemovePart::Terminate, Some(deploy.source.clone()));
             steps.push(step.part(Arc::new(deletion), &at, true));
             return Ok(());
         }
-        steps.push(step.part(part(DeployPart::Launch), &at, false));
+        steps.push(step.part(deploy_part(step, deploy, DeployPart::Launch), &at, false));
         for MachineStep { action, target, with } in &deploy.steps {
             let target = target.as_ref().unwrap_or(&at);
             let named = self.plan_named(action, target, OnFailure::Stop)?;
@@ -86,7 +83,7 @@ impl State {
             let repeated = Action { on_executor_loss: OnExecutorLoss::Retry, ..(**named.action()).clone() };
             steps.push(named.part(Arc::new(repeated), target, false).inside(step).also_with(with));
         }
-        steps.push(step.part(part(DeployPart::EnterService), &at, true));
+        steps.push(step.part(deploy_part(step, deploy, DeployPart::EnterService), &at, true));
         Ok(())
     }
 
@@ -98,19 +95,9 @@ impl State {
         steps: &mut Vec<Planned>,
     ) -> Result<(), Rejection> {
         let at = Target::Named(node.clone());
-        let source = self.machine(node).map(|machine| machine.source.clone());
-        let part = |part| {
-            let kind =
-                ActionKind::RemoveNode(RemoveNodeAction { part, source: source.clone(), ..remove.clone() });
-            let mut action = Arc::unwrap_or_clone(with_kind(step.action(), kind));
-            // The first part waits for the load balancers. Their delay does not count against the action's timeout.
-            if part == remove.part && self.may_drain(node) {
-                action.timeout += MachineFacts::DRAIN_MAX;
-            }
-            Arc::new(action)
-        };
         if remove.part == RemovePart::LeaveService {
-            steps.push(step.part(part(RemovePart::LeaveService), &at, false));
+            let leave = self.removal_part(step, remove, node, RemovePart::LeaveService);
+            steps.push(step.part(leave, &at, false));
             for MachineStep { action, target, with } in &remove.steps {
                 // The node goes in any case.
                 let named = self.plan_named(action, target.as_ref().unwrap_or(&at), OnFailure::Continue)?;
@@ -118,8 +105,26 @@ impl State {
             }
         }
         let is_inner = remove.part == RemovePart::LeaveService;
-        steps.push(step.part(part(RemovePart::Terminate), &at, is_inner));
+        steps.push(step.part(self.removal_part(step, remove, node, RemovePart::Terminate), &at, is_inner));
         Ok(())
+    }
+
+    /// The action of one part of a node's removal.
+    fn removal_part(
+        &self,
+        step: &Planned,
+        remove: &RemoveNodeAction,
+        node: &Name,
+        part: RemovePart,
+    ) -> Arc<Action> {
+        let source = self.machine(node).map(|machine| machine.source.clone());
+        let kind = ActionKind::RemoveNode(RemoveNodeAction { part, source, ..remove.clone() });
+        let mut action = Arc::unwrap_or_clone(with_kind(step.action(), kind));
+        // The first part waits for the load balancers. Their delay does not count against the action's timeout.
+        if part == remove.part && self.may_drain(node) {
+            action.timeout += MachineFacts::DRAIN_MAX;
+        }
+        Arc::new(action)
     }
 
     /// Finds a name for a new node, and checks that its cluster may have one more.
@@ -159,19 +164,21 @@ impl State {
                 )));
             }
         }
-        let is_free = |name: &Name| {
-            self.object(Kind::Node, name).is_none()
-                && self.machine(name).is_none()
-                && !places.new.iter().any(|(new, ..)| new == name)
-        };
         let mut names = (1..).map(|number| Name::new(&format!("{cluster}-{number}")));
-        let free = names.find(|name| name.as_ref().map_or(true, is_free));
+        let free =
+            names.find(|name| name.as_ref().map_or(true, |name| self.is_free_for_new_node(name, places)));
         let name = free.ok_or_else(|| Rejection::conflict("there is no free name"))?.map_err(|_| {
             let message = format!("the name of cluster `{cluster}` is too long for names of nodes");
             Rejection::new(RejectionKind::Invalid, message)
         })?;
         places.new.push((name.clone(), cluster.clone(), deploy.source.clone()));
         Ok(name)
+    }
+
+    fn is_free_for_new_node(&self, name: &Name, places: &Places) -> bool {
+        self.object(Kind::Node, name).is_none()
+            && self.machine(name).is_none()
+            && !places.new.iter().any(|(new, ..)| new == name)
     }
 
     /// The nodes that a step removes.
@@ -266,9 +273,8 @@ impl State {
             && !is_own
         {
             let min = self.scaling(cluster).map_or(policy.min, |row| scale::bounds(policy, row).0);
-            let of_cluster =
-                |other: &&Name| self.machine(other).is_some_and(|machine| machine.cluster == *cluster);
-            let leaving = places.leaving.iter().filter(of_cluster).count();
+            let machines = places.leaving.iter().filter_map(|other| self.machine(other));
+            let leaving = machines.filter(|machine| machine.cluster == *cluster).count();
             if versioned::size_before_removal(self, cluster, node) as usize <= min as usize + leaving {
                 return Err(Rejection::conflict(format!(
                     "scaling-policy `{name}` wants at least {min} nodes in service in cluster `{cluster}`"
@@ -299,6 +305,11 @@ impl State {
 /// The same action with another kind.
 fn with_kind(action: &Action, kind: ActionKind) -> Arc<Action> {
     Arc::new(Action { kind, ..action.clone() })
+}
+
+/// The action of one part of a node's deployment.
+fn deploy_part(step: &Planned, deploy: &DeployNodeAction, part: DeployPart) -> Arc<Action> {
+    with_kind(step.action(), ActionKind::DeployNode(DeployNodeAction { part, ..deploy.clone() }))
 }
 
 pub(super) fn has_protection(host: &Object) -> bool {

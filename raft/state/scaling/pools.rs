@@ -18,26 +18,31 @@ impl State {
     /// Those of a pool's hosts that no machine but that of `node` has got, from any pool, and that are no nodes already.
     pub(super) fn free_hosts<'a>(&self, hosts: &'a [String], node: Option<&Name>) -> Vec<&'a String> {
         let others = self.machines().filter(|(other, _)| Some(*other) != node);
-        let key = |hostname: &str| hostname.trim_end_matches('.').to_ascii_lowercase();
         let mut held = BTreeMap::<String, Vec<_>>::new();
         for host in others.filter_map(|(other, _)| self.standby_host(other)) {
             let address = MachineProfile::address(host);
-            held.entry(key(address.0)).or_default().push(address);
+            held.entry(normalized_hostname(address.0)).or_default().push(address);
         }
-        let address_of = |other: &Name| {
-            let other = self.node(other)?;
-            let usual = other.ssh_profile.as_ref().and_then(|profile| Some(self.ssh_profile(profile)?.port));
-            Some((other.hostname.as_str(), other.port.or(usual)))
-        };
-        let is_free = |host: &&String| {
+        let mut free = Vec::new();
+        for host in hosts {
             let address = MachineProfile::address(host);
             let lower = address.0.to_lowercase();
-            let nodes =
-                self.nodes_at_host(address.0).chain(self.nodes_at_host(&lower)).filter_map(address_of);
-            let holders = held.get(&key(address.0)).into_iter().flatten().copied();
-            !nodes.chain(holders).any(|other| MachineProfile::may_be_same(address, other))
-        };
-        hosts.iter().filter(is_free).collect()
+            let nodes = self.nodes_at_host(address.0).chain(self.nodes_at_host(&lower));
+            let of_nodes = nodes.filter_map(|other| self.ssh_host_and_port(other));
+            let of_machines = held.get(&normalized_hostname(address.0)).into_iter().flatten().copied();
+            if !of_nodes.chain(of_machines).any(|other| MachineProfile::may_be_same(address, other)) {
+                free.push(host);
+            }
+        }
+        free
+    }
+
+    /// The host name of a node, and its own port or else the port of its SSH profile.
+    fn ssh_host_and_port(&self, node: &Name) -> Option<(&str, Option<u16>)> {
+        let node = self.node(node)?;
+        let profile_port =
+            node.ssh_profile.as_ref().and_then(|profile| Some(self.ssh_profile(profile)?.port));
+        Some((node.hostname.as_str(), node.port.or(profile_port)))
     }
 
     /// A standby host that has failed goes back to its pool, but others come first.
@@ -131,10 +136,11 @@ impl State {
 
     /// Called when a machine profile has changed. Forgets the keys of hosts that have left its pool.
     pub(crate) fn trim_pool_keys(&mut self, profile: &Name) {
-        let supply = self.machine_profile(profile).map(|profile| profile.supply.clone());
-        let stays =
-            |host: &String| matches!(&supply, Some(Supply::Pool { hosts, .. }) if hosts.contains(host));
-        self.change_pool_keys(profile, |all| all.retain(|host, _| stays(host)));
+        let hosts = match self.machine_profile(profile).map(|profile| &profile.supply) {
+            Some(Supply::Pool { hosts, .. }) => hosts.clone(),
+            _ => Vec::new(),
+        };
+        self.change_pool_keys(profile, |all| all.retain(|host, _| hosts.contains(host)));
     }
 
     fn change_pool_keys(&mut self, profile: &Name, change: impl FnOnce(&mut BTreeMap<String, RecordedKeys>)) {
@@ -148,4 +154,8 @@ impl State {
 
 fn profile_of(machine: &Machine) -> Option<&Name> {
     machine.source.profile().map(|(_, name)| name)
+}
+
+fn normalized_hostname(hostname: &str) -> String {
+    hostname.trim_end_matches('.').to_ascii_lowercase()
 }

@@ -44,14 +44,16 @@ impl State {
 
     /// Refuses to delete a profile with which machines were made: they could not be deleted any more.
     pub(crate) fn check_profiles_of_machines(&self, gone: &BTreeSet<&(Kind, Name)>) -> Result<(), Rejection> {
-        let made_with = |machine: &Machine| machine.source.profile().map(|(kind, name)| (kind, name.clone()));
-        let mut machines = self.machines().filter_map(|(node, machine)| Some((node, made_with(machine)?)));
-        match machines.find(|(_, profile)| gone.contains(profile)) {
-            Some((node, (kind, profile))) => Err(Rejection::conflict(format!(
-                "the machine of node `{node}` was made with {kind} `{profile}`, which is needed to delete it: remove the node first"
-            ))),
-            None => Ok(()),
+        for (node, machine) in self.machines() {
+            if let Some((kind, profile)) = machine.source.profile()
+                && gone.contains(&(kind, profile.clone()))
+            {
+                return Err(Rejection::conflict(format!(
+                    "the machine of node `{node}` was made with {kind} `{profile}`, which is needed to delete it: remove the node first"
+                )));
+            }
         }
+        Ok(())
     }
 
     /// Notes that no machine with this one's token is wanted any more. If one turns up all the same, it may be deleted.
@@ -71,9 +73,12 @@ impl State {
 
     /// The node for which a profile's machine with this token was ordered, if that order is known.
     pub fn node_of_token(&self, profile: &Name, token: &str) -> Option<&Name> {
-        let present = self.machines().find(|(_, machine)| machine.token.as_deref() == Some(token));
-        let retired =
-            || self.scaling.retired_tokens.get(profile)?.iter().find(|(retired, _)| retired == token);
-        present.map(|(node, _)| node).or_else(|| retired().map(|(_, node)| node))
+        if let Some((node, _)) = self.machines().find(|(_, machine)| machine.token.as_deref() == Some(token))
+        {
+            return Some(node);
+        }
+        let (_, node) =
+            self.scaling.retired_tokens.get(profile)?.iter().find(|(retired, _)| retired == token)?;
+        Some(node)
     }
 }

@@ -10,7 +10,7 @@ use rscaler_command::Attachment;
 use rscaler_model::{
     Action, ActionKind, Actor, Argument, Arguments, Cause, Choose, FactCause, FactDetail, FactType, Machine,
     MachineSource, MachineStage, Name, Node, OnExecutorLoss, OnFailure, RemoveNodeAction, RemovePart,
-    ReplaceReason, Retry, RetryOn, RunId, RunStep, Scope, Spread, StepState, Target,
+    ReplaceReason, Retry, RetryOn, RunId, Scope, Spread, StepState, Target,
 };
 use rscaler_util::backoff;
 
@@ -95,12 +95,16 @@ impl State {
 
     /// The `remove-node` action of a run and its arguments, if it has steps and the run has not come as far as these.
     fn unreached_steps(&self, run: RunId, node: &Name) -> Option<(Name, Arguments)> {
-        let is_it = |step: &&RunStep| {
-            matches!(&step.target, Target::Named(name) if name == node)
-                && self.plan(&step.plan).is_some_and(|action| has_steps_to_come(action))
-        };
+        let mut on_node = self
+            .run(run)?
+            .steps
+            .iter()
+            .filter(|step| matches!(&step.target, Target::Named(name) if name == node));
         let step =
-            self.run(run)?.steps.iter().find(is_it).filter(|step| step.state != StepState::Succeeded)?;
+            on_node.find(|step| self.plan(&step.plan).is_some_and(|action| has_steps_to_come(action)))?;
+        if step.state == StepState::Succeeded {
+            return None;
+        }
         Some((step.action.clone()?, step.with.clone()))
     }
 

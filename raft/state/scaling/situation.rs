@@ -121,27 +121,28 @@ impl State {
                 && !self.is_unlisted(cluster, node)
         });
         let is_blind = self.is_all_unhealthy(cluster) || self.silent_among(policy, &warm, readings).is_some();
-        let sampled = |(at, rule): (usize, &ScalingRule)| {
-            // Without nodes, the first sample is worth one.
-            if row.desired == 0 {
-                return None;
-            }
-            let measure = rule.measure()?;
-            match measure.source.counter() {
-                Some(_) => self.sampled_at(measure, cluster, &warm),
-                None => readings?.sign(Purpose::of_rule(at), None)?.measured(),
-            }
-        };
         let count = |nodes: usize| u32::try_from(nodes).unwrap_or(u32::MAX);
         let unfilled = row.desired.saturating_sub(size.serving);
-        let reading = |(at, rule): (usize, &ScalingRule)| {
-            let measure = rule.measure()?;
+        let mut sampled = Vec::with_capacity(policy.rules.len());
+        let mut values = Vec::with_capacity(policy.rules.len());
+        for (at, rule) in policy.rules.iter().enumerate() {
+            let Some(measure) = rule.measure() else {
+                sampled.push(None);
+                values.push(None);
+                continue;
+            };
+            sampled.push(match measure.source.counter() {
+                // Without nodes, the first sample is enough to add a node.
+                _ if row.desired == 0 => None,
+                Some(_) => self.sampled_at(measure, cluster, &warm),
+                None => readings.and_then(|readings| readings.sign(Purpose::of_rule(at), None)?.measured()),
+            });
             let source = Source::of(at, measure, readings);
-            match self.read_whole(cluster, &warm, measure, source) {
+            values.push(match self.read_whole(cluster, &warm, measure, source) {
                 Some(whole) => self.for_each_node(whole, rule, source, (warm.len(), is_warming)),
                 None => self.read_nodes(&warm, rule, source, row.desired),
-            }
-        };
+            });
+        }
         Situation {
             policy,
             row,
@@ -149,9 +150,9 @@ impl State {
             serving: count(warm.len()),
             is_changing: is_warming,
             removable: if is_blind { 0 } else { count(removable.count()) + unfilled },
-            sampled: policy.rules.iter().enumerate().map(sampled).collect(),
+            sampled,
             sharing: count(sharing.count()),
-            readings: policy.rules.iter().enumerate().map(reading).collect(),
+            readings: values,
         }
     }
 
@@ -177,17 +178,26 @@ impl State {
     ) -> Option<&'a Name> {
         let measures = policy.rules.iter().enumerate().filter_map(|(at, rule)| Some((at, rule.measure()?)));
         measures.filter(|(_, measure)| measure.aggregate != Aggregate::Count).find_map(|(at, measure)| {
-            let is_silent = |node: &&Name| match measure.source.counter() {
-                Some(_) => {
-                    self.value_at(measure, node.as_str()).is_none()
-                        && self.series_at(measure, node.as_str()).any(|id| self.was_lately_measured(id))
-                }
-                None => {
-                    readings.is_some_and(|readings| readings.sign(Purpose::of_rule(at), Some(node)).is_some())
-                }
-            };
-            nodes.iter().copied().find(is_silent)
+            nodes.iter().copied().find(|node| self.has_stopped_reporting(node, at, measure, readings))
         })
+    }
+
+    /// Whether a node has had values for the rule at `position`, and has none now.
+    fn has_stopped_reporting(
+        &self,
+        node: &Name,
+        position: usize,
+        measure: &ScalingMeasure,
+        readings: Option<&PolicyReadings>,
+    ) -> bool {
+        match measure.source.counter() {
+            Some(_) => {
+                self.value_at(measure, node.as_str()).is_none()
+                    && self.series_at(measure, node.as_str()).any(|id| self.was_lately_measured(id))
+            }
+            None => readings
+                .is_some_and(|readings| readings.sign(Purpose::of_rule(position), Some(node)).is_some()),
+        }
     }
 
     /// Whether a series has had a sample within a day, and no complete reading has ended it.
@@ -278,9 +288,11 @@ impl State {
         let values: Vec<f64> = nodes.iter().filter_map(|node| self.value_on(measure, source, node)).collect();
         // The length of a queue may be pushed for one node only. Then the others have no share of it.
         let is_sum = measure.aggregate == Aggregate::Sum;
-        let has_series = |node: &&&Name| self.has_series(measure, source, node);
-        let expected =
-            if is_sum && is_careful { nodes.iter().filter(has_series).count() } else { nodes.len() };
+        let expected = if is_sum && is_careful {
+            nodes.iter().filter(|node| self.has_series(measure, source, node)).count()
+        } else {
+            nodes.len()
+        };
         if !values.is_empty() && values.len() * 2 >= expected {
             let value = fold(&values, measure.aggregate);
             // Silent nodes have their share of the whole, too.
@@ -323,16 +335,17 @@ impl State {
         measure: &'a ScalingMeasure,
         place: &str,
     ) -> impl Iterator<Item = SeriesId> + use<'a> {
-        let is_meant = move |id: &SeriesId| match measure.source.instance() {
-            None => true,
-            Some(instance) => self
-                .series
-                .key(*id)
-                .is_some_and(|key| key.parts().instance_text().is_some_and(|text| text == instance)),
-        };
         let series =
             measure.source.counter().map(|counter| self.series.of_counter_on(counter.as_str(), place));
-        series.into_iter().flatten().filter(is_meant)
+        series.into_iter().flatten().filter(move |id| self.series_has_instance_of(*id, measure))
+    }
+
+    /// Whether a series is of the instance that a measure names. If the measure names none, any series is.
+    fn series_has_instance_of(&self, id: SeriesId, measure: &ScalingMeasure) -> bool {
+        let Some(instance) = measure.source.instance() else { return true };
+        self.series
+            .key(id)
+            .is_some_and(|key| key.parts().instance_text().is_some_and(|text| text == instance))
     }
 
     /// The last sample of each live series, if it is fresh.

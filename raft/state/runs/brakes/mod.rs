@@ -7,7 +7,6 @@ pub(super) mod hosts;
 mod hosts_test;
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use super::versioned;
 use crate::history::NewFact;
@@ -66,7 +65,7 @@ impl State {
             if has_acted {
                 self.hold_run(id, index, StepWait::Held(hold));
             } else {
-                // So it keeps no other host waiting.
+                // The run is dropped, not held, so that it keeps no other host waiting.
                 let reason = format!("{hold} has begun. A new run follows it, if the alert still fires");
                 self.drop_repair(run, &reason);
                 self.hold_steps(trigger, &unit, &hold);
@@ -107,20 +106,27 @@ impl State {
 
     /// Skips the steps with `when: firing` that wait for an approval although their alerts have ended. They would hold up others.
     pub(super) fn withdraw_approvals(&mut self) {
-        let is_needless = |id: &RunId| {
-            let run = self.run(*id)?;
-            let alerts = run.alerts.as_ref()?;
-            let Cause::Trigger { trigger, .. } = &run.cause else { return None };
-            let is_over = run.steps.get(run.current as usize)?.when == When::Firing
-                && !self.is_raised(trigger, &alerts.unit);
-            is_over.then_some((*id, run.current))
-        };
-        let needless: Vec<_> =
-            self.runs.approvals.iter().filter_map(|(_, id)| is_needless(id)).take(WITHDRAWN_MAX).collect();
+        let needless: Vec<_> = self
+            .runs
+            .approvals
+            .iter()
+            .filter_map(|(_, id)| Some((*id, self.step_of_ended_alert(*id)?)))
+            .take(WITHDRAWN_MAX)
+            .collect();
         for (id, index) in needless {
             self.stop_asking(id);
             self.skip_step(id, index, FactCause::AlertEnded);
         }
+    }
+
+    /// The index of a run's current step, if the step has `when: firing` and the run's alert has ended.
+    fn step_of_ended_alert(&self, id: RunId) -> Option<u32> {
+        let run = self.run(id)?;
+        let alerts = run.alerts.as_ref()?;
+        let Cause::Trigger { trigger, .. } = &run.cause else { return None };
+        let is_over = run.steps.get(run.current as usize)?.when == When::Firing
+            && !self.is_raised(trigger, &alerts.unit);
+        is_over.then_some(run.current)
     }
 
     /// Why the next step of a run has not begun, if a brake holds it.
@@ -227,13 +233,11 @@ impl State {
 
     pub(super) fn index_slots(&mut self) {
         let open = self.runs.open.iter().filter_map(|id| self.run(*id));
-        let is_running = |run: &&Arc<Run>| {
+        let running = open.filter(|run| {
             run.steps.get(run.current as usize).is_some_and(|step| step.state == StepState::Running)
-        };
-        let limited: Vec<_> = open
-            .filter(is_running)
-            .filter_map(|run| Some((self.slots_of(run, run.current)?.0, run.id)))
-            .collect();
+        });
+        let limited: Vec<_> =
+            running.filter_map(|run| Some((self.slots_of(run, run.current)?.0, run.id))).collect();
         for (slots, id) in limited {
             self.runs.limited.entry(slots).or_default().insert(id);
         }
@@ -273,11 +277,14 @@ pub(super) fn firing_machine<'a>(
 
 /// Whether the runs that use these slots leave no room for so many `tasks`.
 pub(super) fn lacks_slots(state: &State, slots: &Slots, limit: u32, tasks: usize) -> bool {
-    let in_use = |id: &RunId| {
-        let other = state.run(*id)?;
-        let step = other.steps.get(other.current as usize)?;
-        Some(state.slots_of(other, other.current)?.1.min(step.tasks.count - step.ended))
-    };
-    let used: u32 = state.runs.limited.get(slots).into_iter().flatten().filter_map(in_use).sum();
+    let runs = state.runs.limited.get(slots).into_iter().flatten();
+    let used: u32 = runs.filter_map(|id| slots_in_use(state, *id)).sum();
     used > 0 && used as usize + tasks.min(limit as usize) > limit as usize
+}
+
+fn slots_in_use(state: &State, id: RunId) -> Option<u32> {
+    let run = state.run(id)?;
+    let step = run.steps.get(run.current as usize)?;
+    let (_, limit) = state.slots_of(run, run.current)?;
+    Some(limit.min(step.tasks.count - step.ended))
 }

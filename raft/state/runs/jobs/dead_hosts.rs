@@ -10,7 +10,7 @@ use crate::runs::versioned;
 use crate::task_facts::{failed_hosts, missed_hosts};
 use crate::{Absence, State};
 use rscaler_model::frozen::task_text;
-use rscaler_model::{LeftOut, LeftOutFor, MachineStage, Name, Run, StepPart, Task, TaskId, TaskState};
+use rscaler_model::{LeftOut, LeftOutFor, MachineStage, Name, Run, RunId, StepPart, Task, TaskId, TaskState};
 
 impl State {
     /// The stage of a task that succeeds without these nodes. `None` if their names take too much room.
@@ -22,8 +22,9 @@ impl State {
     pub fn has_missed(&self, task: &Task, node: &Name) -> bool {
         let step = self.run(task.run).and_then(|run| run.steps.get(task.step as usize));
         let first = step.and_then(|step| self.task(step.tasks.first));
-        let names_it = |task: &Task| missed_hosts(self, task).contains(&node.as_str());
-        task.state == TaskState::Succeeded && (names_it(task) || first.is_some_and(|first| names_it(first)))
+        task.state == TaskState::Succeeded
+            && (missed_hosts(self, task).contains(&node.as_str())
+                || first.is_some_and(|first| missed_hosts(self, first).contains(&node.as_str())))
     }
 
     /// The nodes without which a task of this run has succeeded.
@@ -45,20 +46,22 @@ impl State {
 
     /// The other nodes of the cluster, if a task gives its node a release that has left the node out. Empty for a new node.
     pub fn nodes_ahead_of(&self, task: &Task) -> Vec<Name> {
-        let others = || {
-            let node = task.node.as_ref()?;
-            if !self.is_of_catch_up(task) {
-                return None;
+        match &task.node {
+            Some(node) if self.is_of_catch_up(task) => {
+                self.nodes_ahead_in_release(task.run, node).unwrap_or_default()
             }
-            let cluster = &self.node(node)?.cluster;
-            let job = &self.job_of(task.run)?.name;
-            let release = self.releases_of(cluster).iter().find(|release| release.job == *job)?;
-            let is_outdated =
-                self.absences(node).iter().any(|absence| matches!(absence, Absence::Outdated(_)));
-            let was_left_out = is_outdated && self.joined(node)? <= release.at;
-            was_left_out.then(|| self.nodes_of(cluster).filter(|other| *other != node).cloned().collect())
-        };
-        others().unwrap_or_default()
+            _ => Vec::new(),
+        }
+    }
+
+    /// The other nodes of the cluster, if the release that `run` installs on `node` has left that node out.
+    fn nodes_ahead_in_release(&self, run: RunId, node: &Name) -> Option<Vec<Name>> {
+        let cluster = &self.node(node)?.cluster;
+        let job = &self.job_of(run)?.name;
+        let release = self.releases_of(cluster).iter().find(|release| release.job == *job)?;
+        let is_outdated = self.absences(node).iter().any(|absence| matches!(absence, Absence::Outdated(_)));
+        let was_left_out = is_outdated && self.joined(node)? <= release.at;
+        was_left_out.then(|| self.nodes_of(cluster).filter(|other| *other != node).cloned().collect())
     }
 
     /// Leaves the hosts that a task has found dead out of the later steps, unless it has failed in other ways. Returns whether it has.
@@ -104,9 +107,11 @@ impl State {
     fn dead_hosts_of(&self, task: &Task) -> Option<Vec<Name>> {
         let run = self.run(task.run)?;
         let failed = failed_hosts(self, task).filter(|failed| failed.were_unreachable)?;
-        let are_excused = failed.nodes.iter().all(|node| self.excuses_if_dead(task, node));
-        let has_reached_others = || task.node.is_some() || self.has_others(run, task.step, &failed.nodes);
-        (are_excused && has_reached_others()).then(|| failed.nodes.to_vec())
+        if !failed.nodes.iter().all(|node| self.excuses_if_dead(task, node)) {
+            return None;
+        }
+        let has_reached_others = task.node.is_some() || self.has_others(run, task.step, &failed.nodes);
+        has_reached_others.then(|| failed.nodes.to_vec())
     }
 
     /// The hosts on which a task has failed, if all were out of service before the release, or a rollback passes over them.
@@ -141,8 +146,11 @@ impl State {
 
     /// Whether the step at `index` may have further nodes than these.
     fn has_others(&self, run: &Run, index: u32, nodes: &[Name]) -> bool {
-        let all = || self.nodes_at(&run.steps[index as usize].target, run);
-        run.rollout.is_some() || all().is_ok_and(|all| all.iter().any(|node| !nodes.contains(node)))
+        if run.rollout.is_some() {
+            return true;
+        }
+        let all = self.nodes_at(&run.steps[index as usize].target, run);
+        all.is_ok_and(|all| all.iter().any(|node| !nodes.contains(node)))
     }
 
     /// Whether a step before `index` may have changed a node.

@@ -104,17 +104,19 @@ impl State {
         let run = self.imagined_run(scope, &mut steps)?;
         let batch_target = placement::batch_target(&run.steps);
         let mut pace = run.job.as_ref().and_then(|job| job.pace);
-        let preview = |(index, planned): (u32, Planned)| {
+        let mut previews = Vec::new();
+        for (index, planned) in (0..).zip(steps) {
             let (step, action) = planned.into_parts();
             if let Some(hosts) = batch_target.filter(|hosts| placement::takes_part_of_batch(&step, hosts)) {
-                return self.preview_part_of_batch(&run, hosts, step, action);
+                previews.push(self.preview_part_of_batch(&run, hosts, step, action));
+                continue;
             }
             let nodes = self.nodes_of_step(&action, &step.target, &run);
             let hosts = nodes.as_ref().ok().filter(|nodes| step.part != StepPart::Once && !nodes.is_empty());
             let hosts = hosts.map(|hosts| reuse::most_urgent_first(self, &run, hosts.clone()));
             let batches =
                 hosts.and_then(|hosts| Some(self.batches_of(&pace.take()?, hosts, BATCHES_SHOWN_MAX)));
-            StepPreview {
+            previews.push(StepPreview {
                 batches: batches.unwrap_or_default(),
                 nodes,
                 left_out: self.left_out_of(&action, &step.target, &run, index),
@@ -122,9 +124,9 @@ impl State {
                     || self.is_narrowed_away(&run, &action, &step.target),
                 step,
                 action,
-            }
-        };
-        Ok((0..).zip(steps).map(preview).collect())
+            });
+        }
+        Ok(previews)
     }
 
     fn preview_part_of_batch(
@@ -179,8 +181,9 @@ impl State {
         let results = self.results_in(job, |name| self.action(name));
         versioned::check_values(self, job, &start.with, &results, &mut errors);
         self.check_choices(job, &start.choices, &mut errors);
-        let is_typed = |argument: &Argument| matches!(argument, Argument::Hidden(Credential::Sealed(_)));
-        if let Some((name, _)) = start.with.iter().find(|(_, argument)| job.is_release && is_typed(argument))
+
+        if job.is_release
+            && let Some((name, _)) = start.with.iter().find(|(_, argument)| is_sealed(argument))
         {
             let detail = "new hosts need this value after the run has ended: store it as a secret, and give `{secret: NAME}`";
             errors.fail(&format!("/with/{name}"), detail);
@@ -188,12 +191,12 @@ impl State {
         if let (Some(own), Some(given)) = (&job.cluster, &start.scope.cluster) {
             errors.require(own == given, "/cluster", &format!("the job is for cluster `{own}`"));
         }
-        let uses = |is_open: fn(&Target) -> bool| job.steps.iter().any(|step| is_open(&step.target));
+        let uses_run_node = job.steps.iter().any(|step| step.target.needs_run_node());
         let detail = "no step of the job has the target `node`, `firing-node` or `other-nodes`";
-        errors.require(start.scope.node.is_none() || uses(Target::needs_run_node), "/node", detail);
+        errors.require(start.scope.node.is_none() || uses_run_node, "/node", detail);
         let takes_cluster = job.cluster.is_some()
             || job.steps.iter().any(target_template::needs_cluster)
-            || uses(Target::needs_run_node)
+            || uses_run_node
             || versioned::selects_within(self, job, start.scope.cluster.as_ref());
         let detail = "no step of the job has the target `cluster`: they choose their hosts themselves";
         errors.require(start.scope.cluster.is_none() || takes_cluster, "/cluster", detail);
@@ -211,7 +214,7 @@ impl State {
         Ok((scope, steps))
     }
 
-    /// Refuses what no step could follow.
+    /// Refuses the choices of a start that no step of the job could follow.
     fn check_choices(&self, job: &Job, choices: &JobChoices, errors: &mut ValidationErrors) {
         choices.validate(errors);
         let kinds = || job.steps.iter().filter_map(|step| Some(&self.action_of_step(step)?.kind));
@@ -253,9 +256,7 @@ impl State {
     ) -> Result<Vec<Planned>, Rejection> {
         let job = self.job(name).ok_or_else(|| Rejection::not_found(Kind::Job, name))?;
         let mut values = job.values(with);
-        for value in
-            values.values_mut().filter(|argument| matches!(argument, Argument::Hidden(Credential::Sealed(_))))
-        {
+        for value in values.values_mut().filter(|argument| is_sealed(argument)) {
             *value = Argument::Erased;
         }
         let cluster = job.cluster.clone();
@@ -271,20 +272,19 @@ impl State {
             is_continued: false,
             queues_by_cluster: job.queues_by_cluster,
         });
+        let steps = job.steps_with(with, |action| self.action(action));
         // An approval may be meant for the steps after it, too, so it outlasts a step that check mode skips.
         let mut approval = None;
-        let plan = |step: &Step| {
-            let planned = self.plan_step(step)?.changed(|action| run.choices.applied_to(action));
-            let planned = if run.choices.skips(planned.action()) {
+        let mut planned = Vec::new();
+        for step in &steps {
+            let mut next = self.plan_step(step)?.changed(|action| run.choices.applied_to(action));
+            if run.choices.skips(next.action()) {
                 approval = Approval::stricter(approval, step.options.approval);
-                planned
             } else {
-                planned.approved_by(approval.take())
-            };
-            Ok(planned.of_job(Some(&run)))
-        };
-        let steps = job.steps_with(with, |action| self.action(action));
-        let planned: Vec<Planned> = steps.iter().map(plan).collect::<Result<_, Rejection>>()?;
+                next = next.approved_by(approval.take());
+            }
+            planned.push(next.of_job(Some(&run)));
+        }
         let planned = versioned::share_values(self, planned, job, with);
         if job.pace.is_none() {
             return Ok(planned);
@@ -345,4 +345,8 @@ impl State {
             self.runs.open_of_jobs.remove(&job);
         }
     }
+}
+
+fn is_sealed(argument: &Argument) -> bool {
+    matches!(argument, Argument::Hidden(Credential::Sealed(_)))
 }

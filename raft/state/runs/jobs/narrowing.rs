@@ -54,23 +54,24 @@ impl State {
     /// Checks the exclusions of a request against the hosts that are `known` to its sender, whether in service or not.
     ///
     /// # Errors
-    /// One matches no host. It is probably mistyped, so the work would reach the host that was to be spared.
+    /// An exclusion matches no host. It is probably mistyped, so the work would reach the host that was to be spared.
     pub fn check_exclusions(
         &self,
         hosts: &NodeSelector,
         known: impl Fn(&Name) -> bool,
     ) -> Result<(), String> {
-        let matches_nothing = |pattern: &&str| {
-            let selector = NodeSelector { names: vec![pattern.to_string()], ..NodeSelector::default() };
-            self.select_among(&selector, &known).is_empty()
-        };
-        match hosts.excluded().find(matches_nothing) {
+        match hosts.excluded().find(|pattern| self.pattern_matches_no_host(pattern, &known)) {
             Some(name) if Name::new(name).is_ok() => {
                 Err(format!("{} to exclude", Missing { kind: "host", name }))
             }
             Some(pattern) => Err(format!("no host matches `{pattern}`, so that would exclude nothing")),
             None => Ok(()),
         }
+    }
+
+    fn pattern_matches_no_host(&self, pattern: &str, known: impl Fn(&Name) -> bool) -> bool {
+        let selector = NodeSelector { names: vec![pattern.to_string()], ..NodeSelector::default() };
+        self.select_among(&selector, known).is_empty()
     }
 
     /// Refuses names and labels that would not do what they say. `run` has the steps, but has not begun.
@@ -137,13 +138,13 @@ pub(in crate::runs) fn chosen_cluster<'a>(_: &State, run: &'a Run) -> Option<&'a
 /// The same start with its hosts in one place, and with their cluster if the job needs one.
 pub(in crate::runs) fn with_chosen_hosts(state: &State, job: &Job, start: &StartJob) -> StartJob {
     let mut start = start.clone();
-    let uses = |is_open: fn(&Target) -> bool| job.steps.iter().any(|step| is_open(&step.target));
-    if !uses(Target::needs_run_node) {
+    if !job.steps.iter().any(|step| step.target.needs_run_node()) {
         start.choices.hosts.names.extend(start.scope.node.take().map(|node| node.to_string()));
     }
     start.choices.hosts.cluster = None;
     let has_few = start.choices.hosts.included().next().is_some() || !start.choices.hosts.labels.0.is_empty();
-    if start.scope.cluster.is_none() && job.cluster.is_none() && uses(Target::needs_run_cluster) && has_few {
+    let needs_cluster = job.steps.iter().any(|step| step.target.needs_run_cluster());
+    if start.scope.cluster.is_none() && job.cluster.is_none() && needs_cluster && has_few {
         let nodes = state.select_among(&start.choices.hosts, |_| true);
         let clusters: BTreeSet<&Name> =
             nodes.iter().filter_map(|node| Some(&state.node(node)?.cluster)).collect();

@@ -14,9 +14,10 @@ pub(in crate::runs) fn share(
     given: &Arguments,
 ) -> Vec<Planned> {
     let all_results: Vec<String> = steps.iter().filter_map(|step| step.action().result.clone()).collect();
-    // Each with whether it is secret.
+    // Maps the name of each earlier result to whether it is secret.
     let mut earlier_results = BTreeMap::<String, bool>::new();
-    let with_values = |step: Planned| {
+    let mut shared = Vec::new();
+    for step in steps {
         let action = step.action().clone();
         let secret_results = earlier_results.iter().filter(|(name, is_secret)| {
             **is_secret && parameters.iter().all(|parameter| parameter.name != **name)
@@ -47,13 +48,16 @@ pub(in crate::runs) fn share(
             added.push(Parameter { required: parameter.required && step.when().is_forward(), ..parameter });
         }
         earlier_results.extend(action.result.clone().map(|name| (name, action.script.has_secret_result)));
-        let parameters = || action.parameters.iter().chain(&added).cloned().collect();
-        step.changed(|action| {
-            (!added.is_empty()).then(|| Action { parameters: parameters(), ..action.clone() })
-        })
-        .also_with(&values)
-    };
-    steps.into_iter().map(with_values).collect()
+        let step = step.changed(|action| {
+            if added.is_empty() {
+                return None;
+            }
+            let parameters = action.parameters.iter().chain(&added).cloned().collect();
+            Some(Action { parameters, ..action.clone() })
+        });
+        shared.push(step.also_with(&values));
+    }
+    shared
 }
 
 /// Adds the values that a cluster keeps for the `per_cluster` parameters of a job, unless the start has `given` others.

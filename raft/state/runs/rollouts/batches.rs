@@ -1,6 +1,7 @@
 //! Chooses the hosts of each batch. They are looked up anew each time, so a host that joins meanwhile gets its turn, too.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 use super::super::TASKS_MADE_MAX;
 use crate::runs::jobs::{placement, reuse};
@@ -204,20 +205,19 @@ impl State {
         let done = earlier.flat_map(|(run, rollout)| {
             rollout.hosts.iter().filter(|(node, host)| self.is_still_done(run, node, host))
         });
-        let kept = |(node, host): (&Name, &RolloutHost)| {
+        let mut hosts = BTreeMap::new();
+        for (node, host) in done {
             let changed = versioned::change_kept_by_retry(self, host);
-            (
-                node.clone(),
-                RolloutHost {
-                    batch: 0,
-                    changed,
-                    has_failed: false,
-                    state: HostState::Done,
-                    was_broken: false,
-                },
-            )
-        };
-        Box::new(Rollout { hosts: done.map(kept).collect(), ..Rollout::new(pace) })
+            let kept = RolloutHost {
+                batch: 0,
+                changed,
+                has_failed: false,
+                state: HostState::Done,
+                was_broken: false,
+            };
+            hosts.insert(node.clone(), kept);
+        }
+        Box::new(Rollout { hosts, ..Rollout::new(pace) })
     }
 
     /// Another host may have got its name since, and a later run of a release may have changed it.
@@ -228,11 +228,13 @@ impl State {
         host.state == HostState::Done && is_same && has.is_none_or(|has| has.run <= run.id && has.is_whole)
     }
 
-    /// A node has left its cluster, and another one may get its name.
+    /// Removes a node that has left its cluster from the open rollouts, because another node may get its name.
     pub(crate) fn forget_in_rollouts(&mut self, node: &Name) {
-        let has_it =
-            |id: &&RunId| self.rollout_of(**id).is_some_and(|(_, rollout)| rollout.hosts.contains_key(node));
-        for id in self.runs.rollouts.iter().filter(has_it).copied().collect::<Vec<_>>() {
+        let with_node =
+            self.runs.rollouts.iter().filter(|id| {
+                self.rollout_of(**id).is_some_and(|(_, rollout)| rollout.hosts.contains_key(node))
+            });
+        for id in with_node.copied().collect::<Vec<_>>() {
             self.change_rollout(id, |rollout| _ = rollout.hosts.remove(node));
         }
     }

@@ -162,23 +162,22 @@ impl State {
         for (node, _) in &stranded {
             self.strand(node, &run);
         }
-        let names = |hosts: Vec<(&Name, &RolloutHost)>| {
-            Vec::from_iter(hosts.into_iter().map(|(node, _)| node.clone()))
-        };
-        let returning = names(returning);
+        let stranded = Vec::from_iter(stranded.into_iter().map(|(node, _)| node.clone()));
+        let returning = Vec::from_iter(returning.into_iter().map(|(node, _)| node.clone()));
         self.bring_back(&run, &returning);
-        self.tell_balancers_of(&names(stranded));
+        self.tell_balancers_of(&stranded);
         returning
     }
 
     fn stays_out(&self, run: &Run, node: &Name, host: &RolloutHost) -> bool {
-        let is_tested = || self.node(node).is_some_and(|member| self.acts_on_health(&member.cluster));
         match host.state {
             HostState::RollbackFailed => true,
             HostState::RolledBack => false,
             _ if host.changed.is_none() || !self.drains(run) => false,
             _ if host.has_failed => true,
-            HostState::Running | HostState::Unfinished => !is_tested(),
+            HostState::Running | HostState::Unfinished => {
+                !self.node(node).is_some_and(|member| self.acts_on_health(&member.cluster))
+            }
             _ => false,
         }
     }

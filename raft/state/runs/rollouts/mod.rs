@@ -90,24 +90,8 @@ impl State {
     pub(crate) fn batch_hosts(&self, run: &Run, index: u32) -> Vec<Name> {
         let Some(rollout) = run.rollout.as_deref() else { return Vec::new() };
         let step = &run.steps[index as usize];
-        let takes_step = |host: &RolloutHost| {
-            let is_running = host.state == HostState::Running;
-            let is_changed = host.changed.is_some() && host.state != HostState::LeftOut;
-            let has_failed_batch = rollout.stop == Some(Stop::Failure) && !rollout.is_rolling_back;
-            match step.when {
-                When::Succeeded | When::Firing => is_running && rollout.stop.is_none(),
-                When::Failed if rollout.is_rolling_back => {
-                    host.has_failed || step.part == StepPart::FullRollback
-                }
-                When::Failed => is_changed && (host.has_failed || has_failed_batch),
-                When::Always | When::Finally => {
-                    is_changed || is_running && rollout.stop.is_none() && !run.cancel_requested
-                }
-                When::Cancelled => is_changed && run.cancel_requested && !rollout.is_rolling_back,
-            }
-        };
         let mut nodes = placement::hosts_in_batch(self, run, step);
-        nodes.retain(|node| rollout.hosts.get(node).is_some_and(takes_step));
+        nodes.retain(|node| rollout.hosts.get(node).is_some_and(|host| takes_step(run, rollout, step, host)));
         nodes
     }
 }
@@ -124,12 +108,30 @@ fn needs_early_approval(run: &Run, rollout: &Rollout, step: &RunStep) -> bool {
 /// The first step that has neither run nor been passed over: of the present batch, or else before or after the batches.
 fn next_step(run: &Run, rollout: &Rollout) -> Option<u32> {
     let before = run.steps.iter().take_while(|step| step.part == StepPart::Once).count();
-    let is_next = |(index, step): &(usize, &RunStep)| {
+    for (index, step) in run.steps.iter().enumerate() {
         let has_turn = match step.part {
-            StepPart::Once => rollout.batch.is_empty() && (*index < before || rollout.is_over),
+            StepPart::Once => rollout.batch.is_empty() && (index < before || rollout.is_over),
             StepPart::Batch | StepPart::FullRollback => !rollout.batch.is_empty(),
         };
-        has_turn && matches!(step.state, StepState::Waiting | StepState::NeedsApproval)
-    };
-    run.steps.iter().enumerate().find(is_next).map(|(index, _)| index as u32)
+        if has_turn && matches!(step.state, StepState::Waiting | StepState::NeedsApproval) {
+            return Some(index as u32);
+        }
+    }
+    None
+}
+
+/// Whether a step runs on a host of the present batch.
+fn takes_step(run: &Run, rollout: &Rollout, step: &RunStep, host: &RolloutHost) -> bool {
+    let is_running = host.state == HostState::Running;
+    let is_changed = host.changed.is_some() && host.state != HostState::LeftOut;
+    let has_failed_batch = rollout.stop == Some(Stop::Failure) && !rollout.is_rolling_back;
+    match step.when {
+        When::Succeeded | When::Firing => is_running && rollout.stop.is_none(),
+        When::Failed if rollout.is_rolling_back => host.has_failed || step.part == StepPart::FullRollback,
+        When::Failed => is_changed && (host.has_failed || has_failed_batch),
+        When::Always | When::Finally => {
+            is_changed || is_running && rollout.stop.is_none() && !run.cancel_requested
+        }
+        When::Cancelled => is_changed && run.cancel_requested && !rollout.is_rolling_back,
+    }
 }

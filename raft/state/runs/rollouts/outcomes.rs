@@ -94,14 +94,15 @@ impl State {
             None => run.rollout.iter().flat_map(|_| self.hosts_of_joint_task(run, task)).collect(),
         };
         let failed = failed_hosts(self, task);
-        let effect = |node: Name| {
+        let mut effects = Vec::with_capacity(nodes.len());
+        for node in nodes {
             let is_spared = failed.as_ref().is_some_and(|failed| !failed.nodes.contains(&node));
             let is_unreached = !is_spared && failed.as_ref().is_some_and(|failed| failed.were_unreachable);
             let is_missed = self.has_missed(task, &node);
             let began = task.history.iter().find_map(|attempt| attempt.started);
             let may_have_changed =
                 began.is_some() && !is_unreached && !is_missed && !self.has_run_nothing(task);
-            Effect {
+            effects.push(Effect {
                 has_succeeded: task.state == TaskState::Succeeded || is_spared,
                 changed: if may_have_changed { began } else { None },
                 is_left_out: (task.state != TaskState::Succeeded || is_missed)
@@ -110,9 +111,9 @@ impl State {
                 is_void: task.state == TaskState::Cancelled && !task.has_begun(),
                 was_false_before: rollbacks::was_false_before(self, task),
                 node,
-            }
-        };
-        nodes.into_iter().map(effect).collect()
+            });
+        }
+        effects
     }
 
     /// The hosts that a task for all of them was begun for. An alert may have stopped the run since.
@@ -130,12 +131,12 @@ impl State {
         run.left_out.iter().any(|left_out| left_out.step == step && left_out.node == *node)
     }
 
-    /// Whether it is certain that a task has changed nothing. One whose health check has failed looks the same, but has.
+    /// Whether it is certain that a task has changed nothing. This is never certain if the action has a health check:
+    /// a task whose check has failed looks the same, although its script has run.
     pub(crate) fn has_run_nothing(&self, task: &Task) -> bool {
-        let tells = |action: &rscaler_model::Action| {
-            action.kind.content().is_resumable() && action.spread.health.is_none()
-        };
-        self.action_of(task.id).is_some_and(|action| tells(&action))
+        let Some(action) = self.action_of(task.id) else { return false };
+        action.kind.content().is_resumable()
+            && action.spread.health.is_none()
             && task.history.iter().all(|attempt| attempt.ran_nothing())
     }
 
@@ -169,16 +170,10 @@ impl State {
     pub(super) fn finish_hosts(&mut self, id: RunId) {
         let Some((run, rollout)) = self.rollout_of(id) else { return };
         // Without all its steps, such as a `verify`, a host is changed but not done.
-        let is_whole = |(index, step): (u32, &rscaler_model::RunStep)| {
-            let was_refused = step.state == StepState::Failed && step.tasks.count == 0;
-            let was_cut = (was_refused || matches!(step.state, StepState::Cancelled | StepState::Skipped))
-                && (run.cancel_requested || rollout.stop.is_some());
-            step.part == StepPart::Once
-                || !step.when.is_forward()
-                || !was_cut
-                || self.is_skipped_in_check(run, index)
-        };
-        let state = if (0..).zip(&run.steps).all(is_whole) { HostState::Done } else { HostState::Unverified };
+        let has_missed_step = (0..).zip(&run.steps).any(|(index, step)| {
+            was_cut_from_batch(run, rollout, step) && !self.is_skipped_in_check(run, index)
+        });
+        let state = if has_missed_step { HostState::Unverified } else { HostState::Done };
         let is_rolling_back = rollout.is_rolling_back;
         if rollout.waits_since.is_some() {
             return;
@@ -267,15 +262,7 @@ impl State {
     pub(crate) fn stop_rollouts_at_alerts(&mut self) {
         for id in self.runs.rollouts.clone() {
             let Some((run, rollout)) = self.rollout_of(id) else { continue };
-            let is_watched = rollout.pace.stops_on_alert && rollout.stop.is_none() && !run.cancel_requested;
-            let alarm = is_watched.then(|| self.first_alert_in(rollout)).flatten();
-            let alarm =
-                alarm.map(|(trigger, node)| (format!("alert `{trigger}` has begun on `{node}`"), node));
-            let broken = || {
-                versioned::broken_by_rollback(self, run)
-                    .map(|node| (format!("`{node}` fails its health check since the rollback"), node))
-            };
-            let Some((reason, node)) = alarm.or_else(broken) else { continue };
+            let Some((reason, node)) = self.reason_to_stop_rollout(run, rollout) else { continue };
             let has_steps_left =
                 rollout.hosts.get(&node).is_some_and(|host| host.state == HostState::Running);
             let current = run.current;
@@ -291,6 +278,16 @@ impl State {
             self.stop_rollout(id, Stop::Failure);
             self.stop_waiting_step(id, current);
         }
+    }
+
+    /// The alert or failed health check that stops a rollout, in words, and its host.
+    fn reason_to_stop_rollout(&self, run: &Run, rollout: &Rollout) -> Option<(String, Name)> {
+        let is_watched = rollout.pace.stops_on_alert && rollout.stop.is_none() && !run.cancel_requested;
+        if is_watched && let Some((trigger, node)) = self.first_alert_in(rollout) {
+            return Some((format!("alert `{trigger}` has begun on `{node}`"), node));
+        }
+        let node = versioned::broken_by_rollback(self, run)?;
+        Some((format!("`{node}` fails its health check since the rollback"), node))
     }
 
     fn first_alert_in(&self, rollout: &Rollout) -> Option<(Name, Name)> {
@@ -340,4 +337,12 @@ fn give_up_rollback(rollout: &mut Rollout) {
         host.state == HostState::AwaitsRollback && !host.has_failed && !rollout.batch.contains(node)
     });
     waiting.for_each(|(_, host)| host.state = HostState::Done);
+}
+
+/// Whether a forward step of the present batch was refused, skipped or cancelled, in a run that is cancelled or stopped.
+fn was_cut_from_batch(run: &Run, rollout: &Rollout, step: &rscaler_model::RunStep) -> bool {
+    let was_refused = step.state == StepState::Failed && step.tasks.count == 0;
+    let was_cut = (was_refused || matches!(step.state, StepState::Cancelled | StepState::Skipped))
+        && (run.cancel_requested || rollout.stop.is_some());
+    step.part != StepPart::Once && step.when.is_forward() && was_cut
 }

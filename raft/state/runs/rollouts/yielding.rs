@@ -50,17 +50,18 @@ pub(in crate::runs) fn split_off_drained(
     run: &Run,
     mut hosts: Vec<Name>,
 ) -> (Vec<Name>, Vec<Name>) {
-    let is_drained = |host: &Name| {
-        state.is_drained_by_job(host) && state.turn_of(host).is_some_and(|other| is_waiting(state, other))
-    };
     // A release that could reach no host at all waits instead.
     let has_other_host = run.rollout.as_ref().is_some_and(|rollout| !rollout.hosts.is_empty())
-        || !hosts.iter().all(is_drained);
+        || !hosts.iter().all(|host| is_drained_by_waiting_run(state, host));
     if state.cluster_released_by(run).is_none() || !state.drains(run) || !has_other_host {
         return (hosts, Vec::new());
     }
-    let drained = hosts.extract_if(.., |host| is_drained(host)).collect();
+    let drained = hosts.extract_if(.., |host| is_drained_by_waiting_run(state, host)).collect();
     (hosts, drained)
+}
+
+fn is_drained_by_waiting_run(state: &State, host: &Name) -> bool {
+    state.is_drained_by_job(host) && state.turn_of(host).is_some_and(|other| is_waiting(state, other))
 }
 
 fn is_waiting(state: &State, run: RunId) -> bool {
@@ -71,8 +72,13 @@ impl State {
     /// These hosts catch up before they serve again.
     pub(super) fn leave_out_drained(&mut self, run: RunId, step: u32, hosts: Vec<Name>) {
         if !hosts.is_empty() {
-            let left_out = |node| LeftOut { step, node, stage: MachineStage::InService, reason: None };
-            versioned::note_left_out(self, run, hosts.into_iter().map(left_out).collect());
+            let left_out = hosts.into_iter().map(|node| LeftOut {
+                step,
+                node,
+                stage: MachineStage::InService,
+                reason: None,
+            });
+            versioned::note_left_out(self, run, left_out.collect());
         }
     }
 }

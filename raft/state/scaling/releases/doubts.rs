@@ -1,6 +1,6 @@
 //! What is shown is what was installed: a host that has got other inputs than its release had, or not all steps, is unconfirmed.
 
-use rscaler_model::{Name, OnRollback, Run, RunStep, SourceKind, Target};
+use rscaler_model::{JobRun, Name, OnRollback, Run, RunStep, SourceKind, Target};
 
 use super::{HistoryEntry, Unconfirmed, difference, history, inputs, installed, rollbacks};
 use crate::State;
@@ -14,14 +14,7 @@ pub(super) fn note(state: &mut State, run: &Run) {
         return;
     }
     let history = history::history(state, cluster);
-    let installs = |entry: &HistoryEntry| match &job.choices.source {
-        Some(source) if matches!(source.kind, SourceKind::AutomaticRollback(_)) => {
-            entry.release.number == source.number
-        }
-        _ if state.is_catch_up(run.id) => history::wanted(state, cluster, &job.name) == Some(&entry.release),
-        _ => entry.release.run == run.id,
-    };
-    let Some(entry) = history.iter().find(|entry| installs(entry)) else { return };
+    let Some(entry) = history.iter().find(|entry| installs(state, cluster, run, job, entry)) else { return };
     if state.is_catch_up(run.id) {
         after_catch_up(state, cluster, run, entry);
     } else if rollbacks::is_rollback(run) {
@@ -31,20 +24,36 @@ pub(super) fn note(state: &mut State, run: &Run) {
     }
 }
 
+/// Whether a run installs the release of this entry.
+fn installs(state: &State, cluster: &Name, run: &Run, job: &JobRun, entry: &HistoryEntry) -> bool {
+    match &job.choices.source {
+        Some(source) if matches!(source.kind, SourceKind::AutomaticRollback(_)) => {
+            entry.release.number == source.number
+        }
+        _ if state.is_catch_up(run.id) => history::wanted(state, cluster, &job.name) == Some(&entry.release),
+        _ => entry.release.run == run.id,
+    }
+}
+
 fn after_catch_up(state: &mut State, cluster: &Name, run: &Run, entry: &HistoryEntry) {
     let Some(Target::Named(host)) = run.steps.first().map(|step| &step.target) else { return };
     let gets_record = inputs::is_pinned(state, &entry.release);
-    let differs = |step: &RunStep| {
-        // A value that differed from host to host has no record, and is probably meant to differ on a new host, too.
-        let printed = result_as_input(state, entry, step, host);
+    if !state.has_whole(host, &entry.release) {
+        return;
+    }
+    let has_other_input = run.steps.iter().any(|step| {
         has_other_files(state, cluster, entry, step, gets_record)
-            || printed.is_some_and(|(variable, value)| {
-                entry.release.results.get(variable).is_some_and(|recorded| *recorded != value)
-            })
-    };
-    if state.has_whole(host, &entry.release) && run.steps.iter().any(differs) {
+            || differs_from_recorded_result(state, entry, step, host)
+    });
+    if has_other_input {
         installed::unconfirm(state, host, &entry.release.job, Unconfirmed::OtherInput(run.id));
     }
+}
+
+fn differs_from_recorded_result(state: &State, entry: &HistoryEntry, step: &RunStep, host: &Name) -> bool {
+    let Some((variable, value)) = result_as_input(state, entry, step, host) else { return false };
+    // A value that differed from host to host has no record, and is probably meant to differ on a new host, too.
+    entry.release.results.get(variable).is_some_and(|recorded| *recorded != value)
 }
 
 fn after_rollback(state: &mut State, cluster: &Name, run: &Run, entry: &HistoryEntry) {
@@ -60,33 +69,44 @@ fn after_rollback(state: &mut State, cluster: &Name, run: &Run, entry: &HistoryE
     let hosts = Vec::from_iter(hosts.filter(|host| state.start_filter(run, &Target::Cluster)(host)).cloned());
     let mut unconfirmed = Vec::new();
     for host in hosts {
-        let has_other_result = |step: &RunStep| {
-            result_as_input(state, entry, step, &host).is_some_and(|(variable, value)| {
-                let then = original.as_ref().and_then(|original| printed_then(state, original, step, &host));
-                then.as_ref().or(release.results.get(variable)) != Some(&value)
-            })
-        };
         let why = if skips.iter().any(|(_, skipped)| skipped.contains(&host)) {
             Some(Unconfirmed::SkippedStep(run.id))
         } else if with_other_files.iter().any(|step| state.chooser(&step.target)(&host))
-            || run.steps.iter().any(has_other_result)
+            || run
+                .steps
+                .iter()
+                .any(|step| differs_from_original_result(state, entry, original.as_deref(), step, &host))
         {
             Some(Unconfirmed::OtherInput(run.id))
         } else {
             None
         };
-        let has_it = state.has_whole(&host, release);
-        if has_it && let Some(why) = why {
+        let has_release = state.has_whole(&host, release);
+        if has_release && let Some(why) = why {
             installed::unconfirm(state, &host, &release.job, why);
         }
-        if !has_it || why.is_some() {
+        if !has_release || why.is_some() {
             unconfirmed.push(host);
         }
     }
     rollbacks::name_unconfirmed(state, run.id, unconfirmed);
 }
 
-/// A retry gets today's files. If they were edited, the hosts that only the first run has changed have others.
+/// Whether a step has printed another result on a host than it did in the `original` run. If that result is not known, the
+/// release's recorded result counts.
+fn differs_from_original_result(
+    state: &State,
+    entry: &HistoryEntry,
+    original: Option<&Run>,
+    step: &RunStep,
+    host: &Name,
+) -> bool {
+    let Some((variable, value)) = result_as_input(state, entry, step, host) else { return false };
+    let then = original.and_then(|original| printed_then(state, original, step, host));
+    then.as_ref().or(entry.release.results.get(variable)) != Some(&value)
+}
+
+/// A retry gets today's files. If they were edited, the hosts that only the first run has changed have other files.
 fn after_retry(state: &mut State, cluster: &Name, run: &Run, entry: &HistoryEntry) {
     let Some(earlier) = run.retry_of else { return };
     let mut used = entry.release.steps.iter().flat_map(|step| inputs::inputs_of(&step.action));
@@ -94,18 +114,22 @@ fn after_retry(state: &mut State, cluster: &Name, run: &Run, entry: &HistoryEntr
         let versions = inputs::content(state, earlier, &input).zip(inputs::content(state, run.id, &input));
         versions.is_some_and(|(then, now)| then != now)
     });
-    let is_passed = |host: &&Name| {
-        let has_task = |step: &RunStep| state.task_on(step, Some(host)).is_some();
-        let has_turn = run
-            .rollout
-            .as_ref()
-            .map(|rollout| rollout.hosts.get(*host).is_some_and(|progress| progress.batch > 0));
-        was_edited
-            && state.has_whole(host, &entry.release)
-            && !has_turn.unwrap_or_else(|| run.steps.iter().any(has_task))
-    };
-    for host in Vec::from_iter(state.nodes_of(cluster).filter(is_passed).cloned()) {
+    if !was_edited {
+        return;
+    }
+    let skipped = state
+        .nodes_of(cluster)
+        .filter(|host| state.has_whole(host, &entry.release) && !has_included(state, run, host));
+    for host in Vec::from_iter(skipped.cloned()) {
         installed::unconfirm(state, &host, &entry.release.job, Unconfirmed::OtherInput(earlier));
+    }
+}
+
+/// Whether a host was in a batch of a run or, if the run is no rollout, has got a task.
+fn has_included(state: &State, run: &Run, host: &Name) -> bool {
+    match &run.rollout {
+        Some(rollout) => rollout.hosts.get(host).is_some_and(|progress| progress.batch > 0),
+        None => run.steps.iter().any(|step| state.task_on(step, Some(host)).is_some()),
     }
 }
 

@@ -168,11 +168,14 @@ pub(super) fn last_different(state: &State, cluster: &Name, new: &Release) -> Op
 
 /// The entry of the run that has made a release. It is an earlier one if the release has come back through rollbacks.
 pub(super) fn original(state: &State, cluster: &Name, entry: &HistoryEntry) -> Option<Arc<HistoryEntry>> {
-    let restored_by = |entry: &HistoryEntry| {
-        let source = entry.source.as_ref().filter(|source| source.kind == SourceKind::Rollback)?;
-        self::entry(state, cluster, source.number)
-    };
-    std::iter::successors(restored_by(entry), |entry| restored_by(entry)).last()
+    std::iter::successors(restored_by(state, cluster, entry), |entry| restored_by(state, cluster, entry))
+        .last()
+}
+
+/// The entry that a rollback has restored.
+fn restored_by(state: &State, cluster: &Name, rollback: &HistoryEntry) -> Option<Arc<HistoryEntry>> {
+    let source = rollback.source.as_ref().filter(|source| source.kind == SourceKind::Rollback)?;
+    entry(state, cluster, source.number)
 }
 
 /// Deletes the oldest entries of all clusters while they exceed their budget. New hosts need none of them.

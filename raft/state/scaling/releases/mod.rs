@@ -178,17 +178,21 @@ impl State {
         self.objects_of(Kind::Job).flat_map(move |(job, _)| open_runs(self, cluster, job))
     }
 
-    /// Whether a release leaves out a machine in service. One that came after it had begun must not get only the later steps, and
-    /// one that is dead must not let it fail.
+    /// Whether a release leaves out a machine in service. A machine that came after the release had begun must not get
+    /// only the later steps, and a dead machine must not make the release fail.
     pub(crate) fn is_left_out_of(&self, run: RunId, node: &Name) -> bool {
         let Some(machine) = self.machine(node) else { return false };
         let Some(run) = self.run(run).filter(|run| self.cluster_released_by(run).is_some()) else {
             return false;
         };
-        // In a rollout, it takes all steps in a later batch.
-        let is_late =
-            |first| self.scaling.application(node).serves_after >= Some(first) && run.rollout.is_none();
-        is_given_up_for_dead(machine) || self.first_task_on_members(run).is_some_and(is_late)
+        if is_given_up_for_dead(machine) {
+            return true;
+        }
+        // In a rollout, a machine that comes late takes all steps in a later batch.
+        run.rollout.is_none()
+            && self
+                .first_task_on_members(run)
+                .is_some_and(|first| self.scaling.application(node).serves_after >= Some(first))
     }
 
     /// Whether a run is a release, and a node is dead while others work. If none does, the fault is probably not theirs.
@@ -202,10 +206,9 @@ impl State {
     /// A retry continues the run that it repeats, so that one counts first.
     fn first_task_on_members(&self, run: &Run) -> Option<TaskId> {
         let steps = self.first_run(run).steps.iter().chain(&run.steps);
-        let is_on_members = |step: &&RunStep| {
-            self.plan(&step.plan).is_some_and(|action| is_for_members(action, &step.target))
-        };
-        steps.filter(is_on_members).flat_map(RunStep::all_tasks).next()
+        let on_members = steps
+            .filter(|step| self.plan(&step.plan).is_some_and(|action| is_for_members(action, &step.target)));
+        on_members.flat_map(RunStep::all_tasks).next()
     }
 
     /// Whether a step of a release has nobody to act on. That is no failure: the cluster may have shrunk to nothing.
@@ -256,24 +259,25 @@ impl State {
     /// A retry has only a part of the steps, so they are those of the first run.
     fn released_steps(&self, run: &Run) -> Vec<ReleasedStep> {
         let first = self.first_run(run);
-        let own_tags = |name: &Name| first.own_tags.get(name);
-        let released = |step: &RunStep| {
-            let mut action = Arc::clone(self.plan(&step.plan)?);
-            // A `verify` needs requests, and a host that catches up gets none.
-            if step.is_inner || !is_for_members(&action, &step.target) || !action.kind.works_on_nodes() {
-                return None;
-            }
-            // A new machine needs the whole playbook, not the tags that this run has chosen.
-            if let Some(own) = step.action.as_ref().and_then(own_tags)
-                && let Some(playbook) = Arc::make_mut(&mut action).kind.playbook_mut()
-            {
-                playbook.tags.clone_from(&own.tags);
-                playbook.skip_tags.clone_from(&own.skip_tags);
-            }
-            let RunStep { action: name, target, with, when, on_failure, on_rollback, .. } = step.clone();
-            Some(ReleasedStep { name, action, target, with, when, on_failure, on_rollback })
-        };
-        first.steps.iter().filter_map(released).collect()
+        first.steps.iter().filter_map(|step| self.released_step(first, step)).collect()
+    }
+
+    /// A step of a run in the form in which hosts catch up with it. `None` if they do not take the step.
+    fn released_step(&self, run: &Run, step: &RunStep) -> Option<ReleasedStep> {
+        let mut action = Arc::clone(self.plan(&step.plan)?);
+        // A `verify` needs requests, and a host that catches up gets none.
+        if step.is_inner || !is_for_members(&action, &step.target) || !action.kind.works_on_nodes() {
+            return None;
+        }
+        // A new machine needs the whole playbook, not the tags that this run has chosen.
+        if let Some(own) = step.action.as_ref().and_then(|name| run.own_tags.get(name))
+            && let Some(playbook) = Arc::make_mut(&mut action).kind.playbook_mut()
+        {
+            playbook.tags.clone_from(&own.tags);
+            playbook.skip_tags.clone_from(&own.skip_tags);
+        }
+        let RunStep { action: name, target, with, when, on_failure, on_rollback, .. } = step.clone();
+        Some(ReleasedStep { name, action, target, with, when, on_failure, on_rollback })
     }
 
     /// Called when a run of a job begins. Its actions may be edited before it ends.
@@ -281,22 +285,24 @@ impl State {
         if job.choices.first_for_playbooks().is_none() || !self.scales_carefully() {
             return BTreeMap::new();
         }
-        let own = |name: &Name| {
-            let mut kind = self.action(name)?.kind.clone();
-            let playbook = kind.playbook_mut()?;
-            Some((
-                name.clone(),
-                OwnTags { tags: playbook.tags.clone(), skip_tags: playbook.skip_tags.clone() },
-            ))
-        };
-        steps.iter().filter_map(|step| own(step.action.as_ref()?)).collect()
+        let names = steps.iter().filter_map(|step| step.action.as_ref());
+        names.filter_map(|name| Some((name.clone(), self.tags_of_playbook_action(name)?))).collect()
+    }
+
+    fn tags_of_playbook_action(&self, action: &Name) -> Option<OwnTags> {
+        let mut kind = self.action(action)?.kind.clone();
+        let playbook = kind.playbook_mut()?;
+        Some(OwnTags { tags: playbook.tags.clone(), skip_tags: playbook.skip_tags.clone() })
     }
 
     /// Refuses the start of a release that is too large to remember.
     pub(crate) fn check_release_size(&self, job: &Name, steps: &[Planned]) -> Result<(), Rejection> {
+        if !self.job(job).is_some_and(|job| job.is_release) {
+            return Ok(());
+        }
         let remembered = steps.iter().filter(|step| is_for_members(step.action(), step.target()));
-        let bytes = || remembered.map(|step| rscaler_codec::size_plain(&**step.action())).sum::<usize>();
-        if self.job(job).is_some_and(|job| job.is_release) && bytes() > STEPS_BYTES_MAX {
+        let bytes = remembered.map(|step| rscaler_codec::size_plain(&**step.action())).sum::<usize>();
+        if bytes > STEPS_BYTES_MAX {
             return Err(Rejection::conflict(format!(
                 "the actions of release `{job}` take more than 2 MiB: put their scripts into files"
             )));
@@ -333,22 +339,26 @@ impl State {
 
     /// The first cluster whose new machines would get an edit of this file or project without a release, with the job.
     pub fn unpinned_user(&self, kind: Kind, name: &Name) -> Option<(&Name, &Name)> {
-        let is_pinned = |cluster: &Name, job: &Name| {
-            self.releases_of(cluster).iter().any(|release| release.job == *job && is_pinned(self, release))
-        };
         let mut users = self.needed_by_releases().filter(|((of, needed), ..)| *of == kind && needed == name);
-        users.find(|(_, cluster, job)| !is_pinned(cluster, job)).map(|(_, cluster, job)| (cluster, job))
+        users
+            .find(|(_, cluster, job)| !self.has_pinned_release(cluster, job))
+            .map(|(_, cluster, job)| (cluster, job))
+    }
+
+    fn has_pinned_release(&self, cluster: &Name, job: &Name) -> bool {
+        self.releases_of(cluster).iter().any(|release| release.job == *job && is_pinned(self, release))
     }
 
     /// Whether a release has not finished its present step on a node. It would fail if that were deleted.
     pub(crate) fn release_at_work_on(&self, cluster: &Name, node: &Name) -> Option<RunId> {
-        let works_there = |run: &&Arc<Run>| {
-            let tasks = run.steps.get(run.current as usize).into_iter().flat_map(|step| step.tasks.iter());
-            tasks
-                .filter_map(|id| self.task(id))
-                .any(|task| !task.state.is_final() && task.node.as_ref().is_none_or(|host| host == node))
-        };
-        self.open_releases(cluster).find(works_there).map(|run| run.id)
+        self.open_releases(cluster).find(|run| self.current_step_is_open_on(run, node)).map(|run| run.id)
+    }
+
+    /// Whether the current step of a run has an unfinished task that is on this node, or is not tied to one node.
+    fn current_step_is_open_on(&self, run: &Run, node: &Name) -> bool {
+        let Some(step) = run.steps.get(run.current as usize) else { return false };
+        let mut tasks = step.tasks.iter().filter_map(|id| self.task(id));
+        tasks.any(|task| !task.state.is_final() && task.node.as_ref().is_none_or(|host| host == node))
     }
 
     /// Called when a job has changed. It may be gone, or be no release any more.

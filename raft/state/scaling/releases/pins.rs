@@ -124,26 +124,21 @@ impl State {
     pub(crate) fn forget_needless_pins(&mut self) {
         history::delete_orphans(self);
         let in_history = history::pinning_runs(self);
-        let is_remembered = |run: RunId| {
-            let mut rows = self.scaling.releases.iter().map(|(_, row)| row);
-            in_history.contains(&run)
-                || self.scaling.shelf.contains(&run)
-                || rows.any(|row| {
-                    row.last
-                        .iter()
-                        .chain(row.candidate.iter().map(|candidate| &candidate.release))
-                        .any(|release| release.run == run)
-                })
-        };
-        let needless = self
-            .scaling
-            .pins
-            .iter()
-            .map(|(run, _)| *run)
-            .filter(|run| !self.runs.open().contains(run) && !is_remembered(*run));
+        let needless = self.scaling.pins.iter().map(|(run, _)| *run).filter(|run| {
+            !self.runs.open().contains(run) && !in_history.contains(run) && !self.remembers_release_run(*run)
+        });
         for run in needless.collect::<Vec<_>>() {
             self.unpin(run);
         }
+    }
+
+    /// Whether a run has made a release that is on the shelf, or that is a cluster's latest release or candidate.
+    fn remembers_release_run(&self, run: RunId) -> bool {
+        self.scaling.shelf.contains(&run)
+            || self.scaling.releases.iter().any(|(_, row)| {
+                let candidate = row.candidate.iter().map(|candidate| &candidate.release);
+                row.last.iter().chain(candidate).any(|release| release.run == run)
+            })
     }
 
     pub(super) fn unpin(&mut self, run: RunId) {

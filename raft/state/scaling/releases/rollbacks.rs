@@ -154,13 +154,16 @@ pub(crate) fn stops_at(state: &State, run: &Run, failed: &Name) -> bool {
     let mut failures = 0;
     let mut successes = 0;
     for (host, progress) in &rollout.hosts {
-        let has_passed =
-            || state.task_on(step, Some(host)).is_some_and(|task| task.state == TaskState::Succeeded);
         failures +=
             usize::from(progress.has_failed && !progress.was_broken && !was_absent(state, run.id, host));
-        successes += usize::from(
-            progress.state == HostState::Done || progress.state == HostState::Running && has_passed(),
-        );
+        let has_succeeded = match progress.state {
+            HostState::Done => true,
+            HostState::Running => {
+                state.task_on(step, Some(host)).is_some_and(|task| task.state == TaskState::Succeeded)
+            }
+            _ => false,
+        };
+        successes += usize::from(has_succeeded);
     }
     failures >= successes + LEAD_OF_FAILURES_MAX || successes == 0 && leaves_one_healthy_host(state, failed)
 }
@@ -184,15 +187,19 @@ pub(crate) fn broken_host(state: &State, run: &Run) -> Option<Name> {
 pub(crate) fn stored_commit(state: &State, id: RunId, project: &Name) -> Option<ProjectVersion> {
     let run = state.run(id)?;
     let job = run.job.as_ref()?;
-    let wanted = || history::wanted(state, run.scope.cluster.as_ref()?, &job.name);
-    let is_restored =
-        is_rollback(run) || state.is_catch_up(id) && wanted().is_some_and(|release| release.is_restored);
-    let has_commit = |version: &&ProjectVersion| {
-        version.commit.as_ref().is_some_and(|commit| Some(&commit.hash) == job.choices.reference.as_ref())
-    };
-    let recorded = state.pinned_project(id, project).filter(|version| version.commit.is_some());
-    let stored = recorded.or_else(|| state.project_history(project)?.versions.iter().rfind(has_commit));
-    if is_restored { stored.cloned() } else { None }
+    let is_restored = is_rollback(run)
+        || state.is_catch_up(id)
+            && history::wanted(state, run.scope.cluster.as_ref()?, &job.name)
+                .is_some_and(|release| release.is_restored);
+    if !is_restored {
+        return None;
+    }
+    if let Some(recorded) = state.pinned_project(id, project).filter(|version| version.commit.is_some()) {
+        return Some(recorded.clone());
+    }
+    let hash = job.choices.reference.as_ref()?;
+    let mut versions = state.project_history(project)?.versions.iter();
+    versions.rfind(|version| version.commit.as_ref().is_some_and(|commit| commit.hash == *hash)).cloned()
 }
 
 /// The next try would risk the only host that is known to work.

@@ -2,7 +2,6 @@
 //! back as soon as both its job and its cluster are there again.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
@@ -38,24 +37,28 @@ impl State {
         if !matches!(kind, Kind::Job | Kind::Cluster) {
             return;
         }
-        let shelved = |(cluster, release): (&Name, &Release)| {
-            let has = |node: &Name| Some((node.clone(), self.releases_on(node).get(&release.job)?.clone()));
-            Some(Shelved {
-                release: release.clone(),
-                job_uid: self.object(Kind::Job, &release.job)?.meta.uid,
-                cluster: cluster.clone(),
-                cluster_uid: self.object(Kind::Cluster, cluster)?.meta.uid,
-                hosts: self.nodes_of(cluster).filter_map(has).collect(),
-                since: self.globals.clock.wall,
-                until,
-            })
-        };
         let rows = self.scaling.releases.iter();
         let all = rows.flat_map(|(cluster, row)| row.last.iter().map(move |release| (cluster, release)));
         let own = all.filter(|(cluster, release)| belongs_to(cluster, release, kind, name));
-        for one in own.filter_map(shelved).collect::<Vec<_>>() {
-            self.scaling.shelf.insert(one.release.run, one);
+        let copies = own.filter_map(|(cluster, release)| self.copy_for_shelf(cluster, release, until));
+        for shelved in copies.collect::<Vec<_>>() {
+            self.scaling.shelf.insert(shelved.release.run, shelved);
         }
+    }
+
+    fn copy_for_shelf(&self, cluster: &Name, release: &Release, until: Elapsed) -> Option<Shelved> {
+        let hosts = self
+            .nodes_of(cluster)
+            .filter_map(|node| Some((node.clone(), self.releases_on(node).get(&release.job)?.clone())));
+        Some(Shelved {
+            release: release.clone(),
+            job_uid: self.object(Kind::Job, &release.job)?.meta.uid,
+            cluster: cluster.clone(),
+            cluster_uid: self.object(Kind::Cluster, cluster)?.meta.uid,
+            hosts: hosts.collect(),
+            since: self.globals.clock.wall,
+            until,
+        })
     }
 
     /// Called when an undo has brought back an object.
@@ -63,27 +66,29 @@ impl State {
         if !matches!(kind, Kind::Job | Kind::Cluster) {
             return;
         }
-        let has_uid =
-            |kind, name: &Name, uid| self.object(kind, name).is_some_and(|object| object.meta.uid == uid);
-        let is_wanted = |shelved: &&Arc<Shelved>| {
-            let job = &shelved.release.job;
-            belongs_to(&shelved.cluster, &shelved.release, kind, name)
-                && has_uid(Kind::Job, job, shelved.job_uid)
-                && has_uid(Kind::Cluster, &shelved.cluster, shelved.cluster_uid)
-                && self.job(job).is_some_and(|job| job.is_release)
-        };
-        // If a job has several for a cluster, the newest one counts.
+        // If a job has several shelved releases for a cluster, the newest one counts.
         let all = self.scaling.shelf.iter().rev().map(|(_, shelved)| shelved);
-        let wanted: Vec<_> = all.filter(is_wanted).cloned().collect();
-        for one in &wanted {
-            self.scaling.shelf.remove(&one.release.run);
-            if self.releases_of(&one.cluster).iter().all(|release| release.job != one.release.job) {
-                self.put_back_release(one);
+        let own = all.filter(|shelved| belongs_to(&shelved.cluster, &shelved.release, kind, name));
+        let wanted: Vec<_> = own.filter(|shelved| self.can_unshelve(shelved)).cloned().collect();
+        for shelved in &wanted {
+            self.scaling.shelf.remove(&shelved.release.run);
+            if self.releases_of(&shelved.cluster).iter().all(|release| release.job != shelved.release.job) {
+                self.put_back_release(shelved);
             }
         }
         if !wanted.is_empty() {
             self.forget_needless_pins();
         }
+    }
+
+    /// Whether the job and the cluster of a shelved release exist with their old uids, and the job is still a release.
+    fn can_unshelve(&self, shelved: &Shelved) -> bool {
+        let job = &shelved.release.job;
+        self.object(Kind::Job, job).is_some_and(|object| object.meta.uid == shelved.job_uid)
+            && self
+                .object(Kind::Cluster, &shelved.cluster)
+                .is_some_and(|object| object.meta.uid == shelved.cluster_uid)
+            && self.job(job).is_some_and(|job| job.is_release)
     }
 
     fn put_back_release(&mut self, Shelved { release, cluster, hosts, since, .. }: &Shelved) {

@@ -89,16 +89,18 @@ pub(super) fn note_absent_hosts(state: &mut State, run: &Run, step: &RunStep) {
 /// Whether a step only sends a message, after all the work of a release.
 pub(super) fn is_closing_message(state: &State, run: &Run, step: &RunStep) -> bool {
     let mut later = run.steps.iter().skip_while(|other| !std::ptr::eq(*other, step));
-    // If the failure skips a step, such as the end of a maintenance page, the steps with `when: failed` may have to stand in for it.
-    let is_work = |other: &RunStep| {
-        state.is_step_for_members(other)
-            || step.on_failure == OnFailure::Stop
-                && state.plan(&other.plan).is_some_and(|action| action.kind.works_on_nodes())
-    };
     is_message(state, step)
         && state.cluster_released_by(run).is_some()
         && run.rollout.as_ref().is_none_or(|rollout| rollout.is_over)
-        && !later.any(|other| other.when.is_forward() && is_work(other))
+        && !later.any(|other| other.when.is_forward() && is_work_after(state, step, other))
+}
+
+/// Whether a `later` step counts as work of the release, if the step that sends a `message` fails.
+fn is_work_after(state: &State, message: &RunStep, later: &RunStep) -> bool {
+    // If the failure skips a step, such as the end of a maintenance page, the steps with `when: failed` may have to stand in for it.
+    state.is_step_for_members(later)
+        || message.on_failure == OnFailure::Stop
+            && state.plan(&later.plan).is_some_and(|action| action.kind.works_on_nodes())
 }
 
 pub(super) fn is_message(state: &State, step: &RunStep) -> bool {

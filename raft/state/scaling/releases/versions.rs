@@ -95,19 +95,21 @@ impl State {
 
     /// The members that a person has added after a release, and that its steps would choose. Without balancers, they don't get it by themselves.
     pub fn late_members<'a>(&'a self, cluster: &'a Name, release: &Release) -> Vec<&'a Name> {
-        let is_late = |node: &&Name| {
-            self.machine(node).is_none()
-                && !self.releases_on(node).contains_key(&release.job)
-                && (self.joined(node).is_some_and(|joined| joined > release.at)
-                    || super::installed::is_rebuilt(self, node))
-                && self.is_in_service(node)
-        };
-        let mut late: Vec<&Name> = self.nodes_of(cluster).filter(is_late).collect();
+        let mut late: Vec<&Name> =
+            self.nodes_of(cluster).filter(|node| self.is_late_member(node, release)).collect();
         if !late.is_empty() {
             let choosers: Vec<_> = release.steps.iter().map(|step| self.chooser(&step.target)).collect();
             late.retain(|node| self.has_rotation() && choosers.iter().any(|is_chosen| is_chosen(node)));
         }
         late
+    }
+
+    fn is_late_member(&self, node: &Name, release: &Release) -> bool {
+        self.machine(node).is_none()
+            && !self.releases_on(node).contains_key(&release.job)
+            && (self.joined(node).is_some_and(|joined| joined > release.at)
+                || super::installed::is_rebuilt(self, node))
+            && self.is_in_service(node)
     }
 
     pub(super) fn has_values_of(&self, node: &Name, release: &Release) -> bool {
@@ -142,20 +144,20 @@ impl State {
     ) -> BTreeMap<Name, Got> {
         let choosers: Vec<_> = steps.iter().map(|step| self.chooser(&step.target)).collect();
         let missed = self.missed_in(run);
-        let got = |node: &Name| match rollout.hosts.get(node) {
-            Some(host) if host.state == HostState::Done && !missed.contains(node.as_str()) => Got::All,
-            Some(host) if host.changed.is_some() => Got::Part,
-            _ if run.left_out.iter().any(|left_out| left_out.node == *node)
-                || self.cordon(node).is_some() =>
-            {
-                Got::Excused
+        let mut outcomes = BTreeMap::new();
+        for node in self.nodes_of(cluster) {
+            if !self.is_set_up(node) || !choosers.iter().any(|is_chosen| is_chosen(node)) {
+                continue;
             }
-            _ => Got::Nothing,
-        };
-        let nodes = self
-            .nodes_of(cluster)
-            .filter(|node| self.is_set_up(node) && choosers.iter().any(|is_chosen| is_chosen(node)));
-        nodes.map(|node| (node.clone(), got(node))).collect()
+            let got = match rollout.hosts.get(node) {
+                Some(host) if host.state == HostState::Done && !missed.contains(node.as_str()) => Got::All,
+                Some(host) if host.changed.is_some() => Got::Part,
+                _ if self.is_left_out_or_cordoned(run, node) => Got::Excused,
+                _ => Got::Nothing,
+            };
+            outcomes.insert(node.clone(), got);
+        }
+        outcomes
     }
 
     /// What a run and those that it repeats have done to the nodes that are set up.
@@ -183,12 +185,9 @@ impl State {
             let tasks: BTreeMap<_, _> = tasks.map(|(run, task)| (task.node.as_ref(), (run, task))).collect();
             let is_chosen = self.chooser(&step.target);
             for node in self.nodes_of(cluster).filter(|node| self.is_set_up(node) && is_chosen(node)) {
-                let is_named = |run: &Run| {
-                    run.left_out.iter().any(|left_out| left_out.node == *node) || self.cordon(node).is_some()
-                };
                 let joint = tasks.get(&None).filter(|(run, task)| {
                     let is_in = self.start_filter(run, &step.target)(node);
-                    is_in && !is_named(run) && self.was_there_for(node, task)
+                    is_in && !self.is_left_out_or_cordoned(run, node) && self.was_there_for(node, task)
                 });
                 let task = tasks.get(&Some(node)).or(joint).map(|(_, task)| (task, failed_hosts(self, task)));
                 let got = match task {
@@ -197,29 +196,24 @@ impl State {
                     Some((_, Some(failed))) if !failed.nodes.contains(node) => Got::All,
                     Some((_, Some(failed))) if failed.were_unreachable => Got::Excused,
                     Some((task, _)) if task.has_begun() => Got::Part,
-                    _ if line.iter().any(|run| is_named(run)) => Got::Excused,
+                    _ if line.iter().any(|run| self.is_left_out_or_cordoned(run, node)) => Got::Excused,
                     _ => Got::Nothing,
                 };
                 found.entry(node).or_default().push(got);
             }
         }
-        let of_node = |(node, steps): (&Name, Vec<Got>)| {
+        let mut outcomes = BTreeMap::new();
+        for (node, steps) in found {
             let has_caught_up = self.releases_on(node).get(job).is_some_and(|installed| {
                 installed.is_whole && line.iter().any(|run| run.id == installed.run)
             });
-            let got = match () {
-                () if steps.iter().all(|outcome| *outcome == Got::All)
-                    || has_caught_up && !steps.contains(&Got::Part) =>
-                {
-                    Got::All
-                }
-                () if steps.contains(&Got::All) || steps.contains(&Got::Part) => Got::Part,
-                () if steps.contains(&Got::Excused) => Got::Excused,
-                () => Got::Nothing,
-            };
-            (node.clone(), got)
-        };
-        found.into_iter().map(of_node).collect()
+            outcomes.insert(node.clone(), outcome_of_steps(&steps, has_caught_up));
+        }
+        outcomes
+    }
+
+    fn is_left_out_or_cordoned(&self, run: &Run, node: &Name) -> bool {
+        run.left_out.iter().any(|left_out| left_out.node == *node) || self.cordon(node).is_some()
     }
 
     /// Tells which nodes of its cluster the target of a step for members chooses.
@@ -267,5 +261,18 @@ impl State {
         self.releases_on(node)
             .get(&release.job)
             .is_some_and(|installed| installed.run == release.run && installed.is_whole)
+    }
+}
+
+/// Combines the outcomes of the steps on one node into the outcome of the run.
+fn outcome_of_steps(steps: &[Got], has_caught_up: bool) -> Got {
+    if steps.iter().all(|outcome| *outcome == Got::All) || has_caught_up && !steps.contains(&Got::Part) {
+        Got::All
+    } else if steps.contains(&Got::All) || steps.contains(&Got::Part) {
+        Got::Part
+    } else if steps.contains(&Got::Excused) {
+        Got::Excused
+    } else {
+        Got::Nothing
     }
 }

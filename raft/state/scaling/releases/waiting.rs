@@ -12,58 +12,66 @@ use crate::release_reuse::kind_of;
 pub(crate) fn only_waits(state: &State, run: &Run) -> bool {
     let Some(step) = run.steps.get(run.current as usize) else { return false };
     let is_pause = state.plan(&step.plan).is_some_and(|action| matches!(action.kind, ActionKind::Pause(_)));
-    let has_task_at_work = || {
-        let mut tasks = step.tasks.iter().filter_map(|id| state.task(id));
-        tasks.any(|task| task.state != TaskState::Queued && !task.state.is_final())
-    };
     step.state == StepState::NeedsApproval
         || is_pause && step.state == StepState::Running
-        || run.is_paused && !has_task_at_work()
+        || run.is_paused && !has_task_at_work(state, step)
         || matches!(state.step_wait(run.id), Some(StepWait::EarlierRun(_) | StepWait::OtherDrain(..)))
 }
 
-/// The release for which a new machine waits. One that is paused may take hours, even if its last task still runs.
-/// One that can't drain the last serving host waits for that very machine.
+fn has_task_at_work(state: &State, step: &RunStep) -> bool {
+    let mut tasks = step.tasks.iter().filter_map(|id| state.task(id));
+    tasks.any(|task| task.state != TaskState::Queued && !task.state.is_final())
+}
+
+/// The release for which a new machine waits. A paused release does not count, because it may take hours, even if
+/// its last task still runs. Nor does a release that can't drain the last serving host, because it waits for that very machine.
 pub(super) fn release_at_work(state: &State, cluster: &Name) -> Option<RunId> {
-    let is_at_work = |run: &Run| {
-        let needs_host = matches!(state.step_wait(run.id), Some(StepWait::LastServingHost(_)));
-        !run.is_paused && !needs_host && !only_waits(state, run)
-    };
-    state.open_releases(cluster).find(|run| is_at_work(run)).map(|run| run.id)
+    state.open_releases(cluster).find(|run| is_at_work(state, run)).map(|run| run.id)
+}
+
+fn is_at_work(state: &State, run: &Run) -> bool {
+    let needs_host = matches!(state.step_wait(run.id), Some(StepWait::LastServingHost(_)));
+    !run.is_paused && !needs_host && !only_waits(state, run)
 }
 
 /// Whether a run has begun its work on a host. In a rollout, a turn that still awaits its approval does not count.
 pub(super) fn is_changing(state: &State, run: &Run, host: &Name) -> bool {
     let Some(rollout) = &run.rollout else { return state.has_worked_on(run, run.steps.len() as u32, host) };
-    let batch_has_tasks = || run.steps.iter().any(|step| step.part != StepPart::Once && step.tasks.count > 0);
-    let progress = rollout.hosts.get(host);
-    progress.is_some_and(|progress| {
-        progress.changed.is_some() || progress.state == HostState::Running && batch_has_tasks()
-    })
+    let Some(progress) = rollout.hosts.get(host) else { return false };
+    let mut batch_steps = run.steps.iter().filter(|step| step.part != StepPart::Once);
+    progress.changed.is_some()
+        || progress.state == HostState::Running && batch_steps.any(|step| step.tasks.count > 0)
 }
 
 /// Whether a host that is set up must not catch up now, because it could lose what an open release gives it.
 pub(super) fn is_busy_with_release(state: &State, cluster: &Name, host: &Name) -> bool {
-    let is_left_out = |run: &Run| run.left_out.iter().any(|left_out| left_out.node == *host);
     state.is_set_up(host)
         && state
             .open_releases(cluster)
-            .any(|run| !only_waits(state, run) || is_changing(state, run, host) && !is_left_out(run))
+            .any(|run| !only_waits(state, run) || is_changing(state, run, host) && !is_left_out(run, host))
+}
+
+fn is_left_out(run: &Run, host: &Name) -> bool {
+    run.left_out.iter().any(|left_out| left_out.node == *host)
 }
 
 /// Whether a run waits for an `other` one, which `is_ahead` in its queue or not. A rollback passes the releases of other jobs that
 /// only wait, and these then wait for it.
 pub(crate) fn waits_for_run(state: &State, run: &Run, other: &Run, is_ahead: bool) -> bool {
-    let is_rollback = |run: &Run| kind_of(run) == Some(SourceKind::Rollback);
-    let has_begun = |run: &Run| run.steps.iter().any(RunStep::has_tasks);
     let is_same_job = run.job.as_ref().map(|job| &job.name) == other.job.as_ref().map(|job| &job.name);
     if is_same_job || run.scope.cluster != other.scope.cluster {
         is_ahead
     } else if is_ahead {
-        !is_rollback(run) || !only_waits(state, other)
+        !is_requested_rollback(run) || !only_waits(state, other)
     } else {
         let is_queued = matches!(state.step_wait(other.id), Some(StepWait::EarlierRun(_)));
-        let goes_first = is_queued && !has_begun(run) && !is_rollback(run);
-        is_rollback(other) && other.id > run.id && (goes_first || !only_waits(state, other))
+        let goes_first =
+            is_queued && !run.steps.iter().any(RunStep::has_tasks) && !is_requested_rollback(run);
+        is_requested_rollback(other) && other.id > run.id && (goes_first || !only_waits(state, other))
     }
+}
+
+/// An automatic rollback does not count.
+fn is_requested_rollback(run: &Run) -> bool {
+    kind_of(run) == Some(SourceKind::Rollback)
 }

@@ -30,14 +30,16 @@ impl State {
         }
     }
 
-    /// If all of several nodes are unhealthy, the cause is probably something that they share, or the test. A notice of
-    /// retirement is no such guess.
+    /// If all of several nodes are unhealthy, the cause is probably something that they share, or the health check itself.
+    /// A node with a notice of retirement does not count as unhealthy here, because that notice is certain.
     pub fn is_all_unhealthy(&self, cluster: &Name) -> bool {
-        let ails = |node: &Name| {
-            let application = self.scaling.application(node);
-            (self.is_unhealthy(node) || application.ailing.is_some()) && !application.is_retiring
-        };
-        self.tested_nodes(cluster).all(ails) && self.tested_nodes(cluster).nth(1).is_some()
+        self.tested_nodes(cluster).all(|node| self.is_failing_and_not_retiring(node))
+            && self.tested_nodes(cluster).nth(1).is_some()
+    }
+
+    fn is_failing_and_not_retiring(&self, node: &Name) -> bool {
+        let application = self.scaling.application(node);
+        (self.is_unhealthy(node) || application.ailing.is_some()) && !application.is_retiring
     }
 
     pub(crate) fn tested_nodes<'a>(&'a self, cluster: &'a Name) -> impl Iterator<Item = &'a Name> {

@@ -197,9 +197,8 @@ impl State {
         before: Option<&Arc<Object>>,
         after: Option<&Arc<Object>>,
     ) {
-        let cluster = |object: Option<&Arc<Object>>| Some(object?.spec.get::<Node>()?.cluster.clone());
-        let left = cluster(before);
-        let joined = cluster(after);
+        let left = cluster_of_node(before);
+        let joined = cluster_of_node(after);
         if left == joined {
             return;
         }
@@ -261,4 +260,8 @@ impl State {
             versioned::balancers_edited(self, cluster);
         }
     }
+}
+
+fn cluster_of_node(object: Option<&Arc<Object>>) -> Option<Name> {
+    Some(object?.spec.get::<Node>()?.cluster.clone())
 }

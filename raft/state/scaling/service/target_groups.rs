@@ -367,9 +367,10 @@ fn memberships(state: &State, cluster: &Name, node: &Name, instance: &str) -> Ve
     let registered = state.machine_facts(node).and_then(|facts| facts.registered.as_ref());
     let mut stored = registered.or(disowned_registrations(state, node)).cloned().unwrap_or_else(|| {
         // Releases that stored no registrations knew only targets that are instances.
-        let registration =
-            |balancer: &Balancer| Registration { balancer: balancer.clone(), target: instance.to_string() };
-        of_profile.iter().map(registration).collect()
+        of_profile
+            .iter()
+            .map(|balancer| Registration { balancer: balancer.clone(), target: instance.to_string() })
+            .collect()
     });
     if let Some((_, withdrawal)) = withdrawal_of(state, node) {
         stored.extend(withdrawal.targets.iter().map(|target| target.registration.clone()));

@@ -53,10 +53,10 @@ impl State {
 
     /// Whether a run that drains has a batch in a cluster.
     pub(crate) fn has_turn_in(&self, cluster: &Name) -> bool {
-        let is_there = |node: &Name| {
+        let mut in_batches = self.open_rollouts().flat_map(|rollout| &rollout.batch);
+        in_batches.any(|node| {
             self.turn_of(node).is_some() && self.node(node).is_some_and(|host| host.cluster == *cluster)
-        };
-        self.open_rollouts().any(|rollout| rollout.batch.iter().any(is_there))
+        })
     }
 
     pub(crate) fn begin_turn(&mut self, node: &Name, run: RunId) {
@@ -128,9 +128,6 @@ impl State {
         let cluster = &self.node(node)?.cluster;
         self.scaling.host(node).turn.filter(|turn| turn.must_return)?;
         let absences = self.absences(node);
-        let is_for_health = |absence: &Absence<'_>| {
-            matches!(absence, Absence::Unproven | Absence::Unhealthy | Absence::Silent | Absence::Failed)
-        };
         if !absences.is_empty() {
             return absences.iter().all(is_for_health).then_some(NotBack::NoHealthyReading);
         }
@@ -208,4 +205,8 @@ impl State {
         });
         self.record(origin, NewFact::new(FactType::HostUnstranded).host(node).run(run));
     }
+}
+
+fn is_for_health(absence: &Absence<'_>) -> bool {
+    matches!(absence, Absence::Unproven | Absence::Unhealthy | Absence::Silent | Absence::Failed)
 }

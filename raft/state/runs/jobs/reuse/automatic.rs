@@ -75,11 +75,8 @@ fn restore_later_releases(state: &mut State, run: &Run, source: &ReleaseSource, 
 
 /// The job of the first release after the one with this number that some hosts need again, and these hosts.
 fn next_overwritten(state: &State, cluster: &Name, number: u64) -> Option<(Name, NodeSelector)> {
-    for release in releases::install_order(state, cluster)
-        .into_iter()
-        .skip_while(|release| release.number != number)
-        .skip(1)
-    {
+    let in_order = releases::install_order(state, cluster).into_iter();
+    for release in in_order.skip_while(|release| release.number != number).skip(1) {
         let is_being_replaced = releases::open_runs(state, cluster, &release.job)
             .any(|run| run.steps.iter().any(RunStep::has_tasks));
         let hosts = state.nodes_of(cluster).filter(|host| catch_up::needs_repeat(state, host, release));
@@ -125,17 +122,21 @@ pub(in crate::runs) fn changed_hosts(
     job: &Name,
     is_failed: impl Fn(RunId) -> bool,
 ) -> Vec<Name> {
-    // Within `max_failures`, the other hosts keep the release.
-    let keeps_release = |host: &Name| {
-        run.rollout.as_ref().is_some_and(|rollout| {
-            rollout.stop.is_none() && !rollout.hosts.get(host).is_some_and(|progress| progress.has_failed)
-        })
-    };
-    let is_changed = |host: &Name| {
-        state.releases_on(host).get(job).is_some_and(|installed| is_failed(installed.run))
-            || releases::unconfirmed(state, host, job) == Some(Unconfirmed::RolledBack(run.id))
-    };
-    state.nodes_of(cluster).filter(|host| !keeps_release(host) && is_changed(host)).cloned().collect()
+    let mut hosts = Vec::new();
+    for host in state.nodes_of(cluster).filter(|host| !keeps_release(run, host)) {
+        let is_changed = state.releases_on(host).get(job).is_some_and(|installed| is_failed(installed.run))
+            || releases::unconfirmed(state, host, job) == Some(Unconfirmed::RolledBack(run.id));
+        if is_changed {
+            hosts.push(host.clone());
+        }
+    }
+
+    /// If a rollout has stayed within its `max_failures`, the hosts that have not failed keep the release.
+    fn keeps_release(run: &Run, host: &Name) -> bool {
+        let Some(rollout) = &run.rollout else { return false };
+        rollout.stop.is_none() && !rollout.hosts.get(host).is_some_and(|progress| progress.has_failed)
+    }
+    hosts
 }
 
 /// `ended` is the failed release, or the previous run of its rollback.

@@ -30,10 +30,10 @@ pub fn may_overwrite(state: &State, release: &Release, other: &Release) -> bool 
 }
 
 fn choose(state: &State, cluster: &Name, only: Option<&Name>) -> Result<u64, String> {
-    let is_chosen = |run: &&Arc<Run>| only.is_none_or(|only| job_of(run) == Some(only));
     let mut history = releases::history(state, cluster);
     history.retain(|entry| only.is_none_or(|job| entry.release.job == *job));
-    let changes = state.open_releases(cluster).filter(is_chosen).filter(|run| is_change(state, cluster, run));
+    let chosen = state.open_releases(cluster).filter(|run| only.is_none_or(|only| job_of(run) == Some(only)));
+    let changes = chosen.filter(|run| is_change(state, cluster, run));
     let open = Vec::from_iter(changes);
     if let Some(run) = open.iter().find(|run| is_rollback(run)) {
         return Err(format!("run {} is rolling cluster `{cluster}` back already", run.id));
@@ -76,13 +76,14 @@ fn job_of(run: &Run) -> Option<&Name> {
 
 /// Whether an open release is at work, or has changed a host before it began to wait.
 fn is_change(state: &State, cluster: &Name, run: &Run) -> bool {
-    let has_changed = |host: &Name| {
-        state.has_worked_on(run, run.steps.len() as u32, host)
-            || run.rollout.is_some()
-                && !installed::has_joined_during(state, run, host)
-                && installed::has_reached(state, run, host)
-    };
-    !only_waits(state, run) || state.nodes_of(cluster).any(has_changed)
+    !only_waits(state, run) || state.nodes_of(cluster).any(|host| run_has_changed(state, run, host))
+}
+
+fn run_has_changed(state: &State, run: &Run, host: &Name) -> bool {
+    state.has_worked_on(run, run.steps.len() as u32, host)
+        || run.rollout.is_some()
+            && !installed::has_joined_during(state, run, host)
+            && installed::has_reached(state, run, host)
 }
 
 /// Whether the job's newest run, if it was not completed, has left a host with something else than the wanted release.
