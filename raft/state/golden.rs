@@ -213,7 +213,7 @@ fn rows_of_alerts() -> Vec<Entry> {
         holds()
             .into_iter()
             .enumerate()
-            .map(|(at, it)| row(&format!("held-{at}"), prefix::HELD_RUNS, RunId(7), it)),
+            .map(|(at, hold)| row(&format!("held-{at}"), prefix::HELD_RUNS, RunId(7), hold)),
     );
     all
 }
@@ -404,7 +404,10 @@ pub(crate) fn family() -> Vec<Entry> {
             origin: rscaler_model::testing::origin(rscaler_model::testing::actors().remove(at % 4)),
             kind,
             message,
-            revision: access::revisions().into_iter().filter(|it| it.feature_level() == level::FIRST).nth(at),
+            revision: access::revisions()
+                .into_iter()
+                .filter(|revision| revision.feature_level() == level::FIRST)
+                .nth(at),
             link: (at == 1).then(|| Box::new(access::link())),
             fact: None,
         };

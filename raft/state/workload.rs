@@ -105,7 +105,7 @@ impl Workload<'_> {
         let labels = |number: usize| format!("node={node} number={number}");
         let rows: Vec<String> = (0..rscaler_command::Evaluation::ROWS_MAX).map(labels).collect();
         let evaluation =
-            self.driver.evaluation("rule", &rows.iter().map(|it| (it.as_str(), 1.0)).collect::<Vec<_>>());
+            self.driver.evaluation("rule", &rows.iter().map(|row| (row.as_str(), 1.0)).collect::<Vec<_>>());
         self.plan_alerts(&evaluation.present);
         self.apply("many alerts begin", Command::Evaluated(vec![evaluation])).unwrap();
         let id = self.driver.state.current_incidents_of(&name("rule")).next().unwrap().0;

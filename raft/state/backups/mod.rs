@@ -220,7 +220,7 @@ impl State {
         after: Option<&Arc<Object>>,
     ) {
         let plans: Option<(&BackupPlan, &BackupPlan)> =
-            before.and_then(|it| it.spec.get()).zip(after.and_then(|it| it.spec.get()));
+            before.and_then(|object| object.spec.get()).zip(after.and_then(|object| object.spec.get()));
         let Some((before, after)) = plans else {
             return self.keep_only_retention(name);
         };
@@ -267,7 +267,7 @@ impl State {
     pub(crate) fn forget_backups_of(&mut self, peer: PeerId) {
         let name = self.peer(peer).map(|peer| &peer.name);
         let is_its_own =
-            |plan: &Name| self.backup_progress(plan).last.is_some_and(|it| Some(&it.peer) == name);
+            |plan: &Name| self.backup_progress(plan).last.is_some_and(|backup| Some(&backup.peer) == name);
         let plans = self.backup_plans().filter(|(name, plan)| plan.bucket().is_none() && is_its_own(name));
         for plan in plans.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
             self.begin_plan_anew(plan);
@@ -307,7 +307,7 @@ fn keep_earlier_plan(state: &mut State, name: &Name, before: &BackupPlan, after:
         && let Some(last_backup) = progress.last.as_ref().map(|last| last.at)
     {
         let plan = EarlierPlan { times: before.times.clone(), keep: before.keep, last_backup, edited };
-        progress.earlier.retain(|it| EarlierPlan { edited, ..it.clone() } != plan);
+        progress.earlier.retain(|earlier| EarlierPlan { edited, ..earlier.clone() } != plan);
         progress.earlier.push(plan);
         progress.earlier.drain(..progress.earlier.len().saturating_sub(EARLIER_PLANS_MAX));
     }
@@ -427,7 +427,7 @@ mod tests {
             driver.pass(1000);
         }
         let progress = driver.state.backup_progress(&name("daily"));
-        assert_eq!(Vec::from_iter(progress.earlier.iter().map(|it| it.last_backup)), made);
+        assert_eq!(Vec::from_iter(progress.earlier.iter().map(|plan| plan.last_backup)), made);
         assert_eq!(progress.last, None);
     }
 

@@ -18,7 +18,7 @@ impl State {
     /// Whether a cluster may be empty only because its inventory was not read yet. A reading that fails ends the wait, too.
     pub(crate) fn awaits_inventory(&self, cluster: &Name) -> bool {
         let spec = self.object(Kind::Cluster, cluster).and_then(|object| object.spec.get::<Cluster>());
-        spec.is_some_and(|it| it.inventory.is_some())
+        spec.is_some_and(|spec| spec.inventory.is_some())
             && self.follow_report(cluster).is_none()
             && self.nodes_of(cluster).next().is_none()
     }
@@ -52,7 +52,7 @@ impl State {
     ) {
         let Some(report) = self.follow_report(cluster).cloned() else { return };
         let before = before.and_then(|object| object.spec.get::<Cluster>());
-        let Some(after) = after.and_then(|object| object.spec.get::<Cluster>()).filter(|it| it.follows())
+        let Some(after) = after.and_then(|object| object.spec.get::<Cluster>()).filter(|spec| spec.follows())
         else {
             self.follow.reports.remove(cluster);
             return;

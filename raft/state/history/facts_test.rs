@@ -75,7 +75,7 @@ fn each_event_of_an_incident_names_the_incident_and_its_place() {
         for fact in own {
             assert_eq!(
                 [fact.host, fact.cluster, fact.trigger],
-                [host, "web", "hot"].map(|it| Some(name(it)))
+                [host, "web", "hot"].map(|text| Some(name(text)))
             );
         }
     }

@@ -51,7 +51,7 @@ pub fn runs_in<'a>(state: &'a State, cluster: &Name, since: Timestamp) -> Vec<Re
             continue;
         }
         let acts_on_hosts =
-            |step: &&RunStep| state.plan(&step.plan).is_some_and(|it| it.kind.content().needs_node());
+            |step: &&RunStep| state.plan(&step.plan).is_some_and(|plan| plan.kind.content().needs_node());
         let firsts = run.steps.iter().filter(acts_on_hosts).filter_map(|step| step.all_tasks().next());
         let tasks = firsts.filter_map(|id| state.task(id)).map(|task| &**task);
         found.extend(ReachedRun::new(run, None, tasks.filter(|task| start_of(task).is_some()).collect()));
@@ -102,7 +102,7 @@ pub fn has_not_started_on(state: &State, run: &Run, host: &Name) -> bool {
     let lists = index.tasks_of(Some(host)).chain(index.tasks_of(None));
     let tasks = lists.flat_map(|tasks| tasks.range(of_run.clone())).filter_map(|(_, id)| state.task(*id));
     let begun = tasks.map(|task| &**task).filter(|task| start_of(task).is_some());
-    ReachedRun::new(run, Some(host), begun.collect()).is_some_and(|it| it.has_not_started(state))
+    ReachedRun::new(run, Some(host), begun.collect()).is_some_and(|reached| reached.has_not_started(state))
 }
 
 /// The runs that a new incident keeps, without repeats and without those that could not start.
@@ -156,7 +156,7 @@ fn last_runs_on<'a>(
     let reached =
         by_run.into_iter().filter_map(|(id, tasks)| ReachedRun::new(state.run(id)?, Some(host), tasks));
     let mut found: Vec<ReachedRun> = reached.collect();
-    found.sort_by_key(|it| Reverse((it.at, it.run.id)));
+    found.sort_by_key(|reached| Reverse((reached.at, reached.run.id)));
     found
 }
 
@@ -174,9 +174,9 @@ fn start_of(task: &Task) -> Option<Timestamp> {
 fn was_target(state: &State, run: &Run, task: &Task, host: &Name, stay: Option<&Stay<'_>>) -> bool {
     let Some(step) = run.steps.get(task.step as usize) else { return false };
     if run.rollout.is_some() && step.part != StepPart::Once {
-        return in_rollout(run, host).is_some_and(|it| it.changed.is_some());
+        return in_rollout(run, host).is_some_and(|progress| progress.changed.is_some());
     }
-    if run.left_out.iter().any(|it| it.step == task.step && it.node == *host) {
+    if run.left_out.iter().any(|skipped| skipped.step == task.step && skipped.node == *host) {
         return false;
     }
     let is_chosen_by = |selector: &NodeSelector| {
@@ -195,7 +195,7 @@ fn was_target(state: &State, run: &Run, task: &Task, host: &Name, stay: Option<&
         Target::OtherNodes => is_in_cluster && run.scope.node.as_ref() != Some(host),
         Target::Selected(selector) => is_chosen_by(selector),
         Target::LastNode => {
-            is_in_cluster && stay.and_then(|it| state.newest_node_of(it.cluster)) == Some(host)
+            is_in_cluster && stay.and_then(|stay| state.newest_node_of(stay.cluster)) == Some(host)
         }
         Target::Script | Target::Nowhere | Target::Job => false,
     };
@@ -284,7 +284,7 @@ impl<'a> ReachedRun<'a> {
 
     fn state_on(&self, state: &State, host: &Name) -> RunState {
         let turn = in_rollout(self.run, host);
-        let mut is_cancelled = turn.is_some_and(|it| it.state == HostState::Unfinished);
+        let mut is_cancelled = turn.is_some_and(|turn| turn.state == HostState::Unfinished);
         for task in &self.tasks {
             let is_evidence = self.run.steps.get(task.step as usize).is_some_and(|step| step.is_evidence);
             // The rollout knows which of its playbooks were for this host.
@@ -343,7 +343,8 @@ fn has_failed_to_start(state: &State, task: &Task, host: &Name) -> bool {
 
 /// A reboot stores its checkpoint before it asks the host for anything.
 fn is_unrequested_reboot(state: &State, task: &Task) -> bool {
-    let is_reboot = state.action_of(task.id).is_some_and(|it| matches!(it.kind, ActionKind::Reboot(_)));
+    let is_reboot =
+        state.action_of(task.id).is_some_and(|action| matches!(action.kind, ActionKind::Reboot(_)));
     is_reboot && checkpoint(state, task).is_none()
 }
 

@@ -10,7 +10,7 @@ fn history(driver: &Driver, host: &str) -> Vec<(u64, RunState, bool)> {
     let host = name(host);
     let runs = host_history::runs_on(&driver.state, &host, Timestamp(0));
     let described = runs.iter().map(|run| run.describe(&driver.state));
-    described.map(|it| (it.run.0, it.state, it.has_failed_elsewhere)).collect()
+    described.map(|described| (described.run.0, described.state, described.has_failed_elsewhere)).collect()
 }
 
 #[test]
@@ -73,7 +73,7 @@ fn an_incident_keeps_the_runs_before_it_without_repeats() {
         driver.pass(1000);
         driver.push_instances(&[("web01", "/a", 9.0)]);
         let runs = &driver.state.incident(1).unwrap().earlier_runs;
-        assert_eq!(Vec::from_iter(runs.iter().map(|it| it.run)), kept);
+        assert_eq!(Vec::from_iter(runs.iter().map(|earlier| earlier.run)), kept);
     }
 }
 
@@ -96,7 +96,7 @@ fn an_incident_keeps_different_runs_that_have_the_same_title() {
     driver.pass(1000);
     driver.push_instances(&[("web01", "/a", 9.0)]);
     let runs = &driver.state.incident(1).unwrap().earlier_runs;
-    assert_eq!(Vec::from_iter(runs.iter().map(|it| it.title.as_str())), ["Tidy up"; 2]);
+    assert_eq!(Vec::from_iter(runs.iter().map(|earlier| earlier.title.as_str())), ["Tidy up"; 2]);
 }
 
 #[test]

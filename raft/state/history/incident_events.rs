@@ -77,7 +77,9 @@ fn missing_fact(state: &State, id: u64, end: Option<IncidentEnd>, last_earlier: 
     let incident = state.incident(id)?;
     let events = &state.history.incident_events;
     let fact = match end {
-        None if events.after(id, last_earlier).any(|it| it == Transition::Opened) => return None,
+        None if events.after(id, last_earlier).any(|transition| transition == Transition::Opened) => {
+            return None;
+        }
         None => {
             NewFact::new(FactType::IncidentOpened).with_text(FactDetail::Summary, &incident.alert.summary())
         }

@@ -67,7 +67,7 @@ fn cluster_of_host<'a>(state: &'a State, host: &Name, event: &'a Event) -> Optio
             return Some(&former.cluster);
         }
     }
-    if state.object(Kind::Node, host).is_some_and(|it| it.meta.created <= event.at) {
+    if state.object(Kind::Node, host).is_some_and(|object| object.meta.created <= event.at) {
         return state.node(host).map(|node| &node.cluster);
     }
     state.machine(host).map(|machine| &machine.cluster)
@@ -86,7 +86,7 @@ fn cluster_of_trigger<'a>(state: &'a State, name: &Name, event: &'a Event) -> Op
 
 fn add_incidents(state: &State, ids: Vec<u64>, fact: &mut Fact) {
     let incidents = ids.iter().filter_map(|id| state.incident(*id));
-    let mut clusters = BTreeSet::from_iter(incidents.map(|it| it.alert.cluster.clone()));
+    let mut clusters = BTreeSet::from_iter(incidents.map(|incident| incident.alert.cluster.clone()));
     if fact.cluster.is_none() && clusters.len() == 1 {
         fact.cluster = clusters.pop_first().flatten();
     }
@@ -155,7 +155,8 @@ impl IncidentIndex {
         }
         let Some(trigger) = &fact.trigger else { return Vec::new() };
         let periods = self.by_host.get(&(trigger.clone(), fact.host.clone())).into_iter().flatten();
-        let open = periods.filter(|it| (it.from..=it.to).contains(&at)).map(|it| it.incident);
+        let open =
+            periods.filter(|period| (period.from..=period.to).contains(&at)).map(|period| period.incident);
         match fact.kind {
             FactType::TriggerFired | FactType::TriggerRecovered if fact.host.is_some() => {
                 open.take(1).collect()
@@ -178,7 +179,8 @@ impl IncidentIndex {
 fn fired_nearest(state: &State, ids: impl Iterator<Item = u64>, at: Timestamp) -> Vec<u64> {
     let mut by_distance = BTreeMap::<u64, Vec<u64>>::new();
     for id in ids {
-        let firings = state.incident(id).into_iter().flat_map(|it| it.entries_of(EntryKind::Fired));
+        let firings =
+            state.incident(id).into_iter().flat_map(|incident| incident.entries_of(EntryKind::Fired));
         if let Some(distance) = firings.map(|entry| entry.at.0.abs_diff(at.0)).min() {
             by_distance.entry(distance).or_default().push(id);
         }

@@ -105,8 +105,8 @@ pub(crate) fn note_departures(state: &mut State, origin: &Origin, preview: &Prev
 
 /// Whether its inventory no longer lists a host, and only a doubt has kept it.
 fn is_missing(state: &State, host: &Name) -> bool {
-    let report = state.node(host).and_then(|it| state.follow_report(&it.cluster));
-    report.is_some_and(|it| it.missing.contains(host))
+    let report = state.node(host).and_then(|node| state.follow_report(&node.cluster));
+    report.is_some_and(|report| report.missing.contains(host))
 }
 
 fn address_of(object: Option<&Object>) -> Option<(&str, Option<u16>)> {
@@ -123,7 +123,7 @@ fn departure_of(
 ) -> Option<Departure> {
     let mut keys = state.host_keys(name);
     let mut stay = state.stay_of(name)?;
-    if let Some(earlier) = unproven.filter(|it| it.is_trusted() && keys.is_empty()) {
+    if let Some(earlier) = unproven.filter(|departure| departure.is_trusted() && keys.is_empty()) {
         keys.clone_from(&earlier.keys);
         if stay.releases.is_empty() && stay.cluster_uid == earlier.stay.cluster_uid {
             stay.releases.clone_from(&earlier.stay.releases);

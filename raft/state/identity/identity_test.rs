@@ -70,7 +70,8 @@ pub(super) fn site() -> Driver {
 pub(super) fn facts(driver: &Driver, host: &str) -> String {
     let state = &driver.state;
     let host = name(host);
-    let mute = state.maintenance_windows().find(|(_, it)| it.scope == WindowScope::Node(host.clone()));
+    let mute =
+        state.maintenance_windows().find(|(_, window)| window.scope == WindowScope::Node(host.clone()));
     let all = [
         ("cordon", state.cordon(&host).is_some()),
         ("mute", mute.is_some_and(|(window, _)| window.as_str() == format!("mute-node-{host}"))),
@@ -373,9 +374,9 @@ fn a_host_that_a_job_has_not_finished_stays_out_under_its_new_name() {
         };
         driver.put(
             "patch",
-            job(|it| {
-                it.steps = vec![step("migrate", Target::Cluster, |_| ())];
-                it.pace = Some(pace);
+            job(|job| {
+                job.steps = vec![step("migrate", Target::Cluster, |_| ())];
+                job.pace = Some(pace);
             }),
         );
         driver.apply(start_job("patch", |_| ())).unwrap();
@@ -497,7 +498,7 @@ fn all_checks_of_a_dropped_host_reach_a_pager_that_was_down() {
     std::sync::Arc::make_mut(&mut action).retry =
         Retry { attempts: 2, backoff: secs(1), on: vec![RetryOn::TimedOut] };
     driver.put("page", Spec::Action(action));
-    driver.put("down", expression(|it| it.notify.to = Some(vec![name("page")])));
+    driver.put("down", expression(|trigger| trigger.notify.to = Some(vec![name("page")])));
     driver.evaluate("down", &[("node=a job=app", 0.0), ("node=a job=db", 0.0)]);
     driver.pass(1000);
     driver.carry_out(1, rscaler_command::EndingResult::Failed);

@@ -196,7 +196,8 @@ pub(crate) fn expire(state: &mut State) {
     let now = state.globals.clock.elapsed;
     for expired in 0.. {
         let is_full = state.identity.departures.settle() > DEPARTURES_BYTES;
-        let oldest = state.identity.departures.iter().next().map(|(number, it)| (*number, it.at));
+        let oldest =
+            state.identity.departures.iter().next().map(|(number, departure)| (*number, departure.at));
         let Some((number, at)) = oldest else { return };
         if !is_full && (now.since(at) < KEPT_FOR || expired >= EXPIRED_MAX) {
             return;

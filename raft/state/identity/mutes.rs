@@ -24,8 +24,8 @@ pub(crate) fn goes_with_host(_: &State, spec: &Spec) -> bool {
 
 /// The windows of each host, except those that the request itself puts or deletes.
 pub(super) fn by_host(state: &State, preview: &Preview) -> BTreeMap<Name, Vec<Mute>> {
-    let windows = preview.changed.iter().filter(|it| it.kind == Kind::MaintenanceWindow);
-    let requested: BTreeSet<&Name> = windows.map(|it| &it.name).collect();
+    let windows = preview.changed.iter().filter(|change| change.kind == Kind::MaintenanceWindow);
+    let requested: BTreeSet<&Name> = windows.map(|window| &window.name).collect();
     let mut mutes = BTreeMap::<Name, Vec<Mute>>::new();
     for (name, object) in state.objects_of(Kind::MaintenanceWindow) {
         if !requested.contains(name)

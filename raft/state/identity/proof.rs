@@ -51,7 +51,9 @@ pub(crate) fn may_inherit_orders(state: &State, node: &Name) -> bool {
     }
     let Some(cluster) = cluster_uid_of(state, node) else { return false };
     let mut departures = state.identity.find(versioned::candidates_in(state, cluster));
-    departures.any(|(_, it)| it.heir.is_none() && (it.stay.cordon.is_some() || it.stay.stranding.is_some()))
+    departures.any(|(_, departure)| {
+        departure.heir.is_none() && (departure.stay.cordon.is_some() || departure.stay.stranding.is_some())
+    })
 }
 
 /// Whether a host with a new address has yet to show that it is the machine which has its releases.
@@ -60,7 +62,7 @@ pub(crate) fn may_be_rebuilt(state: &State, node: &Name) -> bool {
     let departure = arrival.departure.and_then(|number| state.identity.departures.get(&number));
     expects_key_soon(state, node)
         && !state.releases_on(node).is_empty()
-        && departure.is_some_and(|it| state.host_path(node).as_ref() != Some(&it.path))
+        && departure.is_some_and(|departure| state.host_path(node).as_ref() != Some(&departure.path))
 }
 
 /// The keys that are trusted again as soon as this host shows one of them.

@@ -20,7 +20,7 @@ impl State {
     fn evidence_entry(&self, run: &Run, step: &RunStep, why: Option<&str>) -> IncidentEntry {
         let title = self.title_of(step).unwrap_or_default();
         // An incident may have several alerts, each with its own evidence.
-        let labels = self.alert_of_run(run.id).map(Alert::own_labels).filter(|it| !it.is_empty());
+        let labels = self.alert_of_run(run.id).map(Alert::own_labels).filter(|labels| !labels.is_empty());
         let title = labels.map_or(title.clone(), |labels| format!("{title} ({labels})"));
         let task = step.all_tasks().next().and_then(|id| self.task(id));
         let outcome = match step.state {
@@ -29,9 +29,10 @@ impl State {
             _ => run.finished.map(|_| RunState::Cancelled),
         };
         let why =
-            why.or(task.and_then(|it| it.reason.as_deref())).filter(|_| step.state == StepState::Failed);
+            why.or(task.and_then(|task| task.reason.as_deref())).filter(|_| step.state == StepState::Failed);
         let printed = task.map(|task| self.first_lines_of(task)).filter(|text| !text.is_empty());
-        let output = Vec::from_iter(printed.into_iter().chain(why.map(|it| shorten(it, DETAIL_BYTES_MAX))));
+        let output =
+            Vec::from_iter(printed.into_iter().chain(why.map(|reason| shorten(reason, DETAIL_BYTES_MAX))));
         IncidentEntry {
             run: Some(run.id),
             outcome,
@@ -44,8 +45,8 @@ impl State {
     pub(crate) fn keep_evidence(&mut self, id: RunId, index: u32, why: Option<&str>) {
         let Some(run) = self.run(id).filter(|run| run.steps[index as usize].is_evidence) else { return };
         let collected = self.evidence_entry(run, &run.steps[index as usize], why);
-        let is_awaited = |it: &&mut IncidentEntry| {
-            it.kind == EntryKind::Evidence && it.run == Some(id) && it.outcome.is_none()
+        let is_awaited = |entry: &&mut IncidentEntry| {
+            entry.kind == EntryKind::Evidence && entry.run == Some(id) && entry.outcome.is_none()
         };
         for incident in self.incidents.awaiting.get(&id).cloned().unwrap_or_default() {
             let has_room = self.has_room_for_entries();
@@ -65,7 +66,8 @@ impl State {
     /// Whether evidence for an incident is still being collected.
     pub(crate) fn awaits_evidence_of(&self, incident: u64) -> bool {
         let is_awaited = |entry: &IncidentEntry| entry.outcome.is_none();
-        self.incident(incident).is_some_and(|it| it.entries_of(EntryKind::Evidence).any(is_awaited))
+        self.incident(incident)
+            .is_some_and(|incident| incident.entries_of(EntryKind::Evidence).any(is_awaited))
     }
 
     fn first_lines_of(&self, task: &Task) -> String {

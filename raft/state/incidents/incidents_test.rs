@@ -100,7 +100,7 @@ fn an_incident_keeps_its_story_after_its_runs_and_a_restart() {
 
 #[test]
 fn the_alerts_of_a_host_share_an_incident_also_without_receivers() {
-    let mut driver = with_trigger(hot(|it| it.notify.to = None));
+    let mut driver = with_trigger(hot(|trigger| trigger.notify.to = None));
     driver.push_instances(&[("web01", "/a", 9.0), ("web01", "/b", 9.0), ("web02", "/a", 9.0)]);
     driver.pass(1000);
     driver.push_instances(&[("web01", "/a", 1.0), ("web02", "/a", 1.0)]);
@@ -114,13 +114,16 @@ fn the_alerts_of_a_host_share_an_incident_also_without_receivers() {
 fn only_the_incidents_that_nobody_has_acknowledged_escalate() {
     let mut driver = with_trigger(hot(|_| ()));
     let escalate = Escalation { after: secs(60), to: vec![name("boss")] };
-    driver.change_settings(|it| it.escalate = Some(escalate)).unwrap();
+    driver.change_settings(|settings| settings.escalate = Some(escalate)).unwrap();
     driver.push_instances(&[("web01", "/a", 9.0)]);
     driver.told(2);
     driver.acknowledge(1);
     driver.push_instances(&[("web02", "/a", 9.0)]);
     let escalated = "boss 0: hot fires on web02, and nobody has acknowledged it";
-    assert_eq!(Vec::from_iter(driver.pages(70).into_iter().filter(|it| it.starts_with("boss"))), [escalated]);
+    assert_eq!(
+        Vec::from_iter(driver.pages(70).into_iter().filter(|page| page.starts_with("boss"))),
+        [escalated]
+    );
     driver.push_instances(&[("web02", "/a", 1.0)]);
     assert_eq!(
         driver.pages(70),
@@ -131,7 +134,7 @@ fn only_the_incidents_that_nobody_has_acknowledged_escalate() {
 
 #[test]
 fn a_further_alert_withdraws_the_acknowledgement() {
-    let mut driver = with_trigger(hot(|it| it.notify.repeat = Some(secs(60))));
+    let mut driver = with_trigger(hot(|trigger| trigger.notify.repeat = Some(secs(60))));
     driver.push_instances(&[("web01", "/a", 9.0)]);
     driver.told(2);
     driver.apply(Command::Acknowledge { trigger: name("hot"), note: String::new() }).unwrap();
@@ -142,7 +145,7 @@ fn a_further_alert_withdraws_the_acknowledgement() {
 
 #[test]
 fn incidents_that_begin_together_share_a_key_that_closes_with_the_last() {
-    let mut driver = with_trigger(hot(|it| it.notify.to = Some(vec![name("page")])));
+    let mut driver = with_trigger(hot(|trigger| trigger.notify.to = Some(vec![name("page")])));
     driver.push_instances(&[("web01", "/a", 9.0), ("web02", "/a", 9.0)]);
     assert_eq!(driver.pages(2), ["page 1: hot fires on 2 hosts"]);
     driver.push_instances(&[("web03", "/a", 9.0)]);
@@ -156,7 +159,8 @@ fn incidents_that_begin_together_share_a_key_that_closes_with_the_last() {
 
 #[test]
 fn what_is_open_during_the_upgrade_keeps_its_key_and_its_acknowledgement() {
-    let mut driver = at_level(level::INCIDENTS - 1, hot(|it| it.notify.to = Some(vec![name("page")])));
+    let mut driver =
+        at_level(level::INCIDENTS - 1, hot(|trigger| trigger.notify.to = Some(vec![name("page")])));
     driver.push_instances(&[("web01", "/a", 9.0)]);
     assert_eq!(driver.pages(2), ["page 0: hot fires on web01"]);
     driver.apply(Command::Acknowledge { trigger: name("hot"), note: String::new() }).unwrap();
@@ -176,7 +180,7 @@ fn a_day_without_samples_ends_nothing_but_a_complete_reading_does() {
     driver.pass(86_500_000);
     assert_eq!(driver.told(7), NOTHING);
     assert!(
-        driver.state.alerts_of(&name("hot")).all(|it| it.alert.unmeasured_since.is_some())
+        driver.state.alerts_of(&name("hot")).all(|active| active.alert.unmeasured_since.is_some())
             && driver.end_of(1).is_none()
     );
     assert!(driver.state.has_alert_on(SeriesId(0)));
@@ -186,9 +190,9 @@ fn a_day_without_samples_ends_nothing_but_a_complete_reading_does() {
 
 #[test]
 fn a_sum_does_not_recover_because_a_host_is_silent() {
-    let mut driver = with_trigger(hot(|it| {
-        it.per = Per::Trigger;
-        it.conditions_mut().aggregate = Aggregate::Sum;
+    let mut driver = with_trigger(hot(|trigger| {
+        trigger.per = Per::Trigger;
+        trigger.conditions_mut().aggregate = Aggregate::Sum;
     }));
     let mut feed = |samples: &[(&str, &str, f64)]| {
         let mut told = Vec::new();
@@ -205,7 +209,7 @@ fn a_sum_does_not_recover_because_a_host_is_silent() {
 
 #[test]
 fn a_person_can_close_an_incident_and_a_new_sample_begins_another() {
-    let mut driver = with_trigger(hot(|it| it.notify.group_wait = secs(30)));
+    let mut driver = with_trigger(hot(|trigger| trigger.notify.group_wait = secs(30)));
     driver.push_instances(&[("web01", "/a", 9.0)]);
     driver.told(35);
     let close = Command::CloseIncident { id: 1, note: String::new() };
@@ -228,9 +232,9 @@ fn an_edit_that_matches_nothing_keeps_the_incident_and_repairs_nothing_again() {
     driver.told(2);
     driver.put(
         "hot",
-        hot(|it| {
-            repairing(it);
-            it.conditions_mut().when[0].instance = Some("/typo".to_string());
+        hot(|trigger| {
+            repairing(trigger);
+            trigger.conditions_mut().when[0].instance = Some("/typo".to_string());
         }),
     );
     assert_eq!(driver.told(120), NOTHING);
@@ -248,9 +252,9 @@ fn an_edit_that_matches_nothing_keeps_the_incident_and_repairs_nothing_again() {
 
 #[test]
 fn a_second_repair_waits_for_the_first_on_its_host_and_holds_up_no_other() {
-    let mut driver = with_trigger(hot(|it| {
-        repairing(it);
-        it.per = Per::Series;
+    let mut driver = with_trigger(hot(|trigger| {
+        repairing(trigger);
+        trigger.per = Per::Series;
     }));
     driver.push_instances(&[
         ("web01", "/a", 9.0),
@@ -269,9 +273,9 @@ fn a_second_repair_waits_for_the_first_on_its_host_and_holds_up_no_other() {
 
 #[test]
 fn a_repair_that_has_waited_starts_no_cooldown_where_there_is_none() {
-    let mut driver = with_trigger(hot(|it| {
-        repairing(it);
-        it.cooldown = secs(0);
+    let mut driver = with_trigger(hot(|trigger| {
+        repairing(trigger);
+        trigger.cooldown = secs(0);
     }));
     let push = |driver: &mut Driver, seconds_ago: i64, value| {
         let now = driver.state.clock().wall.0 / 1000 - BEGIN;
@@ -287,12 +291,12 @@ fn a_repair_that_has_waited_starts_no_cooldown_where_there_is_none() {
     assert_eq!(driver.repairs().len(), 2);
     push(&mut driver, 6, 1.0);
     push(&mut driver, 5, 9.0);
-    assert_eq!(driver.events(|it| matches!(it, EventKind::TriggerFired { .. })).len(), 3);
+    assert_eq!(driver.events(|event| matches!(event, EventKind::TriggerFired { .. })).len(), 3);
 }
 
 #[test]
 fn an_incident_is_kept_for_ninety_days_and_its_number_for_ever() {
-    let mut driver = with_trigger(hot(|it| it.notify.to = None));
+    let mut driver = with_trigger(hot(|trigger| trigger.notify.to = None));
     for value in [9.0, 1.0, 9.0, 1.0] {
         driver.push_instances(&[("web01", "/a", value)]);
         driver.pass(7000);
@@ -307,9 +311,9 @@ fn an_incident_is_kept_for_ninety_days_and_its_number_for_ever() {
 
 #[test]
 fn a_value_of_the_cluster_ends_with_its_last_series() {
-    let mut driver = with_trigger(hot(|it| {
-        it.per = Per::Trigger;
-        it.conditions_mut().aggregate = Aggregate::Max;
+    let mut driver = with_trigger(hot(|trigger| {
+        trigger.per = Per::Trigger;
+        trigger.conditions_mut().aggregate = Aggregate::Max;
     }));
     for _ in 0..3 {
         driver.push_instances(&[("web01", "/a", 9.0)]);
@@ -323,12 +327,12 @@ fn a_value_of_the_cluster_ends_with_its_last_series() {
 }
 
 fn by_expression() -> Driver {
-    with_trigger(expression(|it| it.notify.to = Some(vec![name("page")])))
+    with_trigger(expression(|trigger| trigger.notify.to = Some(vec![name("page")])))
 }
 
 #[test]
 fn an_incident_keeps_the_criterion_with_which_it_fired() {
-    let with_expr = |expr: &str| expression(|it| it.expression_mut().rule.expr = expr.to_string());
+    let with_expr = |expr: &str| expression(|trigger| trigger.expression_mut().rule.expr = expr.to_string());
     let long = format!("load1 > 123 # {}", "x".repeat(5000));
     for (level, expr, is_kept) in [
         (level::FEATURE_LEVEL, "load1 > 123", true),
@@ -377,7 +381,9 @@ fn a_warning_that_becomes_critical_pages_again_only_once() {
 fn checks_that_began_together_page_separately_if_they_become_critical_at_different_times() {
     let mut driver = by_expression();
     driver
-        .change_settings(|it| it.routes = [(name("page"), "severity=critical".parse().unwrap())].into())
+        .change_settings(|settings| {
+            settings.routes = [(name("page"), "severity=critical".parse().unwrap())].into()
+        })
         .unwrap();
     let sites = ["instance=https://a.test/", "instance=https://b.test/", "instance=https://c.test/"];
     let [none, first, second] = [0, 1, 3].map(|critical: usize| {
@@ -414,8 +420,9 @@ fn an_alert_that_ends_with_its_deleted_counter_has_not_recovered() {
 fn the_work_of_ticks_grows_only_linearly_with_the_incidents() {
     let [few, many] = [60, 240].map(|count: usize| {
         let mut driver = by_expression();
-        let sites: Vec<String> = (0..count).map(|it| format!("instance=https://site{it}.test/")).collect();
-        driver.evaluate("hot", &Vec::from_iter(sites.iter().map(|it| (it.as_str(), 1.0))));
+        let sites: Vec<String> =
+            (0..count).map(|number| format!("instance=https://site{number}.test/")).collect();
+        driver.evaluate("hot", &Vec::from_iter(sites.iter().map(|site| (site.as_str(), 1.0))));
         assert_eq!(driver.state.current_incidents().count(), count);
         let ((), rows) = rscaler_util::work::count_rows(|| driver.pass(7000));
         rows
@@ -427,7 +434,9 @@ fn the_work_of_ticks_grows_only_linearly_with_the_incidents() {
 fn the_page_for_an_outage_is_resolved_although_a_warning_remains() {
     let mut driver = by_expression();
     driver
-        .change_settings(|it| it.routes = [(name("page"), "severity=critical".parse().unwrap())].into())
+        .change_settings(|settings| {
+            settings.routes = [(name("page"), "severity=critical".parse().unwrap())].into()
+        })
         .unwrap();
     for (severity, expected) in
         [("critical", Status::Firing), ("warning", Status::Recovered), ("critical", Status::Firing)]
@@ -462,7 +471,8 @@ fn an_incident_moves_with_its_host() {
 
 #[test]
 fn before_plans_the_end_of_a_key_is_sent_again_after_a_late_refusal() {
-    let mut driver = at_level(level::PLANS - 1, expression(|it| it.notify.to = Some(vec![name("page")])));
+    let mut driver =
+        at_level(level::PLANS - 1, expression(|trigger| trigger.notify.to = Some(vec![name("page")])));
     driver.evaluate("hot", &[("node=web01", 1.0)]);
     driver.told(2);
     driver.evaluate("hot", &[]);
@@ -476,11 +486,13 @@ fn before_plans_the_end_of_a_key_is_sent_again_after_a_late_refusal() {
 
 #[test]
 fn built_in_triggers_escalate_and_no_route_swallows_the_warning_of_itself() {
-    let mut driver = with_trigger(expression(|it| it.notify.to = Some(Vec::new())));
+    let mut driver = with_trigger(expression(|trigger| trigger.notify.to = Some(Vec::new())));
     let escalate = Some(Escalation { after: secs(60), to: vec![name("boss")] });
     let routes = [(name("tell"), "severity=critical".parse().unwrap())].into();
     driver
-        .change_settings(|it| *it = Settings { notify: vec![name("tell")], escalate, routes, ..it.clone() })
+        .change_settings(|settings| {
+            *settings = Settings { notify: vec![name("tell")], escalate, routes, ..settings.clone() }
+        })
         .unwrap();
     let mut report = driver.evaluation("hot", &[("severity=warning", 1.0)]);
     report.rule.1 = name("rscaler.alert-untold");
@@ -570,5 +582,5 @@ fn evidence_comes_first_and_only_in_triggers() {
     assert!(driver.refused("late", late).message.contains("put this step first"));
     let of_job = job(|job| job.steps = vec![looking()]);
     let refusal = driver.refused("look", of_job);
-    assert!(refusal.fields.iter().any(|it| it.pointer == "/steps/0/evidence"), "{refusal:?}");
+    assert!(refusal.fields.iter().any(|field| field.pointer == "/steps/0/evidence"), "{refusal:?}");
 }

@@ -141,7 +141,7 @@ impl State {
         let Some(id) = self.incident_of_alert(trigger, alert) else {
             return self.open_incident(self.new_incident(trigger, alert, began, fired), alert);
         };
-        if self.incident(id).is_none_or(|it| it.end.is_some()) {
+        if self.incident(id).is_none_or(|incident| incident.end.is_some()) {
             self.note_incident_opened(id);
         }
         self.note_firing(id, alert, fired);
@@ -158,7 +158,7 @@ impl State {
     ) -> u64 {
         let check = check_of(alert);
         let current = self.incident_of_alert(trigger, alert).and_then(|id| self.incident(id));
-        if check.is_empty() || current.is_some_and(|it| check_of(&it.alert) == check) {
+        if check.is_empty() || current.is_some_and(|incident| check_of(&incident.alert) == check) {
             return self.join_incident(trigger, alert, began, fired);
         }
         let incident = Incident { is_of_check: true, ..self.new_incident(trigger, alert, began, fired) };
@@ -191,7 +191,10 @@ impl State {
 
     fn new_incident(&self, trigger: &Name, alert: &Alert, began: Timestamp, fired: Timestamp) -> Incident {
         let releases = alert.cluster.iter().flat_map(|cluster| self.releases_of(cluster));
-        let entries = releases.filter(|it| fired.since(it.at) < DAY).map(|it| it.as_entry()).collect();
+        let entries = releases
+            .filter(|release| fired.since(release.at) < DAY)
+            .map(|release| release.as_entry())
+            .collect();
         Incident {
             trigger: trigger.clone(),
             alert: abridged(alert),
@@ -239,7 +242,7 @@ impl State {
     /// Adds a line to an incident, unless that is its last note already.
     pub(crate) fn note_in_incident(&mut self, id: u64, text: &str) {
         let text = shorten(text, DETAIL_BYTES_MAX);
-        let last = self.incident(id).and_then(|it| it.entries_of(EntryKind::Note).next_back());
+        let last = self.incident(id).and_then(|incident| incident.entries_of(EntryKind::Note).next_back());
         if last.is_none_or(|last| last.text != text) {
             self.add_entry(id, IncidentEntry::new(self.globals.clock.wall, EntryKind::Note, text));
         }
@@ -247,13 +250,13 @@ impl State {
 
     /// Gives an open incident its next heading, if there is one, and keeps it in the cluster of its host.
     pub(crate) fn follow_alert(&mut self, id: u64, heading: Option<&Alert>) {
-        let Some(own) = self.incident(id).map(|it| &it.alert) else { return };
+        let Some(own) = self.incident(id).map(|incident| &incident.alert) else { return };
         let moved = own
             .node
             .as_ref()
             .and_then(|node| self.node(node))
-            .map(|it| &it.cluster)
-            .filter(|it| own.cluster.as_ref() != Some(it));
+            .map(|node| &node.cluster)
+            .filter(|cluster| own.cluster.as_ref() != Some(cluster));
         if heading.is_some() || moved.is_some() {
             let mut alert = heading.map_or_else(|| own.clone(), abridged);
             if let Some(cluster) = moved {
@@ -269,7 +272,7 @@ impl State {
         self.incidents.current.retain(|_, id| !hosts.contains_key(id));
         for (&id, host) in hosts {
             self.change_incident(id, |incident| detached::set_host(&mut incident.alert, host));
-            let Some(place) = self.incident(id).map(|it| key_of(it)) else { continue };
+            let Some(place) = self.incident(id).map(|incident| key_of(incident)) else { continue };
             self.note_in_incident(id, &format!("its host is now called `{host}`"));
             let other = self.incidents.current.get(&place).copied();
             if other.is_some() {
@@ -329,7 +332,9 @@ impl State {
                 Some((ended, _)) => _ = self.incidents.past.insert((ended, *id)),
                 None => _ = self.incidents.current.insert(key_of(incident), *id),
             }
-            for run in incident.entries.iter().filter(|it| it.outcome.is_none()).filter_map(|it| it.run) {
+            for run in
+                incident.entries.iter().filter(|entry| entry.outcome.is_none()).filter_map(|entry| entry.run)
+            {
                 self.incidents.awaiting.entry(run).or_default().insert(*id);
             }
         }
@@ -341,11 +346,11 @@ impl State {
 pub(crate) fn next_heading<'a>(state: &State, id: u64, firing: &[&'a Alert]) -> Option<&'a Alert> {
     let own = &state.incident(id)?.alert;
     // The first comparison is cheaper, and mostly enough.
-    let still_fires = firing.iter().any(|it| it.labels == own.labels)
-        || firing.iter().any(|it| {
-            it.severity() >= own.severity()
-                && check_of(it) == check_of(own)
-                && it.own_labels() == own.own_labels()
+    let still_fires = firing.iter().any(|alert| alert.labels == own.labels)
+        || firing.iter().any(|alert| {
+            alert.severity() >= own.severity()
+                && check_of(alert) == check_of(own)
+                && alert.own_labels() == own.own_labels()
         });
     if still_fires { worse_alert(state, id, firing) } else { worst(firing) }
 }
@@ -353,11 +358,11 @@ pub(crate) fn next_heading<'a>(state: &State, id: u64, firing: &[&'a Alert]) -> 
 /// The worst firing alert, if it is worse than the one that heads the incident.
 pub(crate) fn worse_alert<'a>(state: &State, id: u64, firing: &[&'a Alert]) -> Option<&'a Alert> {
     let severity = state.incident(id)?.alert.severity();
-    worst(firing).filter(|it| it.severity() > severity)
+    worst(firing).filter(|alert| alert.severity() > severity)
 }
 
 fn worst<'a>(alerts: &[&'a Alert]) -> Option<&'a Alert> {
-    alerts.iter().copied().max_by_key(|it| it.severity())
+    alerts.iter().copied().max_by_key(|alert| alert.severity())
 }
 
 /// An alert with no annotation but a short summary.

@@ -14,8 +14,11 @@ impl State {
     /// Acknowledges all open incidents of a trigger.
     pub(crate) fn acknowledge(&mut self, origin: &Origin, name: &Name, note: &str) -> Outcome {
         check_note(note)?;
-        let open: Vec<u64> =
-            self.current_incidents_of(name).filter(|(_, it)| it.end.is_none()).map(|(id, _)| id).collect();
+        let open: Vec<u64> = self
+            .current_incidents_of(name)
+            .filter(|(_, incident)| incident.end.is_none())
+            .map(|(id, _)| id)
+            .collect();
         let acknowledgement = self.acknowledgement_by(origin, note);
         if !self.acknowledge_conversation(name, acknowledgement.clone()) && open.is_empty() {
             return Err(match self.trigger(name) {
@@ -59,7 +62,7 @@ impl State {
         let incident = self.open_one(id)?;
         let trigger = incident.trigger.clone();
         let fact = incident_fact(FactType::IncidentClosed, id, incident);
-        if self.trigger(&trigger).is_some_and(|it| it.enabled) && self.working_watch(&trigger).is_none() {
+        if self.trigger(&trigger).is_some_and(|spec| spec.enabled) && self.working_watch(&trigger).is_none() {
             return Err(Rejection::conflict(format!(
                 "trigger `{trigger}` has just been changed: try again in a moment"
             )));

@@ -51,7 +51,8 @@ impl State {
     pub(crate) fn add_repair(&mut self, id: RunId) {
         let Some(run) = self.run(id) else { return };
         let lacks = |incident: &u64| {
-            self.incident(*incident).is_some_and(|it| it.entries.iter().all(|it| it.run != Some(id)))
+            self.incident(*incident)
+                .is_some_and(|incident| incident.entries.iter().all(|entry| entry.run != Some(id)))
         };
         let Some(incident) = self.incident_of_repair(run).filter(lacks) else { return };
         let evidence = self.evidence_entries(run);
@@ -79,9 +80,11 @@ impl State {
             .reason
             .as_deref()
             .filter(|_| run.state != RunState::Succeeded)
-            .map(|it| shorten(it, DETAIL_BYTES_MAX));
-        let lacks_run =
-            |id: &u64| self.incident(*id).is_none_or(|it| it.entries.iter().all(|it| it.run != Some(run.id)));
+            .map(|reason| shorten(reason, DETAIL_BYTES_MAX));
+        let lacks_run = |id: &u64| {
+            self.incident(*id)
+                .is_none_or(|incident| incident.entries.iter().all(|entry| entry.run != Some(run.id)))
+        };
         for id in Vec::from_iter(incidents.into_iter().filter(|id| !lacks_run(id))) {
             self.change_incident(id, |incident| {
                 let open = |entry: &&mut IncidentEntry| entry.run == Some(run.id) && entry.outcome.is_none();
@@ -112,7 +115,7 @@ impl State {
     pub(crate) fn note_message_replaced(&mut self, run: RunId, later: RunId) {
         for (id, position) in self.message_entries(run) {
             let Some(incident) = self.incident(id) else { continue };
-            if incident.end.is_none() && incident.entries.iter().all(|it| it.run != Some(later)) {
+            if incident.end.is_none() && incident.entries.iter().all(|entry| entry.run != Some(later)) {
                 let entry = incident.entries[position].clone();
                 self.add_entry(id, IncidentEntry { at: self.globals.clock.wall, run: Some(later), ..entry });
             }
@@ -120,7 +123,7 @@ impl State {
     }
 
     pub(crate) fn incidents_awaiting(&self, run: RunId) -> usize {
-        self.incidents.awaiting.get(&run).map_or(0, |it| it.len())
+        self.incidents.awaiting.get(&run).map_or(0, |incidents| incidents.len())
     }
 
     /// The incidents that wait for the run of a message, each with the position of its entry.
@@ -128,8 +131,10 @@ impl State {
         let mut found = Vec::new();
         for &id in self.incidents.awaiting.get(&run).into_iter().flatten() {
             let Some(incident) = self.incident(id) else { continue };
-            let position =
-                incident.entries.iter().position(|it| it.kind == EntryKind::Message && it.run == Some(run));
+            let position = incident
+                .entries
+                .iter()
+                .position(|entry| entry.kind == EntryKind::Message && entry.run == Some(run));
             found.extend(position.map(|position| (id, position)));
         }
         found
@@ -155,7 +160,7 @@ impl State {
             .reason
             .iter()
             .filter(|_| run.state != RunState::Succeeded)
-            .map(|it| shorten(it, DETAIL_BYTES_MAX));
+            .map(|reason| shorten(reason, DETAIL_BYTES_MAX));
         printed.chain(reason).filter(|text| !text.is_empty()).collect::<Vec<_>>().join("\n")
     }
 
@@ -164,8 +169,10 @@ impl State {
         let attempt = task.attempt;
         let chunks = self.tasks.outputs().range((task.id, 0)..=(task.id, u64::MAX)).map(|(_, chunk)| chunk);
         chunks
-            .filter(move |it| it.attempt == attempt && matches!(it.stream, Stream::Stdout | Stream::Stderr))
-            .map(|it| &it.bytes[..])
+            .filter(move |chunk| {
+                chunk.attempt == attempt && matches!(chunk.stream, Stream::Stdout | Stream::Stderr)
+            })
+            .map(|chunk| &chunk.bytes[..])
     }
 
     /// What a task has printed last.
@@ -197,8 +204,9 @@ pub(crate) fn repair_at_work(state: &State, name: &Name, node: Option<&Name>) ->
     let node = node?;
     let trigger = state.trigger(name)?;
     let steps = state.steps_behind(&trigger.steps, trigger.job.as_ref());
-    let is_shared =
-        |action: &Name| steps.iter().any(|it| it.named() == Some(action) && it.target != Target::Nowhere);
+    let is_shared = |action: &Name| {
+        steps.iter().any(|step| step.named() == Some(action) && step.target != Target::Nowhere)
+    };
     let is_alike = |run: &Run| {
         let collects = |step: &RunStep| step.is_evidence && step.state == StepState::Running;
         run.cause.trigger() == Some(name)

@@ -175,13 +175,15 @@ impl State {
         let key = key_of(subject);
         let Some(row) = self.messages.alerts.get(&(name.clone(), key.clone())) else { return };
         let is_covered = |node: &Name| {
-            self.node(node).zip(self.trigger(name)).is_some_and(|(node, it)| it.covers(&node.cluster))
+            self.node(node)
+                .zip(self.trigger(name))
+                .is_some_and(|(node, trigger)| trigger.covers(&node.cluster))
         };
         // Neither is a recovery. The next look finds out what has become of the alert.
         if matches!(subject, Subject::Result { .. }) && self.is_first_evaluation(name) {
             self.note_edit(name);
         } else if row.detail.node.iter().all(is_covered)
-            && !row.alert().is_some_and(|it| versioned::is_check_removed(self, name, it))
+            && !row.alert().is_some_and(|alert| versioned::is_check_removed(self, name, alert))
         {
             self.lower(name, &key);
         }
@@ -257,12 +259,12 @@ impl State {
 
     pub(super) fn lower(&mut self, name: &Name, key: &AlarmKey) {
         let clock = self.globals.clock;
-        let flapping = self.trigger(name).map_or(0, |it| it.notify.flapping);
+        let flapping = self.trigger(name).map_or(0, |trigger| trigger.notify.flapping);
         if let Some(row) = self.messages.alerts.get_mut(&(name.clone(), key.clone())) {
             row.change(Phase::Ok, clock.elapsed, flapping);
             row.series.iter_mut().for_each(|series| series.ended = Some(clock.wall));
             let row = row.clone();
-            let is_open = |id: &u64| self.incident(*id).is_some_and(|it| it.end.is_none());
+            let is_open = |id: &u64| self.incident(*id).is_some_and(|incident| incident.end.is_none());
             if let Some(id) = self.incident_of_row(name, &row).filter(is_open) {
                 let labels = row.alert().map(Alert::own_labels).unwrap_or_default();
                 self.add_entry(
@@ -279,8 +281,9 @@ impl State {
         let own = self
             .rows_of(name)
             .filter(|(_, row)| row.phase != Phase::Ok && self.incident_of_row(name, row) == Some(incident));
-        let own: Vec<_> =
-            own.map(|(key, row)| (key.clone(), row.series.as_ref().map(|it| it.subject.clone()))).collect();
+        let own: Vec<_> = own
+            .map(|(key, row)| (key.clone(), row.series.as_ref().map(|series| series.subject.clone())))
+            .collect();
         self.forget_subjects(name, own.iter().filter_map(|(_, subject)| subject.clone()));
         let now = self.globals.clock.wall;
         for (key, _) in own {
@@ -297,13 +300,13 @@ impl State {
     pub(crate) fn was_repaired_before_edit(&self, name: &Name, unit: &AlarmKey) -> bool {
         let is_repaired = |subject: &Subject| {
             let row = self.messages.alerts.get(&(name.clone(), key_of(subject)));
-            let unbroken = row.filter(|row| row.series.as_ref().is_some_and(|it| it.ended.is_none()));
+            let unbroken = row.filter(|row| row.series.as_ref().is_some_and(|series| series.ended.is_none()));
             let incident = unbroken.and_then(|row| self.incident(self.incident_of_row(name, row)?));
-            incident.is_some_and(|it| it.entries_of(EntryKind::Repair).next().is_some())
+            incident.is_some_and(|incident| incident.entries_of(EntryKind::Repair).next().is_some())
         };
-        let was_edited = self.messages.alerting.get(name).is_some_and(|it| it.edited.is_some());
+        let was_edited = self.messages.alerting.get(name).is_some_and(|alerting| alerting.edited.is_some());
         let mut subjects =
-            self.triggers.watching().get(name).into_iter().flat_map(|it| it.active_of(unit)).peekable();
+            self.triggers.watching().get(name).into_iter().flat_map(|watch| watch.active_of(unit)).peekable();
         was_edited && subjects.peek().is_some() && subjects.all(is_repaired)
     }
 
@@ -319,11 +322,14 @@ impl State {
 
     /// Whether a trigger that was changed may still find the alerts that it had before.
     fn is_settling(&self, name: &Name, edited: Option<Elapsed>) -> bool {
-        let Some((edited, trigger)) = edited.zip(self.trigger(name).filter(|it| it.enabled)) else {
+        let Some((edited, trigger)) = edited.zip(self.trigger(name).filter(|trigger| trigger.enabled)) else {
             return false;
         };
-        let counters = trigger.when().iter().filter_map(|it| self.counter(&it.counter));
-        let interval = counters.map(|it| it.interval).chain(trigger.expression().map(|it| it.interval)).max();
+        let counters = trigger.when().iter().filter_map(|condition| self.counter(&condition.counter));
+        let interval = counters
+            .map(|counter| counter.interval)
+            .chain(trigger.expression().map(|expression| expression.interval))
+            .max();
         let unevaluated_for = interval.unwrap_or_default() * rscaler_decide::hold::FRESH_INTERVALS;
         let time = self.globals.clock.elapsed.since(edited);
         let is_pending = || self.phases_of(name).any(|(_, phase)| !phase.is_active());
@@ -433,17 +439,17 @@ impl State {
         let searched = Cell::new(0);
         let mut alerts = self.alerts_now(name, &notify, row.edited.is_some(), &searched);
         self.adopt_alerts(name, row.conversation.as_ref(), &mut alerts);
-        let has_news = alerts.iter().any(|it| it.row.news(it.is_silenced).is_some())
-            || row
-                .conversation
-                .as_ref()
-                .is_some_and(|it| self.is_anybody_misinformed(name, &notify, it, &alerts));
+        let has_news = alerts.iter().any(|seen| seen.row.news(seen.is_silenced).is_some())
+            || row.conversation.as_ref().is_some_and(|conversation| {
+                self.is_anybody_misinformed(name, &notify, conversation, &alerts)
+            });
         row.news_since = has_news.then(|| row.news_since.unwrap_or(now));
         let news_due = row.news_since.map(|since| match haste {
             Haste::AtOnce => now,
             Haste::AfterGroupWait => self.end_of_gathering(since + notify.group_wait, &alerts),
         });
-        let reminder = row.conversation.as_ref().and_then(|it| self.reminder(&notify, it, &alerts));
+        let reminder =
+            row.conversation.as_ref().and_then(|conversation| self.reminder(&notify, conversation, &alerts));
         if reminder.is_some() || news_due.is_some_and(|due| due <= now) {
             self.send_alert(name, &notify, reminder.as_ref(), &mut row, &mut alerts);
         }
@@ -464,7 +470,8 @@ impl State {
     /// When news are sent that are `due` by their `group_wait`: a little later, if their evidence is still being collected.
     fn end_of_gathering(&self, due: Elapsed, alerts: &[Seen]) -> Elapsed {
         let now = self.globals.clock.elapsed;
-        let mut fresh = alerts.iter().filter(|it| it.row.told == Phase::Ok).filter_map(|it| it.incident);
+        let mut fresh =
+            alerts.iter().filter(|seen| seen.row.told == Phase::Ok).filter_map(|seen| seen.incident);
         let waits =
             due <= now && now.since(due) < EVIDENCE_WAIT && fresh.any(|id| self.awaits_evidence_of(id));
         if waits { now + Duration::from_secs(1) } else { due }
@@ -520,11 +527,13 @@ impl State {
             let mut fires = match &row.series {
                 Some(series) if row.detached.is_some() => series.ended.is_none(),
                 Some(series) => self.phase_of(name, &series.subject).is_active(),
-                None => self.triggers.alarms().get(&(name.clone(), key.clone())).is_some_and(|it| it.raised),
+                None => {
+                    self.triggers.alarms().get(&(name.clone(), key.clone())).is_some_and(|alarm| alarm.raised)
+                }
             };
             fires |= is_settling
                 && row.phase != Phase::Ok
-                && row.series.as_ref().is_none_or(|it| it.ended.is_none())
+                && row.series.as_ref().is_none_or(|series| series.ended.is_none())
                 && (!self.has_incidents() || row.detail.node.iter().all(|node| self.node(node).is_some()));
             if row.phase != Phase::Flapping || !exists || row.unchanged_for(clock.elapsed) >= CALM {
                 if row.phase == Phase::Flapping {
@@ -539,9 +548,10 @@ impl State {
                 // The labels of the trigger may have changed, and mutes and routes go by them.
                 let present = (matches!(series.subject, Subject::Result { .. }) && row.detached.is_none())
                     .then(|| self.identify(name, &series.subject));
-                let present =
-                    present.flatten().map(|it| versioned::with_peak_severity(self, name, &series.alert, it));
-                if let Some(present) = present.filter(|it| it.labels != series.alert.labels) {
+                let present = present
+                    .flatten()
+                    .map(|alert| versioned::with_peak_severity(self, name, &series.alert, alert));
+                if let Some(present) = present.filter(|alert| alert.labels != series.alert.labels) {
                     // Whoever has heard of a warning has not heard of this.
                     if self.has_incidents()
                         && row.told == Phase::Firing

@@ -174,11 +174,11 @@ impl State {
         let is_further = self.is_further(receiver, &self.notify_with_defaults(trigger));
         let announced = |row: &Arc<AlertRow>| {
             let paging = || self.incident(self.incident_of_row(trigger, row)?)?.paging;
-            if is_further && paging().is_some_and(|it| !it.is_escalated) {
+            if is_further && paging().is_some_and(|paging| !paging.is_escalated) {
                 return None;
             }
             let series =
-                row.series.as_ref().filter(|it| self.concerns(receiver, trigger, Some(&it.alert)))?;
+                row.series.as_ref().filter(|series| self.concerns(receiver, trigger, Some(&series.alert)))?;
             let is_known = match series.ended {
                 Some(ended) => self.globals.clock.wall.since(ended) < RECOVERY_KEPT || row.told != Phase::Ok,
                 None => row.told != Phase::Ok,
@@ -186,7 +186,7 @@ impl State {
             let present =
                 (is_known && series.ended.is_none()).then(|| self.present_alert(trigger, series)).flatten();
             let alert =
-                present.filter(|it| it.value().is_some()).unwrap_or_else(|| Arc::clone(&series.alert));
+                present.filter(|alert| alert.value().is_some()).unwrap_or_else(|| Arc::clone(&series.alert));
             let is_of_expression = matches!(series.subject, Subject::Result { .. });
             is_known.then_some(AnnouncedAlert {
                 alert,

@@ -142,8 +142,10 @@ impl State {
         trigger: &Name,
         counts: impl Fn(&Incident) -> bool,
     ) -> Option<&Acknowledgement> {
-        let open = self.current_incidents_of(trigger).filter(|(_, it)| it.end.is_none() && counts(it));
-        let all: Option<Vec<_>> = open.map(|(_, it)| it.acknowledged.as_ref()).collect();
-        all?.into_iter().max_by_key(|it| it.at)
+        let open = self
+            .current_incidents_of(trigger)
+            .filter(|(_, incident)| incident.end.is_none() && counts(incident));
+        let all: Option<Vec<_>> = open.map(|(_, incident)| incident.acknowledged.as_ref()).collect();
+        all?.into_iter().max_by_key(|acknowledgement| acknowledgement.at)
     }
 }

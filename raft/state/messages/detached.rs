@@ -148,8 +148,9 @@ pub(super) fn review(state: &mut State, name: &Name) {
     for (detached, key, row) in rows {
         let Some(node) = &row.detail.node else { continue };
         let row_key = (name.clone(), key);
-        let applies =
-            |it: &&Trigger| it.enabled && state.node(node).is_none_or(|host| it.covers(&host.cluster));
+        let applies = |trigger: &&Trigger| {
+            trigger.enabled && state.node(node).is_none_or(|host| trigger.covers(&host.cluster))
+        };
         let wait = match state.trigger(name).filter(applies) {
             Some(trigger) if clock.elapsed.since(detached.since) < KEPT_FOR => {
                 time_to_find(state, trigger, node)

@@ -65,11 +65,13 @@ impl State {
         let of_job = |job: &Name| self.job(job)?.notify.as_deref();
         let behind = |call: &Option<JobCall>| of_job(&call.as_ref()?.name);
         self.receivers(match kind {
-            Kind::Trigger => self.trigger(name).and_then(|it| it.notify.to.as_deref().or(behind(&it.job))),
+            Kind::Trigger => {
+                self.trigger(name).and_then(|trigger| trigger.notify.to.as_deref().or(behind(&trigger.job)))
+            }
             Kind::Job => of_job(name),
             _ => {
                 let schedule = self.spec(*kind, name).and_then(|spec| spec.get::<Schedule>());
-                schedule.and_then(|it| it.notify.as_deref().or(behind(&it.job)))
+                schedule.and_then(|schedule| schedule.notify.as_deref().or(behind(&schedule.job)))
             }
         })
     }
@@ -83,8 +85,9 @@ impl State {
     pub(crate) fn tell_of_approval(&mut self, id: RunId, within: Duration) {
         let Some(run) = self.run(id).filter(|_| self.has_series_alerts()).map(Arc::clone) else { return };
         let action = self.title_of(&run.steps[run.current as usize]).unwrap_or_default();
-        let because =
-            self.alert_of_run(id).map(|it| format!("{}. ", shorten(&it.summary(), DETAIL_BYTES_MAX / 2)));
+        let because = self
+            .alert_of_run(id)
+            .map(|alert| format!("{}. ", shorten(&alert.summary(), DETAIL_BYTES_MAX / 2)));
         let text = format!(
             "{}Approve `{action}` within {}: `rscaler runs approve {id}`",
             because.unwrap_or_default(),
@@ -101,16 +104,17 @@ impl State {
         alert: Option<&Alert>,
         why: &str,
     ) {
-        if alert
-            .is_some_and(|it| OpenWindows::new(self).holds_only_messages(WindowTarget::of_alert(trigger, it)))
-        {
+        if alert.is_some_and(|alert| {
+            OpenWindows::new(self).holds_only_messages(WindowTarget::of_alert(trigger, alert))
+        }) {
             return;
         }
         let now = self.globals.clock.wall;
-        let cluster = self.trigger(trigger).and_then(|it| it.only_cluster()).cloned();
+        let cluster = self.trigger(trigger).and_then(|spec| spec.only_cluster()).cloned();
         let blank = Notification::new((Kind::Trigger, trigger.clone()), cluster, Status::Failed, now);
-        let what =
-            alert.map(|it| format!("{}; ", shorten(&it.summary(), DETAIL_BYTES_MAX / 2))).unwrap_or_default();
+        let what = alert
+            .map(|alert| format!("{}; ", shorten(&alert.summary(), DETAIL_BYTES_MAX / 2)))
+            .unwrap_or_default();
         let detail = Detail { node, text: format!("{what}{why}"), at: now, series: None, run: None };
         self.gather(Notification { occasion: Occasion::GaveUp, ..blank }, detail, alert.cloned());
     }
@@ -123,7 +127,7 @@ impl State {
         let now = self.globals.clock.wall;
         // A message must not show the runs of one cluster to those who may see only another.
         let is_of_many = source.0 == Kind::Trigger
-            && self.trigger(&source.1).is_some_and(|it| it.only_cluster().is_none());
+            && self.trigger(&source.1).is_some_and(|trigger| trigger.only_cluster().is_none());
         let cluster = run.scope.cluster.clone().filter(|_| !is_of_many);
         let text = shorten(text, DETAIL_BYTES_MAX);
         let detail = Detail { node: run.scope.node.clone(), text, at: now, series: None, run: Some(run.id) };
@@ -141,8 +145,13 @@ impl State {
             return;
         }
         let alert = alert.unwrap_or_else(|| self.stand_in(&blank, &detail));
-        let routed: Vec<Name> =
-            self.settings().routes.keys().filter(|it| self.is_routed(it, &alert)).cloned().collect();
+        let routed: Vec<Name> = self
+            .settings()
+            .routes
+            .keys()
+            .filter(|receiver| self.is_routed(receiver, &alert))
+            .cloned()
+            .collect();
         let now = self.globals.clock.elapsed;
         let add = |known: Option<&Arc<Failures>>, wait| {
             let first = || Failures { due: now + wait, message: blank.clone(), routed: BTreeSet::new() };
@@ -204,7 +213,7 @@ impl State {
             None if self.is_routed(receiver, &self.stand_in(whole, detail)) => true,
             None => self
                 .alerts_of(&whole.source.1)
-                .any(|it| it.alert.node == detail.node && self.is_routed(receiver, &it.alert)),
+                .any(|active| active.alert.node == detail.node && self.is_routed(receiver, &active.alert)),
         };
         let mut message = whole.clone();
         message.details.retain(is_routed);
@@ -215,8 +224,10 @@ impl State {
     /// What routes look at if no alert is behind a detail.
     fn stand_in(&self, message: &Notification, detail: &Detail) -> Alert {
         let (kind, name) = &message.source;
-        let mut alert =
-            Alert::new(self.object(*kind, name).map(|it| it.meta.labels.clone()).unwrap_or_default(), None);
+        let mut alert = Alert::new(
+            self.object(*kind, name).map(|object| object.meta.labels.clone()).unwrap_or_default(),
+            None,
+        );
         alert.node.clone_from(&detail.node);
         alert.cluster.clone_from(&message.cluster);
         alert
@@ -281,7 +292,7 @@ pub(super) fn send(state: &mut State, receiver: &Name, message: Notification) {
     let has_keys = state.is_pager(receiver)
         && state
             .trigger(&trigger)
-            .is_none_or(|it| state.receivers(it.notify.to.as_deref()).contains(receiver));
+            .is_none_or(|spec| state.receivers(spec.notify.to.as_deref()).contains(receiver));
     if !is_repair || !has_keys {
         unsent::send_or_keep(state, receiver, message.into(), None);
         return;
@@ -317,8 +328,10 @@ fn repaired_incident<'a>(
     trigger: &Name,
     detail: &Detail,
 ) -> Option<(u64, &'a Arc<Incident>)> {
-    let open = state.current_incidents_of(trigger).filter(|(_, it)| it.end.is_none());
-    let of_host = open.filter(|(_, it)| it.alert.node.is_none() || it.alert.node == detail.node);
-    of_host
-        .min_by_key(|(_, it)| detail.run.is_none() || it.entries.iter().all(|entry| entry.run != detail.run))
+    let open = state.current_incidents_of(trigger).filter(|(_, incident)| incident.end.is_none());
+    let of_host =
+        open.filter(|(_, incident)| incident.alert.node.is_none() || incident.alert.node == detail.node);
+    of_host.min_by_key(|(_, incident)| {
+        detail.run.is_none() || incident.entries.iter().all(|entry| entry.run != detail.run)
+    })
 }

@@ -67,13 +67,15 @@ fn hot(bits: u8) -> Spec {
     let per = [Per::Series, Per::Node, Per::Trigger, Per::Series][usize::from(bits >> 4 & 3)];
     let steps = vec![step("tidy", Target::FiringNode, |_| ())];
     match bit(6) {
-        true => expression(|it| {
-            it.expression_mut().rule.expr = format!("load1 > {}", 4 + u8::from(bit(7)));
-            (it.notify, it.hold, it.cooldown, it.per, it.steps) = (notify, hold, cooldown, per, steps);
+        true => expression(|trigger| {
+            trigger.expression_mut().rule.expr = format!("load1 > {}", 4 + u8::from(bit(7)));
+            (trigger.notify, trigger.hold, trigger.cooldown, trigger.per, trigger.steps) =
+                (notify, hold, cooldown, per, steps);
         }),
-        false => trigger(|it| {
-            it.conditions_mut().when[0].threshold = 4.0 + f64::from(bit(7));
-            (it.notify, it.hold, it.cooldown, it.per, it.steps) = (notify, hold, cooldown, per, steps);
+        false => trigger(|trigger| {
+            trigger.conditions_mut().when[0].threshold = 4.0 + f64::from(bit(7));
+            (trigger.notify, trigger.hold, trigger.cooldown, trigger.per, trigger.steps) =
+                (notify, hold, cooldown, per, steps);
         }),
     }
 }
@@ -96,13 +98,19 @@ impl World {
         for _ in 0..seconds.div_ceil(4) {
             let is_expression = self.driver.state.conditions_of(&name("hot")).is_none();
             let labels = SERIES.map(|(node, instance)| format!("node={node} instance={instance}"));
-            let results: Vec<_> =
-                labels.iter().zip(self.holds).filter(|it| it.1).map(|it| (it.0.as_str(), 9.0)).collect();
-            let samples =
-                SERIES.iter().zip(self.holds).map(|(it, holds)| (it.0, it.1, if holds { 9.0 } else { 1.0 }));
-            let samples = samples
-                .enumerate()
-                .map(|(at, it)| if self.unread == Some(at) { (it.0, it.1, UNMEASURED) } else { it });
+            let results: Vec<_> = labels
+                .iter()
+                .zip(self.holds)
+                .filter(|pair| pair.1)
+                .map(|pair| (pair.0.as_str(), 9.0))
+                .collect();
+            let samples = SERIES
+                .iter()
+                .zip(self.holds)
+                .map(|(series, holds)| (series.0, series.1, if holds { 9.0 } else { 1.0 }));
+            let samples = samples.enumerate().map(|(at, sample)| {
+                if self.unread == Some(at) { (sample.0, sample.1, UNMEASURED) } else { sample }
+            });
             let samples: Vec<_> = samples.collect();
             self.driver.evaluate("down", if self.has_cause { &[("node=web01", 0.0)] } else { &[] });
             match (is_expression, self.is_failing) {
@@ -128,19 +136,26 @@ impl World {
             .filter(|task| state.run(task.run).is_some_and(|run| run.cause.trigger().is_some()));
         let open: Vec<_> = open.map(|task| (task.id.0, task.node.clone(), task.executor.is_some())).collect();
         assert_eq!(
-            BTreeSet::from_iter(open.iter().map(|it| &it.1)).len(),
+            BTreeSet::from_iter(open.iter().map(|message| &message.1)).len(),
             open.len(),
             "two repairs on one host"
         );
-        for (task, ..) in open.into_iter().filter(|it| it.2) {
+        for (task, ..) in open.into_iter().filter(|message| message.2) {
             self.driver.carry_out(task, EndingResult::Succeeded);
         }
     }
 
     /// The open incidents by their hosts, each with whether it is acknowledged.
     fn incidents(&self) -> BTreeMap<Name, (u64, bool)> {
-        let open = self.driver.state.current_incidents_of(&name("hot")).filter(|(_, it)| it.end.is_none());
-        open.map(|(id, it)| (it.alert.node.clone().unwrap(), (id, it.acknowledged.is_some()))).collect()
+        let open = self
+            .driver
+            .state
+            .current_incidents_of(&name("hot"))
+            .filter(|(_, incident)| incident.end.is_none());
+        open.map(|(id, incident)| {
+            (incident.alert.node.clone().unwrap(), (id, incident.acknowledged.is_some()))
+        })
+        .collect()
     }
 
     /// Whether just the series that hold fire, and each alarm has had its run.
@@ -148,14 +163,14 @@ impl World {
         let state = &self.driver.state;
         let hot = name("hot");
         let fires = |(node, instance): (&str, &str)| {
-            state.alerts_of(&hot).any(|it| {
-                it.phase.is_active()
-                    && it.alert.label("node") == node
-                    && it.alert.label("instance") == instance
+            state.alerts_of(&hot).any(|active| {
+                active.phase.is_active()
+                    && active.alert.label("node") == node
+                    && active.alert.label("instance") == instance
             })
         };
-        let mut alarms = state.trigger_state(&hot).unwrap().alarms.into_iter().map(|it| it.alarm);
-        SERIES.map(fires) == self.holds && alarms.all(|it| it.held.is_none() && it.refused.is_none())
+        let mut alarms = state.trigger_state(&hot).unwrap().alarms.into_iter().map(|report| report.alarm);
+        SERIES.map(fires) == self.holds && alarms.all(|alarm| alarm.held.is_none() && alarm.refused.is_none())
     }
 
     fn repairs(&self) -> usize {
@@ -180,7 +195,9 @@ impl World {
             }
             Event::Route(is_routed) => {
                 let route = is_routed.then(|| (name("page"), "node=web02".parse().unwrap()));
-                self.driver.change_settings(|it| it.routes = route.into_iter().collect()).unwrap();
+                self.driver
+                    .change_settings(|settings| settings.routes = route.into_iter().collect())
+                    .unwrap();
                 self.is_routed = is_routed;
             }
             Event::Partial(unread) => self.unread = unread,
@@ -224,12 +241,12 @@ proptest! {
         driver.put("tell", webhook());
         driver.put("key", Spec::Secret(Secret { sealed: sealed() }));
         driver.put("page", pager());
-        driver.put("down", expression(|it| it.notify.to = Some(Vec::new())));
+        driver.put("down", expression(|trigger| trigger.notify.to = Some(Vec::new())));
         driver.put("hot", hot(first));
         let mut world = World { driver, holds: [false; 3], has_cause: false, is_failing: false, mute: None, is_routed: false, unread: None, last: BTreeMap::new() };
         for event in &events {
-            let knew = RECEIVERS.map(|it| world.knows(it) && world.must_know(it));
-            let was_settled = world.driver.state.alerts_of(&name("hot")).filter(|it| it.phase.is_active()).count() == world.holds.iter().filter(|it| **it).count();
+            let knew = RECEIVERS.map(|receiver| world.knows(receiver) && world.must_know(receiver));
+            let was_settled = world.driver.state.alerts_of(&name("hot")).filter(|active| active.phase.is_active()).count() == world.holds.iter().filter(|holds| **holds).count();
             let repairs = world.repairs();
             let is_steady = was_settled && world.is_steady();
             world.take(event);
@@ -248,13 +265,13 @@ proptest! {
         world.is_failing = false;
         world.unread = None;
         world.run(SETTLED_SECS);
-        prop_assert!(RECEIVERS.iter().all(|it| world.knows(it) || !world.must_know(it)), "{:?}", world.last);
+        prop_assert!(RECEIVERS.iter().all(|receiver| world.knows(receiver) || !world.must_know(receiver)), "{:?}", world.last);
         world.holds = [false; 3];
         world.run(8);
         // An alert that flaps has to be calm first.
         world.driver.pass(900_000);
         world.run(SETTLED_SECS);
-        prop_assert!(!RECEIVERS.iter().any(|it| world.knows(it)), "{:?}", world.last);
+        prop_assert!(!RECEIVERS.iter().any(|receiver| world.knows(receiver)), "{:?}", world.last);
         prop_assert_eq!(world.driver.state.current_incidents_of(&name("hot")).count(), 0);
     }
 }

@@ -58,9 +58,9 @@ impl State {
         let is_own = || {
             let mut own = notify
                 .iter()
-                .chain(escalate.iter().flat_map(|it| &it.to))
+                .chain(escalate.iter().flat_map(|escalation| &escalation.to))
                 .chain(self.receivers_of_failing(alert));
-            own.any(|it| it == receiver)
+            own.any(|candidate| candidate == receiver)
         };
         let is_meant =
             !self.is_built_in(name) || is_own() && alert.label(RECEIVER_LABEL) != receiver.as_str();
@@ -68,7 +68,7 @@ impl State {
         let overrides = || {
             name.as_str() == ALERT_UNTOLD
                 && self.is_built_in(name)
-                && !notify.iter().any(|it| self.is_routed(it, alert))
+                && !notify.iter().any(|named| self.is_routed(named, alert))
         };
         is_meant && (self.is_routed(receiver, alert) || overrides())
     }
@@ -76,7 +76,7 @@ impl State {
     /// For the alert of a built-in trigger: the receivers of the trigger that fails.
     fn receivers_of_failing(&self, alert: &Alert) -> &[Name] {
         let trigger = Name::new(alert.label(TRIGGER_LABEL)).ok().and_then(|name| self.trigger(&name));
-        trigger.and_then(|it| it.notify.to.as_deref()).unwrap_or_default()
+        trigger.and_then(|trigger| trigger.notify.to.as_deref()).unwrap_or_default()
     }
 
     /// Whether some receiver of a trigger gets the messages about an alert. `None` if the trigger has no receivers.
@@ -87,7 +87,7 @@ impl State {
 
     /// Whether a receiver hears only of the incidents that have escalated.
     pub(super) fn is_further(&self, receiver: &Name, notify: &Notify) -> bool {
-        let is_named = notify.escalate.as_ref().is_some_and(|it| it.to.contains(receiver));
+        let is_named = notify.escalate.as_ref().is_some_and(|escalation| escalation.to.contains(receiver));
         is_named && self.has_incidents() && !self.receivers(notify.to.as_deref()).contains(receiver)
     }
 
@@ -104,8 +104,11 @@ impl State {
         let mut threads: BTreeMap<u64, Vec<usize>> = BTreeMap::new();
         for at in among.filter(|at| self.concerns(receiver, name, alerts[*at].row.alert())) {
             let paging = alerts[at].paging;
-            if !is_further || paging.is_none_or(|it| it.is_escalated) {
-                threads.entry(paging.filter(|_| is_pager).map_or(0, |it| it.key)).or_default().push(at);
+            if !is_further || paging.is_none_or(|paging| paging.is_escalated) {
+                threads
+                    .entry(paging.filter(|_| is_pager).map_or(0, |paging| paging.key))
+                    .or_default()
+                    .push(at);
             }
         }
         threads
@@ -118,8 +121,13 @@ impl State {
         conversation: &Conversation,
         alerts: &[Seen],
     ) -> BTreeSet<Name> {
-        let further = notify.escalate.iter().filter(|_| conversation.is_escalated).flat_map(|it| &it.to);
-        let of_built_in = alerts.iter().filter(|_| self.is_built_in(name)).filter_map(|it| it.row.alert());
+        let further = notify
+            .escalate
+            .iter()
+            .filter(|_| conversation.is_escalated)
+            .flat_map(|escalation| &escalation.to);
+        let of_built_in =
+            alerts.iter().filter(|_| self.is_built_in(name)).filter_map(|seen| seen.row.alert());
         let of_failing = of_built_in.flat_map(|alert| self.receivers_of_failing(alert));
         self.receivers(notify.to.as_deref()).iter().chain(further).chain(of_failing).cloned().collect()
     }
@@ -160,25 +168,26 @@ impl State {
     ) {
         let clock = self.globals.clock;
         let is_first = row.conversation.is_none();
-        let cluster = self.trigger(name).and_then(|it| it.only_cluster()).cloned();
+        let cluster = self.trigger(name).and_then(|trigger| trigger.only_cluster()).cloned();
         let mut conversation = row.conversation.take().unwrap_or_else(|| Conversation::new(cluster, clock));
-        let occasion = reminder.map_or(Occasion::Change, |it| it.occasion);
+        let occasion = reminder.map_or(Occasion::Change, |reminder| reminder.occasion);
         let mentions = take_news(alerts);
         conversation.note_message(
             occasion,
-            mentions.iter().any(|it| it.news == Some(Phase::Firing)),
+            mentions.iter().any(|mention| mention.news == Some(Phase::Firing)),
             clock.elapsed,
         );
         conversation.retain_receivers(|action| self.object(Kind::Action, action).is_some());
         let present = self.present_receivers(name, notify, &conversation, alerts);
         let informed = conversation.informed();
-        let further = notify.escalate.iter().flat_map(|it| &it.to);
+        let further = notify.escalate.iter().flat_map(|escalation| &escalation.to);
         let pagers: Vec<&Name> =
-            present.union(&informed).chain(further).filter(|it| self.is_pager(it)).collect();
+            present.union(&informed).chain(further).filter(|receiver| self.is_pager(receiver)).collect();
         self.note_paging(name, &pagers, &mentions, reminder, alerts);
         let source = (Kind::Trigger, name.clone());
         let blank = Notification::new(source, conversation.cluster.clone(), Status::Firing, conversation.id);
-        let by_row: BTreeMap<usize, Mention> = mentions.iter().map(|it| (it.at, *it)).collect();
+        let by_row: BTreeMap<usize, Mention> =
+            mentions.iter().map(|mention| (mention.at, *mention)).collect();
         let mut letters = Vec::new();
         for receiver in present.union(&informed) {
             let mut threads = self.threads_of(receiver, (name, notify), alerts, by_row.keys().copied());
@@ -187,20 +196,22 @@ impl State {
             for (key, own) in threads {
                 let own: Vec<Mention> = own.iter().map(|at| by_row[at]).collect();
                 let knows = known.contains(&key);
-                let fires = own.iter().any(|it| alerts[it.at].row.told != Phase::Ok);
-                let is_reminded =
-                    |it: &Mention| reminder.is_some_and(|reminder| reminder.is_about(&alerts[it.at]));
+                let fires = own.iter().any(|mention| alerts[mention.at].row.told != Phase::Ok);
+                let is_reminded = |mention: &Mention| {
+                    reminder.is_some_and(|reminder| reminder.is_about(&alerts[mention.at]))
+                };
                 let reminds = own.iter().any(is_reminded);
                 let is_due = if fires {
-                    let is_loud = own
-                        .iter()
-                        .any(|it| alerts[it.at].row.told != Phase::Ok && !alerts[it.at].is_silenced);
-                    let has_news = own.iter().any(|it| it.news.is_some());
+                    let is_loud = own.iter().any(|mention| {
+                        alerts[mention.at].row.told != Phase::Ok && !alerts[mention.at].is_silenced
+                    });
+                    let has_news = own.iter().any(|mention| mention.news.is_some());
                     let is_wanted = knows && has_news || is_loud && (!knows || reminds);
                     present.contains(receiver) && (is_wanted || !self.has_series_alerts())
                 } else {
                     knows
-                        || (is_first || self.has_series_alerts()) && own.iter().any(|it| it.told == Phase::Ok)
+                        || (is_first || self.has_series_alerts())
+                            && own.iter().any(|mention| mention.told == Phase::Ok)
                 };
                 if !is_due {
                     continue;
@@ -209,8 +220,8 @@ impl State {
                 let is_behind = !knows || self.messages.unsent.contains(&thread);
                 let about = own
                     .iter()
-                    .filter(|it| is_behind || it.news.is_some() || is_reminded(it))
-                    .map(|it| it.at)
+                    .filter(|mention| is_behind || mention.news.is_some() || is_reminded(mention))
+                    .map(|mention| mention.at)
                     .collect();
                 let occasion = if reminds || !self.has_incidents() { occasion } else { Occasion::Change };
                 let (message, mut listed) =
@@ -290,8 +301,8 @@ impl State {
         let hosts = |is_meant: &dyn Fn(&Mention, &AlertRow) -> bool| {
             let nodes = mentions
                 .iter()
-                .filter(|it| is_meant(it, &alerts[it.at].row))
-                .map(|it| alerts[it.at].row.detail.node.clone());
+                .filter(|mention| is_meant(mention, &alerts[mention.at].row))
+                .map(|mention| alerts[mention.at].row.detail.node.clone());
             let mut nodes: Vec<_> = nodes.collect();
             if self.has_series_alerts() {
                 nodes.sort();
@@ -300,9 +311,9 @@ impl State {
             nodes
         };
         let firing = hosts(&|_, row| row.told != Phase::Ok);
-        let mut recovered = hosts(&|it, _| it.news == Some(Phase::Ok));
+        let mut recovered = hosts(&|mention, _| mention.news == Some(Phase::Ok));
         recovered.retain(|node| !self.has_series_alerts() || firing.binary_search(node).is_err());
-        let flapping = hosts(&|it, _| it.news == Some(Phase::Flapping));
+        let flapping = hosts(&|mention, _| mention.news == Some(Phase::Flapping));
         for (named, nodes) in [
             (&mut message.firing, firing),
             (&mut message.recovered, recovered),
@@ -312,8 +323,9 @@ impl State {
         }
         if message.firing.count == 0 {
             // Without any, its route was changed.
-            let is_unwatched =
-                mentions.iter().any(|it| alerts[it.at].row.is_unwatched && it.told != Phase::Ok);
+            let is_unwatched = mentions
+                .iter()
+                .any(|mention| alerts[mention.at].row.is_unwatched && mention.told != Phase::Ok);
             message.status = Status::Recovered;
             if is_unwatched || mentions.is_empty() && self.has_series_alerts() {
                 message.occasion = Occasion::Unwatched;
@@ -323,9 +335,12 @@ impl State {
         }
         // Details are given of what is new, and then of what else fires.
         let mut order: Vec<&Mention> = mentions.iter().collect();
-        order.sort_by_key(|it| {
-            let row = &alerts[it.at].row;
-            (it.news.is_none(), row.series.as_ref().map(|_| (row.told == Phase::Ok, row.detail.node.clone())))
+        order.sort_by_key(|mention| {
+            let row = &alerts[mention.at].row;
+            (
+                mention.news.is_none(),
+                row.series.as_ref().map(|_| (row.told == Phase::Ok, row.detail.node.clone())),
+            )
         });
         let mut listed = RunAlerts { left_out: order.len() as u32, ..RunAlerts::default() };
         let mut bytes = 0;
@@ -337,7 +352,7 @@ impl State {
             } else if bytes > LISTED_BYTES_MAX {
                 break;
             }
-            let alert = row.series.as_ref().map(|it| it.alert.clone()).unwrap_or_else(|| {
+            let alert = row.series.as_ref().map(|series| series.alert.clone()).unwrap_or_else(|| {
                 plain_alert(&message.source.1, message.cluster.as_ref(), &row.detail).into()
             });
             bytes += alert.bytes();
@@ -357,7 +372,8 @@ impl State {
         if row.detached.is_some() {
             return;
         }
-        let Some(series) = row.series.as_mut().filter(|it| self.phase_of(name, &it.subject).is_active())
+        let Some(series) =
+            row.series.as_mut().filter(|series| self.phase_of(name, &series.subject).is_active())
         else {
             return;
         };
@@ -365,14 +381,14 @@ impl State {
         row.detail.text = shorten(&alert.summary(), DETAIL_BYTES_MAX);
         series.alert = alert;
         let Some((trigger, watch)) =
-            self.trigger(name).filter(|it| it.has_repair()).zip(self.working_watch(name))
+            self.trigger(name).filter(|trigger| trigger.has_repair()).zip(self.working_watch(name))
         else {
             return;
         };
         let Some(alarm) = watch.alarm(&watch.unit_of(&series.subject)) else { return };
         let is_of_other = |id: RunId| {
             self.run(id).is_some_and(|run| run.created < row.detail.at)
-                && self.alert_of_run(id).is_some_and(|it| it.labels != series.alert.labels)
+                && self.alert_of_run(id).is_some_and(|alert| alert.labels != series.alert.labels)
         };
         let comes_later = trigger.per != Per::Series && alarm.run.is_some_and(is_of_other);
         row.detail.run = alarm.run.filter(|_| alarm.raised && !comes_later);

@@ -39,7 +39,7 @@ impl State {
     ) -> Option<RunId> {
         let (kind, name) = message.source.clone();
         let line = (message.source.clone(), receiver.clone());
-        self.make_room_in(&line, message.status, alerts.as_ref().map_or(0, |it| it.key), waiting_max);
+        self.make_room_in(&line, message.status, alerts.as_ref().map_or(0, |listed| listed.key), waiting_max);
         let cause = Cause::Notification(Arc::clone(&message));
         let scope = Scope { cluster: message.cluster.clone(), node: None };
         let run = self.plan_named(receiver, &Target::Nowhere, OnFailure::Stop).and_then(|step| {

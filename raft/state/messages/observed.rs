@@ -31,7 +31,10 @@ pub(super) fn receivers(state: &State) -> Vec<Receiver> {
         }
         let thread = UnsentThread {
             id: id.clone(),
-            content: row.composed.as_ref().map_or(Content::Firing, |it| content_of(it.message.status)),
+            content: row
+                .composed
+                .as_ref()
+                .map_or(Content::Firing, |composed| content_of(composed.message.status)),
             // A further request deletes a thread that is no longer wanted.
             is_requested: row.is_requested && unsent::is_wanted(state, id, row),
             age: state.clock().elapsed.since(row.since),
@@ -45,7 +48,7 @@ fn receiver(state: &State, name: &Name) -> Receiver {
     let now = state.clock().elapsed;
     let mut receiver = Receiver {
         needs_each_message: check::reader_of(state, name).is_program(),
-        has_own_retry: state.action(name).is_some_and(|it| it.retry.attempts > 1),
+        has_own_retry: state.action(name).is_some_and(|action| action.retry.attempts > 1),
         ..Receiver::default()
     };
     if let Some(record) = state.messages.receivers.get(name) {
@@ -65,8 +68,8 @@ fn queue(
     runs: &BTreeSet<RunId>,
 ) -> Vec<QueuedMessage> {
     let clock = state.clock();
-    let edited = state.object(Kind::Action, receiver).map(|it| it.meta.updated);
-    let is_all_over = state.current_incidents_of(source).all(|(_, it)| it.end.is_some());
+    let edited = state.object(Kind::Action, receiver).map(|object| object.meta.updated);
+    let is_all_over = state.current_incidents_of(source).all(|(_, incident)| incident.end.is_some());
     let mut later_keys = BTreeSet::new();
     let mut queue = Vec::new();
     for run in runs.iter().rev().filter_map(|id| state.run(*id)) {
@@ -75,8 +78,8 @@ fn queue(
         let is_replaced = unsent::thread_of(state, run)
             .is_some_and(|thread| !later_keys.insert(thread.key) || state.messages.unsent.contains(&thread));
         let task = state.task_of_message(run);
-        let failure = task.and_then(|it| it.history.iter().rfind(|attempt| is_failure(attempt.state)));
-        let used = task.and_then(|it| state.action_of(it.id));
+        let failure = task.and_then(|task| task.history.iter().rfind(|attempt| is_failure(attempt.state)));
+        let used = task.and_then(|task| state.action_of(task.id));
         let differs =
             used.zip(state.action(receiver)).is_some_and(|(used, present)| used.kind != present.kind);
         queue.push(QueuedMessage {
@@ -89,9 +92,9 @@ fn queue(
             objection: check.objection(run).map(|objection| objection.reason()),
             is_action_edited: differs && edited.is_some_and(|at| at > run.created),
             is_stranded: is_stranded(state, receiver, run),
-            is_in_flight: task.is_some_and(|it| it.executor.is_some()),
-            since_last_failure: failure.map(|it| clock.wall.since(it.finished)),
-            next_attempt_in: task.map(|it| it.not_before.since(clock.elapsed)).unwrap_or_default(),
+            is_in_flight: task.is_some_and(|task| task.executor.is_some()),
+            since_last_failure: failure.map(|attempt| clock.wall.since(attempt.finished)),
+            next_attempt_in: task.map(|task| task.not_before.since(clock.elapsed)).unwrap_or_default(),
         });
     }
     queue.reverse();

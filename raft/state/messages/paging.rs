@@ -51,13 +51,13 @@ impl State {
                 alert,
             );
         }
-        let cluster = self.trigger(name).and_then(|it| it.only_cluster());
+        let cluster = self.trigger(name).and_then(|trigger| trigger.only_cluster());
         self.incident_at(name, Place::of(row.detail.node.as_ref(), cluster))
     }
 
     /// Adds a row that has begun to fire to its incident.
     pub(super) fn join_row(&mut self, name: &Name, row: &AlertRow) -> u64 {
-        let cluster = self.trigger(name).and_then(|it| it.only_cluster());
+        let cluster = self.trigger(name).and_then(|trigger| trigger.only_cluster());
         let alert = row.alert().cloned().unwrap_or_else(|| plain_alert(name, cluster, &row.detail));
         let began = match row.series.as_ref().map(|series| self.phase_of(name, &series.subject)) {
             Some(
@@ -74,7 +74,8 @@ impl State {
         // Its repair was decided on before its alert was stored.
         let watch = self.triggers.watching().get(name).zip(row.series.as_ref());
         let alarm = watch.and_then(|(watch, series)| watch.alarm(&watch.unit_of(&series.subject))).cloned();
-        if let Some(run) = alarm.as_ref().filter(|it| it.raised).and_then(|it| it.run).or(row.detail.run)
+        if let Some(run) =
+            alarm.as_ref().filter(|alarm| alarm.raised).and_then(|alarm| alarm.run).or(row.detail.run)
             && self.run(run).is_some_and(|run| run.finished.is_none_or(|at| at >= row.detail.at))
         {
             self.add_repair(run);
@@ -90,7 +91,7 @@ impl State {
                 }
                 (None, why) => why.map(|why| format!("its steps have not begun: {why}")),
             });
-        if let Some(why) = held.filter(|_| self.trigger(name).is_some_and(|it| it.has_repair())) {
+        if let Some(why) = held.filter(|_| self.trigger(name).is_some_and(|trigger| trigger.has_repair())) {
             self.note_in_incident(id, &why);
         }
         id
@@ -106,13 +107,15 @@ impl State {
         if !self.has_incidents() {
             return;
         }
-        for seen in alerts.iter_mut().filter(|it| it.row.phase != Phase::Ok && it.paging.is_none()) {
+        for seen in alerts.iter_mut().filter(|seen| seen.row.phase != Phase::Ok && seen.paging.is_none()) {
             let id = seen.incident.unwrap_or_else(|| self.join_row(name, &seen.row));
-            let is_new = self.incident(id).is_some_and(|it| it.paging.is_none());
+            let is_new = self.incident(id).is_some_and(|incident| incident.paging.is_none());
             if let Some(old) = conversation.filter(|_| is_new && seen.row.told != Phase::Ok) {
                 let Conversation { since, last_message, is_escalated, .. } = *old;
                 self.set_paging(id, Paging { key: 0, since, last_message, is_escalated });
-                old.acknowledged.iter().for_each(|it| self.set_acknowledged(id, it.clone()));
+                old.acknowledged
+                    .iter()
+                    .for_each(|acknowledgement| self.set_acknowledged(id, acknowledgement.clone()));
             }
             seen.incident = Some(id);
         }
@@ -133,35 +136,39 @@ impl State {
         alerts: &[Seen],
     ) -> Option<Reminder> {
         let now = self.globals.clock.elapsed;
-        let mut lasting = alerts.iter().filter(|it| it.fires && !it.is_silenced);
+        let mut lasting = alerts.iter().filter(|seen| seen.fires && !seen.is_silenced);
         if !self.has_incidents() {
             return lasting.next().and_then(|_| conversation.reminder(notify, now));
         }
-        let is_unanswered = |id: &u64| self.incident(*id).is_some_and(|it| it.acknowledged.is_none());
+        let is_unanswered =
+            |id: &u64| self.incident(*id).is_some_and(|incident| incident.acknowledged.is_none());
         let waiting: BTreeMap<u64, Paging> =
-            lasting.filter_map(|it| it.incident.filter(is_unanswered).zip(it.paging)).collect();
+            lasting.filter_map(|seen| seen.incident.filter(is_unanswered).zip(seen.paging)).collect();
         let escalates = |paging: &Paging| {
             !paging.is_escalated
-                && notify.escalate.as_ref().is_some_and(|it| now.since(paging.since) >= it.after)
+                && notify
+                    .escalate
+                    .as_ref()
+                    .is_some_and(|escalation| now.since(paging.since) >= escalation.after)
         };
         let escalating: BTreeSet<u64> =
-            waiting.iter().filter(|(_, it)| escalates(it)).map(|(id, _)| *id).collect();
+            waiting.iter().filter(|(_, paging)| escalates(paging)).map(|(id, _)| *id).collect();
         if !escalating.is_empty() {
             return Some(Reminder { occasion: Occasion::Escalation, incidents: Some(escalating) });
         }
         let repeat = notify.repeat?;
-        let is_due = waiting.values().any(|it| now.since(it.last_message) >= repeat);
+        let is_due = waiting.values().any(|paging| now.since(paging.last_message) >= repeat);
         is_due
             .then(|| Reminder { occasion: Occasion::Repeat, incidents: Some(waiting.into_keys().collect()) })
     }
 
     /// Whether the incident of an alert gets its key with this message.
     fn needs_key(&self, name: &Name, pagers: &[&Name], seen: &Seen) -> bool {
-        if seen.paging.is_some_and(|it| it.key != NO_KEY) {
+        if seen.paging.is_some_and(|paging| paging.key != NO_KEY) {
             return false;
         }
         pagers.is_empty()
-            || !seen.incident.and_then(|id| self.incident(id)).is_some_and(|it| it.is_of_check)
+            || !seen.incident.and_then(|id| self.incident(id)).is_some_and(|incident| incident.is_of_check)
             || pagers.iter().any(|pager| self.concerns(pager, name, seen.row.alert()))
     }
 
@@ -175,29 +182,37 @@ impl State {
         alerts: &mut [Seen],
     ) {
         let now = self.globals.clock.elapsed;
-        let fresh = mentions.iter().map(|it| &alerts[it.at]).filter(|it| self.needs_key(name, pagers, it));
-        let fresh: BTreeSet<u64> = fresh.filter_map(|it| it.incident).collect();
+        let fresh = mentions
+            .iter()
+            .map(|mention| &alerts[mention.at])
+            .filter(|seen| self.needs_key(name, pagers, seen));
+        let fresh: BTreeSet<u64> = fresh.filter_map(|seen| seen.incident).collect();
         let shared_key = fresh.first().copied().unwrap_or_default();
         for id in &fresh {
-            if let Some(paging) = self.incident(*id).and_then(|it| it.paging).filter(|it| it.key == NO_KEY) {
+            if let Some(paging) =
+                self.incident(*id).and_then(|incident| incident.paging).filter(|paging| paging.key == NO_KEY)
+            {
                 self.set_paging(*id, Paging { key: shared_key, ..paging });
             }
         }
         for Mention { at, news, .. } in mentions {
             let seen = &alerts[*at];
-            let reminder = reminder.filter(|it| it.is_about(seen));
+            let reminder = reminder.filter(|reminder| reminder.is_about(seen));
             let id = seen.incident.filter(|_| news.is_some() || reminder.is_some());
             let Some((id, incident)) = id.and_then(|id| Some((id, self.incident(id)?))) else { continue };
             let key = if fresh.contains(&id) { shared_key } else { NO_KEY };
             let mut paging =
                 incident.paging.unwrap_or(Paging { key, since: now, last_message: now, is_escalated: false });
-            let is_unknown = incident.acknowledged.as_ref().is_some_and(|it| it.at <= seen.row.detail.at);
+            let is_unknown = incident
+                .acknowledged
+                .as_ref()
+                .is_some_and(|acknowledgement| acknowledgement.at <= seen.row.detail.at);
             if *news == Some(Phase::Firing) && is_unknown && seen.paging.is_some() {
                 paging.since = now;
                 self.withdraw_acknowledgement(id);
             }
             paging.last_message = now;
-            paging.is_escalated |= reminder.is_some_and(|it| it.occasion == Occasion::Escalation);
+            paging.is_escalated |= reminder.is_some_and(|reminder| reminder.occasion == Occasion::Escalation);
             self.set_paging(id, paging);
         }
         self.read_paging(alerts);
@@ -220,7 +235,7 @@ impl State {
         }
         let finished = run
             .and_then(|run| self.run(run))
-            .map_or(Some(RunState::Failed), |it| it.finished.map(|_| it.state));
+            .map_or(Some(RunState::Failed), |run| run.finished.map(|_| run.state));
         let blank = IncidentEntry::new(self.globals.clock.wall, EntryKind::Message, receiver.as_str());
         for (id, text) in said {
             let output = shorten(&text, 2 * DETAIL_BYTES_MAX);
@@ -237,11 +252,14 @@ impl State {
         alerts: &[Seen],
     ) {
         let told: BTreeSet<usize> = letters.iter().flat_map(|letter| &letter.about).copied().collect();
-        let has_receivers =
-            self.trigger(name).is_some_and(|it| !self.receivers(it.notify.to.as_deref()).is_empty());
+        let has_receivers = self
+            .trigger(name)
+            .is_some_and(|trigger| !self.receivers(trigger.notify.to.as_deref()).is_empty());
         let why = if has_receivers { "no route takes its alert" } else { "its trigger has no receiver" };
-        let untold = mentions.iter().filter(|it| it.news == Some(Phase::Firing) && !told.contains(&it.at));
-        for id in untold.filter_map(|it| alerts[it.at].incident) {
+        let untold = mentions
+            .iter()
+            .filter(|mention| mention.news == Some(Phase::Firing) && !told.contains(&mention.at));
+        for id in untold.filter_map(|mention| alerts[mention.at].incident) {
             self.note_in_incident(id, &format!("nobody was told: {why}"));
         }
     }
@@ -265,13 +283,13 @@ impl State {
             }
             let ended = |seen: &&Seen| seen.row.series.as_ref().and_then(|series| series.ended);
             let last = own.iter().copied().max_by_key(ended);
-            let how = if last.is_none_or(|it| it.row.is_unwatched) {
+            let how = if last.is_none_or(|seen| seen.row.is_unwatched) {
                 IncidentEnd::Removed
             } else {
                 IncidentEnd::Recovered
             };
             let at = last.as_ref().and_then(ended).unwrap_or(self.globals.clock.wall);
-            self.end_incident(id, at, how, own.iter().all(|it| it.row.news(false).is_none()));
+            self.end_incident(id, at, how, own.iter().all(|seen| seen.row.news(false).is_none()));
         }
     }
 }
@@ -307,7 +325,7 @@ pub(super) fn with_peak_severity(
     if present.severity() >= earlier.severity() || earlier.annotations.contains_key(CAUSED_BY_HOST) {
         return present;
     }
-    let declared = state.object(Kind::Trigger, trigger).and_then(|it| it.meta.labels.get("severity"));
+    let declared = state.object(Kind::Trigger, trigger).and_then(|object| object.meta.labels.get("severity"));
     if declared != present.labels.get("severity") {
         Arc::make_mut(&mut present).labels.insert("severity".to_string(), peak.clone());
     }
@@ -325,12 +343,13 @@ pub(super) fn is_check_removed(state: &State, trigger: &Name, alert: &Alert) -> 
     }
     let Ok(counter) = Name::new(alert.label("counter")) else { return false };
     let is_read =
-        state.counter(&counter).is_some_and(|it| alert.cluster.iter().all(|cluster| it.covers(cluster)));
+        state.counter(&counter).is_some_and(|spec| alert.cluster.iter().all(|cluster| spec.covers(cluster)));
     !is_read
 }
 
 fn is_server_unwatched(state: &State, trigger: &Name, alert: &Alert) -> bool {
-    let counter = alert.labels.get("counter").or(alert.labels.get("job")).and_then(|it| Name::new(it).ok());
+    let counter =
+        alert.labels.get("counter").or(alert.labels.get("job")).and_then(|label| Name::new(label).ok());
     let Some((node, counter)) = alert.node.as_ref().zip(counter) else { return false };
     let server = super::causes::server_of(alert).map(String::as_str);
     let jvm = alert.label("instance").split_once('/').map(|(_, jvm)| jvm);
@@ -340,7 +359,7 @@ fn is_server_unwatched(state: &State, trigger: &Name, alert: &Alert) -> bool {
     // In the alert of another trigger, the label `server` may mean something else.
     let is_of_pack = state.is_built_in(trigger) || alert.labels.contains_key("pack");
     names.into_iter().any(|name| servers::is_ignored(&named, name))
-        || server.is_some_and(|it| is_of_pack && servers::has_left(state, node, &counter, it))
+        || server.is_some_and(|server| is_of_pack && servers::has_left(state, node, &counter, server))
 }
 
 /// The `job` of samples from an agent names no counter either, so only an event proves a deletion.

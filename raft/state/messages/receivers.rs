@@ -32,7 +32,9 @@ pub(super) fn best_sender(
     peers: impl Iterator<Item = PeerId>,
 ) -> Option<PeerId> {
     let record = state.messages.receivers.get(receiver);
-    peers.min_by_key(|peer| record.and_then(|it| it.failed_peers.iter().position(|failed| failed == peer)))
+    peers.min_by_key(|peer| {
+        record.and_then(|record| record.failed_peers.iter().position(|failed| failed == peer))
+    })
 }
 
 /// The peer that should send a task's message. `None` for other tasks, and if no peer has failed to reach the receiver.
@@ -41,7 +43,11 @@ pub(crate) fn preferred_peer(state: &State, task: TaskId, able: &[Candidate]) ->
     if state.messages.receivers.get(receiver)?.failed_peers.is_empty() {
         return None;
     }
-    best_sender(state, receiver, able.iter().filter(|it| it.has_room()).map(|it| it.peer))
+    best_sender(
+        state,
+        receiver,
+        able.iter().filter(|candidate| candidate.has_room()).map(|candidate| candidate.peer),
+    )
 }
 
 /// If a run sends a notification to a receiver that has asked for a pause: the end of that pause.
@@ -132,8 +138,12 @@ pub(crate) fn object_changed(state: &mut State, changed: &(Kind, Name)) {
 
 /// The record of a receiver, in which `peer` has failed last.
 pub(super) fn with_failed_peer(state: &State, receiver: &Name, peer: Option<PeerId>) -> ReceiverRecord {
-    let mut record =
-        state.messages.receivers.get(receiver).map(|it| ReceiverRecord::clone(it)).unwrap_or_default();
+    let mut record = state
+        .messages
+        .receivers
+        .get(receiver)
+        .map(|record| ReceiverRecord::clone(record))
+        .unwrap_or_default();
     record.failed_peers.retain(|failed| Some(*failed) != peer && state.peer(*failed).is_some());
     record.failed_peers.extend(peer);
     record

@@ -7,7 +7,7 @@ use rscaler_model::*;
 const NOTHING: [&str; 0] = [];
 
 fn to(receivers: &[&str]) -> Notify {
-    Notify { to: Some(receivers.iter().map(|it| name(it)).collect()), ..Notify::default() }
+    Notify { to: Some(receivers.iter().map(|receiver| name(receiver)).collect()), ..Notify::default() }
 }
 
 fn hot(change: impl FnOnce(&mut Trigger)) -> Spec {
@@ -38,7 +38,7 @@ fn with_trigger(trigger: Spec) -> Driver {
 
 #[test]
 fn a_second_disk_is_told_and_each_message_has_the_present_values() {
-    let mut driver = with_trigger(hot(|it| it.per = Per::Series));
+    let mut driver = with_trigger(hot(|trigger| trigger.per = Per::Series));
     driver.push_instances(&[("web01", "/a", 5.123_456)]);
     assert_eq!(driver.told(3), ["tell: hot fires on web01: load1 `/a` is 5.123, > 4"]);
     driver.push_instances(&[("web01", "/a", 7.0), ("web01", "/b", 9.0)]);
@@ -56,7 +56,7 @@ fn a_second_disk_is_told_and_each_message_has_the_present_values() {
 
 #[test]
 fn a_relapse_within_the_cooldown_is_told() {
-    let mut driver = with_trigger(hot(|it| it.cooldown = secs(3600)));
+    let mut driver = with_trigger(hot(|trigger| trigger.cooldown = secs(3600)));
     let mut told = Vec::new();
     for value in [9.0, 1.0, 9.0] {
         driver.push_instances(&[("web01", "/a", value)]);
@@ -74,7 +74,10 @@ fn a_changed_threshold_or_query_neither_tells_of_a_recovery_nor_repairs_again() 
     let mut driver = with_trigger(hot(|_| ()));
     driver.push_instances(&[("web01", "/a", 9.0)]);
     driver.told(3);
-    driver.put("hot", hot(|it| (it.conditions_mut().when[0].threshold, it.hold) = (5.0, secs(60))));
+    driver.put(
+        "hot",
+        hot(|trigger| (trigger.conditions_mut().when[0].threshold, trigger.hold) = (5.0, secs(60))),
+    );
     assert_eq!(driver.told(20), NOTHING);
     driver.push_instances(&[("web01", "/a", 9.0)]);
     assert_eq!(driver.told(70), NOTHING);
@@ -97,8 +100,8 @@ fn an_alert_that_an_earlier_release_has_told_is_not_told_again_but_its_end_is() 
 #[test]
 fn a_cause_without_a_node_explains_no_node() {
     let mut driver = with_trigger(hot(|_| ()));
-    driver.put("down", expression(|it| it.notify = to(&[])));
-    driver.put("hot", hot(|it| it.notify.depends_on = vec![name("down")]));
+    driver.put("down", expression(|trigger| trigger.notify = to(&[])));
+    driver.put("hot", hot(|trigger| trigger.notify.depends_on = vec![name("down")]));
     driver.evaluate("down", &[("instance=switch", 0.0), ("node=web02", 0.0)]);
     driver.push_instances(&[("web01", "/a", 9.0), ("web02", "/a", 9.0)]);
     assert_eq!(driver.told(3), ["tell: hot fires on web01: load1 `/a` is 9, > 4"]);
@@ -109,7 +112,7 @@ fn a_server_that_a_pack_reports_as_down_is_not_told_again_as_a_failed_unit() {
     let told = |pack_tells: &str| {
         let mut driver = at_level(level::PLANS - 1, 1);
         for (trigger, label, receiver) in [("failed", "suggestion", "tell"), ("down", "pack", pack_tells)] {
-            let mut change = put(trigger, expression(|it| it.notify = to(&[receiver])));
+            let mut change = put(trigger, expression(|spec| spec.notify = to(&[receiver])));
             let rscaler_command::Change::Put { labels, .. } = &mut change else { panic!("it puts") };
             labels.insert(label.into(), "it".into());
             driver.configure(vec![change]).unwrap();
@@ -128,11 +131,13 @@ fn a_server_that_a_pack_reports_as_down_is_not_told_again_as_a_failed_unit() {
 
 #[test]
 fn a_receiver_with_a_route_hears_only_of_its_alerts_and_of_their_end() {
-    let mut driver = with_trigger(expression(|it| it.notify = to(&["tell", "page"])));
+    let mut driver = with_trigger(expression(|trigger| trigger.notify = to(&["tell", "page"])));
     driver
-        .change_settings(|it| it.routes = [(name("page"), "severity=critical".parse().unwrap())].into())
+        .change_settings(|settings| {
+            settings.routes = [(name("page"), "severity=critical".parse().unwrap())].into()
+        })
         .unwrap();
-    assert!(driver.change_settings(|it| it.heartbeat = Some(name("tidy"))).is_err());
+    assert!(driver.change_settings(|settings| settings.heartbeat = Some(name("tidy"))).is_err());
     let warning = ("node=web01 severity=warning", 1.0);
     let critical = ("node=web02 severity=critical", 2.0);
     driver.evaluate("hot", &[warning]);
@@ -141,13 +146,14 @@ fn a_receiver_with_a_route_hears_only_of_its_alerts_and_of_their_end() {
     assert_eq!(driver.told(3)[0], "page: hot fires on web02: the value is 2");
     driver.evaluate("hot", &[warning]);
     assert_eq!(driver.told(3)[0], "page: hot has recovered on web02: the value is 2");
-    driver.change_settings(|it| it.routes.clear()).unwrap();
+    driver.change_settings(|settings| settings.routes.clear()).unwrap();
     assert_eq!(driver.told(8), ["page: hot fires on web01: the value is 1"]);
 }
 
 #[test]
 fn reminders_go_on_for_an_alert_that_flaps_and_then_stays() {
-    let mut driver = with_trigger(hot(|it| (it.notify.flapping, it.notify.repeat) = (3, Some(secs(60)))));
+    let mut driver =
+        with_trigger(hot(|trigger| (trigger.notify.flapping, trigger.notify.repeat) = (3, Some(secs(60)))));
     for value in [9.0, 1.0, 9.0] {
         driver.push_instances(&[("web01", "/a", value)]);
         driver.told(3);
@@ -165,7 +171,7 @@ fn before_plans(trigger: Spec) -> Driver {
 
 #[test]
 fn the_receivers_of_a_trigger_hear_that_its_expression_fails_and_works_again() {
-    let mut driver = before_plans(expression(|it| it.notify = to(&["tell"])));
+    let mut driver = before_plans(expression(|trigger| trigger.notify = to(&["tell"])));
     driver.fail_evaluation("hot");
     let why = "trigger hot finds no alerts, because its expression fails: two series match";
     assert_eq!(driver.told(30), [format!("tell: rscaler.rule-fails fires: {why}")]);
@@ -177,8 +183,8 @@ fn the_receivers_of_a_trigger_hear_that_its_expression_fails_and_works_again() {
 
 #[test]
 fn the_others_hear_of_a_receiver_that_has_given_up() {
-    let mut driver = before_plans(hot(|it| it.steps.clear()));
-    driver.change_settings(|it| it.notify = vec![name("tell"), name("page")]).unwrap();
+    let mut driver = before_plans(hot(|trigger| trigger.steps.clear()));
+    driver.change_settings(|settings| settings.notify = vec![name("tell"), name("page")]).unwrap();
     driver.push_instances(&[("web01", "/a", 9.0)]);
     driver.pass(1000);
     driver.carry_out(1, EndingResult::Refused);
@@ -192,7 +198,7 @@ fn the_others_hear_of_a_receiver_that_has_given_up() {
 #[test]
 fn a_lost_peer_a_filling_disk_and_a_missing_backup_are_told() {
     let mut driver = at_level(level::PLANS - 1, 3);
-    driver.change_settings(|it| it.notify = vec![name("tell")]).unwrap();
+    driver.change_settings(|settings| settings.notify = vec![name("tell")]).unwrap();
     driver.alive.remove(&PeerId(3));
     let told = driver.told(200);
     assert!(told.len() == 1 && told[0].contains("peer peer3 does not answer; 2 of 3 peers work"), "{told:?}");

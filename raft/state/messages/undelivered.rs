@@ -16,7 +16,8 @@ pub fn messages_waiting(state: &State) -> usize {
 pub fn has_stuck_message(state: &State) -> bool {
     let queued = state.messages.open_runs.keys().map(|(_, receiver)| receiver);
     let mut receivers = queued.chain(state.messages.unsent.iter().map(|(thread, _)| &thread.receiver));
-    receivers.any(|name| state.messages.receivers.get(name).is_some_and(|it| it.failing_since.is_some()))
+    receivers
+        .any(|name| state.messages.receivers.get(name).is_some_and(|record| record.failing_since.is_some()))
 }
 
 /// The total number of notifications whose last attempt failed, or for which no run could be started.

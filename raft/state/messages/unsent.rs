@@ -79,7 +79,7 @@ pub(super) fn thread_of(state: &State, run: &Run) -> Option<ThreadId> {
 
 fn thread_for(receiver: &Name, message: &Notification, listed: Option<&RunAlerts>) -> ThreadId {
     let (kind, source) = &message.source;
-    let mut key = listed.map_or(0, |it| it.key);
+    let mut key = listed.map_or(0, |listed| listed.key);
     if !message.status.is_of_incident() {
         let digest =
             rscaler_codec::fingerprint(&(kind, &message.cluster, message.status, message.occasion, key));
@@ -94,10 +94,11 @@ pub(super) fn fires(state: &State, thread: &ThreadId) -> bool {
         let pagers = state.messages.failing_schedules.get(&thread.trigger);
         return pagers.is_some_and(|pagers| pagers.contains(&thread.receiver));
     }
-    let conversation = state.messages.alerting.get(&thread.trigger).and_then(|it| it.conversation.as_ref());
-    conversation.is_some_and(|it| match thread.key {
-        0 => it.receivers.contains(&thread.receiver),
-        key => it.pages.contains(&(thread.receiver.clone(), key)),
+    let conversation =
+        state.messages.alerting.get(&thread.trigger).and_then(|alerting| alerting.conversation.as_ref());
+    conversation.is_some_and(|conversation| match thread.key {
+        0 => conversation.receivers.contains(&thread.receiver),
+        key => conversation.pages.contains(&(thread.receiver.clone(), key)),
     })
 }
 
@@ -105,10 +106,10 @@ pub(super) fn fires(state: &State, thread: &ThreadId) -> bool {
 pub(super) fn is_wanted(state: &State, thread: &ThreadId, unsent: &Unsent) -> bool {
     let is_true = match &unsent.composed {
         None => fires(state, thread),
-        Some(it) if it.message.status == Status::Recovered => !fires(state, thread),
-        Some(it) => {
-            state.clock().wall.since(it.message.incident) < EVENT_AGE_MAX
-                && !check::is_over(state, &it.message, it.listed.as_ref())
+        Some(composed) if composed.message.status == Status::Recovered => !fires(state, thread),
+        Some(composed) => {
+            state.clock().wall.since(composed.message.incident) < EVENT_AGE_MAX
+                && !check::is_over(state, &composed.message, composed.listed.as_ref())
         }
     };
     is_true && state.action(&thread.receiver).is_some()
@@ -197,7 +198,7 @@ pub(super) fn keep_withdrawn_message_of(state: &mut State, id: RunId) {
 fn keep_with_refusal(state: &mut State, id: RunId, refused: Option<u32>) {
     let Some(run) = state.run(id).map(Arc::clone) else { return };
     let Cause::Notification(message) = &run.cause else { return };
-    let Some(receiver) = run.steps.first().and_then(|it| it.action.as_ref()) else { return };
+    let Some(receiver) = run.steps.first().and_then(|step| step.action.as_ref()) else { return };
     let thread = thread_for(receiver, message, run.alerts.as_deref());
     if message.status.is_of_incident() && state.messages.unsent.contains(&thread) {
         return;
@@ -248,7 +249,7 @@ fn keep(
     if state.messages.unsent.settle() >= BYTES_MAX && is_composed {
         return;
     }
-    if let Some(other) = state.messages.unsent.get(&thread).and_then(|it| it.composed.as_ref()) {
+    if let Some(other) = state.messages.unsent.get(&thread).and_then(|unsent| unsent.composed.as_ref()) {
         merge(Arc::make_mut(&mut message), &other.message);
     }
     let since = state.globals.clock.elapsed;
@@ -268,7 +269,7 @@ fn merge(message: &mut Notification, other: &Notification) {
     message.failures = message.failures.saturating_add(other.failures);
     message.incident = message.incident.max(other.incident);
     message.details.extend_from_slice(&other.details);
-    message.details.sort_by_key(|it| it.at);
+    message.details.sort_by_key(|detail| detail.at);
     message.details.drain(..message.details.len().saturating_sub(Notification::DETAILS_MAX));
 }
 
@@ -281,9 +282,12 @@ pub(crate) fn incidents_touched(state: &State, change: &DeliveryChange) -> usize
         },
         DeliveryChange::RetryNow(_) => 0,
         DeliveryChange::Send(thread) => {
-            let listed =
-                state.messages.unsent.get(thread).and_then(|it| it.composed.as_ref()?.listed.as_ref());
-            listed.map_or(0, |it| it.alerts.len())
+            let listed = state
+                .messages
+                .unsent
+                .get(thread)
+                .and_then(|unsent| unsent.composed.as_ref()?.listed.as_ref());
+            listed.map_or(0, |listed| listed.alerts.len())
         }
     }
 }
@@ -340,7 +344,7 @@ fn cost_of_restart(state: &State, runs: &[Arc<Run>]) -> usize {
     let mut cost = runs.len();
     for run in runs {
         cost += state.incidents_awaiting(run.id);
-        cost += run.alerts.as_ref().map_or(0, |it| it.alerts.len());
+        cost += run.alerts.as_ref().map_or(0, |listed| listed.alerts.len());
     }
     cost
 }
@@ -365,7 +369,7 @@ fn waiting_run(state: &State, id: RunId) -> Option<&Arc<Run>> {
     let run = state.run(id)?;
     let is_open = matches!(run.cause, Cause::Notification(_)) && run.finished.is_none();
     let waits =
-        state.task_of_message(run).is_none_or(|it| it.state == TaskState::Queued && it.stage.is_none());
+        state.task_of_message(run).is_none_or(|task| task.state == TaskState::Queued && task.stage.is_none());
     (is_open && waits).then_some(run)
 }
 
@@ -390,8 +394,8 @@ fn send(state: &mut State, thread: &ThreadId) {
 
 fn send_composed(state: &mut State, receiver: &Name, Composed { message, listed }: &Composed) {
     let Some(run) = send_or_keep(state, receiver, Arc::clone(message), listed.clone()) else { return };
-    let alerts = listed.iter().flat_map(|it| &it.alerts);
-    let incidents: BTreeSet<u64> = alerts.filter_map(|it| it.incident).collect();
+    let alerts = listed.iter().flat_map(|listed| &listed.alerts);
+    let incidents: BTreeSet<u64> = alerts.filter_map(|alert| alert.incident).collect();
     let mut entry = IncidentEntry::new(state.globals.clock.wall, EntryKind::Message, receiver.as_str());
     entry.run = Some(run);
     entry.output = message.title();

@@ -84,7 +84,7 @@ fn each_peer_tries_in_turn_and_the_one_that_gets_through_sends_the_next_message(
 #[test]
 fn a_heartbeat_that_fails_moves_to_the_next_peer() {
     let mut driver = with_receiver(webhook(), 1);
-    driver.change_settings(|it| it.heartbeat = Some(name("tell"))).unwrap();
+    driver.change_settings(|settings| settings.heartbeat = Some(name("tell"))).unwrap();
     for peer in [1, 2, 3, 1] {
         assert!(driver.state.heartbeat_of(PeerId(peer)).is_some(), "{peer}");
         report_resending(&mut driver, peer, Some("no route"));
@@ -137,7 +137,7 @@ fn after_an_outage_a_plain_webhook_gets_each_change_in_order() {
 #[test]
 fn a_page_is_withdrawn_while_its_recovery_is_still_gathered() {
     let mut driver = with_receiver(pager(), 15);
-    driver.put("hot", hot(|it| it.notify.group_wait = secs(30)));
+    driver.put("hot", hot(|trigger| trigger.notify.group_wait = secs(30)));
     driver.pass(1000);
     load(&mut driver, "web01", 9.0);
     assert_eq!(answer(&mut driver, 35, EndingResult::Failed).len(), 1);
@@ -206,7 +206,7 @@ fn a_failed_repair_has_the_key_of_its_incident_and_does_not_open_it_again() {
         [(9.0, "1: A run of trigger hot has failed"), (1.0, "1: hot has recovered on web01")]
     {
         let mut driver = with_receiver(pager(), 1);
-        driver.put("hot", hot(|it| it.steps = vec![step("tidy", Target::FiringNode, |_| ())]));
+        driver.put("hot", hot(|trigger| trigger.steps = vec![step("tidy", Target::FiringNode, |_| ())]));
         driver.pass(1000);
         load(&mut driver, "web01", 9.0);
         driver.carry_out(1, EndingResult::Failed);
@@ -230,7 +230,7 @@ fn a_mail_that_is_refused_permanently_is_tried_once_by_each_peer() {
         subject: None,
         body: None,
     };
-    let action = command(|it| it.kind = ActionKind::Email(mail));
+    let action = command(|action| action.kind = ActionKind::Email(mail));
     let mut driver = with_receiver(Spec::Action(Arc::new(action)), 1);
     load(&mut driver, "web01", 9.0);
     assert_eq!(answer(&mut driver, 60, EndingResult::Refused), [1, 2, 3]);
@@ -310,7 +310,8 @@ fn failed_runs_that_were_given_up_arrive_as_one_message_and_a_past_approval_does
         answer(&mut driver, 6, EndingResult::Failed);
     }
     let delivered = driver.deliver(70);
-    let messages =
-        Vec::from_iter(delivered.iter().map(|(_, it, _)| (it.status, it.failures, it.details.len())));
+    let messages = Vec::from_iter(
+        delivered.iter().map(|(_, message, _)| (message.status, message.failures, message.details.len())),
+    );
     assert_eq!(messages, [(Status::Failed, 2, 2)]);
 }

@@ -148,7 +148,8 @@ impl State {
                     meta.created = created;
                 }
             }
-            let joins = before.as_ref().and_then(|it| cluster_of(&it.spec)) != cluster_of(&after.spec);
+            let joins =
+                before.as_ref().and_then(|object| cluster_of(&object.spec)) != cluster_of(&after.spec);
             all.push(Returning { kept, joins, is_vouched_for });
         }
         all
@@ -285,7 +286,8 @@ impl State {
             if !is_full && (until > now || expired >= EXPIRED_MAX) {
                 break;
             }
-            if let Some(kept) = self.remove_kept(number).filter(|it| it.is_deleted && !it.was_name_taken)
+            if let Some(kept) =
+                self.remove_kept(number).filter(|kept| kept.is_deleted && !kept.was_name_taken)
                 && kept.object.spec.kind() == Kind::Cluster
             {
                 self.forget_cluster_readings(&kept.name);
@@ -363,7 +365,7 @@ pub(super) fn keep_belongings(
             continue;
         }
         let edited = after.as_ref().map(|after| &after.spec);
-        let loss = edited.map_or(Loss::Removed, |it| sealed_values::loss(name, &object.spec, it));
+        let loss = edited.map_or(Loss::Removed, |spec| sealed_values::loss(name, &object.spec, spec));
         if loss == Loss::Overwritten {
             state.erase_kept_values(name, object);
         }

@@ -284,14 +284,14 @@ fn a_host_that_moves_back_continues_its_series_and_leaves_the_others_behind() {
     assert_eq!(driver.push(&[("web01", 2, 3.0)]), 1);
     assert!(!driver.state.series().is_former(series[0]));
     let former: Vec<_> =
-        driver.state.former_nodes_named(&name("web01")).map(|it| it.cluster.as_str()).collect();
+        driver.state.former_nodes_named(&name("web01")).map(|former| former.cluster.as_str()).collect();
     assert_eq!(former, ["db"]);
 }
 
 #[test]
 fn a_trigger_comes_back_in_its_cooldown() {
     let mut driver = fleet(&["web01"]);
-    driver.put("busy", trigger(|it| (it.cooldown, it.steps) = (secs(60), Vec::new())));
+    driver.put("busy", trigger(|trigger| (trigger.cooldown, trigger.steps) = (secs(60), Vec::new())));
     let fire = |driver: &mut Driver, at| {
         driver.until(at);
         driver.push(&[("web01", at, 9.0)]);
@@ -315,7 +315,7 @@ fn a_project_comes_back_with_its_files_unless_their_room_is_needed() {
     driver.pass(5_000);
     undo(&mut driver, &project);
     driver.pass(5_000);
-    assert_eq!(driver.state.current_version(&name("shop")).map(|it| it.number), Some(1));
+    assert_eq!(driver.state.current_version(&name("shop")).map(|version| version.number), Some(1));
     assert!(driver.state.project_piece(&piece).is_some());
 
     remove(&mut driver, &[(Kind::Project, "shop")]);

@@ -415,15 +415,18 @@ impl State {
                 && let Some(counter) = store
                     .counters
                     .iter()
-                    .find(|it| counters.contains(it) && !validate::can_be_forwarded(draft, it))
+                    .find(|counter| counters.contains(counter) && !validate::can_be_forwarded(draft, counter))
             {
                 return Err(Rejection::conflict(format!(
                     "remote-store `{name}` gets counter `{counter}`, whose new type can't be forwarded"
                 )));
             }
             if let Some(conditions) = object.spec.get::<Trigger>().and_then(Trigger::conditions)
-                && let Some(why) = (conditions.when.iter().filter(|it| counters.contains(&it.counter)))
-                    .find_map(|it| validate::why_unreadable(draft, &it.counter, &conditions.cluster))
+                && let Some(why) =
+                    (conditions.when.iter().filter(|condition| counters.contains(&condition.counter)))
+                        .find_map(|condition| {
+                            validate::why_unreadable(draft, &condition.counter, &conditions.cluster)
+                        })
             {
                 return Err(Rejection::conflict(format!("trigger `{name}` would have no data: {why}")));
             }

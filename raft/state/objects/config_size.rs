@@ -23,7 +23,7 @@ impl State {
             return Ok(());
         }
         let size = |object: Option<&Object>| {
-            object.map_or(0, |it| (rscaler_codec::size_plain(it) + OBJECT_BYTES) as u64)
+            object.map_or(0, |object| (rscaler_codec::size_plain(object) + OBJECT_BYTES) as u64)
         };
         let before = objects.iter().map(|(before, _)| size(before.as_deref())).sum();
         let after = objects.iter().map(|(_, after)| size(after.as_deref())).sum();

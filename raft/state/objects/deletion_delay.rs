@@ -135,7 +135,9 @@ mod tests {
     }
 
     fn keep_for(driver: &mut Driver, time: Duration) {
-        set(driver, |it| (it.keep_raw, it.keep_five_minutes, it.keep_hours) = (time, time, time));
+        set(driver, |settings| {
+            (settings.keep_raw, settings.keep_five_minutes, settings.keep_hours) = (time, time, time)
+        });
     }
 
     fn has_lost_samples(driver: &Driver) -> bool {
@@ -157,7 +159,7 @@ mod tests {
             }
             driver.until(25);
             driver.restart();
-            set(&mut driver, |it| it.keep_raw = DAY * 45);
+            set(&mut driver, |settings| settings.keep_raw = DAY * 45);
             assert_eq!(driver.push(&[("web02", -2 * KEPT_SECS, 1.0)]), accepted, "{case}");
         }
     }
@@ -189,9 +191,9 @@ mod tests {
         let mut driver = begin();
         keep_for(&mut driver, DAY);
         driver.until(600);
-        set(&mut driver, |it| it.public_url = Some("https://example.com".to_string()));
+        set(&mut driver, |settings| settings.public_url = Some("https://example.com".to_string()));
         assert_eq!(driver.state.deletion_delay(), Some(secs(3000)));
-        set(&mut driver, |it| it.keep_audit = DAY);
+        set(&mut driver, |settings| settings.keep_audit = DAY);
         assert_eq!(driver.state.deletion_delay(), Some(DELAY));
         assert_eq!(driver.state.keep_limits(), KeepLimits::of(&Settings::default()));
     }
@@ -199,7 +201,7 @@ mod tests {
     #[test]
     fn a_lower_limit_in_bytes_cuts_nothing_until_it_is_wanted_now() {
         let mut driver = begin();
-        set(&mut driver, |it| it.keep_bytes = Some(1 << 20));
+        set(&mut driver, |settings| settings.keep_bytes = Some(1 << 20));
         let cut = Command::CutSamples { before: Timestamp(BEGIN * 1000), keep_bytes: 1 << 20 };
         assert!(driver.apply(cut.clone()).is_err() && !has_lost_samples(&driver));
         driver.apply(Command::EndDeletionDelay).unwrap();

@@ -104,7 +104,9 @@ impl State {
     /// The hosts for which this key is recorded. Reads all recorded keys.
     pub(crate) fn paths_with_key(&self, key: &str) -> impl Iterator<Item = &HostPath> {
         let recorded = self.objects.host_keys.iter().map(|(_, recorded)| recorded);
-        recorded.filter(move |it| it.keys.iter().any(|known| known == key)).map(|it| &it.path)
+        recorded
+            .filter(move |recorded| recorded.keys.iter().any(|known| known == key))
+            .map(|recorded| &recorded.path)
     }
 
     /// Stores keys with a node. A node holds the keys of only one host, so if it had those of another one, they move to

@@ -38,8 +38,9 @@ impl State {
         }
         if *kind == Kind::Cluster {
             self.follow_changed(name, before, after);
-            let [before, after] = [before, after]
-                .map(|it| it.and_then(|it| it.spec.get()).map(Cluster::service).unwrap_or_default());
+            let [before, after] = [before, after].map(|object| {
+                object.and_then(|object| object.spec.get()).map(Cluster::service).unwrap_or_default()
+            });
             self.service_changed(name, before, after);
         }
         if *kind == Kind::Node {

@@ -24,7 +24,7 @@ impl State {
         let present = present.filter(|(_, object)| !object.spec.sealed(name).is_empty());
         let kept = self.kept_under(kind, name).map(|(number, kept)| (KEPT | number, &kept.object));
         let has_values =
-            move |object: &Object| object.spec.sealed(name).iter().any(|(_, it)| it.key_id != ERASED);
+            move |object: &Object| object.spec.sealed(name).iter().any(|(_, sealed)| sealed.key_id != ERASED);
         present.into_iter().chain(kept.filter(move |(_, object)| has_values(object)))
     }
 

@@ -124,11 +124,12 @@ impl State {
     }
 
     fn check_series_limits(&self, wanted: &Settings, errors: &mut ValidationErrors) {
-        let is_within = |count: Option<u32>, least, most| count.is_none_or(|it| (least..=most).contains(&it));
+        let is_within =
+            |count: Option<u32>, least, most| count.is_none_or(|count| (least..=most).contains(&count));
         errors.require(is_within(wanted.series_max, 1000, 16_000_000), "/series_max", "1000 to 16000000");
         errors.require(is_within(wanted.series_per_node, 10, 1_000_000), "/series_per_node", "10 to 1000000");
         // Near the limit, series that have ended are deleted. A slip must not cause that.
-        let max = wanted.series_max.map_or(SERIES_MAX, |it| it as usize);
+        let max = wanted.series_max.map_or(SERIES_MAX, |max| max as usize);
         let needed = self.series.count() * 4 / 3;
         if max < needed.min(self.series.quotas().all) {
             let count = self.series.count();

@@ -30,7 +30,7 @@ impl State {
     pub fn is_early_counter(&self, counter: &Name) -> bool {
         let since = self.globals.services_since;
         self.object(Kind::Counter, counter)
-            .is_some_and(|it| since.is_none_or(|since| it.meta.created < since))
+            .is_some_and(|object| since.is_none_or(|since| object.meta.created < since))
     }
 
     /// Refuses a new peer that is too old to read the log.
@@ -121,7 +121,7 @@ mod tests {
     fn a_trigger_without_steps_and_receivers_fires_once_no_peer_would_refuse_it() {
         let mut driver = Driver::at_level(COMPACT, 2);
         driver.fleet(&["web01"]);
-        let bare = trigger(|it| (it.steps, it.hold) = Default::default());
+        let bare = trigger(|trigger| (trigger.steps, trigger.hold) = Default::default());
         announce(&mut driver, 2, COMPACT);
         assert_eq!(driver.refused("hot", bare.clone()).fields[0].detail, Trigger::STEPS_NEEDED);
         announce(&mut driver, 2, FEATURE_LEVEL);

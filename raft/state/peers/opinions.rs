@@ -62,7 +62,11 @@ pub(crate) fn at<'a>(state: &'a State, host: &Name) -> Vec<(&'a Route, Opinion)>
 
 /// Whether the route's place is a cluster and not a host.
 pub fn is_site(state: &State, route: &Route) -> bool {
-    route.counter.as_ref().and_then(|name| state.counter(name)).is_some_and(|it| it.is_read_on_clusters())
+    route
+        .counter
+        .as_ref()
+        .and_then(|name| state.counter(name))
+        .is_some_and(|counter| counter.is_read_on_clusters())
 }
 
 /// The peers that are allowed to try a route.
@@ -194,17 +198,19 @@ pub(crate) fn reaching(
     if logins.is_empty() {
         return candidates;
     }
-    let candidates = prefer(candidates, |it| {
-        logins.iter().all(|login| get(state, login, it.peer) != Some(Opinion::CutOff))
+    let candidates = prefer(candidates, |candidate| {
+        logins.iter().all(|login| get(state, login, candidate.peer) != Some(Opinion::CutOff))
     });
     let suspects = suspects.get_or_init(|| first_suspects(state, SEARCHED_FOR_TASKS_MAX));
-    prefer(candidates, |it| {
-        !suspects.contains(&it.peer) || logins.iter().all(|login| reads(state, it.peer, &login.place))
+    prefer(candidates, |candidate| {
+        !suspects.contains(&candidate.peer)
+            || logins.iter().all(|login| reads(state, candidate.peer, &login.place))
     })
 }
 
 fn reads(state: &State, peer: PeerId, host: &Name) -> bool {
-    state.assignment(host).is_some_and(|it| it.peer == peer) && state.checks_of(host).next().is_some()
+    state.assignment(host).is_some_and(|assignment| assignment.peer == peer)
+        && state.checks_of(host).next().is_some()
 }
 
 pub(crate) fn note(state: &mut State, peer: PeerId, opinions: &[(Route, Option<Opinion>)]) -> Outcome {
@@ -280,7 +286,7 @@ pub(super) fn assign_avoiding_suspects(state: &mut State, moves: Vec<(Name, Opti
     for (host, mut peer) in moves {
         if peer.is_some_and(|peer| suspects.contains(&peer) || is_outvoted(state, &host, peer)) {
             let peers = collectors(state, &host);
-            if state.assignment(&host).is_some_and(|it| peers.contains(&it.peer)) {
+            if state.assignment(&host).is_some_and(|assignment| peers.contains(&assignment.peer)) {
                 continue;
             }
             let cut_off = cut_off_from(state, &host);
@@ -329,7 +335,7 @@ mod tests {
     }
 
     fn homes(driver: &Driver) -> Vec<u64> {
-        driver.state.assignments().map(|(_, it)| it.peer.0).collect()
+        driver.state.assignments().map(|(_, assignment)| assignment.peer.0).collect()
     }
 
     #[test]
@@ -364,7 +370,7 @@ mod tests {
         let hosts = Vec::from_iter((1..=70).map(|number| format!("web{number:02}")));
         driver.fleet(&Vec::from_iter(hosts.iter().map(String::as_str)));
         report(&mut driver, 1, None, Some(Opinion::CutOff));
-        driver.run_on_web(command(|it| it.spread.parallelism = 70));
+        driver.run_on_web(command(|action| action.spread.parallelism = 70));
         let peers = Vec::from_iter(driver.state.open_tasks().filter_map(|task| Some(task.executor?.peer.0)));
         assert_eq!(peers, [2; 48], "three quarters of one peer's 64 tasks");
     }

@@ -16,5 +16,5 @@ pub fn only_monitors(state: &State) -> bool {
 pub(super) fn has_no_work(state: &State) -> bool {
     let last_event = state.events_before(None).next();
     state.tasks.deadlines().is_empty()
-        && last_event.is_none_or(|it| state.clock().wall.since(it.at) >= RECENT)
+        && last_event.is_none_or(|event| state.clock().wall.since(event.at) >= RECENT)
 }

@@ -206,14 +206,16 @@ impl State {
         working.retain(|(_, session)| session.capabilities.takes(Capabilities::SSH));
         let mut groups: BTreeMap<Needs, Group> = BTreeMap::new();
         let counters = self.objects_of(Kind::Counter).filter_map(|(_, object)| object.spec.get::<Counter>());
-        let scraped: BTreeSet<_> =
-            counters.filter(|it| it.needs_only_hostname()).flat_map(|it| &it.clusters).collect();
+        let scraped: BTreeSet<_> = counters
+            .filter(|counter| counter.needs_only_hostname())
+            .flat_map(|counter| &counter.clusters)
+            .collect();
         for (name, object) in self.objects_of(Kind::Node) {
             let Spec::Node(node) = &object.spec else { continue };
             let is_scraped = || {
                 [ClusterSelector::All, ClusterSelector::Named(node.cluster.clone())]
                     .iter()
-                    .any(|it| scraped.contains(it))
+                    .any(|selector| scraped.contains(selector))
             };
             if node.ssh_profile.is_none() && node.jvms.is_empty() && !is_scraped() || !self.is_up(name) {
                 continue;

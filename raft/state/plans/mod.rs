@@ -103,7 +103,7 @@ impl State {
 fn holds(state: &State, premise: &Premise) -> bool {
     match premise {
         Premise::Object { kind, name, uid } => {
-            state.object(*kind, name).is_some_and(|it| it.meta.uid == *uid)
+            state.object(*kind, name).is_some_and(|object| object.meta.uid == *uid)
         }
         Premise::Cluster(cluster, expected) => crate::clusters::fingerprint(state, cluster) == *expected,
         Premise::Peer(peer) => state.peer(*peer).is_some(),

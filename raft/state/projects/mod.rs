@@ -158,7 +158,9 @@ impl State {
             (None, Some(_)) => {
                 return Err(Rejection::conflict(format!("project `{name}` has no repository")));
             }
-            (Some(git), Some(it)) if (&git.repository, &git.reference) != (&it.repository, &it.reference) => {
+            (Some(git), Some(fetched))
+                if (&git.repository, &git.reference) != (&fetched.repository, &fetched.reference) =>
+            {
                 return Err(Rejection::conflict(format!(
                     "project `{name}` was changed while it was fetched"
                 )));
@@ -170,8 +172,8 @@ impl State {
             Ok(Reply::Configured(vec![Changed { kind: Kind::Project, name: name.clone(), effect, version }]))
         };
         let newest = self.project_history(name).and_then(|history| history.versions.last());
-        if let Some(same) =
-            newest.filter(|it| it.commit == *commit && (commit.is_some() || it.content == content))
+        if let Some(same) = newest
+            .filter(|version| version.commit == *commit && (commit.is_some() || version.content == content))
         {
             return reply(Effect::Unchanged, same.number);
         }
@@ -184,7 +186,8 @@ impl State {
         let version = ProjectVersion { number, content, at, by, files, bytes, commit: commit.clone() };
         self.projects.contents.hold(content);
         self.change_history(name, |history| history.versions.push(version));
-        if self.project_history(name).is_some_and(|it| it.versions.len() > ProjectVersion::KEPT_MAX) {
+        if self.project_history(name).is_some_and(|history| history.versions.len() > ProjectVersion::KEPT_MAX)
+        {
             self.forget_oldest_version(name);
         }
         let fact = NewFact::new(FactType::ProjectVersionAdded)
@@ -297,7 +300,7 @@ impl State {
     /// Stops keeping the files for a run that has ended. Which versions it used is known until it is deleted.
     pub(super) fn release_projects(&mut self, run: RunId) {
         let contents: Vec<_> =
-            self.used_versions(run).into_iter().map(|(_, it)| it.version.content).collect();
+            self.used_versions(run).into_iter().map(|(_, used)| used.version.content).collect();
         contents.into_iter().for_each(|content| self.projects.contents.release(content));
     }
 
@@ -330,7 +333,7 @@ impl State {
     /// The projects in which the steps of a run work, each once.
     fn projects_of(&self, run: RunId) -> Vec<Name> {
         let mut names: Vec<_> =
-            self.kinds_of(run).filter_map(|it| Some(it.in_project()?.project.clone())).collect();
+            self.kinds_of(run).filter_map(|kind| Some(kind.in_project()?.project.clone())).collect();
         names.sort();
         names.dedup();
         names

@@ -116,7 +116,8 @@ impl State {
     pub(crate) fn index_project_contents(&mut self) {
         self.projects.contents.loose =
             self.projects.pieces.iter().map(|(id, piece)| (piece.added, *id)).collect();
-        let archives: Vec<_> = self.projects.archives.iter().map(|(id, it)| (*id, Arc::clone(it))).collect();
+        let archives: Vec<_> =
+            self.projects.archives.iter().map(|(id, archive)| (*id, Arc::clone(archive))).collect();
         for (archive, pieces) in archives {
             self.index_archive(archive, &pieces);
         }

@@ -33,7 +33,7 @@ fn add(driver: &mut Driver, pieces: &[&[u8]], commit: Option<Commit>) -> Result<
 }
 
 fn start(driver: &mut Driver) -> RunId {
-    driver.run_on_web(command(|it| it.kind = manifest_in_project()))
+    driver.run_on_web(command(|action| action.kind = manifest_in_project()))
 }
 
 fn used(driver: &Driver, run: RunId) -> Option<u64> {

@@ -41,7 +41,7 @@ impl State {
         let failing = &self.samples.failing_readings;
         (failing.len() < FAILURES_MAX || failing.contains(&(counter.clone(), cluster.clone())))
             && self.object(Kind::Cluster, cluster).is_some()
-            && self.counter(counter).is_some_and(|it| it.is_read_on_clusters() && it.covers(cluster))
+            && self.counter(counter).is_some_and(|spec| spec.is_read_on_clusters() && spec.covers(cluster))
     }
 
     /// Why the last reading of a counter for a cluster has failed.

@@ -28,7 +28,7 @@ impl State {
     pub(crate) fn return_samples(&mut self, node: &Name, departures: &[u64]) {
         let cluster = self
             .node(node)
-            .and_then(|it| Some((&it.cluster, self.object(Kind::Cluster, &it.cluster)?.meta.uid)));
+            .and_then(|spec| Some((&spec.cluster, self.object(Kind::Cluster, &spec.cluster)?.meta.uid)));
         let is_of_cluster = |number: &u64| {
             let former = self.samples.former_nodes.get(&(node.clone(), *number));
             former.is_some_and(|former| Some((&former.cluster, former.cluster_uid)) == cluster)

@@ -110,8 +110,8 @@ fn triggers_neither_miss_a_removed_node_nor_take_its_namesake_for_it() {
     driver.put("hot", trigger(|trigger| trigger.hold = secs(15)));
     driver.put(
         "silent",
-        trigger(|it| {
-            (it.conditions_mut().no_data, it.conditions_mut().when[0].threshold) =
+        trigger(|trigger| {
+            (trigger.conditions_mut().no_data, trigger.conditions_mut().when[0].threshold) =
                 (NoData::FireAfter(secs(40)), 99.0)
         }),
     );
@@ -257,11 +257,13 @@ fn a_replay_has_each_node_only_for_its_time() {
     // The two nodes called `a` are hot for 50 s together, but neither is for 30 s.
     let all =
         [series("a~1", 0, 100, 80..101), series("a", 110, 500, 110..131), series("b~2", 210, 300, 250..301)];
-    let spec = trigger(|it| {
-        (it.hold, it.per, it.conditions_mut().no_data) = (secs(30), Per::Node, NoData::FireAfter(secs(40)))
+    let spec = trigger(|trigger| {
+        (trigger.hold, trigger.per, trigger.conditions_mut().no_data) =
+            (secs(30), Per::Node, NoData::FireAfter(secs(40)))
     });
     let firings = replay_stays(spec.get().unwrap(), all, &stays, at(0), at(500));
-    let firings: Vec<_> = firings.into_iter().map(|it| (it.node, it.at, it.recovered_at)).collect();
+    let firings: Vec<_> =
+        firings.into_iter().map(|firing| (firing.node, firing.at, firing.recovered_at)).collect();
     assert_eq!(firings, [(Some(name("b")), at(280), Some(at(301)))]);
 }
 
@@ -309,10 +311,10 @@ proptest! {
                     }
                 }
                 Step::Put(from, to) => {
-                    driver.configure(nodes[from..].iter().map(|it| put(it, node(to))).collect()).unwrap();
+                    driver.configure(nodes[from..].iter().map(|host| put(host, node(to))).collect()).unwrap();
                 }
                 Step::Delete(from) => {
-                    let changes = nodes[from..].iter().filter(exists).map(|it| delete(Kind::Node, it)).collect();
+                    let changes = nodes[from..].iter().filter(exists).map(|host| delete(Kind::Node, host)).collect();
                     driver.configure(changes).unwrap();
                 }
             }

@@ -188,7 +188,7 @@ impl State {
         if !self.series.marks_ends() {
             let counter = Name::new(&key.counter).ok().and_then(|name| self.counter(&name));
             return is_stale(row.value)
-                && counter.is_some_and(|it| matches!(it.source, CounterSource::Query(_)));
+                && counter.is_some_and(|counter| matches!(counter.source, CounterSource::Query(_)));
         }
         let is_end =
             !key.is_labelled() && (is_stale(row.value) || row.value.to_bits() == UNMEASURED.to_bits());
@@ -233,23 +233,25 @@ impl State {
         let fits = if counter.is_labelled() {
             labelled::is_well_formed(key)
         } else {
-            !key.is_labelled() && key.instance.as_ref().is_none_or(|it| it.len() <= INSTANCE_BYTES_MAX)
+            !key.is_labelled()
+                && key.instance.as_ref().is_none_or(|instance| instance.len() <= INSTANCE_BYTES_MAX)
         };
         is_covered && fits
     }
 
     /// Whether a trigger can have a series of `ALERTS` with this key.
     fn may_have_alerts(&self, trigger: &Name, key: &SeriesKey) -> bool {
-        let Some(trigger) = self.trigger(trigger).filter(|it| it.expression().is_some()) else {
+        let Some(trigger) = self.trigger(trigger).filter(|trigger| trigger.expression().is_some()) else {
             return false;
         };
         let is_covered = match key.parts().owner() {
             Owner::Node(node) => Name::new(node)
                 .ok()
-                .and_then(|it| self.node(&it))
-                .is_some_and(|it| trigger.covers(&it.cluster)),
-            Owner::Cluster(cluster) => Name::new(cluster)
-                .is_ok_and(|it| trigger.covers(&it) && self.object(Kind::Cluster, &it).is_some()),
+                .and_then(|name| self.node(&name))
+                .is_some_and(|node| trigger.covers(&node.cluster)),
+            Owner::Cluster(cluster) => Name::new(cluster).is_ok_and(|cluster| {
+                trigger.covers(&cluster) && self.object(Kind::Cluster, &cluster).is_some()
+            }),
             Owner::FormerNode(..) => false,
             Owner::None => true,
         };
@@ -477,9 +479,10 @@ fn cut(mut output: CheckOutput) -> CheckOutput {
 fn deleted_counters(state: &State) -> Vec<Arc<str>> {
     let exists = |counter: &str| match trigger_of_counter(counter) {
         Some(trigger) => state.object(Kind::Trigger, &trigger).is_some(),
-        None => Name::new(counter).is_ok_and(|it| state.object(Kind::Counter, &it).is_some()),
+        None => Name::new(counter).is_ok_and(|name| state.object(Kind::Counter, &name).is_some()),
     };
-    let deleted = state.series.counters().filter(|it| &***it != SCALING_COUNTER && !exists(it));
+    let deleted =
+        state.series.counters().filter(|counter| &***counter != SCALING_COUNTER && !exists(counter));
     deleted.cloned().collect()
 }
 

@@ -28,9 +28,9 @@ fn queried(nodes: &[&str]) -> Driver {
 }
 
 fn alarm(change: impl FnOnce(&mut Trigger)) -> Spec {
-    trigger(|it| {
-        it.steps[0].target = Target::Cluster;
-        change(it);
+    trigger(|trigger| {
+        trigger.steps[0].target = Target::Cluster;
+        change(trigger);
     })
 }
 
@@ -65,7 +65,10 @@ fn a_series_of_the_cluster_fires_and_recovers_across_restarts() {
             let mut driver = queried(nodes);
             driver.put(
                 "busy",
-                alarm(|it| (it.conditions_mut().aggregate, it.per, it.hold) = (aggregate, per, secs(20))),
+                alarm(|trigger| {
+                    (trigger.conditions_mut().aggregate, trigger.per, trigger.hold) =
+                        (aggregate, per, secs(20))
+                }),
             );
             for at in [10, 20, 30, 40, 50, 60] {
                 now(&mut driver, at, "~web", 5.0);
@@ -88,10 +91,10 @@ fn a_series_of_the_cluster_counts_for_every_node() {
     driver.put("own", counter(10));
     driver.put(
         "busy",
-        alarm(|it| {
-            let second = Condition { counter: name("own"), ..it.when()[0].clone() };
-            it.conditions_mut().when.push(second);
-            (it.conditions_mut().matching, it.conditions_mut().no_data) =
+        alarm(|trigger| {
+            let second = Condition { counter: name("own"), ..trigger.when()[0].clone() };
+            trigger.conditions_mut().when.push(second);
+            (trigger.conditions_mut().matching, trigger.conditions_mut().no_data) =
                 (Matching::All, NoData::FireAfter(secs(60)));
         }),
     );
@@ -119,7 +122,7 @@ fn a_series_of_the_cluster_counts_for_every_node() {
 fn a_policy_reads_the_series_of_its_cluster_also_without_nodes() {
     let mut driver = queried(&[]);
     driver.put("add", deploy(&[]));
-    driver.put("scale", policy(|it| (it.min, it.dry_run) = (0, true)));
+    driver.put("scale", policy(|policy| (policy.min, policy.dry_run) = (0, true)));
     now(&mut driver, 10, "~web", 7.0);
     let (_, inputs) = driver.state.scaling_verdict(&name("web")).unwrap();
     assert_eq!(inputs[0].value, Some(7.0));
@@ -171,7 +174,8 @@ fn only_counters_with_labels_take_series_with_labels() {
     assert_eq!(places.map(|place| write(&mut driver, "load1", place, 1.0)), [false; 4]);
     assert_eq!(places.map(|place| driver.push(&[(place, 0, 1.0)])), [1, 0, 0, 1]);
     driver.restart();
-    let refused = driver.refused("busy", trigger(|it| it.conditions_mut().when[0].counter = name("all")));
+    let refused =
+        driver.refused("busy", trigger(|trigger| trigger.conditions_mut().when[0].counter = name("all")));
     assert!(refused.fields[0].detail.contains("a counter of type query"), "{refused:?}");
 }
 
@@ -185,7 +189,10 @@ fn the_first_description_of_a_metric_stays_until_its_counter_is_deleted() {
         driver.apply(Command::DescribeMetrics { counter: name(counter), metrics: vec![metadata] }).unwrap();
     }
     driver.restart();
-    assert_eq!(driver.state.metric_metadata().map(|(_, it)| it.help.as_str()).collect::<Vec<_>>(), ["first"]);
+    assert_eq!(
+        driver.state.metric_metadata().map(|(_, metadata)| metadata.help.as_str()).collect::<Vec<_>>(),
+        ["first"]
+    );
     driver.try_delete(Kind::Counter, "all").unwrap();
     assert_eq!(driver.state.metric_metadata().count(), 0);
 }
@@ -208,7 +215,7 @@ fn a_stale_marker_ends_the_alarm_of_a_query() {
 #[test]
 fn a_late_sample_of_a_former_query_fires_nothing() {
     let mut driver = queried(&["web01"]);
-    driver.put("busy", alarm(|it| it.per = Per::Node));
+    driver.put("busy", alarm(|trigger| trigger.per = Per::Node));
     now(&mut driver, 10, "~web", 1.0);
     let script = SshCounter { script: Value::Inline("nproc".to_string()), parse: Parse::Number };
     driver.put("load1", of_type(CounterSource::Ssh(script), ClusterSelector::All));

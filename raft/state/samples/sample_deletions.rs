@@ -122,8 +122,9 @@ impl State {
         let mut triggers = BTreeSet::new();
         for (counter, cluster) in read {
             let readers = self.objects.triggers_reading().get(counter).into_iter().flatten().filter(|name| {
-                self.conditions_of(name)
-                    .is_some_and(|it| it.cluster == *cluster && matches!(it.no_data, NoData::FireAfter(_)))
+                self.conditions_of(name).is_some_and(|conditions| {
+                    conditions.cluster == *cluster && matches!(conditions.no_data, NoData::FireAfter(_))
+                })
             });
             triggers.extend(readers.cloned());
         }

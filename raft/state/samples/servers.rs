@@ -47,7 +47,7 @@ impl Health {
     pub fn parse(word: &str) -> Option<Health> {
         [Health::Down, Health::Unreadable, Health::Partial, Health::Found, Health::Up]
             .into_iter()
-            .find(|it| it.as_str() == word)
+            .find(|health| health.as_str() == word)
     }
 
     /// Whether the server's check fails.
@@ -100,7 +100,9 @@ pub(crate) fn has_left(state: &State, node: &Name, counter: &Name, server: &str)
 pub fn of_metric(state: &State, place: &str, counter: &Name, metric: &str) -> Vec<SeriesId> {
     let store = state.series();
     let mut all = store.of_counter_on(counter.as_str(), place);
-    all.retain(|id| store.is_labelled(*id) && store.key(*id).is_some_and(|it| it.parts().metric() == metric));
+    all.retain(|id| {
+        store.is_labelled(*id) && store.key(*id).is_some_and(|key| key.parts().metric() == metric)
+    });
     all
 }
 
@@ -147,7 +149,7 @@ pub fn pack_of<'a>(state: &'a State, counter: &Name) -> Option<&'a str> {
 
 /// Whether a counter does what an entry about a single server says. The script of an earlier release does not.
 pub fn follows_names(state: &State, counter: &Name) -> bool {
-    match state.counter(counter).map(|it| &it.source) {
+    match state.counter(counter).map(|spec| &spec.source) {
         Some(CounterSource::Jvm(_)) => true,
         Some(CounterSource::Ssh(ssh)) => match &ssh.script {
             Value::Inline(script) => script.contains(NAMED),
@@ -159,24 +161,29 @@ pub fn follows_names(state: &State, counter: &Name) -> bool {
 
 /// The entries that hold on a node. An entry for the node itself replaces that for its whole cluster.
 pub fn named_on<'a>(state: &'a State, node: &Name) -> Vec<&'a NamedServer> {
-    let cluster = state.node(node).and_then(|it| state.spec(Kind::Cluster, &it.cluster)?.get::<Cluster>());
-    let all = Vec::from_iter(cluster.iter().flat_map(|it| &it.services).filter(|it| it.applies_to(node)));
+    let cluster =
+        state.node(node).and_then(|host| state.spec(Kind::Cluster, &host.cluster)?.get::<Cluster>());
+    let all = Vec::from_iter(
+        cluster.iter().flat_map(|cluster| &cluster.services).filter(|server| server.applies_to(node)),
+    );
     let is_replaced = |entry: &NamedServer| {
-        let mut own = all.iter().filter(|it| it.node.is_some());
-        entry.node.is_none() && own.any(|it| it.pack == entry.pack && it.server == entry.server)
+        let mut own = all.iter().filter(|server| server.node.is_some());
+        entry.node.is_none() && own.any(|other| other.pack == entry.pack && other.server == entry.server)
     };
-    all.iter().copied().filter(|it| !is_replaced(it)).collect()
+    all.iter().copied().filter(|server| !is_replaced(server)).collect()
 }
 
 /// Those of [`named_on`] that are for one counter.
 pub fn named_for<'a>(state: &'a State, node: &Name, counter: &Name) -> Vec<&'a NamedServer> {
     let mut named = named_on(state, node);
     let pack = pack_of(state, counter);
-    named.retain(|it| Some(it.pack.as_str()) == pack);
+    named.retain(|server| Some(server.pack.as_str()) == pack);
     named
 }
 
 /// Whether one of these entries ignores a server, or its whole pack. With `None`, only the latter counts.
 pub fn is_ignored(named: &[&NamedServer], server: Option<&str>) -> bool {
-    named.iter().any(|it| it.is_ignored && (it.server.is_none() || it.server.as_deref() == server))
+    named
+        .iter()
+        .any(|named| named.is_ignored && (named.server.is_none() || named.server.as_deref() == server))
 }

@@ -229,7 +229,7 @@ impl State {
             return;
         }
         self.unqueue(id);
-        let backoff = self.action_of(id).map(|it| it.retry.backoff).unwrap_or_default();
+        let backoff = self.action_of(id).map(|action| action.retry.backoff).unwrap_or_default();
         if let Some(task) = self.tasks.by_id.get_mut(&id) {
             task.not_before = now;
             if self.globals.clock.wall.since(task.created) < deliveries::total_pause(task.tries, backoff) {

@@ -13,9 +13,10 @@ const ROUNDS_MAX: usize = 50;
 impl Driver {
     /// What the planner would propose now.
     pub fn next_plan(&self) -> Option<Proposal> {
-        let observed = planned_clusters(&self.state).into_iter().map(|it| observe(&self.state, &it));
+        let observed =
+            planned_clusters(&self.state).into_iter().map(|cluster| observe(&self.state, &cluster));
         let mut changes =
-            Vec::from_iter(observed.flat_map(|it| rscaler_planners::clusters::plan(&it).changes));
+            Vec::from_iter(observed.flat_map(|cluster| rscaler_planners::clusters::plan(&cluster).changes));
         let receivers = crate::observe_receivers(&self.state);
         changes.extend(receivers.iter().flat_map(rscaler_planners::deliveries::plan));
         if changes.is_empty() {
@@ -31,7 +32,7 @@ impl Driver {
 
     pub(super) fn run_planner(&mut self) {
         // Half of all entries are of this kind, and none of them changes a cluster.
-        if self.log.last().is_some_and(|it| matches!(it.command, Command::RenewSession { .. })) {
+        if self.log.last().is_some_and(|entry| matches!(entry.command, Command::RenewSession { .. })) {
             return;
         }
         for _ in 0..ROUNDS_MAX {

@@ -87,10 +87,10 @@ impl Driver {
             jvm: None,
             instance: Some((*instance).into()),
         };
-        let rows = samples.iter().zip(0..).map(|(it, key)| SampleRow {
+        let rows = samples.iter().zip(0..).map(|(sample, key)| SampleRow {
             series: RowSeries::New(key),
             at,
-            value: it.2,
+            value: sample.2,
         });
         let batch = SampleBatch {
             source: SampleSource::Push,

@@ -64,7 +64,10 @@ impl State {
     }
 
     pub(crate) fn phase_of(&self, trigger: &Name, subject: &Subject) -> Phase {
-        self.triggers.tracked.get(&(trigger.clone(), subject.clone())).map_or(Phase::Ok, |it| it.phase)
+        self.triggers
+            .tracked
+            .get(&(trigger.clone(), subject.clone()))
+            .map_or(Phase::Ok, |tracked| tracked.phase)
     }
 
     /// The node that a subject is about.

@@ -14,8 +14,12 @@ impl State {
         let Some(trigger) = self.trigger(&due.trigger) else { return Ok(()) };
         if let Some(give_up @ GiveUp { after, within, .. }) = trigger.give_up {
             let now = self.globals.clock.elapsed;
-            let times =
-                self.triggers.repairs.get(&counted_as(due, give_up)).into_iter().flat_map(|it| it.iter());
+            let times = self
+                .triggers
+                .repairs
+                .get(&counted_as(due, give_up))
+                .into_iter()
+                .flat_map(|times| times.iter());
             if times.filter(|at| now.since(**at) < within).count() >= after as usize {
                 let runs = if after == 1 { "1 run".to_string() } else { format!("{after} runs") };
                 return Err(Rejection::conflict(format!(
@@ -25,8 +29,9 @@ impl State {
             }
         }
         if let Some(run) = versioned::repair_at_work(self, &due.trigger, due.node.as_ref()) {
-            let is_evidence = |it: &Run| it.steps.get(it.current as usize).is_some_and(|it| it.is_evidence);
-            let does = if self.run(run).is_some_and(|it| is_evidence(it)) {
+            let is_evidence =
+                |run: &Run| run.steps.get(run.current as usize).is_some_and(|step| step.is_evidence);
+            let does = if self.run(run).is_some_and(|run| is_evidence(run)) {
                 "collects evidence on"
             } else {
                 "repairs"
@@ -42,9 +47,9 @@ impl State {
 
     /// Counts a run that has begun.
     pub(super) fn count_repair(&mut self, due: &DueRun) {
-        let Some(give_up) = self.trigger(&due.trigger).and_then(|it| it.give_up) else { return };
+        let Some(give_up) = self.trigger(&due.trigger).and_then(|trigger| trigger.give_up) else { return };
         let key = counted_as(due, give_up);
-        let mut times = self.triggers.repairs.get(&key).map(|it| it.to_vec()).unwrap_or_default();
+        let mut times = self.triggers.repairs.get(&key).map(|times| times.to_vec()).unwrap_or_default();
         times.push(self.globals.clock.elapsed);
         times.drain(..times.len().saturating_sub(give_up.after as usize));
         self.triggers.repairs.insert(key, times);
@@ -53,7 +58,7 @@ impl State {
     /// Takes back the count of a run.
     pub(crate) fn uncount_repair(&mut self, run: &Run) {
         let Some(trigger) = run.cause.trigger() else { return };
-        let Some(give_up) = self.trigger(trigger).and_then(|it| it.give_up) else { return };
+        let Some(give_up) = self.trigger(trigger).and_then(|spec| spec.give_up) else { return };
         let key = (trigger.clone(), run.scope.node.clone().filter(|_| give_up.is_per_node));
         if let Some(times) = self.triggers.repairs.get_mut(&key) {
             times.pop();
@@ -63,7 +68,7 @@ impl State {
     pub(super) fn expire_repairs(&mut self) {
         let now = self.globals.clock.elapsed;
         let expired = self.triggers.repairs.iter().filter(|((trigger, _), times)| {
-            let give_up = self.trigger(trigger).and_then(|it| it.give_up);
+            let give_up = self.trigger(trigger).and_then(|spec| spec.give_up);
             give_up.zip(times.last()).is_none_or(|(give_up, last)| now.since(*last) >= give_up.within)
         });
         for key in expired.map(|(key, _)| key.clone()).collect::<Vec<_>>() {

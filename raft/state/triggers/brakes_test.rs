@@ -19,7 +19,11 @@ fn driver(steps: Vec<Step>, at_once: Option<u32>, give_up: Option<GiveUp>) -> Dr
     let notify = Notify { to: Some(vec![name("tell")]), ..Notify::default() };
     driver.put(
         "hot",
-        braked(trigger(|it| (it.per, it.steps, it.notify) = (Per::Node, steps, notify)), at_once, give_up),
+        braked(
+            trigger(|trigger| (trigger.per, trigger.steps, trigger.notify) = (Per::Node, steps, notify)),
+            at_once,
+            give_up,
+        ),
     );
     driver
 }
@@ -41,9 +45,9 @@ fn repair(driver: &mut Driver) -> Vec<String> {
     let is_repair =
         |task: &&Arc<Task>| matches!(driver.state.run(task.run).unwrap().cause, Cause::Trigger { .. });
     let open: Vec<_> =
-        driver.state.open_tasks().filter(is_repair).map(|it| (it.id.0, it.node.clone())).collect();
+        driver.state.open_tasks().filter(is_repair).map(|task| (task.id.0, task.node.clone())).collect();
     open.iter().for_each(|(task, _)| driver.carry_out(*task, EndingResult::Succeeded));
-    open.into_iter().map(|(_, node)| node.map_or("pause".to_string(), |it| it.to_string())).collect()
+    open.into_iter().map(|(_, node)| node.map_or("pause".to_string(), |node| node.to_string())).collect()
 }
 
 const NONE: [&str; 0] = [];
@@ -74,7 +78,7 @@ fn a_trigger_gives_up_tells_a_person_and_repairs_again_after_the_period() {
         assert_eq!(round(&mut driver, "web02"), of_other);
         let told = driver.told(30);
         let said = "tell: hot has stopped its repairs, and needs a person: load1 is 9, > 4; it has given up after 2 runs within 10 minutes";
-        assert!(told.iter().any(|it| it.starts_with(said)), "{told:?}");
+        assert!(told.iter().any(|message| message.starts_with(said)), "{told:?}");
         driver.pass(600_000);
         assert_eq!(repair(&mut driver), NONE, "the alert was left to a person");
         assert_eq!(round(&mut driver, "web01"), ["web01"]);
@@ -98,21 +102,21 @@ fn a_mute_holds_back_the_next_step_until_it_ends() {
 
 #[test]
 fn a_step_can_ask_whether_the_alert_still_fires() {
-    let if_firing = step("singly", Target::FiringNode, |it| it.when = When::Firing);
+    let if_firing = step("singly", Target::FiringNode, |step| step.when = When::Firing);
     let mut driver = driver(vec![on_node("tidy"), if_firing.clone()], None, None);
     load(&mut driver, &["web01", "web02"], 9.0);
     load(&mut driver, &["web01"], 1.0);
     assert_eq!(repair(&mut driver), ["web01", "web02"]);
     assert_eq!(repair(&mut driver), ["web02"]);
     assert_eq!(driver.run_state(RunId(1)), RunState::Succeeded);
-    let refused = driver.refused("nightly", schedule(|it| it.steps = vec![if_firing]));
-    assert!(refused.fields.iter().any(|it| it.pointer == "/steps/0/when"));
+    let refused = driver.refused("nightly", schedule(|schedule| schedule.steps = vec![if_firing]));
+    assert!(refused.fields.iter().any(|field| field.pointer == "/steps/0/when"));
 }
 
 #[test]
 fn an_approval_is_announced_and_one_that_comes_after_the_recovery_can_start_nothing() {
     let approval = Some(Approval { role: Role::Operator, within: secs(3600) });
-    let asks = step("tidy", Target::FiringNode, |it| (it.approval, it.when) = (approval, When::Firing));
+    let asks = step("tidy", Target::FiringNode, |step| (step.approval, step.when) = (approval, When::Firing));
     let mut driver = driver(vec![asks], None, None);
     load(&mut driver, &["web01"], 9.0);
     let expected = "tell: A run of trigger hot waits for approval: load1 is 9, > 4. Approve `tidy` within 60 minutes: `rscaler runs approve 1`";
@@ -125,11 +129,14 @@ fn an_approval_is_announced_and_one_that_comes_after_the_recovery_can_start_noth
 #[test]
 fn the_receivers_of_a_job_hear_of_an_approval_if_its_trigger_names_none() {
     let approval = Some(Approval { role: Role::Operator, within: secs(3600) });
-    let steps = vec![step("tidy", Target::FiringNode, |it| it.approval = approval)];
+    let steps = vec![step("tidy", Target::FiringNode, |step| step.approval = approval)];
     let mut driver = driver(Vec::new(), None, None);
-    driver.put("repair", job(|it| (it.steps, it.notify) = (steps, Some(vec![name("tell")]))));
+    driver.put("repair", job(|job| (job.steps, job.notify) = (steps, Some(vec![name("tell")]))));
     let job = Some(JobCall { name: name("repair"), with: Arguments::new() });
-    driver.put("hot", trigger(|it| (it.per, it.steps, it.job) = (Per::Node, Vec::new(), job)));
+    driver.put(
+        "hot",
+        trigger(|trigger| (trigger.per, trigger.steps, trigger.job) = (Per::Node, Vec::new(), job)),
+    );
     load(&mut driver, &["web01"], 9.0);
     assert!(driver.told(15).concat().starts_with("tell: A run of trigger hot waits for approval"));
 }
@@ -137,7 +144,7 @@ fn the_receivers_of_a_job_hear_of_an_approval_if_its_trigger_names_none() {
 #[test]
 fn a_trigger_with_conditions_can_repair_each_series() {
     let mut driver = driver(Vec::new(), None, None);
-    driver.put("hot", trigger(|it| it.per = Per::Series));
+    driver.put("hot", trigger(|trigger| trigger.per = Per::Series));
     driver.pass(1000);
     driver.push_instances(&[("web01", "/var", 9.0), ("web01", "/home", 9.0)]);
     assert_eq!(repair(&mut driver), ["web01"]);
@@ -150,7 +157,7 @@ fn a_trigger_with_conditions_can_repair_each_series() {
 
 #[test]
 fn a_mute_lets_a_step_clean_up() {
-    let always = step("singly", Target::FiringNode, |it| it.when = When::Always);
+    let always = step("singly", Target::FiringNode, |step| step.when = When::Always);
     let mut driver = driver(vec![on_node("tidy"), always, on_node("tidy")], None, None);
     load(&mut driver, &["web01"], 9.0);
     driver.put("mute", window(WindowScope::Node(name("web01")), 0, 60));
@@ -164,7 +171,7 @@ fn a_mute_lets_a_step_clean_up() {
 #[test]
 fn a_run_that_has_done_nothing_neither_holds_up_others_nor_counts() {
     let approval = Some(Approval { role: Role::Operator, within: secs(3600) });
-    let asks = step("tidy", Target::FiringNode, |it| (it.approval, it.when) = (approval, When::Firing));
+    let asks = step("tidy", Target::FiringNode, |step| (step.approval, step.when) = (approval, When::Firing));
     let mut asking = driver(vec![asks], Some(1), None);
     load(&mut asking, &["web01", "web02"], 9.0);
     load(&mut asking, &["web01"], 1.0);
@@ -193,7 +200,9 @@ fn a_second_alert_of_a_host_does_not_claim_the_run_of_the_first() {
 #[test]
 fn a_failed_repair_is_told_by_the_routes_and_one_by_hand_needs_its_labels() {
     let mut driver = driver(vec![on_node("tidy")], None, None);
-    driver.change_settings(|it| it.routes = [(name("tell"), "node=web02".parse().unwrap())].into()).unwrap();
+    driver
+        .change_settings(|settings| settings.routes = [(name("tell"), "node=web02".parse().unwrap())].into())
+        .unwrap();
     load(&mut driver, &["web01", "web02"], 9.0);
     driver.pass(1000);
     [1, 2].into_iter().for_each(|task| driver.carry_out(task, EndingResult::Failed));
@@ -217,7 +226,7 @@ fn a_failed_repair_is_told_by_the_routes_and_one_by_hand_needs_its_labels() {
 fn a_run_that_waits_across_the_upgrade_gets_its_typed_reason_without_another_event() {
     let mut driver = Driver::at_level(level::FACTS - 1, 1);
     driver.fleet(&NODES);
-    driver.put("hot", trigger(|it| it.steps = vec![on_node("tidy"), on_node("tidy")]));
+    driver.put("hot", trigger(|trigger| trigger.steps = vec![on_node("tidy"), on_node("tidy")]));
     load(&mut driver, &["web01"], 9.0);
     driver.put("rscaler.drain", window(WindowScope::Node(name("web01")), 0, 60));
     assert_eq!(repair(&mut driver), ["web01"]);

@@ -24,7 +24,7 @@ pub(crate) const RECEIVER_LABEL: &str = "receiver";
 pub(crate) const ALERT_UNTOLD: &str = BuiltIn::AlertUntold.as_str();
 
 pub(crate) static TRIGGERS: LazyLock<BTreeMap<Name, Trigger>> =
-    LazyLock::new(|| BuiltIn::ALL.iter().map(|it| (it.name(), definition(*it))).collect());
+    LazyLock::new(|| BuiltIn::ALL.iter().map(|built_in| (built_in.name(), definition(*built_in))).collect());
 
 fn definition(built_in: BuiltIn) -> Trigger {
     let source = TriggerSource::Expression(Expression {

@@ -27,7 +27,9 @@ impl State {
         let repairs: Vec<_> = repairs.map(|((_, node), times)| (node.clone(), times.to_vec())).collect();
         *left -= repairs.len();
         let mut fired = Vec::new();
-        if let Some(cooldown) = self.trigger(trigger).map(|it| it.cooldown).filter(|it| !it.is_zero()) {
+        if let Some(cooldown) =
+            self.trigger(trigger).map(|spec| spec.cooldown).filter(|cooldown| !cooldown.is_zero())
+        {
             let is_recent = |at: &Timestamp| self.globals.clock.wall.since(*at) < cooldown;
             let alarms = self.triggers.alarms.range((trigger.clone(), None)..);
             for ((_, node), alarm) in alarms.take_while(|((of, _), _)| of == trigger).take(*left) {
@@ -39,7 +41,7 @@ impl State {
     }
 
     pub(crate) fn put_brakes(&mut self, trigger: &Name, brakes: &KeptBrakes) {
-        if self.trigger(trigger).is_none_or(|it| !it.enabled) {
+        if self.trigger(trigger).is_none_or(|spec| !spec.enabled) {
             return;
         }
         // The deletion may not be finished, and must not delete these.

@@ -12,7 +12,7 @@ pub fn criterion_of(state: &State, trigger: &Trigger) -> Option<Criterion> {
     let (test, counters) = match &trigger.source {
         TriggerSource::Conditions(conditions) => {
             let when = conditions.when.clone();
-            let counters = Vec::from_iter(when.iter().map(|it| it.counter.clone()));
+            let counters = Vec::from_iter(when.iter().map(|condition| condition.counter.clone()));
             (CriterionTest::Thresholds { when, aggregate: conditions.aggregate }, counters)
         }
         TriggerSource::Expression(expression) if expression.rule.expr.is_empty() => return None,
@@ -25,21 +25,23 @@ pub fn criterion_of(state: &State, trigger: &Trigger) -> Option<Criterion> {
         let unit = &state.counter(&name)?.unit;
         (!unit.is_empty()).then(|| (name, unit.clone()))
     });
-    let clusters =
-        trigger.clusters().map(|it| it.cloned().map_or(ClusterSelector::All, ClusterSelector::Named));
+    let clusters = trigger
+        .clusters()
+        .map(|cluster| cluster.cloned().map_or(ClusterSelector::All, ClusterSelector::Named));
     Some(Criterion { test, clusters: clusters.collect(), units: units.collect() })
 }
 
 /// The words of an expression that could name a counter. A word too many only costs the bytes of a unit.
 fn names_in(expr: &str) -> impl Iterator<Item = Name> {
-    let words = expr.split(|it: char| !it.is_ascii_alphanumeric() && !matches!(it, '_' | '-' | '.'));
+    let words = expr
+        .split(|character: char| !character.is_ascii_alphanumeric() && !matches!(character, '_' | '-' | '.'));
     words.filter(|word| !word.is_empty()).filter_map(|word| Name::new(word).ok())
 }
 
 /// Today's rule for [`State::criterion_to_keep`].
 pub(super) fn unless_too_large(state: &State, trigger: &Name) -> Option<Criterion> {
     let trigger = state.trigger(trigger)?;
-    if trigger.expression().is_some_and(|it| it.rule.expr.len() > KEPT_BYTES_MAX) {
+    if trigger.expression().is_some_and(|expression| expression.rule.expr.len() > KEPT_BYTES_MAX) {
         return None;
     }
     criterion_of(state, trigger).filter(|criterion| bytes_of_texts(criterion) <= KEPT_BYTES_MAX)
@@ -50,11 +52,13 @@ fn bytes_of_texts(Criterion { test, clusters, units }: &Criterion) -> usize {
         CriterionTest::Expression(expr) => expr.len(),
         CriterionTest::Thresholds { when, .. } => when
             .iter()
-            .map(|it| it.counter.as_str().len() + it.instance.as_ref().map_or(0, String::len))
+            .map(|condition| {
+                condition.counter.as_str().len() + condition.instance.as_ref().map_or(0, String::len)
+            })
             .sum(),
     };
     let of_clusters: usize =
-        clusters.iter().filter_map(ClusterSelector::name).map(|it| it.as_str().len()).sum();
+        clusters.iter().filter_map(ClusterSelector::name).map(|cluster| cluster.as_str().len()).sum();
     let of_units: usize = units.iter().map(|(name, unit)| name.as_str().len() + unit.len()).sum();
     of_test + of_clusters + of_units
 }

@@ -50,7 +50,7 @@ impl State {
         let Some(trigger) = self.trigger(&due.trigger) else {
             return Err(Rejection::not_found("trigger", &due.trigger));
         };
-        let cluster = alert.as_ref().and_then(|it| it.cluster.as_ref()).or(trigger.only_cluster());
+        let cluster = alert.as_ref().and_then(|alert| alert.cluster.as_ref()).or(trigger.only_cluster());
         let scope = Scope { cluster: cluster.cloned(), node: due.node.clone() };
         let steps = self.plan_steps_in(&scope, &trigger.steps, trigger.job.as_ref())?;
         let cause = Cause::Trigger { trigger: due.trigger.clone(), evidence: due.evidence.clone() };
@@ -236,15 +236,16 @@ impl State {
 pub(super) fn alert_of_due(state: &State, due: &DueRun) -> Option<Arc<Alert>> {
     let watch = state.triggers.watching.watches.get(&due.trigger)?;
     let windows = OpenWindows::new(state);
-    let on_node = || watch.active_of(&due.unit).filter(|it| watch.node_of(it) == due.node.as_ref());
-    let is_free = |it: &&Subject| windows.of_subject(Some(WindowPart::Steps), &due.trigger, it).is_none();
+    let on_node = || watch.active_of(&due.unit).filter(|subject| watch.node_of(subject) == due.node.as_ref());
+    let is_free =
+        |subject: &&Subject| windows.of_subject(Some(WindowPart::Steps), &due.trigger, subject).is_none();
     state.alert_of(&due.trigger, on_node().find(is_free).or_else(|| on_node().next())?)
 }
 
 /// When the cooldown begins if a run starts later than its firing.
 pub(super) fn late_cooldown_start(state: &State, due: &DueRun) -> Timestamp {
     let now = state.globals.clock.wall;
-    if state.trigger(&due.trigger).is_some_and(|it| !it.cooldown.is_zero()) {
+    if state.trigger(&due.trigger).is_some_and(|trigger| !trigger.cooldown.is_zero()) {
         return now;
     }
     // Without a cooldown, keep the time of the firing. A later start would stop samples taken before it from firing the trigger.

@@ -43,7 +43,8 @@ pub struct RuleProgress {
 impl State {
     pub(crate) fn take_evaluations(&mut self, actor: &Actor, evaluations: &[Evaluation]) -> Outcome {
         self.check_not_paused()?;
-        let rows: usize = evaluations.iter().map(|it| it.present.len() + it.absent.len()).sum();
+        let rows: usize =
+            evaluations.iter().map(|evaluation| evaluation.present.len() + evaluation.absent.len()).sum();
         if rows.max(evaluations.len()) > Evaluation::ROWS_MAX {
             return Err(State::too_many(format!(
                 "at most {} rules and alerts at once",
@@ -66,8 +67,9 @@ impl State {
     fn note_progress(&mut self, actor: &Actor, evaluation: &Evaluation) -> bool {
         let Evaluation { rule, version, at, health, .. } = evaluation;
         let latest = self.globals.clock.wall + AHEAD_MAX;
-        let is_current =
-            self.object(rule.0, &rule.1).is_some_and(|it| (it.meta.uid, it.meta.version) == *version);
+        let is_current = self
+            .object(rule.0, &rule.1)
+            .is_some_and(|object| (object.meta.uid, object.meta.version) == *version);
         let is_ready =
             rule.0 == Kind::Counter || rule.0 == Kind::Trigger && self.working_watch(&rule.1).is_some();
         // A time in the future is from before the clock was set back.
@@ -164,9 +166,9 @@ impl State {
     fn may_keep(&mut self, name: &Name, id: u64, alert: &Alert) -> bool {
         let has_room = self.triggers.settle_results() < 2 * ALERTS_BYTES;
         let known = self.triggers.results.get(&(name.clone(), id));
-        let is_covered = |cluster: &Name| self.trigger(name).is_some_and(|it| it.covers(cluster));
-        let is_in_place = alert.node.as_ref().is_none_or(|it| {
-            self.node(it).map(|it| &it.cluster) == alert.cluster.as_ref() && alert.cluster.is_some()
+        let is_covered = |cluster: &Name| self.trigger(name).is_some_and(|trigger| trigger.covers(cluster));
+        let is_in_place = alert.node.as_ref().is_none_or(|node| {
+            self.node(node).map(|host| &host.cluster) == alert.cluster.as_ref() && alert.cluster.is_some()
         });
         known.map_or(has_room, |known| known.node == alert.node)
             && alert.bytes() <= Alert::BYTES_MAX
@@ -177,17 +179,20 @@ impl State {
     /// The last evaluation with news of the present version of a rule.
     pub fn rule_progress(&self, kind: Kind, name: &Name) -> Option<&Arc<RuleProgress>> {
         let meta = &self.object(kind, name)?.meta;
-        self.triggers.rules.get(&(kind, name.clone())).filter(|it| it.version == (meta.uid, meta.version))
+        self.triggers
+            .rules
+            .get(&(kind, name.clone()))
+            .filter(|progress| progress.version == (meta.uid, meta.version))
     }
 
     /// Whether the evaluation that is being applied is the first since the trigger was changed.
     pub(crate) fn is_first_evaluation(&self, name: &Name) -> bool {
-        self.rule_progress(Kind::Trigger, name).is_some_and(|it| it.first == Some(it.at))
+        self.rule_progress(Kind::Trigger, name).is_some_and(|progress| progress.first == Some(progress.at))
     }
 
     /// Whether the present version of a trigger has been evaluated without a failure.
     pub fn has_evaluated(&self, name: &Name) -> bool {
-        self.rule_progress(Kind::Trigger, name).is_some_and(|it| it.first.is_some())
+        self.rule_progress(Kind::Trigger, name).is_some_and(|progress| progress.first.is_some())
     }
 
     /// The bytes that the alerts of all expressions take.
@@ -198,21 +203,21 @@ impl State {
     /// Adds to the report of a trigger with an expression what its watch does not know.
     pub(super) fn add_results_to(&self, name: &Name, report: &mut TriggerReport) {
         let progress = self.rule_progress(Kind::Trigger, name);
-        let hold = self.trigger(name).map(|it| it.hold).unwrap_or_default();
+        let hold = self.trigger(name).map(|trigger| trigger.hold).unwrap_or_default();
         for one in &mut report.subjects {
             let Some(alert) = self.identify(name, &one.subject) else { continue };
             let node = alert.node.as_ref().map_or("", Name::as_str).into();
             let instance = Some(alert.own_labels()).filter(|text| !text.is_empty()).map(Into::into);
             one.series = Some(SeriesKey { counter: Arc::clone(name.as_arc()), node, jvm: None, instance });
             one.value = alert.value().filter(|value| value.is_finite());
-            one.at = progress.map(|it| it.at);
+            one.at = progress.map(|progress| progress.at);
             if let Phase::Pending { since, gaps } = one.phase {
                 let until = hold::paused_since(&alert, Duration::ZERO).unwrap_or(self.globals.clock.wall);
                 one.held = hold::held(since, gaps, until).min(hold);
             }
         }
         if !matches!(report.phase, Phase::Firing { .. }) {
-            report.data = match progress.map(|it| &it.health) {
+            report.data = match progress.map(|progress| &progress.health) {
                 None => Data::Awaited,
                 Some(RuleHealth::Ok) => Data::Known,
                 Some(RuleHealth::Unmatched(_) | RuleHealth::Failed(_) | RuleHealth::Partial(_)) => {

@@ -23,7 +23,7 @@ fn disk(change: impl FnOnce(&mut Trigger)) -> Spec {
 }
 
 fn phases(driver: &Driver) -> Vec<&'static str> {
-    driver.state.alerts_of(&name("disk")).map(|it| it.phase.as_str()).collect()
+    driver.state.alerts_of(&name("disk")).map(|alert| alert.phase.as_str()).collect()
 }
 
 fn runs(driver: &Driver) -> usize {

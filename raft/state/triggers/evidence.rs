@@ -18,7 +18,7 @@ impl State {
             return false;
         };
         let Some((name, counter)) =
-            Name::new(&key.counter).ok().and_then(|it| Some((it.clone(), self.counter(&it)?)))
+            Name::new(&key.counter).ok().and_then(|name| Some((name.clone(), self.counter(&name)?)))
         else {
             return false;
         };
@@ -29,11 +29,11 @@ impl State {
                 };
                 let check = self.checks_of(&node).find(|(of, _)| **of == name).map(|(_, check)| check);
                 let is_query = matches!(counter.source, CounterSource::Query(_));
-                check.is_some_and(|it| it.failure.is_some() || it.plugin_alert(counter).is_some())
+                check.is_some_and(|check| check.failure.is_some() || check.plugin_alert(counter).is_some())
                     || is_query && self.has_unreachable_check(&node)
             }
             Owner::Cluster(cluster) => {
-                let Some(cluster) = Name::new(cluster).ok().filter(|it| counter.covers(it)) else {
+                let Some(cluster) = Name::new(cluster).ok().filter(|cluster| counter.covers(cluster)) else {
                     return false;
                 };
                 self.cluster_reading_failure(&name, &cluster).is_some()
@@ -90,10 +90,10 @@ impl State {
     pub fn would_clear(&self, id: SeriesId, value: f64) -> bool {
         let readers = self.series.key(id).and_then(|key| self.objects.triggers_reading().get(&*key.counter));
         let clears = |name: &Name| {
-            let mut conditions = self.trigger(name).into_iter().flat_map(|it| it.when()).zip(0..);
-            conditions.any(|(it, condition)| {
+            let mut conditions = self.trigger(name).into_iter().flat_map(|trigger| trigger.when()).zip(0..);
+            conditions.any(|(rule, condition)| {
                 self.phase_of(name, &Subject::Series { condition, series: id }).is_active()
-                    && !it.op.holds(value, it.recover.unwrap_or(it.threshold))
+                    && !rule.op.holds(value, rule.recover.unwrap_or(rule.threshold))
             })
         };
         readers.into_iter().flatten().any(clears)
@@ -106,20 +106,23 @@ pub(super) fn unmeasured_since(state: &State, name: &Name, subject: &Subject) ->
         return None;
     }
     let last = state.triggers.watching.watches.get(name)?.measured_at(subject)?;
-    let intervals =
-        state.trigger(name)?.when().iter().filter_map(|it| Some(state.counter(&it.counter)?.interval));
+    let intervals = state
+        .trigger(name)?
+        .when()
+        .iter()
+        .filter_map(|condition| Some(state.counter(&condition.counter)?.interval));
     (!hold::is_fresh(last, state.globals.clock.wall, intervals.max()?)).then_some(last)
 }
 
 /// What the Nagios plugins behind a trigger with conditions say about a node, each after a colon.
 pub(super) fn words_of_plugins(state: &State, name: &Name, node: Option<&Name>) -> String {
-    let read = state.trigger(name).map(|it| it.when()).unwrap_or_default();
+    let read = state.trigger(name).map(|trigger| trigger.when()).unwrap_or_default();
     // This runs for each alert, and a host in trouble may have dozens of failing checks.
-    if !read.iter().any(|it| crate::causes::is_plugin(state, &it.counter)) {
+    if !read.iter().any(|condition| crate::causes::is_plugin(state, &condition.counter)) {
         return String::new();
     }
     let checks = node.into_iter().flat_map(|node| state.troubled_checks_after(Some(node), None));
-    let own = checks.filter(|((_, counter), _)| read.iter().any(|it| it.counter == *counter));
+    let own = checks.filter(|((_, counter), _)| read.iter().any(|condition| condition.counter == *counter));
     let alerts = own.filter_map(|((_, counter), check)| check.plugin_alert(state.counter(counter)?));
     alerts.map(|(_, words)| format!(": {words}")).collect()
 }

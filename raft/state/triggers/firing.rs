@@ -96,11 +96,12 @@ fn readable(
 ) -> String {
     let short = rounded(value);
     // Otherwise it could read "is 90, > 90".
-    let still_holds =
-        condition.is_none_or(|it| short.parse().is_ok_and(|short| it.op.holds(short, it.threshold)));
+    let still_holds = condition.is_none_or(|condition| {
+        short.parse().is_ok_and(|short| condition.op.holds(short, condition.threshold))
+    });
     let number = if still_holds { short } else { value.to_string() };
     let counter = Name::new(&one.series.counter).ok().and_then(|name| state.counter(&name));
-    match counter.map(|it| it.unit.as_str()).filter(|_| conditions.aggregate != Aggregate::Count) {
+    match counter.map(|counter| counter.unit.as_str()).filter(|_| conditions.aggregate != Aggregate::Count) {
         Some("%" | "percent") => format!("{number} %"),
         Some(unit @ ("bytes" | "s" | "ms" | "seconds")) => format!("{number} {unit}"),
         _ => number,

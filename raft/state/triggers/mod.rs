@@ -258,8 +258,8 @@ impl State {
         let after = after.map(|object| &object.spec);
         match key.0 {
             Kind::Trigger => {
-                let [before, after] =
-                    [before, after].map(|it| it.and_then(Spec::get::<Trigger>).filter(|it| it.enabled));
+                let [before, after] = [before, after]
+                    .map(|spec| spec.and_then(Spec::get::<Trigger>).filter(|trigger| trigger.enabled));
                 self.trigger_changed(&key.1, before, after);
                 self.receivers_changed(&key.1);
             }
@@ -378,8 +378,8 @@ impl State {
                     Some(tracked) => self.triggers.tracked.insert(key, tracked),
                     None => self.triggers.tracked.remove(&key),
                 };
-                let fires = tracked.is_some_and(|it| it.phase.is_active());
-                if fires != before.is_some_and(|it| it.phase.is_active()) {
+                let fires = tracked.is_some_and(|tracked| tracked.phase.is_active());
+                if fires != before.is_some_and(|before| before.phase.is_active()) {
                     self.subject_changed(&name, &subject, fires);
                 }
             }
@@ -432,7 +432,7 @@ impl State {
 
     /// The node of an alarm that has just recovered.
     fn node_of_unit(&self, name: &Name, unit: AlarmKey) -> Option<Name> {
-        if self.trigger(name).is_none_or(|it| it.per != Per::Series) {
+        if self.trigger(name).is_none_or(|trigger| trigger.per != Per::Series) {
             return unit;
         }
         self.triggers.watching.watches.get(name)?.node_of_recovered(&unit).cloned()
@@ -462,9 +462,10 @@ impl State {
         let alert = versioned::alert_of_due(self, &due);
         let why = match &conditions {
             Some(trigger) => versioned::why_fired(self, trigger, &due),
-            None => {
-                alert.as_ref().map(|it| shorten(&it.summary(), firing::DETAIL_BYTES_MAX)).unwrap_or_default()
-            }
+            None => alert
+                .as_ref()
+                .map(|alert| shorten(&alert.summary(), firing::DETAIL_BYTES_MAX))
+                .unwrap_or_default(),
         };
         let cluster = alert.as_ref().and_then(|alert| alert.cluster.as_ref());
         let fact = fact.cluster(cluster).with_text(FactDetail::Summary, &why);
@@ -575,8 +576,11 @@ fn watches_the_same(_: &State, one: &Trigger, other: &Trigger) -> bool {
     let (Some(one), Some(other)) = (one.conditions(), other.conditions()) else {
         return one.expression().is_some() && other.expression().is_some() && is_per_alike;
     };
-    let read =
-        |it: &Conditions| Vec::from_iter(it.when.iter().map(|it| (it.counter.clone(), it.instance.clone())));
+    let read = |conditions: &Conditions| {
+        Vec::from_iter(
+            conditions.when.iter().map(|condition| (condition.counter.clone(), condition.instance.clone())),
+        )
+    };
     read(one) == read(other)
         && is_per_alike
         && one.cluster == other.cluster

@@ -329,7 +329,10 @@ impl State {
     fn empty_watch(&self, name: &Name) -> Option<Watch> {
         let row = Watched { waits: true, ..**self.triggers.watched.get(name)? };
         let mut watch = Watch::new(self.plan_of_watch(name)?, row, []);
-        let place = self.conditions_of(name).map(|it| cluster_place(it.cluster.as_str())).unwrap_or_default();
+        let place = self
+            .conditions_of(name)
+            .map(|conditions| cluster_place(conditions.cluster.as_str()))
+            .unwrap_or_default();
         for counter in self.counters_read_by(name) {
             let series = self.series.of_counter_on(counter.as_str(), &place);
             series.into_iter().for_each(|id| self.add_to(&mut watch, id));
@@ -455,14 +458,15 @@ pub(crate) type ChangedNodes = BTreeMap<Name, Option<Name>>;
 
 /// The series that a trigger reads on a node that has lost its JVMs or its profile. No reading will ever end them.
 pub(super) fn abandoned_series(state: &State, trigger: &Name, node: &Name) -> Vec<SeriesId> {
-    let counters = state.counters_read_by(trigger).into_iter().filter(|it| !state.is_measured(node, it));
+    let counters =
+        state.counters_read_by(trigger).into_iter().filter(|counter| !state.is_measured(node, counter));
     counters.flat_map(|counter| state.series.of_counter_on(counter.as_str(), node.as_str())).collect()
 }
 
 /// Whether a counter is a query with a `default`. It has samples whenever it works, but not for each node.
 pub(super) fn answers_for_all(state: &State, counter: &Name) -> bool {
     let source = state.counter(counter).map(|counter| &counter.source);
-    matches!(source, Some(CounterSource::Query(it)) if it.default.is_some())
+    matches!(source, Some(CounterSource::Query(query)) if query.default.is_some())
 }
 
 #[cfg(test)]

@@ -94,7 +94,9 @@ impl<'a> OpenWindows<'a> {
     ) -> Option<TriggerHold> {
         let node = node?;
         let only_looks = || {
-            trigger.and_then(|it| self.state.trigger(it)).is_some_and(|it| it.has_steps() && !it.has_repair())
+            trigger
+                .and_then(|name| self.state.trigger(name))
+                .is_some_and(|spec| spec.has_steps() && !spec.has_repair())
         };
         let is_held = part == Some(WindowPart::Steps) && self.state.cordon_holds_steps(node) && !only_looks();
         if is_held {
@@ -122,7 +124,9 @@ impl<'a> OpenWindows<'a> {
                 let node = about.node.and_then(|node| self.state.object(Kind::Node, node));
                 node.is_some_and(|node| labels.matches(&node.meta.labels))
             }
-            WindowScope::Alerts(labels) => of_alert.as_ref().is_some_and(|it| labels.matches(it)),
+            WindowScope::Alerts(labels) => {
+                of_alert.as_ref().is_some_and(|alert_labels| labels.matches(alert_labels))
+            }
         };
         let (name, _) = self.open.iter().find(|(_, window)| counts(window.only) && covers(window))?;
         Some(versioned::hold_of_window(self.state, name))
@@ -147,7 +151,7 @@ impl State {
     ) -> Outcome {
         if self
             .object(Kind::MaintenanceWindow, name)
-            .is_some_and(|it| (it.meta.uid, it.meta.version) == version)
+            .is_some_and(|object| (object.meta.uid, object.meta.version) == version)
         {
             self.triggers.openings.insert(name.clone(), (from, to));
             self.triggers.watching.windows_changed = true;

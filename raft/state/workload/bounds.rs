@@ -74,7 +74,7 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
         }
         Command::RunSchedules(due) => left_work + 30 * nodes + 100 * due.len() as u64,
         Command::Evaluated(evaluations) => {
-            let rows: usize = evaluations.iter().map(|it| 1 + it.present.len() + it.absent.len()).sum();
+            let rows: usize = evaluations.iter().map(|evaluation| 1 + evaluation.present.len() + evaluation.absent.len()).sum();
             left_work + 100 * rows as u64
         }
         // The premise of a cluster reads each of its hosts.

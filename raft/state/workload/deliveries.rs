@@ -13,7 +13,10 @@ impl Workload<'_> {
         self.driver = Driver::with_peers(3);
         self.build();
         let receivers: Vec<Name> = (0..RECEIVERS).map(|number| name(&format!("tell{number}"))).collect();
-        self.configure("receivers", receivers.iter().map(|it| put(it.as_str(), webhook())).collect());
+        self.configure(
+            "receivers",
+            receivers.iter().map(|receiver| put(receiver.as_str(), webhook())).collect(),
+        );
         for counter in 0..self.fleet.counters.min(TRIGGERS_MAX) {
             let counter_name = self.counter(counter);
             let spec = trigger(|trigger| {
@@ -37,10 +40,11 @@ impl Workload<'_> {
             self.plan_deliveries("a plan withdraws messages", changes);
         }
         assert!(self.driver.state.runs.open().is_empty());
-        let threads = crate::observe_receivers(&self.driver.state).into_iter().flat_map(|it| it.unsent);
+        let threads =
+            crate::observe_receivers(&self.driver.state).into_iter().flat_map(|receiver| receiver.unsent);
         self.plan_deliveries(
             "a plan sends messages anew",
-            threads.map(|it| DeliveryChange::Send(it.id)).collect(),
+            threads.map(|thread| DeliveryChange::Send(thread.id)).collect(),
         );
         self.tick("a tick composes messages anew", 1000);
     }

@@ -29,7 +29,7 @@ fn fleet(level: u16) -> Driver {
     driver.put("key", Spec::Secret(Secret { sealed: sealed() }));
     driver.put("page", pager());
     driver.put("tell", webhook());
-    driver.change_settings(|it| it.notify = vec![name("page")]).unwrap();
+    driver.change_settings(|settings| settings.notify = vec![name("page")]).unwrap();
     offer(&mut driver, "host-down", |_| ());
     driver.put("own", expression(|_| ()));
     driver.pass(1000);
@@ -46,7 +46,7 @@ fn offer(driver: &mut Driver, trigger: &str, change: impl FnOnce(&mut Trigger)) 
     let mut change = put(trigger, expression(change));
     let Change::Put { labels, .. } = &mut change else { panic!("it puts") };
     labels.insert("suggestion".into(), trigger.into());
-    if let Some(pack) = ["redis", "containers"].into_iter().find(|it| trigger.starts_with(it)) {
+    if let Some(pack) = ["redis", "containers"].into_iter().find(|pack| trigger.starts_with(pack)) {
         labels.insert("pack".into(), pack.into());
     }
     driver.configure(vec![change]).unwrap();
@@ -101,7 +101,7 @@ fn keys(driver: &mut Driver) -> Vec<u64> {
 fn cause(driver: &Driver, counter: &str, host: Option<&str>) -> Option<Name> {
     let causes = CheckCauses::new(&driver.state, &BTreeMap::new());
     let found = causes.of(&name(counter), None, host.map(name).as_ref(), &name("web"));
-    found.map(|it| it.trigger)
+    found.map(|cause| cause.trigger)
 }
 
 #[test]
@@ -142,9 +142,9 @@ fn a_check_depends_on_its_host_unless_somebody_would_hear_nothing() {
         ("page", Some("own"), vec!["host-down fires on web01", "own fires on web01"]),
     ] {
         let mut driver = fleet(level::FEATURE_LEVEL);
-        offer(&mut driver, "host-down", |it| {
-            it.notify.to = Some(vec![name(receiver)]);
-            it.notify.depends_on.extend(depends_on.map(name));
+        offer(&mut driver, "host-down", |trigger| {
+            trigger.notify.to = Some(vec![name(receiver)]);
+            trigger.notify.depends_on.extend(depends_on.map(name));
         });
         read(&mut driver, "web01", "raid", Some(FailureKind::Unreachable));
         driver.evaluate("host-down", &[("node=web01", 0.0)]);
@@ -318,7 +318,7 @@ fn a_cause_inhibits_only_if_it_escalates_as_far_and_as_soon() {
         let mut driver = fleet(level::FEATURE_LEVEL);
         for (trigger, after) in [("redis-down", cause_after), ("redis-memory", Some(300))] {
             let escalation = after.map(|after| Escalation { after: secs(after), to: vec![name("tell")] });
-            offer(&mut driver, trigger, |it| it.notify.escalate = escalation);
+            offer(&mut driver, trigger, |spec| spec.notify.escalate = escalation);
         }
         driver.evaluate("redis-down", &[("node=web01 job=redis server=a", 1.0)]);
         driver.deliver(3);
@@ -332,8 +332,10 @@ fn a_jump_host_hides_no_failing_check_from_a_receiver_that_does_not_hear_of_it()
     for (route, is_explained) in [("severity=critical", false), ("node=web01", false), ("cluster=web", true)]
     {
         let mut driver = fleet(level::FEATURE_LEVEL);
-        driver.change_settings(|it| it.notify.push(name("tell"))).unwrap();
-        driver.change_settings(|it| it.routes = [(name("page"), route.parse().unwrap())].into()).unwrap();
+        driver.change_settings(|settings| settings.notify.push(name("tell"))).unwrap();
+        driver
+            .change_settings(|settings| settings.routes = [(name("page"), route.parse().unwrap())].into())
+            .unwrap();
         for host in ["bastion", "web01"] {
             read(&mut driver, host, "raid", Some(FailureKind::Unreachable));
         }
@@ -410,7 +412,7 @@ fn a_second_trigger_is_silent_only_if_it_repeats_a_message() {
 fn the_search_for_causes_counts_towards_the_work_of_a_tick() {
     let [few, many] = [1, 4].map(|triggers: usize| {
         let mut driver = fleet(level::FEATURE_LEVEL);
-        let sites = Vec::from_iter((0..200).map(|it| format!("instance=https://site{it}.test/")));
+        let sites = Vec::from_iter((0..200).map(|number| format!("instance=https://site{number}.test/")));
         evaluate_status(&mut driver, &Vec::from_iter(sites.iter().map(String::as_str)));
         driver.deliver(2);
         let mut evaluations = Vec::new();
@@ -431,7 +433,7 @@ fn the_search_for_causes_counts_towards_the_work_of_a_tick() {
 #[test]
 fn a_built_in_alert_repeats_by_the_setting_and_does_not_recover_by_the_deletion_of_its_check() {
     let mut driver = fleet(level::FEATURE_LEVEL);
-    driver.change_settings(|it| it.repeat = Some(secs(60))).unwrap();
+    driver.change_settings(|settings| settings.repeat = Some(secs(60))).unwrap();
     let mut evaluation = driver.evaluation("own", &[("node=web01 counter=raid", 1.0)]);
     evaluation.rule.1 = name("rscaler.check-fails");
     for wait in [181_000, 0] {

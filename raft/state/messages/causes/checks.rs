@@ -30,13 +30,13 @@ pub fn has_own_incident(state: &State, trigger: &Name, alert: &Alert) -> bool {
     match role {
         Role::CheckFails => true,
         Role::ServerDown | Role::OfServer if super::server_of(alert).is_some() => true,
-        Role::Conditions => Name::new(alert.label("counter")).is_ok_and(|it| is_plugin(state, &it)),
+        Role::Conditions => Name::new(alert.label("counter")).is_ok_and(|counter| is_plugin(state, &counter)),
         // The result of a recording rule has no signal, but may have the labels of its probe.
         _ => {
             alert.signal.is_some()
                 || trigger.as_str() == BuiltIn::CertificateEnds.as_str()
                 || alert.label("instance").contains("://")
-                || Name::new(alert.label("job")).is_ok_and(|it| probe(state, &it).is_some())
+                || Name::new(alert.label("job")).is_ok_and(|counter| probe(state, &counter).is_some())
         }
     }
 }
@@ -44,7 +44,7 @@ pub fn has_own_incident(state: &State, trigger: &Name, alert: &Alert) -> bool {
 /// Whether a check fails because of its host. The JVMs and exporters of a dead host can't answer either, but a refused login or
 /// a dead jump host stops only the checks that use SSH.
 pub fn fails_with_host(state: &State, node: &Name, counter: &Name) -> bool {
-    let Some((kind, why)) = status(state, node, counter).and_then(|it| it.failure.as_ref()) else {
+    let Some((kind, why)) = status(state, node, counter).and_then(|status| status.failure.as_ref()) else {
         return false;
     };
     if is_of_ssh(*kind) {
@@ -56,7 +56,7 @@ pub fn fails_with_host(state: &State, node: &Name, counter: &Name) -> bool {
     }
     let is_unanswered = probe(state, counter).is_some()
         || matches!(kind, FailureKind::JvmUnreachable | FailureKind::Http | FailureKind::TimedOut);
-    let is_direct = state.counter(counter).is_some_and(|it| it.needs_only_hostname());
+    let is_direct = state.counter(counter).is_some_and(|spec| spec.needs_only_hostname());
     if is_direct && is_behind_failing_jump(state, node) || ssh_outages::is_survivor(state, node, counter) {
         return false;
     }
@@ -83,8 +83,9 @@ pub fn is_behind_failing_jump(state: &State, node: &Name) -> bool {
 
 /// The jump hosts of a node to which SSH fails, the outermost first. `blocking` is its [`blocking_jump`].
 pub(super) fn failing_jumps<'a>(state: &'a State, node: &Name, blocking: Option<&Name>) -> Vec<&'a Name> {
-    let mut failing: Vec<&Name> =
-        jumps(state, node).filter(|it| Some(*it) == blocking || ssh_fault(state, it).is_some()).collect();
+    let mut failing: Vec<&Name> = jumps(state, node)
+        .filter(|jump| Some(*jump) == blocking || ssh_fault(state, jump).is_some())
+        .collect();
     failing.reverse();
     failing
 }
@@ -101,7 +102,7 @@ pub(in crate::messages) fn failing_path<'a>(
 /// begins with the `host:port` of the failed hop. An address that two hops share proves nothing.
 pub(super) fn blocking_jump<'a>(state: &'a State, node: &Name) -> Option<&'a Name> {
     jump_of(state, node)?;
-    let newest = failed_over_ssh(state, node).take(COMPARED_MAX).max_by_key(|it| it.last)?;
+    let newest = failed_over_ssh(state, node).take(COMPARED_MAX).max_by_key(|status| status.last)?;
     let (_, error) = newest.failure.as_ref()?;
     let (address, _) = error.split_once(": ")?;
     let (host, port) = address.rsplit_once(':')?;
@@ -117,7 +118,7 @@ pub(super) fn blocking_jump<'a>(state: &'a State, node: &Name) -> Option<&'a Nam
 
 /// The jump hosts of a node, the innermost first.
 fn jumps<'a>(state: &'a State, node: &Name) -> impl Iterator<Item = &'a Name> + use<'a> {
-    std::iter::successors(jump_of(state, node), move |it| jump_of(state, it)).take(JUMPS_MAX)
+    std::iter::successors(jump_of(state, node), move |jump| jump_of(state, jump)).take(JUMPS_MAX)
 }
 
 fn jump_of<'a>(state: &'a State, node: &Name) -> Option<&'a Name> {
@@ -150,7 +151,7 @@ pub(super) fn status<'a>(state: &'a State, node: &Name, counter: &Name) -> Optio
 
 /// A time at or after which a failing check had its last good reading. `None` if its failures are not counted, as for a probe.
 pub(in crate::messages) fn worked_at(state: &State, node: &Name, counter: &Name) -> Option<Timestamp> {
-    let status = status(state, node, counter).filter(|it| it.failures_in_row > 0)?;
+    let status = status(state, node, counter).filter(|status| status.failures_in_row > 0)?;
     let counter = state.counter(counter)?;
     let reading = counter.interval + counter.timeout;
     Some(status.last - reading.saturating_mul(status.failures_in_row.saturating_add(1)))
@@ -183,7 +184,7 @@ pub(super) fn failing_since(state: &State, node: &Name, counter: &Name) -> Optio
 }
 
 pub(crate) fn is_plugin(state: &State, counter: &Name) -> bool {
-    let source = state.counter(counter).map(|it| &it.source);
+    let source = state.counter(counter).map(|spec| &spec.source);
     matches!(source, Some(CounterSource::Ssh(script)) if script.parse == Parse::Nagios)
 }
 

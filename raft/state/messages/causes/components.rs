@@ -76,10 +76,10 @@ impl Role {
             return if is_of_checks { Role::CheckFails } else { Role::Expression };
         };
         let offered = object.meta.labels.get(OFFERED).map_or("", String::as_str);
-        if let Some(rank) = UNIT_TRIGGERS.iter().position(|it| *it == offered) {
+        if let Some(rank) = UNIT_TRIGGERS.iter().position(|known| *known == offered) {
             return Role::UnitFails(rank);
         }
-        if let Some(rank) = DISK_TRIGGERS.iter().position(|it| *it == offered) {
+        if let Some(rank) = DISK_TRIGGERS.iter().position(|known| *known == offered) {
             return Role::DiskFills(rank);
         }
         match (object.meta.labels.get(PACK), offered) {
@@ -154,7 +154,8 @@ impl Failure {
             return (alert.value() == Some(0.0)).then_some(Failure::Host);
         }
         let mut failing = state.troubled_checks_after(Some(node), None).map(|((_, counter), _)| counter);
-        let probe = failing.find(|it| checks::site(state, Some(node), it).as_deref() == Some(instance));
+        let probe =
+            failing.find(|counter| checks::site(state, Some(node), counter).as_deref() == Some(instance));
         probe.cloned().map(Failure::Check)
     }
 }
@@ -169,14 +170,14 @@ pub(super) fn reported(role: Role, alert: &Alert, failure: Option<&Failure>) -> 
         found.push(Component::Host(node.clone()));
     }
     if matches!(role, Role::Expression | Role::HostDown) {
-        found.extend(failure.map(|it| target(alert, it)));
+        found.extend(failure.map(|failure| target(alert, failure)));
     }
     match (role, failure) {
         (Role::CheckFails, _) => {}
         (_, Some(Failure::Check(counter))) => found.push(Component::Check(place, counter.clone())),
         (_, Some(Failure::Site)) => found.push(Component::Site(place, alert.label("instance").to_string())),
         (Role::ServerDown | Role::DeadMount, _) => {
-            found.extend(Name::new(alert.label("job")).ok().map(|it| Component::Check(place, it)));
+            found.extend(Name::new(alert.label("job")).ok().map(|counter| Component::Check(place, counter)));
             found.extend(server(alert, alert.label("job")));
             found.extend(unit(alert, UNIT));
         }
@@ -230,7 +231,7 @@ pub(super) fn needed(state: &State, role: Role, alert: &Alert, failure: Option<&
 
 /// `host-down` also fires for a host that accepts connections, but hangs or can't run the reading.
 fn may_need_host(state: &State, node: &Name, name: &Name) -> bool {
-    let failure = checks::status(state, node, name).and_then(|it| it.failure.as_ref());
+    let failure = checks::status(state, node, name).and_then(|status| status.failure.as_ref());
     let Some(((kind, _), counter)) = failure.zip(state.counter(name)) else { return false };
     match counter.source {
         CounterSource::Linux(_) => !kind.has_samples(),
@@ -248,7 +249,7 @@ fn same_check(state: &State, alert: &Alert, counter: &Name) -> Vec<Component> {
         found.push(Component::Check(Place::Plane, counter.clone()));
     }
     // Through SSH, the same URL is another site on each host.
-    if checks::probe(state, counter).is_some_and(|it| it.via == Via::Peer)
+    if checks::probe(state, counter).is_some_and(|probe| probe.via == Via::Peer)
         && let Some(site) = checks::site(state, node, counter)
     {
         found.push(Component::Site(Place::of(None, cluster), site.clone()));
@@ -284,7 +285,7 @@ fn server(alert: &Alert, counter: &str) -> Option<Component> {
 }
 
 fn unit(alert: &Alert, label: &str) -> Option<Component> {
-    let name = alert.labels.get(label).filter(|it| !it.is_empty())?;
+    let name = alert.labels.get(label).filter(|name| !name.is_empty())?;
     Some(Component::Unit(alert.node.clone()?, name.clone()))
 }
 

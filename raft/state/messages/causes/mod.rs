@@ -84,7 +84,7 @@ pub fn of_incidents(state: &State) -> BTreeMap<u64, u64> {
         let Some((series, _)) = row.open_series() else { continue };
         let Some(effect) = state.incident_of_row(name, row) else { continue };
         let place = Place::of(node.as_ref(), series.alert.cluster.as_ref());
-        if state.incident(effect).is_some_and(|it| it.paging.is_none())
+        if state.incident(effect).is_some_and(|incident| incident.paging.is_none())
             && let Some(cause) = state.incident_among(trigger, place, &series.alert)
         {
             causes.insert(effect, cause);
@@ -191,19 +191,19 @@ impl<'a> Search<'a> {
         let phase = self.state.phase_of(self.trigger, &series.subject);
         let is_sent = row.told != alerts::Phase::Ok;
         let effect = Effect::new(self.state, self.trigger, self.role, &series.alert, phase, is_sent);
-        if let Some(cause) = effect.and_then(|it| self.cause_of(&it, &series.alert)) {
+        if let Some(cause) = effect.and_then(|effect| self.cause_of(&effect, &series.alert)) {
             return Some(cause);
         }
         let old = earlier?;
         let present = self.state.identify(self.trigger, &series.subject);
         // Only a reading shows that the effect has outlasted its cause.
-        if awaits_reading && present.as_ref().is_some_and(|it| it.unmeasured_since.is_some()) {
+        if awaits_reading && present.as_ref().is_some_and(|alert| alert.unmeasured_since.is_some()) {
             return Some(Inhibition { until: None, ..old });
         }
         let now = self.state.globals.clock.elapsed;
         let until = old.until.unwrap_or_else(|| now + grace(row));
-        let is_recovering =
-            matches!(phase, Phase::Recovering { .. }) || present.is_some_and(|it| it.passing_since.is_some());
+        let is_recovering = matches!(phase, Phase::Recovering { .. })
+            || present.is_some_and(|alert| alert.passing_since.is_some());
         (now < until || is_recovering).then_some(Inhibition { until: Some(until), ..old })
     }
 
@@ -216,7 +216,7 @@ impl<'a> Search<'a> {
         if let Some(cause) = reports.cause_of(effect) {
             return Some(Inhibition { trigger: Some(cause.trigger), node: cause.node, until: None });
         }
-        let jump = effect.blocking_jump().filter(|it| self.is_muted_on(it, alert))?;
+        let jump = effect.blocking_jump().filter(|jump| self.is_muted_on(jump, alert))?;
         Some(Inhibition { trigger: None, node: Some(jump.clone()), until: None })
     }
 
@@ -224,7 +224,7 @@ impl<'a> Search<'a> {
     fn is_muted_on(&self, host: &Name, effect: &Alert) -> bool {
         let mut alert = Alert::new(effect.labels.clone(), None);
         alert.node = Some(host.clone());
-        alert.cluster = self.state.node(host).map(|it| it.cluster.clone());
+        alert.cluster = self.state.node(host).map(|node| node.cluster.clone());
         let windows = self.windows.get_or_init(|| OpenWindows::new(self.state));
         let target = WindowTarget { trigger: None, ..WindowTarget::of_alert(self.trigger, &alert) };
         windows.of_part(WindowPart::Messages, target).is_some()
@@ -233,7 +233,7 @@ impl<'a> Search<'a> {
     /// An effect outlasts its cause until its host has been read again, and its trigger has seen that reading.
     pub(super) fn grace(&self, reading: Duration) -> Duration {
         let Some(trigger) = self.state.trigger(self.trigger) else { return GRACE_MIN };
-        let evaluation = trigger.expression().map(|it| it.interval);
+        let evaluation = trigger.expression().map(|expression| expression.interval);
         let round = reading + evaluation.unwrap_or_default();
         let grace = (GRACE_MIN + round * 2).min(GRACE_MAX);
         // A disk is cleared step by step, and its trend follows slowly.

@@ -68,7 +68,7 @@ impl<'a> Reachability<'a> {
 
     /// Whether some peer gets an answer again, so that the alert is about to end.
     pub(crate) fn has_returned(&self, alert: &Alert) -> bool {
-        self.find(alert).is_some_and(|it| !it.fails || it.opinions.contains(&Opinion::Reaches))
+        self.find(alert).is_some_and(|found| !found.fails || found.opinions.contains(&Opinion::Reaches))
     }
 
     /// `None` unless the alert is about a reading that peers make.
@@ -84,14 +84,14 @@ impl<'a> Reachability<'a> {
 
     fn of_host(&self, host: &Name, only: Option<&Name>) -> Option<Finding> {
         let state = self.state;
-        state.checks_of(host).find(|(counter, _)| only.is_none_or(|it| it == *counter))?;
+        state.checks_of(host).find(|(counter, _)| only.is_none_or(|only| only == *counter))?;
         let mut found = Finding::default();
         for ((_, counter), status) in state.troubled_checks_after(Some(host), None) {
-            let is_direct = state.counter(counter).is_some_and(|it| it.needs_only_hostname());
+            let is_direct = state.counter(counter).is_some_and(|spec| spec.needs_only_hostname());
             let kind = status.failure.as_ref().map(|(kind, _)| *kind);
             found.fails |= match only {
                 Some(only) => only == counter,
-                None => kind.is_some_and(|it| is_direct || !it.has_samples()),
+                None => kind.is_some_and(|kind| is_direct || !kind.has_samples()),
             };
         }
         for (route, opinion) in opinions::at(state, host) {
@@ -109,7 +109,7 @@ impl<'a> Reachability<'a> {
         }
         let mut found = Finding::default();
         let clusters = self.sites().troubled.get(counter).into_iter().flatten();
-        for cluster in clusters.filter(|it| only.is_none_or(|only| only == *it)) {
+        for cluster in clusters.filter(|cluster| only.is_none_or(|only| only == *cluster)) {
             found.fails |= self.state.cluster_reading_failure(counter, cluster).is_some();
             let route = Route { place: cluster.clone(), counter: Some(counter.clone()) };
             let peers = opinions::witnesses(self.state, &route);
@@ -131,7 +131,7 @@ impl Sites {
             sites.probes.extend(checks::site(state, None, counter).map(|site| (site, counter.clone())));
         }
         let failing = state.cluster_reading_failures().map(|(counter, cluster, _)| (counter, cluster));
-        let tried = opinions::routes(state).filter_map(|it| Some((it.counter.as_ref()?, &it.place)));
+        let tried = opinions::routes(state).filter_map(|route| Some((route.counter.as_ref()?, &route.place)));
         for (counter, place) in failing.chain(tried) {
             sites.troubled.entry(counter.clone()).or_default().insert(place.clone());
         }
@@ -142,5 +142,5 @@ impl Sites {
 fn is_site(state: &State, counter: &Name) -> bool {
     state
         .counter(counter)
-        .is_some_and(|it| it.is_read_on_clusters() && matches!(it.source, CounterSource::Scrape(_)))
+        .is_some_and(|spec| spec.is_read_on_clusters() && matches!(spec.source, CounterSource::Scrape(_)))
 }

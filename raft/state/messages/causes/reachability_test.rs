@@ -26,7 +26,7 @@ fn with_repair(steps: Vec<Step>) -> Driver {
     );
     driver.put("key", Spec::Secret(Secret { sealed: sealed() }));
     driver.put("page", pager());
-    driver.change_settings(|it| it.notify = vec![name("page")]).unwrap();
+    driver.change_settings(|settings| settings.notify = vec![name("page")]).unwrap();
     driver.put("down", expression(|trigger| trigger.steps = steps));
     driver.pass(1000);
     read(&mut driver, Some(FailureKind::Unreachable));
@@ -93,7 +93,7 @@ fn a_late_page_waits_for_the_evaluation_if_its_host_answers_again() {
         let mut driver = after_a_failed_reading();
         for _ in 0..90 {
             driver.pass(1000);
-            if driver.state.open_tasks().any(|it| it.executor.is_some()) {
+            if driver.state.open_tasks().any(|task| task.executor.is_some()) {
                 driver.carry_out(1, EndingResult::Failed);
             }
         }

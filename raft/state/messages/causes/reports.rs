@@ -97,7 +97,8 @@ impl<'a> Reports<'a> {
     /// The possible causes for alerts of the role `effect`. `signals` has the signals of triggers whose alerts may lack them.
     pub(super) fn new(state: &'a State, effect: Role, signals: &BTreeMap<Name, Signal>) -> Reports<'a> {
         let mut reports = Reports { state, all: Vec::new(), by_component: BTreeMap::new(), searched: 0 };
-        let mut triggers = Vec::from_iter(state.watching_triggers().map(|it| (it, Role::of(state, it))));
+        let mut triggers =
+            Vec::from_iter(state.watching_triggers().map(|trigger| (trigger, Role::of(state, trigger))));
         triggers.retain(|(_, role)| role.may_explain(effect));
         // The most telling causes must not be lost to the limits.
         triggers.sort_by_key(|(_, role)| (*role != Role::HostDown, *role == Role::CheckFails));
@@ -110,7 +111,7 @@ impl<'a> Reports<'a> {
     fn add_trigger(&mut self, trigger: &'a Name, role: Role, signal: Option<&Signal>) {
         let state = self.state;
         let Some(spec) = state.trigger(trigger) else { return };
-        let reads_plugin = spec.when().iter().any(|it| checks::is_plugin(state, &it.counter));
+        let reads_plugin = spec.when().iter().any(|condition| checks::is_plugin(state, &condition.counter));
         for (subject, phase) in state.phases_of(trigger).take(SEARCHED_MAX - self.searched) {
             self.searched += 1;
             if role == Role::Conditions && !reads_plugin && !matches!(subject, Subject::Silence { .. }) {
@@ -188,7 +189,7 @@ impl Report<'_> {
                 false
             }
             Component::Check(..) | Component::Site(..) => {
-                effect.alert.cluster.iter().all(|it| self.spec.covers(it))
+                effect.alert.cluster.iter().all(|cluster| self.spec.covers(cluster))
             }
             Component::Path(_) => {
                 !effect.is_sent && self.alert.node.iter().all(|host| self.shares_outage(state, effect, host))
@@ -269,7 +270,7 @@ impl Report<'_> {
         };
         let has_same_labels = self.alert.labels.iter().all(|(label, value)| {
             [ALERT_NAME, "severity"].contains(&label.as_str())
-                || effect.alert.labels.get(label).is_none_or(|it| it == value)
+                || effect.alert.labels.get(label).is_none_or(|actual| actual == value)
         });
         self.trigger != effect.trigger
             && is_just_before
@@ -404,7 +405,7 @@ impl<'a> CheckCauses<'a> {
             [(ALERT_NAME, self.trigger.as_str()), ("counter", counter.as_str()), ("severity", "critical")];
         let mut alert =
             Alert::new(labels.map(|(name, value)| (name.to_string(), value.to_string())).into(), None);
-        alert.labels.extend(server.map(|it| ("server".to_string(), it.to_string())));
+        alert.labels.extend(server.map(|server| ("server".to_string(), server.to_string())));
         alert.node = node.cloned();
         alert.cluster = Some(cluster.clone());
         let key = (Place::of(node, Some(cluster)), counter.clone(), server.map(str::to_string));

@@ -29,7 +29,7 @@ pub(in crate::messages) fn is_in_doubt(state: &State, id: TaskId) -> bool {
     let clock = state.clock();
     let is_late = clock.wall.since(run.created) >= LATE
         || record.failing_since.is_some_and(|at| clock.elapsed.since(at) >= LATE);
-    let waited = clock.wall.since(task.history.last().map_or(task.created, |it| it.finished));
+    let waited = clock.wall.since(task.history.last().map_or(task.created, |attempt| attempt.finished));
     if !is_late || waited >= DOUBT_MAX || task.stage.is_some() || reader_of(state, &receiver).is_program() {
         return false;
     }
@@ -37,9 +37,14 @@ pub(in crate::messages) fn is_in_doubt(state: &State, id: TaskId) -> bool {
     let (alerts, _) = state.alerts_of_run(run);
     let mut open = alerts
         .iter()
-        .filter(|it| {
-            it.fires && it.incident.and_then(|id| state.incident(id)).is_some_and(|it| it.end.is_none())
+        .filter(|listed| {
+            listed.fires
+                && listed
+                    .incident
+                    .and_then(|id| state.incident(id))
+                    .is_some_and(|incident| incident.end.is_none())
         })
         .take(ALERTS_CHECKED_MAX);
-    is_over(state, message, run.alerts.as_deref()) || open.any(|it| reachability.has_returned(&it.alert))
+    is_over(state, message, run.alerts.as_deref())
+        || open.any(|listed| reachability.has_returned(&listed.alert))
 }

@@ -86,7 +86,8 @@ pub(super) fn check_call(draft: &Draft<'_>, spec: &Spec, errors: &mut Validation
             (&schedule.job, Vec::from_iter(schedule.cluster.as_ref().map(Some)), false)
         }
         Spec::Trigger(trigger) => {
-            let has_node = trigger.conditions().is_none_or(|it| it.aggregate == Aggregate::Each);
+            let has_node =
+                trigger.conditions().is_none_or(|conditions| conditions.aggregate == Aggregate::Each);
             (&trigger.job, trigger.clusters().collect(), has_node)
         }
         _ => return,
@@ -121,7 +122,7 @@ pub(super) fn check_call(draft: &Draft<'_>, spec: &Spec, errors: &mut Validation
         Some(_) if spec.kind() == Kind::Trigger && !uses(Target::needs_run_node) => {}
         Some(cluster) => {
             let detail = format!("job `{name}` acts only on cluster `{cluster}`");
-            errors.require(clusters.iter().all(|it| *it == Some(cluster)), "/job", &detail);
+            errors.require(clusters.iter().all(|covered| *covered == Some(cluster)), "/job", &detail);
         }
     }
 }

@@ -8,9 +8,10 @@ pub(super) fn check(draft: &Draft<'_>, action: &Action, errors: &mut ValidationE
         let detail = "such an action can't be a step here: it deploys or removes a node itself";
         errors.require(!inner.kind.changes_nodes(), &format!("/steps/{position}/action"), detail);
         // The other parameters get their values when it is run.
-        let given: Vec<_> = inner.parameters.iter().filter(|it| step.with.contains_key(&it.name)).collect();
+        let given: Vec<_> =
+            inner.parameters.iter().filter(|parameter| step.with.contains_key(&parameter.name)).collect();
         let at = format!("/steps/{position}/with");
-        match step.with.keys().find(|name| given.iter().all(|it| it.name != **name)) {
+        match step.with.keys().find(|name| given.iter().all(|parameter| parameter.name != **name)) {
             Some(name) => errors
                 .fail(&at, Parameter::unknown_to(Kind::Action, &Vec::from_iter(&inner.parameters), name)),
             None => Parameter::check_arguments(&given, &step.with, &at, errors),

@@ -81,12 +81,12 @@ pub(crate) fn check_routes<'a>(
         let fits = !selector.0.is_empty() && selector.to_string().len() <= 1024;
         errors.require(fits, "/routes", "give conditions such as `severity=critical`, in at most 1024 bytes");
     }
-    let further = settings.escalate.as_ref().map_or(&[][..], |it| &it.to);
+    let further = settings.escalate.as_ref().map_or(&[][..], |escalation| &escalation.to);
     for gone in further.iter().filter(|name| find(name).is_none()) {
         errors.fail("/escalate", format!("it needs an action `{gone}` of type email or webhook"));
     }
     check(&find, further, "/escalate", errors);
-    let can_beat = |kind: &ActionKind| matches!(kind, ActionKind::Webhook(it) if it.properties().reader.is_program() && it.body.is_none());
+    let can_beat = |kind: &ActionKind| matches!(kind, ActionKind::Webhook(webhook) if webhook.properties().reader.is_program() && webhook.body.is_none());
     if let Some(name) = settings.heartbeat.as_ref().filter(|name| !kind_of(name).is_some_and(can_beat)) {
         let detail = format!(
             "it needs an action `{name}` of type webhook without a `body`, and with no preset but `alertmanager`"

@@ -45,7 +45,8 @@ pub(super) fn check(draft: &Draft<'_>, steps: &[Step], open: &[Parameter], error
         let mut parameters = action.all_parameters(action_named);
         let comes_later =
             |name: &String| open.iter().any(|open| open.name == *name) || results.contains(name.as_str());
-        parameters.retain(|it| options.with.contains_key(&it.name) || !comes_later(&it.name));
+        parameters
+            .retain(|parameter| options.with.contains_key(&parameter.name) || !comes_later(&parameter.name));
         if let Some(result) = step.result_in(action_named) {
             results.extend(runs::versioned::parameter_filled_by(draft.state(), result));
         }
