@@ -181,7 +181,8 @@ impl State {
         let sessions = self.peers.sessions().iter().map(|(_, session)| session.expires).min();
         let tasks = self.tasks.deadlines().first().map(|(at, _)| *at);
         let waiting = self.tasks.waiting().first().map(|(at, _)| *at);
-        let removals = self.scaling.removals().first().map(|(at, _)| *at).filter(|_| !self.is_plane_paused());
+        let removals =
+            if self.is_plane_paused() { None } else { self.scaling.removals().first().map(|(at, _)| *at) };
         [sessions, tasks, waiting, removals, self.work_due()].into_iter().flatten().min()
     }
 }

@@ -135,7 +135,8 @@ impl State {
 
     fn event_to_forget(&self) -> Option<EventId> {
         let events = &self.history.retention.events;
-        events.next().filter(|_| events.len() > EVENTS_MAX || events.bytes() > limits::EVENTS_BYTES)
+        let is_over_budget = events.len() > EVENTS_MAX || events.bytes() > limits::EVENTS_BYTES;
+        if is_over_budget { events.next() } else { None }
     }
 
     /// Details go first. Otherwise a few hundred large changes would push out all that their sender did before.
@@ -207,8 +208,10 @@ impl State {
     }
 
     fn run_to_forget(&mut self) -> Option<RunId> {
-        let too_many = self.has_too_many_runs();
-        self.history.retention.runs.next().filter(|_| too_many).map(|(_, run)| run)
+        if !self.has_too_many_runs() {
+            return None;
+        }
+        self.history.retention.runs.next().map(|(_, run)| run)
     }
 
     fn is_half_forgotten(&self, run: &Run) -> bool {

@@ -28,8 +28,10 @@ impl State {
             StepState::Failed => Some(RunState::Failed),
             _ => run.finished.map(|_| RunState::Cancelled),
         };
-        let why =
-            why.or(task.and_then(|task| task.reason.as_deref())).filter(|_| step.state == StepState::Failed);
+        let why = match step.state {
+            StepState::Failed => why.or(task.and_then(|task| task.reason.as_deref())),
+            _ => None,
+        };
         let printed = task.map(|task| self.first_lines_of(task)).filter(|text| !text.is_empty());
         let output =
             Vec::from_iter(printed.into_iter().chain(why.map(|reason| shorten(reason, DETAIL_BYTES_MAX))));

@@ -230,7 +230,9 @@ impl State {
             return self
                 .change_incident(id, |incident| incident.left_out = incident.left_out.saturating_add(1));
         }
-        if let Some(run) = entry.run.filter(|_| entry.outcome.is_none()) {
+        if let Some(run) = entry.run
+            && entry.outcome.is_none()
+        {
             self.incidents.awaiting.entry(run).or_default().insert(id);
         }
         // The time of an evaluation may be a little ahead of the replicated clock.
@@ -328,9 +330,9 @@ impl State {
     pub(crate) fn index_incidents(&mut self) {
         self.incidents.by_id.settle();
         for (id, incident) in self.incidents.by_id.iter() {
-            match incident.end.filter(|_| incident.is_final) {
-                Some((ended, _)) => _ = self.incidents.past.insert((ended, *id)),
-                None => _ = self.incidents.current.insert(key_of(incident), *id),
+            match incident.end {
+                Some((ended, _)) if incident.is_final => _ = self.incidents.past.insert((ended, *id)),
+                _ => _ = self.incidents.current.insert(key_of(incident), *id),
             }
             for run in
                 incident.entries.iter().filter(|entry| entry.outcome.is_none()).filter_map(|entry| entry.run)

@@ -18,7 +18,10 @@ const TASKS_SEARCHED: usize = 200;
 
 fn repair_key(run: &Run) -> Option<(Name, RunId)> {
     let acts_on_hosts = run.steps.iter().any(|step| step.target != Target::Nowhere);
-    Some((run.scope.node.clone().filter(|_| run.cause.trigger().is_some() && acts_on_hosts)?, run.id))
+    if run.cause.trigger().is_none() || !acts_on_hosts {
+        return None;
+    }
+    Some((run.scope.node.clone()?, run.id))
 }
 
 impl State {
@@ -76,11 +79,7 @@ impl State {
         repair_key(run).inspect(|key| _ = self.incidents.repairs.remove(key));
         let Some(incidents) = self.incidents.awaiting.remove(&run.id) else { return };
         let output = run.cause.trigger().map(|_| self.output_of_repair(run));
-        let failure = run
-            .reason
-            .as_deref()
-            .filter(|_| run.state != RunState::Succeeded)
-            .map(|reason| shorten(reason, DETAIL_BYTES_MAX));
+        let failure = failure_reason(run);
         let lacks_run = |id: &u64| {
             self.incident(*id)
                 .is_none_or(|incident| incident.entries.iter().all(|entry| entry.run != Some(run.id)))
@@ -153,15 +152,12 @@ impl State {
             let lines = self.last_lines_of(task, LINES_KEPT, BYTES_KEPT / kept.len());
             let action = run.steps.get(task.step as usize).and_then(|step| step.action.as_ref());
             let node = task.node.as_ref().map_or_else(String::new, |node| format!(" on {node}"));
-            action.filter(|_| kept.len() > 1).map_or_else(String::new, |action| format!("[{action}{node}]\n"))
-                + &lines
+            match action {
+                Some(action) if kept.len() > 1 => format!("[{action}{node}]\n{lines}"),
+                _ => lines,
+            }
         });
-        let reason = run
-            .reason
-            .iter()
-            .filter(|_| run.state != RunState::Succeeded)
-            .map(|reason| shorten(reason, DETAIL_BYTES_MAX));
-        printed.chain(reason).filter(|text| !text.is_empty()).collect::<Vec<_>>().join("\n")
+        printed.chain(failure_reason(run)).filter(|text| !text.is_empty()).collect::<Vec<_>>().join("\n")
     }
 
     /// What the present attempt of a task has printed, in its chunks. Secrets were masked before it was stored.
@@ -215,4 +211,12 @@ pub(crate) fn repair_at_work(state: &State, name: &Name, node: Option<&Name>) ->
     };
     let open = state.incidents.repairs.range((node.clone(), RunId(0))..=(node.clone(), RunId(u64::MAX)));
     open.map(|(_, id)| *id).find(|id| state.run(*id).is_some_and(|run| is_alike(run)))
+}
+
+/// The shortened reason of a run that has not succeeded.
+fn failure_reason(run: &Run) -> Option<String> {
+    if run.state == RunState::Succeeded {
+        return None;
+    }
+    run.reason.as_deref().map(|reason| shorten(reason, DETAIL_BYTES_MAX))
 }

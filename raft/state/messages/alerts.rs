@@ -341,14 +341,17 @@ impl State {
     }
 
     fn reads_nothing(&self, name: &Name) -> bool {
-        let watch =
-            self.working_watch(name).filter(|_| self.has_incidents() && self.conditions_of(name).is_some());
-        watch.is_some_and(|watch| watch.series_count() == 0)
+        self.working_watch(name).is_some_and(|watch| {
+            self.has_incidents() && self.conditions_of(name).is_some() && watch.series_count() == 0
+        })
     }
 
     /// When a trigger with conditions was changed, if it has read no series since, and so keeps the incidents from before.
     pub fn blind_since(&self, name: &Name) -> Option<Timestamp> {
-        self.messages.alerting.get(name)?.edited.filter(|_| self.reads_nothing(name))?;
+        let was_edited = self.messages.alerting.get(name)?.edited.is_some();
+        if !was_edited || !self.reads_nothing(name) {
+            return None;
+        }
         Some(self.object(Kind::Trigger, name)?.meta.updated)
     }
 
@@ -435,7 +438,9 @@ impl State {
         }
         let now = self.globals.clock.elapsed;
         let notify = self.notify_with_defaults(name);
-        row.edited = row.edited.filter(|_| self.is_settling(name, row.edited));
+        if !self.is_settling(name, row.edited) {
+            row.edited = None;
+        }
         let searched = Cell::new(0);
         let mut alerts = self.alerts_now(name, &notify, row.edited.is_some(), &searched);
         self.adopt_alerts(name, row.conversation.as_ref(), &mut alerts);
@@ -544,7 +549,7 @@ impl State {
                 row.phase = phase;
             }
             if let Some(series) = &mut row.series {
-                series.ended = series.ended.or(Some(clock.wall)).filter(|_| !fires);
+                series.ended = if fires { None } else { series.ended.or(Some(clock.wall)) };
                 // The labels of the trigger may have changed, and mutes and routes go by them.
                 let present = (matches!(series.subject, Subject::Result { .. }) && row.detached.is_none())
                     .then(|| self.identify(name, &series.subject));

@@ -216,7 +216,10 @@ impl State {
 
     /// The webhook of the setting `heartbeat`, if it is the job of `peer` to call it.
     pub fn heartbeat_of(&self, peer: PeerId) -> Option<(Name, Arc<Action>)> {
-        let name = self.settings().heartbeat.as_ref().filter(|_| !self.is_plane_paused())?;
+        if self.is_plane_paused() {
+            return None;
+        }
+        let name = self.settings().heartbeat.as_ref()?;
         let Spec::Action(action) = &self.object(Kind::Action, name)?.spec else { return None };
         (self.sender_of(name, action) == Ok(peer)).then(|| (name.clone(), Arc::clone(action)))
     }

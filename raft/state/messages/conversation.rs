@@ -100,6 +100,9 @@ impl Conversation {
     }
 
     pub(super) fn reminder(&self, notify: &Notify, now: Elapsed) -> Option<Reminder> {
+        if self.acknowledged.is_some() {
+            return None;
+        }
         let escalates =
             notify.escalate.as_ref().is_some_and(|escalation| now.since(self.since) >= escalation.after);
         let occasion = if escalates && !self.is_escalated {
@@ -107,9 +110,7 @@ impl Conversation {
         } else {
             notify.repeat.filter(|repeat| now.since(self.last_message) >= *repeat).map(|_| Occasion::Repeat)
         };
-        occasion
-            .filter(|_| self.acknowledged.is_none())
-            .map(|occasion| Reminder { occasion, incidents: None })
+        occasion.map(|occasion| Reminder { occasion, incidents: None })
     }
 }
 

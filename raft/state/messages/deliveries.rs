@@ -66,7 +66,10 @@ pub(crate) fn pause_after(
         }
         _ => None,
     };
-    if let Some(asked) = asked.filter(|_| is_retried && now.since(task.created) < POSTPONED_MAX) {
+    if let Some(asked) = asked
+        && is_retried
+        && now.since(task.created) < POSTPONED_MAX
+    {
         let least = backoff::pause(task.attempt.saturating_sub(task.tries), CLOCK_STEP, BUSY_PAUSE_MAX);
         let pause = asked.max(least);
         return Some(pause + share_of(pause / 4, task));
@@ -107,8 +110,10 @@ impl State {
     pub(super) fn receiver_of(&self, task: &Task) -> Option<(&Name, bool)> {
         let run = self.runs.by_id().get(&task.run)?;
         let step = run.steps.get(task.step as usize)?;
-        let is_message = self.plan(&step.plan)?.kind.content().is_message();
-        let receiver = step.action.as_ref().filter(|_| is_message)?;
+        if !self.plan(&step.plan)?.kind.content().is_message() {
+            return None;
+        }
+        let receiver = step.action.as_ref()?;
         Some((receiver, matches!(self.first_cause(run), Cause::Person(_))))
     }
 

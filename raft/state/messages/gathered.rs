@@ -83,7 +83,10 @@ impl State {
 
     /// Called when a step has begun to wait for its approval.
     pub(crate) fn tell_of_approval(&mut self, id: RunId, within: Duration) {
-        let Some(run) = self.run(id).filter(|_| self.has_series_alerts()).map(Arc::clone) else { return };
+        if !self.has_series_alerts() {
+            return;
+        }
+        let Some(run) = self.run(id).map(Arc::clone) else { return };
         let action = self.title_of(&run.steps[run.current as usize]).unwrap_or_default();
         let because = self
             .alert_of_run(id)
@@ -128,7 +131,7 @@ impl State {
         // A message must not show the runs of one cluster to those who may see only another.
         let is_of_many = source.0 == Kind::Trigger
             && self.trigger(&source.1).is_some_and(|trigger| trigger.only_cluster().is_none());
-        let cluster = run.scope.cluster.clone().filter(|_| !is_of_many);
+        let cluster = if is_of_many { None } else { run.scope.cluster.clone() };
         let text = shorten(text, DETAIL_BYTES_MAX);
         let detail = Detail { node: run.scope.node.clone(), text, at: now, series: None, run: Some(run.id) };
         self.gather(

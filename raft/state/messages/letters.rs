@@ -105,10 +105,11 @@ impl State {
         for at in among.filter(|at| self.concerns(receiver, name, alerts[*at].row.alert())) {
             let paging = alerts[at].paging;
             if !is_further || paging.is_none_or(|paging| paging.is_escalated) {
-                threads
-                    .entry(paging.filter(|_| is_pager).map_or(0, |paging| paging.key))
-                    .or_default()
-                    .push(at);
+                let key = match paging {
+                    Some(paging) if is_pager => paging.key,
+                    _ => 0,
+                };
+                threads.entry(key).or_default().push(at);
             }
         }
         threads
@@ -121,15 +122,18 @@ impl State {
         conversation: &Conversation,
         alerts: &[Seen],
     ) -> BTreeSet<Name> {
-        let further = notify
-            .escalate
-            .iter()
-            .filter(|_| conversation.is_escalated)
-            .flat_map(|escalation| &escalation.to);
-        let of_built_in =
-            alerts.iter().filter(|_| self.is_built_in(name)).filter_map(|seen| seen.row.alert());
-        let of_failing = of_built_in.flat_map(|alert| self.receivers_of_failing(alert));
-        self.receivers(notify.to.as_deref()).iter().chain(further).chain(of_failing).cloned().collect()
+        let mut receivers: BTreeSet<Name> = self.receivers(notify.to.as_deref()).iter().cloned().collect();
+        if conversation.is_escalated
+            && let Some(escalation) = &notify.escalate
+        {
+            receivers.extend(escalation.to.iter().cloned());
+        }
+        if self.is_built_in(name) {
+            for alert in alerts.iter().filter_map(|seen| seen.row.alert()) {
+                receivers.extend(self.receivers_of_failing(alert).iter().cloned());
+            }
+        }
+        receivers
     }
 
     /// Whether receivers or routes have changed so that somebody's last message is no longer true.
@@ -391,7 +395,7 @@ impl State {
                 && self.alert_of_run(id).is_some_and(|alert| alert.labels != series.alert.labels)
         };
         let comes_later = trigger.per != Per::Series && alarm.run.is_some_and(is_of_other);
-        row.detail.run = alarm.run.filter(|_| alarm.raised && !comes_later);
+        row.detail.run = if alarm.raised && !comes_later { alarm.run } else { None };
         let cooldown_left =
             alarm.fired.map(|fired| (fired + trigger.cooldown).since(self.globals.clock.wall));
         let note = match (&alarm.held, &alarm.refused) {

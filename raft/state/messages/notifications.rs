@@ -195,7 +195,9 @@ impl State {
 
     pub(crate) fn index_messages(&mut self) {
         for run in self.runs.by_id().iter().map(|(_, run)| run).filter(|run| run.finished.is_none()) {
-            if let Some(line) = line_of(run).filter(|_| !self.is_partly_delivered(run)) {
+            if let Some(line) = line_of(run)
+                && !self.is_partly_delivered(run)
+            {
                 self.messages.open_runs.entry(line).or_default().insert(run.id);
             }
         }

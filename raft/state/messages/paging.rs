@@ -17,7 +17,7 @@ use crate::triggers::firing::DETAIL_BYTES_MAX;
 use rscaler_command::built_in::CAUSED_BY_HOST;
 use rscaler_model::holds::words;
 use rscaler_model::{
-    Alert, EntryKind, EventKind, Held, IncidentEnd, IncidentEntry, Kind, MessageReader, Name, Notify,
+    Alarm, Alert, EntryKind, EventKind, Held, IncidentEnd, IncidentEntry, Kind, MessageReader, Name, Notify,
     Occasion, Paging, RunId, RunState, Silence,
 };
 
@@ -80,21 +80,27 @@ impl State {
         {
             self.add_repair(run);
         }
-        let held =
-            alarm.and_then(|alarm| match (alarm.held, alarm.refused.filter(|_| alarm.run.is_none())) {
-                (Some(Held::Cooldown), _) => Some("the cooldown holds back its steps".to_string()),
-                (Some(Held::Maintenance(window)), _) => {
-                    let watch = self.triggers.watching().get(name)?;
-                    let series = row.series.as_ref()?;
-                    let subjects = watch.active_of(&watch.unit_of(&series.subject));
-                    Some(words::steps_held(&hold_named(self, name, &window, subjects)))
-                }
-                (None, why) => why.map(|why| format!("its steps have not begun: {why}")),
-            });
-        if let Some(why) = held.filter(|_| self.trigger(name).is_some_and(|trigger| trigger.has_repair())) {
+        if let Some(why) = alarm.and_then(|alarm| self.why_steps_wait(name, row, alarm))
+            && self.trigger(name).is_some_and(|trigger| trigger.has_repair())
+        {
             self.note_in_incident(id, &why);
         }
         id
+    }
+
+    /// Explains why the steps of an alarm have not begun. `None` if nothing holds them back.
+    fn why_steps_wait(&self, name: &Name, row: &AlertRow, alarm: Alarm) -> Option<String> {
+        match alarm.held {
+            Some(Held::Cooldown) => Some("the cooldown holds back its steps".to_string()),
+            Some(Held::Maintenance(window)) => {
+                let watch = self.triggers.watching().get(name)?;
+                let series = row.series.as_ref()?;
+                let subjects = watch.active_of(&watch.unit_of(&series.subject));
+                Some(words::steps_held(&hold_named(self, name, &window, subjects)))
+            }
+            None if alarm.run.is_some() => None,
+            None => alarm.refused.map(|why| format!("its steps have not begun: {why}")),
+        }
     }
 
     /// Gives incidents to the alerts that fired before there were any. Pagers go on knowing them by the key of the trigger.
@@ -110,7 +116,10 @@ impl State {
         for seen in alerts.iter_mut().filter(|seen| seen.row.phase != Phase::Ok && seen.paging.is_none()) {
             let id = seen.incident.unwrap_or_else(|| self.join_row(name, &seen.row));
             let is_new = self.incident(id).is_some_and(|incident| incident.paging.is_none());
-            if let Some(old) = conversation.filter(|_| is_new && seen.row.told != Phase::Ok) {
+            if let Some(old) = conversation
+                && is_new
+                && seen.row.told != Phase::Ok
+            {
                 let Conversation { since, last_message, is_escalated, .. } = *old;
                 self.set_paging(id, Paging { key: 0, since, last_message, is_escalated });
                 old.acknowledged
@@ -198,8 +207,11 @@ impl State {
         for Mention { at, news, .. } in mentions {
             let seen = &alerts[*at];
             let reminder = reminder.filter(|reminder| reminder.is_about(seen));
-            let id = seen.incident.filter(|_| news.is_some() || reminder.is_some());
-            let Some((id, incident)) = id.and_then(|id| Some((id, self.incident(id)?))) else { continue };
+            if news.is_none() && reminder.is_none() {
+                continue;
+            }
+            let Some(id) = seen.incident else { continue };
+            let Some(incident) = self.incident(id) else { continue };
             let key = if fresh.contains(&id) { shared_key } else { NO_KEY };
             let mut paging =
                 incident.paging.unwrap_or(Paging { key, since: now, last_message: now, is_escalated: false });

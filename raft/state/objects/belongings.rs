@@ -188,13 +188,17 @@ impl State {
             self.unshelve_releases(kept.object.spec.kind(), &kept.name);
         }
         for Returning { kept, joins, is_vouched_for } in &all {
-            if let Some(stay) = kept.belongings.stay.as_ref().filter(|_| *joins) {
+            if let Some(stay) = &kept.belongings.stay
+                && *joins
+            {
                 self.continue_stay(&kept.name, stay, kept.is_deleted, *is_vouched_for);
             }
         }
         // A policy counts the nodes that serve.
         for Returning { kept, .. } in &all {
-            if let Some(of_policy) = kept.belongings.of_policy.as_ref().filter(|_| self.is_as_kept(kept)) {
+            if let Some(of_policy) = &kept.belongings.of_policy
+                && self.is_as_kept(kept)
+            {
                 self.give_back_to_policy(&kept.name, of_policy);
             }
         }
@@ -230,7 +234,9 @@ impl State {
         if let Some(run) = all.last_run {
             self.runs.put_last_run(name, run);
         }
-        if let Some(progress) = all.backups.as_ref().filter(|_| self.is_as_kept(kept)) {
+        if let Some(progress) = &all.backups
+            && self.is_as_kept(kept)
+        {
             self.backups.put_progress(name, progress);
         }
     }
@@ -381,7 +387,7 @@ pub(super) fn keep_belongings(
         };
         if changed.kind == Kind::Node {
             let keys = state.host_keys(name);
-            let path = state.host_path(name).filter(|_| !keys.is_empty());
+            let path = if keys.is_empty() { None } else { state.host_path(name) };
             belongings.host_keys = path.map(|path| RecordedKeys { path, keys });
             belongings.departures = departures.remove(name).unwrap_or_default();
             belongings.stay = state.stay_of(name).map(Box::new);

@@ -107,7 +107,7 @@ pub(super) fn delay_deletions(state: &mut State, origin: &Origin, wanted: &Setti
     let left = if is_lowered { Some(DELAY) } else { state.deletion_delay() };
     let limits = state.keep_limits().union(wanted);
     state.globals.deletion_delay =
-        left.filter(|_| limits != wanted).map(|left| DeletionDelay { limits, left });
+        if limits == wanted { None } else { left.map(|left| DeletionDelay { limits, left }) };
     state.globals_changed.set();
 }
 

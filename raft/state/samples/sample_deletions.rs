@@ -86,8 +86,10 @@ impl State {
         // No sample is sealed here, so the index is not needed.
         let at = At { index: 0, now_ms: self.globals.clock.wall.0 };
         for &id in part.iter() {
-            let key = self.series.key(id).filter(|_| !self.series.is_former(id)).map(Arc::clone);
-            if let Some(key) = key {
+            if let Some(key) = self.series.key(id)
+                && !self.series.is_former(id)
+            {
+                let key = Arc::clone(key);
                 // An alarm goes on in a new series, because deleting its samples is no recovery.
                 match self.is_tracked(id, &key).then(|| self.series.begin_anew(at, id)).flatten() {
                     Some(successor) => self.series_replaced(id, successor, &key),

@@ -147,8 +147,10 @@ pub(super) fn series_rules(
     keep_bytes: Option<u64>,
 ) -> Rules {
     // Blocks that the limit deletes need no index.
-    let cut = state.samples_cut_before().filter(|_| !state.sample_room().is_raised_by(keep_bytes));
-    let longest = cut.map_or(Duration::MAX, |cut| state.globals.clock.expiry.since(cut));
+    let longest = match state.samples_cut_before() {
+        Some(cut) if !state.sample_room().is_raised_by(keep_bytes) => state.globals.clock.expiry.since(cut),
+        _ => Duration::MAX,
+    };
     Rules::Large(Retention {
         raw: raw.min(longest),
         five_minutes: five_minutes.min(longest),

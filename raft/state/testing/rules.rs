@@ -106,11 +106,12 @@ impl Driver {
         for _ in 0..seconds {
             self.pass(1000);
             let message = |task: &Arc<Task>| {
-                let run = self.state.run(task.run).filter(|_| task.executor.is_some())?;
+                let run = self.state.run(task.run)?;
                 let Cause::Notification(message) = &run.cause else { return None };
                 Some((task.id.0, (run.steps[0].action.clone()?, Arc::clone(message), run.id)))
             };
-            for (task, message) in self.state.open_tasks().filter_map(message).collect::<Vec<_>>() {
+            let assigned = self.state.open_tasks().filter(|task| task.executor.is_some());
+            for (task, message) in assigned.filter_map(message).collect::<Vec<_>>() {
                 self.carry_out(task, EndingResult::Succeeded);
                 all.push(message);
             }

@@ -59,7 +59,8 @@ impl State {
     pub(crate) fn uncount_repair(&mut self, run: &Run) {
         let Some(trigger) = run.cause.trigger() else { return };
         let Some(give_up) = self.trigger(trigger).and_then(|spec| spec.give_up) else { return };
-        let key = (trigger.clone(), run.scope.node.clone().filter(|_| give_up.is_per_node));
+        let node = if give_up.is_per_node { run.scope.node.clone() } else { None };
+        let key = (trigger.clone(), node);
         if let Some(times) = self.triggers.repairs.get_mut(&key) {
             times.pop();
         }
@@ -78,5 +79,6 @@ impl State {
 }
 
 fn counted_as(due: &DueRun, give_up: GiveUp) -> (Name, Option<Name>) {
-    (due.trigger.clone(), due.node.clone().filter(|_| give_up.is_per_node))
+    let node = if give_up.is_per_node { due.node.clone() } else { None };
+    (due.trigger.clone(), node)
 }

@@ -96,9 +96,11 @@ impl State {
     /// Notes how long the disk of a peer lasts, or that it no longer fills up.
     pub(crate) fn note_filling_disk(&mut self, peer: PeerId, left: Option<Duration>) {
         let now = self.globals.clock.wall;
-        match left.filter(|_| self.peer(peer).is_some()) {
-            Some(left) => drop(self.triggers.filling_disks.insert(peer, (now, now + left))),
-            None => drop(self.triggers.filling_disks.remove(&peer)),
+        match left {
+            Some(left) if self.peer(peer).is_some() => {
+                drop(self.triggers.filling_disks.insert(peer, (now, now + left)))
+            }
+            _ => drop(self.triggers.filling_disks.remove(&peer)),
         }
     }
 }

@@ -100,8 +100,11 @@ fn readable(
         short.parse().is_ok_and(|short| condition.op.holds(short, condition.threshold))
     });
     let number = if still_holds { short } else { value.to_string() };
+    if conditions.aggregate == Aggregate::Count {
+        return number;
+    }
     let counter = Name::new(&one.series.counter).ok().and_then(|name| state.counter(&name));
-    match counter.map(|counter| counter.unit.as_str()).filter(|_| conditions.aggregate != Aggregate::Count) {
+    match counter.map(|counter| counter.unit.as_str()) {
         Some("%" | "percent") => format!("{number} %"),
         Some(unit @ ("bytes" | "s" | "ms" | "seconds")) => format!("{number} {unit}"),
         _ => number,

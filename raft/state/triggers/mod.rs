@@ -471,7 +471,9 @@ impl State {
         let fact = fact.cluster(cluster).with_text(FactDetail::Summary, &why);
         let started = run.clone().and_then(Result::ok);
         // Subjects raise their own alerts. But one that has fired and recovered within this entry has left no trace.
-        if let Some(trigger) = conditions.filter(|_| alert.is_none()) {
+        if let Some(trigger) = conditions
+            && alert.is_none()
+        {
             let detail = firing::detail(&trigger, due.node, &due.evidence, self.globals.clock.wall, started);
             self.raise_alert(name, unit, detail, None);
         }

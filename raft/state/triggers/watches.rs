@@ -130,8 +130,8 @@ impl State {
         cluster: &Name,
         found: &mut WatchResults,
     ) {
-        let object =
-            self.object(Kind::Node, node).filter(|_| self.node(node).is_some_and(|n| n.cluster == *cluster));
+        let is_in_cluster = self.node(node).is_some_and(|spec| spec.cluster == *cluster);
+        let object = if is_in_cluster { self.object(Kind::Node, node) } else { None };
         let mut out = Vec::new();
         match object {
             None => watch.remove_node(node, self.globals.clock.wall, &mut out),
@@ -280,8 +280,10 @@ impl State {
 
     /// The watch of a trigger, unless it is still being built.
     pub(crate) fn working_watch(&self, name: &Name) -> Option<&Watch> {
-        let works = self.triggers.watched.get(name).is_some_and(|row| !row.waits);
-        self.triggers.watching.watches.get(name).filter(|_| works)
+        if self.triggers.watched.get(name)?.waits {
+            return None;
+        }
+        self.triggers.watching.watches.get(name)
     }
 
     pub(crate) fn has_waiting_triggers(&self) -> bool {

@@ -77,7 +77,10 @@ impl<'a> DeclaredCauses<'a> {
         let recent = state.incidents_ended_since(state.clock().wall - GRACE_MAX);
         for (_, incident) in state.current_incidents_of(trigger).chain(recent) {
             self.searched += 1;
-            let Some((ended, _)) = incident.end.filter(|_| incident.trigger == *trigger) else { continue };
+            if incident.trigger != *trigger {
+                continue;
+            }
+            let Some((ended, _)) = incident.end else { continue };
             let node = incident.alert.node.clone();
             let reach = reach(node.as_ref(), incident.alert.label("instance"));
             if self.ended.get(&reach).is_none_or(|(other, _)| *other < ended) {

@@ -5,7 +5,8 @@ use super::{receivers, steps};
 use crate::runs;
 use rscaler_model::target_template::{self, Variable};
 use rscaler_model::{
-    Action, Aggregate, Argument, Credential, Job, JobCall, Kind, Name, Pace, Spec, Target, ValidationErrors,
+    Action, Aggregate, Argument, Credential, Job, JobCall, Kind, Name, Pace, Spec, Step, Target,
+    ValidationErrors,
 };
 
 pub(super) fn check(draft: &Draft<'_>, job: &Job, errors: &mut ValidationErrors) {
@@ -19,18 +20,8 @@ pub(super) fn check(draft: &Draft<'_>, job: &Job, errors: &mut ValidationErrors)
     if let Some(Err((position, why))) = job.pace.map(|_| Pace::parts(&with_actions)) {
         errors.fail(&format!("/steps/{position}/target"), why);
     }
-    for (position, (step, action)) in with_actions.iter().enumerate().filter(|_| job.is_release) {
-        let is_like_later = job.steps[position..].iter().all(|later| later.target == step.target);
-        let is_repeated = step.target == Target::Cluster || is_like_later;
-        let detail = "new hosts need this value after the run has ended: store it as a secret";
-        errors.require(
-            is_repeated || !step.options.has_secret_result,
-            &format!("/steps/{position}/secret"),
-            detail,
-        );
-        let chooses_hosts = step.target == Target::Nowhere && action.kind.content().needs_node();
-        let detail = "a new host could not get this step of a release: give it the target `cluster`, or name its hosts";
-        errors.require(!chooses_hosts, &format!("/steps/{position}/target"), detail);
+    if job.is_release {
+        check_release(job, &with_actions, errors);
     }
     let results = draft.state().results_in(job, action_named);
     for (position, parameter) in job.parameters.iter().enumerate() {
@@ -65,6 +56,23 @@ pub(super) fn check(draft: &Draft<'_>, job: &Job, errors: &mut ValidationErrors)
         }
         let detail = format!("no step would get it: give an action of the job a parameter `{name}`");
         errors.require(is_reached, &at("name"), &detail);
+    }
+}
+
+/// Checks that the steps of a release can be repeated on hosts that join later.
+fn check_release(job: &Job, steps: &[(&Step, &Action)], errors: &mut ValidationErrors) {
+    for (position, (step, action)) in steps.iter().enumerate() {
+        let is_like_later = job.steps[position..].iter().all(|later| later.target == step.target);
+        let is_repeated = step.target == Target::Cluster || is_like_later;
+        let detail = "new hosts need this value after the run has ended: store it as a secret";
+        errors.require(
+            is_repeated || !step.options.has_secret_result,
+            &format!("/steps/{position}/secret"),
+            detail,
+        );
+        let chooses_hosts = step.target == Target::Nowhere && action.kind.content().needs_node();
+        let detail = "a new host could not get this step of a release: give it the target `cluster`, or name its hosts";
+        errors.require(!chooses_hosts, &format!("/steps/{position}/target"), detail);
     }
 }
 

@@ -16,7 +16,10 @@ pub(super) fn check(draft: &Draft<'_>, steps: &[Step], open: &[Parameter], error
     let action_named = |name: &Name| draft.spec(Kind::Action, name)?.get::<Action>();
     let mut results = BTreeSet::<&str>::new();
     for (position, step @ Step { target, options, .. }) in steps.iter().enumerate() {
-        let Some(action) = step.action_in(action_named).filter(|_| *target != Target::Job) else { continue };
+        if *target == Target::Job {
+            continue;
+        }
+        let Some(action) = step.action_in(action_named) else { continue };
         let at = |field: &str| format!("/steps/{position}/{field}");
         if *target == Target::Nowhere
             && action.kind.content().needs_node()
