@@ -186,12 +186,11 @@ impl State {
         let Some((_, at)) = progress.begun.take().filter(|(begun_by, _)| *begun_by == maker) else {
             return Err(Rejection::stale("this session makes no backup of this plan".to_string()));
         };
-        let bounded = |text: &String| text[..text.floor_char_boundary(TEXT_BYTES_MAX)].to_string();
         let peer = self.peer(maker.peer).map(|peer| peer.name.clone()).unwrap_or_default();
         match result {
             Ok(StoredBackup { location, bytes, warning }) => {
-                let location = bounded(location);
-                let warning = warning.as_ref().map(bounded);
+                let location = truncated(location);
+                let warning = warning.as_deref().map(truncated);
                 let stored = StoredBackup { location, bytes: *bytes, warning };
                 progress.last = Some(GoodBackup { at, peer, stored });
                 progress.retention.unverified.remove(&at);
@@ -205,7 +204,7 @@ impl State {
             Err(why) => {
                 versioned::count_failure(self, &mut progress);
                 progress.failure =
-                    Some((self.globals.clock.wall, bounded(&format!("on peer {peer}: {why}"))));
+                    Some((self.globals.clock.wall, truncated(&format!("on peer {peer}: {why}"))));
             }
         }
         self.backups.by_plan.insert(plan.clone(), progress);
@@ -265,13 +264,17 @@ impl State {
 
     /// Backups in a directory may leave with the peer that has made them, so their plans begin anew.
     pub(crate) fn forget_backups_of(&mut self, peer: PeerId) {
-        let name = self.peer(peer).map(|peer| &peer.name);
-        let is_its_own =
-            |plan: &Name| self.backup_progress(plan).last.is_some_and(|backup| Some(&backup.peer) == name);
-        let plans = self.backup_plans().filter(|(name, plan)| plan.bucket().is_none() && is_its_own(name));
+        let peer_name = self.peer(peer).map(|peer| &peer.name);
+        let plans = self
+            .backup_plans()
+            .filter(|(name, plan)| plan.bucket().is_none() && self.has_last_backup_by(name, peer_name));
         for plan in plans.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
             self.begin_plan_anew(plan);
         }
+    }
+
+    fn has_last_backup_by(&self, plan: &Name, peer: Option<&String>) -> bool {
+        self.backup_progress(plan).last.is_some_and(|backup| Some(&backup.peer) == peer)
     }
 
     /// A restored control plane has no backups of its own.
@@ -311,6 +314,10 @@ fn keep_earlier_plan(state: &mut State, name: &Name, before: &BackupPlan, after:
         progress.earlier.push(plan);
         progress.earlier.drain(..progress.earlier.len().saturating_sub(EARLIER_PLANS_MAX));
     }
+}
+
+fn truncated(text: &str) -> String {
+    text[..text.floor_char_boundary(TEXT_BYTES_MAX)].to_string()
 }
 
 #[cfg(test)]

@@ -50,13 +50,16 @@ pub fn runs_in<'a>(state: &'a State, cluster: &Name, since: Timestamp) -> Vec<Re
         if only_cluster(run) != Some(cluster) || has_ended_before(run, since) {
             continue;
         }
-        let acts_on_hosts =
-            |step: &&RunStep| state.plan(&step.plan).is_some_and(|plan| plan.kind.content().needs_node());
-        let firsts = run.steps.iter().filter(acts_on_hosts).filter_map(|step| step.all_tasks().next());
+        let on_hosts = run.steps.iter().filter(|step| acts_on_hosts(state, step));
+        let firsts = on_hosts.filter_map(|step| step.all_tasks().next());
         let tasks = firsts.filter_map(|id| state.task(id)).map(|task| &**task);
         found.extend(ReachedRun::new(run, None, tasks.filter(|task| start_of(task).is_some()).collect()));
     }
     found
+}
+
+fn acts_on_hosts(state: &State, step: &RunStep) -> bool {
+    state.plan(&step.plan).is_some_and(|plan| plan.kind.content().needs_node())
 }
 
 /// The releases to a cluster, from the start of their first task, wherever that was.
@@ -179,13 +182,6 @@ fn was_target(state: &State, run: &Run, task: &Task, host: &Name, stay: Option<&
     if run.left_out.iter().any(|skipped| skipped.step == task.step && skipped.node == *host) {
         return false;
     }
-    let is_chosen_by = |selector: &NodeSelector| {
-        stay.is_some_and(|stay| {
-            selector.cluster.as_ref().is_none_or(|wanted| wanted == stay.cluster)
-                && selector.labels.matches(stay.labels)
-                && selector.name_filter()(host)
-        })
-    };
     let is_in_cluster = stay.is_some_and(|stay| run.scope.cluster.as_ref() == Some(stay.cluster));
     let fits = match &step.target {
         Target::Named(named) => named == host,
@@ -193,17 +189,27 @@ fn was_target(state: &State, run: &Run, task: &Task, host: &Name, stay: Option<&
         Target::These(hosts) => hosts.contains(host),
         Target::Cluster => is_in_cluster,
         Target::OtherNodes => is_in_cluster && run.scope.node.as_ref() != Some(host),
-        Target::Selected(selector) => is_chosen_by(selector),
+        Target::Selected(selector) => is_selected(selector, host, stay),
         Target::LastNode => {
             is_in_cluster && stay.and_then(|stay| state.newest_node_of(stay.cluster)) == Some(host)
         }
         Target::Script | Target::Nowhere | Target::Job => false,
     };
     match run.job.as_ref().filter(|job| job.choices.narrows()) {
-        Some(job) if step.target.is_many() && is_in_cluster => fits && is_chosen_by(&job.choices.hosts),
+        Some(job) if step.target.is_many() && is_in_cluster => {
+            fits && is_selected(&job.choices.hosts, host, stay)
+        }
         Some(job) => fits && !job.choices.hosts.excludes(host),
         None => fits,
     }
+}
+
+/// Whether a selector matches a host, by the cluster and the labels that it had during `stay`.
+fn is_selected(selector: &NodeSelector, host: &Name, stay: Option<&Stay<'_>>) -> bool {
+    let Some(stay) = stay else { return false };
+    selector.cluster.as_ref().is_none_or(|wanted| wanted == stay.cluster)
+        && selector.labels.matches(stay.labels)
+        && selector.name_filter()(host)
 }
 
 fn in_rollout<'a>(run: &'a Run, host: &Name) -> Option<&'a RolloutHost> {
@@ -224,11 +230,8 @@ impl<'a> ReachedRun<'a> {
 
     /// `None` until one of its tasks has begun.
     pub fn anywhere(state: &'a State, run: &'a Run) -> Option<ReachedRun<'a>> {
-        let first_begun = |step: &RunStep| {
-            let tasks = step.all_tasks().filter_map(|id| state.task(id));
-            tasks.map(|task| &**task).find(|task| start_of(task).is_some())
-        };
-        ReachedRun::new(run, None, run.steps.iter().filter_map(first_begun).collect())
+        let tasks = run.steps.iter().filter_map(|step| first_begun_task(state, step));
+        ReachedRun::new(run, None, tasks.collect())
     }
 
     /// The same for runs that did the same there. Titles are too short to tell.
@@ -409,4 +412,9 @@ fn author_of(cause: &Cause) -> String {
         Cause::Scaling { cluster, .. } => format!("scaling/{cluster}"),
         other => other.origin().actor.to_string(),
     }
+}
+
+fn first_begun_task<'a>(state: &'a State, step: &RunStep) -> Option<&'a Task> {
+    let tasks = step.all_tasks().filter_map(|id| state.task(id));
+    tasks.map(|task| &**task).find(|task| start_of(task).is_some())
 }

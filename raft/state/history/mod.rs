@@ -100,11 +100,11 @@ fn output_bytes(output: &OutputTotals) -> u64 {
 }
 
 fn own_bytes(run: &Run) -> u64 {
-    let step = |step: &RunStep| {
-        u64::from(step.task_count()) * ROW_BYTES
-            + rscaler_codec::size_plain(&(&step.target, &step.with)) as u64
-    };
-    ROW_BYTES + run.steps.iter().map(step).sum::<u64>()
+    ROW_BYTES + run.steps.iter().map(step_bytes).sum::<u64>()
+}
+
+fn step_bytes(step: &RunStep) -> u64 {
+    u64::from(step.task_count()) * ROW_BYTES + rscaler_codec::size_plain(&(&step.target, &step.with)) as u64
 }
 
 /// How much of a budget is used.

@@ -47,13 +47,10 @@ impl State {
     pub(crate) fn keep_evidence(&mut self, id: RunId, index: u32, why: Option<&str>) {
         let Some(run) = self.run(id).filter(|run| run.steps[index as usize].is_evidence) else { return };
         let collected = self.evidence_entry(run, &run.steps[index as usize], why);
-        let is_awaited = |entry: &&mut IncidentEntry| {
-            entry.kind == EntryKind::Evidence && entry.run == Some(id) && entry.outcome.is_none()
-        };
         for incident in self.incidents.awaiting.get(&id).cloned().unwrap_or_default() {
             let has_room = self.has_room_for_entries();
             self.change_incident(incident, |incident| {
-                if let Some(entry) = incident.entries.iter_mut().find(is_awaited) {
+                if let Some(entry) = incident.entries.iter_mut().find(|entry| awaits_evidence(entry, id)) {
                     entry.outcome = collected.outcome;
                     entry.output = if has_room {
                         collected.output.clone()
@@ -67,20 +64,27 @@ impl State {
 
     /// Whether evidence for an incident is still being collected.
     pub(crate) fn awaits_evidence_of(&self, incident: u64) -> bool {
-        let is_awaited = |entry: &IncidentEntry| entry.outcome.is_none();
-        self.incident(incident)
-            .is_some_and(|incident| incident.entries_of(EntryKind::Evidence).any(is_awaited))
+        let Some(incident) = self.incident(incident) else { return false };
+        incident.entries_of(EntryKind::Evidence).any(|entry| entry.outcome.is_none())
     }
 
     fn first_lines_of(&self, task: &Task) -> String {
         let bytes: Vec<u8> = self.printed_by(task).flatten().take(BYTES_KEPT + 1).copied().collect();
-        let plain = |line: &str| line.trim_end().replace('\t', "    ").replace(misleads, " ");
         let printed = String::from_utf8_lossy(&bytes);
-        let mut text = Vec::from_iter(printed.trim_matches(['\n', '\r']).lines().map(plain)).join("\n");
+        let mut text =
+            Vec::from_iter(printed.trim_matches(['\n', '\r']).lines().map(printable_line)).join("\n");
         if bytes.len().max(text.len()) > BYTES_KEPT {
             text.truncate(text.floor_char_boundary(BYTES_KEPT));
             text.push_str(&format!("\n… the rest is in run {}", task.run));
         }
         text
     }
+}
+
+fn awaits_evidence(entry: &IncidentEntry, run: RunId) -> bool {
+    entry.kind == EntryKind::Evidence && entry.run == Some(run) && entry.outcome.is_none()
+}
+
+fn printable_line(line: &str) -> String {
+    line.trim_end().replace('\t', "    ").replace(misleads, " ")
 }

@@ -49,18 +49,21 @@ impl Place {
 
 /// The labels that distinguish the check, server or site of an alert from the others at its place. Empty if it has none.
 fn check_of(alert: &Alert) -> String {
-    let with_server = |check: &str| match causes::server_of(alert) {
-        Some(server) => format!("{check} {server}"),
-        None => check.to_string(),
-    };
     if let Some(counter) = alert.labels.get("counter") {
-        return with_server(counter);
+        return with_server(alert, counter);
     }
     let instance = alert.label("instance");
     if instance.is_empty() || alert.node.as_ref().is_some_and(|node| node.as_str() == instance) {
-        return with_server(alert.label("job"));
+        return with_server(alert, alert.label("job"));
     }
     format!("{} {instance}", alert.label("job"))
+}
+
+fn with_server(alert: &Alert, check: &str) -> String {
+    match causes::server_of(alert) {
+        Some(server) => format!("{check} {server}"),
+        None => check.to_string(),
+    }
 }
 
 /// The key of an incident among the current ones.

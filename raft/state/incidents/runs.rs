@@ -5,7 +5,8 @@ use crate::State;
 use crate::tasks::shorten;
 use crate::triggers::firing::DETAIL_BYTES_MAX;
 use rscaler_model::{
-    EntryKind, IncidentEntry, Name, Run, RunId, RunState, RunStep, StepState, Stream, Target, Task, TaskState,
+    EntryKind, Incident, IncidentEntry, Name, Run, RunId, RunState, RunStep, Step, StepState, Stream, Target,
+    Task, TaskState,
 };
 use rscaler_util::encodings::Undelivered;
 
@@ -53,15 +54,13 @@ impl State {
     /// Adds the run of a trigger to its incident, if there is one that lacks it.
     pub(crate) fn add_repair(&mut self, id: RunId) {
         let Some(run) = self.run(id) else { return };
-        let lacks = |incident: &u64| {
-            self.incident(*incident)
-                .is_some_and(|incident| incident.entries.iter().all(|entry| entry.run != Some(id)))
-        };
-        let Some(incident) = self.incident_of_repair(run).filter(lacks) else { return };
+        let Some(incident) = self.incident_of_repair(run) else { return };
+        if self.incident(incident).is_none_or(|incident| has_run(incident, id)) {
+            return;
+        }
         let evidence = self.evidence_entries(run);
-        let repairs = || run.steps.iter().filter(|step| !step.is_evidence);
-        let has_repair = repairs().next().is_some();
-        let actions: Vec<String> = repairs().filter_map(|step| self.title_of(step)).collect();
+        let has_repair = repair_steps(run).next().is_some();
+        let actions: Vec<String> = repair_steps(run).filter_map(|step| self.title_of(step)).collect();
         let what = self.job_of(id).map_or_else(|| actions.join(", "), |job| job.name.to_string());
         let mut entry = IncidentEntry::new(run.created, EntryKind::Repair, shorten(&what, DETAIL_BYTES_MAX));
         entry.run = Some(id);
@@ -80,14 +79,15 @@ impl State {
         let Some(incidents) = self.incidents.awaiting.remove(&run.id) else { return };
         let output = run.cause.trigger().map(|_| self.output_of_repair(run));
         let failure = failure_reason(run);
-        let lacks_run = |id: &u64| {
-            self.incident(*id)
-                .is_none_or(|incident| incident.entries.iter().all(|entry| entry.run != Some(run.id)))
-        };
-        for id in Vec::from_iter(incidents.into_iter().filter(|id| !lacks_run(id))) {
+        let with_run = incidents
+            .into_iter()
+            .filter(|id| self.incident(*id).is_some_and(|incident| has_run(incident, run.id)));
+        for id in Vec::from_iter(with_run) {
             self.change_incident(id, |incident| {
-                let open = |entry: &&mut IncidentEntry| entry.run == Some(run.id) && entry.outcome.is_none();
-                for entry in incident.entries.iter_mut().filter(open) {
+                for entry in &mut incident.entries {
+                    if entry.run != Some(run.id) || entry.outcome.is_some() {
+                        continue;
+                    }
                     entry.outcome = Some(run.state);
                     match (&output, &failure) {
                         _ if entry.kind == EntryKind::Evidence => entry.outcome = Some(RunState::Cancelled),
@@ -114,7 +114,7 @@ impl State {
     pub(crate) fn note_message_replaced(&mut self, run: RunId, later: RunId) {
         for (id, position) in self.message_entries(run) {
             let Some(incident) = self.incident(id) else { continue };
-            if incident.end.is_none() && incident.entries.iter().all(|entry| entry.run != Some(later)) {
+            if incident.end.is_none() && !has_run(incident, later) {
                 let entry = incident.entries[position].clone();
                 self.add_entry(id, IncidentEntry { at: self.globals.clock.wall, run: Some(later), ..entry });
             }
@@ -141,8 +141,7 @@ impl State {
 
     /// The last lines of its last tasks, or of those that have failed, and why it has failed.
     pub fn output_of_repair(&self, run: &Run) -> String {
-        let repairs = run.steps.iter().filter(|step| !step.is_evidence);
-        let tasks = repairs.flat_map(|step| step.all_tasks()).take(TASKS_SEARCHED);
+        let tasks = repair_steps(run).flat_map(|step| step.all_tasks()).take(TASKS_SEARCHED);
         let mut tasks: Vec<&Task> = tasks.filter_map(|id| self.task(id)).map(|task| &**task).collect();
         tasks.retain(|task| self.output(task.id, 0).next().is_some());
         tasks.sort_by_key(|task| matches!(task.state, TaskState::Failed | TaskState::TimedOut));
@@ -200,17 +199,33 @@ pub(crate) fn repair_at_work(state: &State, name: &Name, node: Option<&Name>) ->
     let node = node?;
     let trigger = state.trigger(name)?;
     let steps = state.steps_behind(&trigger.steps, trigger.job.as_ref());
-    let is_shared = |action: &Name| {
-        steps.iter().any(|step| step.named() == Some(action) && step.target != Target::Nowhere)
-    };
-    let is_alike = |run: &Run| {
-        let collects = |step: &RunStep| step.is_evidence && step.state == StepState::Running;
-        run.cause.trigger() == Some(name)
-            || trigger.has_repair() && run.steps.iter().any(collects)
-            || run.steps.iter().filter_map(|step| step.action.as_ref()).any(is_shared)
-    };
     let open = state.incidents.repairs.range((node.clone(), RunId(0))..=(node.clone(), RunId(u64::MAX)));
-    open.map(|(_, id)| *id).find(|id| state.run(*id).is_some_and(|run| is_alike(run)))
+    open.map(|(_, id)| *id).find(|id| {
+        state.run(*id).is_some_and(|run| {
+            run.cause.trigger() == Some(name)
+                || trigger.has_repair() && collects_evidence(run)
+                || shares_action(run, steps)
+        })
+    })
+}
+
+fn collects_evidence(run: &Run) -> bool {
+    run.steps.iter().any(|step| step.is_evidence && step.state == StepState::Running)
+}
+
+/// Whether a run has an action that one of `steps` runs on a host.
+fn shares_action(run: &Run, steps: &[Step]) -> bool {
+    let mut actions = run.steps.iter().filter_map(|step| step.action.as_ref());
+    actions
+        .any(|action| steps.iter().any(|step| step.named() == Some(action) && step.target != Target::Nowhere))
+}
+
+fn has_run(incident: &Incident, run: RunId) -> bool {
+    incident.entries.iter().any(|entry| entry.run == Some(run))
+}
+
+fn repair_steps(run: &Run) -> impl Iterator<Item = &RunStep> {
+    run.steps.iter().filter(|step| !step.is_evidence)
 }
 
 /// The shortened reason of a run that has not succeeded.

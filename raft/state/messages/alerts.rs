@@ -130,6 +130,16 @@ impl AlertRow {
         self.phase = if flaps || self.phase == Phase::Flapping { Phase::Flapping } else { phase };
     }
 
+    /// Sets the phase to `Firing` or `Ok`, which also ends flapping.
+    fn settle_phase(&mut self, fires: bool) {
+        if self.phase == Phase::Flapping {
+            self.changes.clear();
+        }
+        // A real recovery has set `Ok` already.
+        self.is_unwatched |= self.phase == Phase::Firing && !fires;
+        self.phase = if fires { Phase::Firing } else { Phase::Ok };
+    }
+
     fn unchanged_for(&self, now: Elapsed) -> Duration {
         self.changes.last().map_or(Duration::MAX, |at| now.since(*at))
     }
@@ -174,19 +184,19 @@ impl State {
         }
         let key = key_of(subject);
         let Some(row) = self.messages.alerts.get(&(name.clone(), key.clone())) else { return };
-        let is_covered = |node: &Name| {
-            self.node(node)
-                .zip(self.trigger(name))
-                .is_some_and(|(node, trigger)| trigger.covers(&node.cluster))
-        };
-        // Neither is a recovery. The next look finds out what has become of the alert.
+        // An alert has not recovered if its trigger was edited, its host is no longer covered, or its check was removed.
+        // The next evaluation of the rows finds out what has become of it.
         if matches!(subject, Subject::Result { .. }) && self.is_first_evaluation(name) {
             self.note_edit(name);
-        } else if row.detail.node.iter().all(is_covered)
+        } else if row.detail.node.iter().all(|node| self.trigger_covers_node(name, node))
             && !row.alert().is_some_and(|alert| versioned::is_check_removed(self, name, alert))
         {
             self.lower(name, &key);
         }
+    }
+
+    fn trigger_covers_node(&self, name: &Name, node: &Name) -> bool {
+        self.node(node).zip(self.trigger(name)).is_some_and(|(node, trigger)| trigger.covers(&node.cluster))
     }
 
     pub(super) fn raise_subject(&mut self, name: &Name, subject: &Subject) {
@@ -264,8 +274,9 @@ impl State {
             row.change(Phase::Ok, clock.elapsed, flapping);
             row.series.iter_mut().for_each(|series| series.ended = Some(clock.wall));
             let row = row.clone();
-            let is_open = |id: &u64| self.incident(*id).is_some_and(|incident| incident.end.is_none());
-            if let Some(id) = self.incident_of_row(name, &row).filter(is_open) {
+            if let Some(id) = self.incident_of_row(name, &row)
+                && self.incident(id).is_some_and(|incident| incident.end.is_none())
+            {
                 let labels = row.alert().map(Alert::own_labels).unwrap_or_default();
                 self.add_entry(
                     id,
@@ -298,16 +309,18 @@ impl State {
 
     /// Whether all that fires in an alarm was there before its trigger was changed, and has had its repair.
     pub(crate) fn was_repaired_before_edit(&self, name: &Name, unit: &AlarmKey) -> bool {
-        let is_repaired = |subject: &Subject| {
-            let row = self.messages.alerts.get(&(name.clone(), key_of(subject)));
-            let unbroken = row.filter(|row| row.series.as_ref().is_some_and(|series| series.ended.is_none()));
-            let incident = unbroken.and_then(|row| self.incident(self.incident_of_row(name, row)?));
-            incident.is_some_and(|incident| incident.entries_of(EntryKind::Repair).next().is_some())
-        };
         let was_edited = self.messages.alerting.get(name).is_some_and(|alerting| alerting.edited.is_some());
         let mut subjects =
             self.triggers.watching().get(name).into_iter().flat_map(|watch| watch.active_of(unit)).peekable();
-        was_edited && subjects.peek().is_some() && subjects.all(is_repaired)
+        was_edited && subjects.peek().is_some() && subjects.all(|subject| self.has_had_repair(name, subject))
+    }
+
+    /// Whether the alert of a subject has not ended, and its incident has a repair.
+    fn has_had_repair(&self, name: &Name, subject: &Subject) -> bool {
+        let row = self.messages.alerts.get(&(name.clone(), key_of(subject)));
+        let open = row.filter(|row| row.series.as_ref().is_some_and(|series| series.ended.is_none()));
+        let incident = open.and_then(|row| self.incident(self.incident_of_row(name, row)?));
+        incident.is_some_and(|incident| incident.entries_of(EntryKind::Repair).next().is_some())
     }
 
     /// Called when a trigger has lost alerts because it was changed. They get some time to come back.
@@ -332,12 +345,15 @@ impl State {
             .max();
         let unevaluated_for = interval.unwrap_or_default() * rscaler_decide::hold::FRESH_INTERVALS;
         let time = self.globals.clock.elapsed.since(edited);
-        let is_pending = || self.phases_of(name).any(|(_, phase)| !phase.is_active());
         let has_failed = trigger.expression().is_some() && !self.has_evaluated(name);
         time < unevaluated_for
             || has_failed
             || self.reads_nothing(name)
-            || time < unevaluated_for + trigger.hold && is_pending()
+            || time < unevaluated_for + trigger.hold && self.has_pending_subject(name)
+    }
+
+    fn has_pending_subject(&self, name: &Name) -> bool {
+        self.phases_of(name).any(|(_, phase)| !phase.is_active())
     }
 
     fn reads_nothing(&self, name: &Name) -> bool {
@@ -527,48 +543,17 @@ impl State {
         let around = Around::new(self);
         let is_inhibited = versioned::inhibitor(self, name, notify, searched);
         let exists = self.trigger(name).is_some();
-        let seen = |(key, row): (&AlarmKey, &Arc<AlertRow>)| {
+        let mut alerts = Vec::new();
+        for (key, row) in self.rows_of(name) {
             let mut row = AlertRow::clone(row);
-            let mut fires = match &row.series {
-                Some(series) if row.detached.is_some() => series.ended.is_none(),
-                Some(series) => self.phase_of(name, &series.subject).is_active(),
-                None => {
-                    self.triggers.alarms().get(&(name.clone(), key.clone())).is_some_and(|alarm| alarm.raised)
-                }
-            };
-            fires |= is_settling
-                && row.phase != Phase::Ok
-                && row.series.as_ref().is_none_or(|series| series.ended.is_none())
-                && (!self.has_incidents() || row.detail.node.iter().all(|node| self.node(node).is_some()));
+            let fires = self.row_fires(name, key, &row) || is_settling && self.may_be_found_again(&row);
             if row.phase != Phase::Flapping || !exists || row.unchanged_for(clock.elapsed) >= CALM {
-                if row.phase == Phase::Flapping {
-                    row.changes.clear();
-                }
-                let phase = if fires { Phase::Firing } else { Phase::Ok };
-                row.is_unwatched |= (row.phase, phase) == (Phase::Firing, Phase::Ok);
-                row.phase = phase;
+                row.settle_phase(fires);
             }
             if let Some(series) = &mut row.series {
                 series.ended = if fires { None } else { series.ended.or(Some(clock.wall)) };
-                // The labels of the trigger may have changed, and mutes and routes go by them.
-                let present = (matches!(series.subject, Subject::Result { .. }) && row.detached.is_none())
-                    .then(|| self.identify(name, &series.subject));
-                let present = present
-                    .flatten()
-                    .map(|alert| versioned::with_peak_severity(self, name, &series.alert, alert));
-                if let Some(present) = present.filter(|alert| alert.labels != series.alert.labels) {
-                    // Whoever has heard of a warning has not heard of this.
-                    if self.has_incidents()
-                        && row.told == Phase::Firing
-                        && present.severity() > series.alert.severity()
-                    {
-                        row.told = Phase::Ok;
-                        row.has_fired = true;
-                        row.detail.at = clock.wall;
-                    }
-                    series.alert = present;
-                }
             }
+            self.update_labels(name, &mut row);
             // The mutes of a dropped host have gone with it, so only a first message that was due is still sent.
             let is_dropped = row.detached.is_some() && !row.has_fired;
             let silence = if is_dropped {
@@ -584,9 +569,47 @@ impl State {
             let fires = fires && (row.phase == Phase::Firing || row.series.is_some());
             let incident = self.incident_of_row(name, &row);
             let paging = incident.and_then(|id| self.incident(id)?.paging);
-            Seen { key: key.clone(), row, is_silenced, silence, fires, incident, paging }
-        };
-        self.rows_of(name).map(seen).collect()
+            alerts.push(Seen { key: key.clone(), row, is_silenced, silence, fires, incident, paging });
+        }
+        alerts
+    }
+
+    fn row_fires(&self, name: &Name, key: &AlarmKey, row: &AlertRow) -> bool {
+        match &row.series {
+            Some(series) if row.detached.is_some() => series.ended.is_none(),
+            Some(series) => self.phase_of(name, &series.subject).is_active(),
+            None => {
+                self.triggers.alarms().get(&(name.clone(), key.clone())).is_some_and(|alarm| alarm.raised)
+            }
+        }
+    }
+
+    /// Whether an edited trigger may still find the alert of this row again.
+    fn may_be_found_again(&self, row: &AlertRow) -> bool {
+        row.phase != Phase::Ok
+            && row.series.as_ref().is_none_or(|series| series.ended.is_none())
+            && (!self.has_incidents() || row.detail.node.iter().all(|node| self.node(node).is_some()))
+    }
+
+    /// Gives the row of an expression's result its current labels. The labels of the trigger may have changed, and mutes
+    /// and routes match on them.
+    fn update_labels(&self, name: &Name, row: &mut AlertRow) {
+        let Some(series) = &mut row.series else { return };
+        if !matches!(series.subject, Subject::Result { .. }) || row.detached.is_some() {
+            return;
+        }
+        let Some(present) = self.identify(name, &series.subject) else { return };
+        let present = versioned::with_peak_severity(self, name, &series.alert, present);
+        if present.labels == series.alert.labels {
+            return;
+        }
+        // A higher severity counts as a new firing, because the receivers only know the lower one.
+        if self.has_incidents() && row.told == Phase::Firing && present.severity() > series.alert.severity() {
+            row.told = Phase::Ok;
+            row.has_fired = true;
+            row.detail.at = self.globals.clock.wall;
+        }
+        series.alert = present;
     }
 
     /// The maintenance window or drain that keeps an alert from the receivers.

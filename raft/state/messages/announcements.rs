@@ -144,16 +144,21 @@ impl State {
 
     /// Deletes the incidents that are over, unless a message about them may still wait and need their labels.
     pub(crate) fn expire_announcements(&mut self) {
-        let is_needed = |row: &Announcement| {
-            let line = |name: &Name| (row.message.source.clone(), name.clone());
-            let runs = row.receivers.iter().filter_map(|name| self.messages.open_runs.get(&line(name)));
-            runs.flatten().filter_map(|run| self.run(*run)).any(|run| run.created <= row.at)
-        };
-        let over =
-            self.messages.announcements.iter().filter(|(_, row)| !self.is_current(row) && !is_needed(row));
+        let over = self
+            .messages
+            .announcements
+            .iter()
+            .filter(|(_, row)| !self.is_current(row) && !self.has_waiting_message(row));
         for key in over.map(|(key, _)| key.clone()).collect::<Vec<_>>() {
             self.messages.announcements.remove(&key);
         }
+    }
+
+    /// Whether a message that is not newer than this announcement still waits for one of its receivers.
+    fn has_waiting_message(&self, row: &Announcement) -> bool {
+        let lines = row.receivers.iter().map(|name| (row.message.source.clone(), name.clone()));
+        let runs = lines.filter_map(|line| self.messages.open_runs.get(&line));
+        runs.flatten().filter_map(|run| self.run(*run)).any(|run| run.created <= row.at)
     }
 
     /// Whether Alertmanagers may still have to hear that an alert of a trigger has ended at this time.
@@ -172,30 +177,29 @@ impl State {
             return None;
         }
         let is_further = self.is_further(receiver, &self.notify_with_defaults(trigger));
-        let announced = |row: &Arc<AlertRow>| {
-            let paging = || self.incident(self.incident_of_row(trigger, row)?)?.paging;
-            if is_further && paging().is_some_and(|paging| !paging.is_escalated) {
-                return None;
-            }
-            let series =
-                row.series.as_ref().filter(|series| self.concerns(receiver, trigger, Some(&series.alert)))?;
-            let is_known = match series.ended {
-                Some(ended) => self.globals.clock.wall.since(ended) < RECOVERY_KEPT || row.told != Phase::Ok,
-                None => row.told != Phase::Ok,
-            };
-            let present =
-                (is_known && series.ended.is_none()).then(|| self.present_alert(trigger, series)).flatten();
-            let alert =
-                present.filter(|alert| alert.value().is_some()).unwrap_or_else(|| Arc::clone(&series.alert));
-            let is_of_expression = matches!(series.subject, Subject::Result { .. });
-            is_known.then_some(AnnouncedAlert {
-                alert,
-                since: row.detail.at,
-                ended: series.ended,
-                is_of_expression,
-            })
-        };
-        Some(self.rows_of(trigger).filter_map(|(_, row)| announced(row)).collect())
+        let rows =
+            self.rows_of(trigger).filter(|(_, row)| !is_further || !self.awaits_escalation(trigger, row));
+        Some(rows.filter_map(|(_, row)| self.announced_alert(trigger, receiver, row)).collect())
+    }
+
+    fn awaits_escalation(&self, trigger: &Name, row: &AlertRow) -> bool {
+        let paging = self.incident_of_row(trigger, row).and_then(|id| self.incident(id)?.paging);
+        paging.is_some_and(|paging| !paging.is_escalated)
+    }
+
+    fn announced_alert(&self, trigger: &Name, receiver: &Name, row: &AlertRow) -> Option<AnnouncedAlert> {
+        let series =
+            row.series.as_ref().filter(|series| self.concerns(receiver, trigger, Some(&series.alert)))?;
+        let has_just_ended =
+            series.ended.is_some_and(|ended| self.globals.clock.wall.since(ended) < RECOVERY_KEPT);
+        if row.told == Phase::Ok && !has_just_ended {
+            return None;
+        }
+        let present = if series.ended.is_none() { self.present_alert(trigger, series) } else { None };
+        let alert =
+            present.filter(|alert| alert.value().is_some()).unwrap_or_else(|| Arc::clone(&series.alert));
+        let is_of_expression = matches!(series.subject, Subject::Result { .. });
+        Some(AnnouncedAlert { alert, since: row.detail.at, ended: series.ended, is_of_expression })
     }
 
     /// What Alertmanagers were told about the incident of a message about a trigger.
@@ -233,8 +237,10 @@ impl State {
                 if self.sender_of(name, action) != Ok(peer) {
                     continue;
                 }
-                let empty = || Resending { action: Arc::clone(action), announcements: Vec::new() };
-                all.entry(name.clone()).or_insert_with(empty).announcements.push(Arc::clone(row));
+                let resending = all
+                    .entry(name.clone())
+                    .or_insert_with(|| Resending { action: Arc::clone(action), announcements: Vec::new() });
+                resending.announcements.push(Arc::clone(row));
             }
         }
         all

@@ -148,10 +148,7 @@ pub(super) fn review(state: &mut State, name: &Name) {
     for (detached, key, row) in rows {
         let Some(node) = &row.detail.node else { continue };
         let row_key = (name.clone(), key);
-        let applies = |trigger: &&Trigger| {
-            trigger.enabled && state.node(node).is_none_or(|host| trigger.covers(&host.cluster))
-        };
-        let wait = match state.trigger(name).filter(applies) {
+        let wait = match state.trigger(name).filter(|trigger| still_applies(state, trigger, node)) {
             Some(trigger) if clock.elapsed.since(detached.since) < KEPT_FOR => {
                 time_to_find(state, trigger, node)
             }
@@ -179,6 +176,11 @@ pub(super) fn review(state: &mut State, name: &Name) {
             state.note_in_incident(id, note);
         }
     }
+}
+
+/// Whether a trigger is enabled and covers the host. A host that no longer exists counts as covered.
+fn still_applies(state: &State, trigger: &Trigger, node: &Name) -> bool {
+    trigger.enabled && state.node(node).is_none_or(|host| trigger.covers(&host.cluster))
 }
 
 /// How long a trigger may need to find a fault on a host. `None` while the host lacks the readings for that.

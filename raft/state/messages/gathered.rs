@@ -42,6 +42,25 @@ pub(crate) struct Failures {
     pub(crate) routed: BTreeSet<Name>,
 }
 
+impl Failures {
+    fn copy_or_new(known: Option<&Arc<Failures>>, blank: &Notification, due: Elapsed) -> Failures {
+        match known {
+            Some(row) => Failures::clone(row),
+            None => Failures { due, message: blank.clone(), routed: BTreeSet::new() },
+        }
+    }
+
+    /// Counts one more failure, and keeps its detail if the message has room for it.
+    fn with_detail(mut self, detail: Detail, routed: Vec<Name>) -> Failures {
+        self.routed.extend(routed);
+        self.message.failures += 1;
+        if self.message.details.len() < Notification::DETAILS_MAX {
+            self.message.details.push(detail);
+        }
+        self
+    }
+}
+
 impl State {
     /// The object whose receivers hear that a run has this status. A person sees the failure of a run, but may need another's approval.
     fn source_of(&self, run: &Run, status: Status) -> Option<(Kind, Name)> {
@@ -62,18 +81,26 @@ impl State {
     }
 
     fn receivers_of(&self, (kind, name): &(Kind, Name)) -> &[Name] {
-        let of_job = |job: &Name| self.job(job)?.notify.as_deref();
-        let behind = |call: &Option<JobCall>| of_job(&call.as_ref()?.name);
         self.receivers(match kind {
-            Kind::Trigger => {
-                self.trigger(name).and_then(|trigger| trigger.notify.to.as_deref().or(behind(&trigger.job)))
-            }
-            Kind::Job => of_job(name),
+            Kind::Trigger => self.trigger(name).and_then(|trigger| {
+                trigger.notify.to.as_deref().or(self.receivers_of_call(trigger.job.as_ref()))
+            }),
+            Kind::Job => self.receivers_of_job(name),
             _ => {
                 let schedule = self.spec(*kind, name).and_then(|spec| spec.get::<Schedule>());
-                schedule.and_then(|schedule| schedule.notify.as_deref().or(behind(&schedule.job)))
+                schedule.and_then(|schedule| {
+                    schedule.notify.as_deref().or(self.receivers_of_call(schedule.job.as_ref()))
+                })
             }
         })
+    }
+
+    fn receivers_of_call(&self, call: Option<&JobCall>) -> Option<&[Name]> {
+        self.receivers_of_job(&call?.name)
+    }
+
+    fn receivers_of_job(&self, job: &Name) -> Option<&[Name]> {
+        self.job(job)?.notify.as_deref()
     }
 
     pub(super) fn tell_of_failure(&mut self, run: &Run) {
@@ -156,26 +183,17 @@ impl State {
             .cloned()
             .collect();
         let now = self.globals.clock.elapsed;
-        let add = |known: Option<&Arc<Failures>>, wait| {
-            let first = || Failures { due: now + wait, message: blank.clone(), routed: BTreeSet::new() };
-            let mut row = known.map_or_else(first, |row| Failures::clone(row));
-            row.routed.extend(routed);
-            row.message.failures += 1;
-            if row.message.details.len() < Notification::DETAILS_MAX {
-                row.message.details.push(detail);
-            }
-            row
-        };
         if (blank.status, blank.occasion) == (Status::Failed, Occasion::Change) {
-            let row = add(self.messages.failures.get(&blank.source), FAILURES_WAIT);
-            self.messages.failures.insert((kind, name), row);
+            let row =
+                Failures::copy_or_new(self.messages.failures.get(&blank.source), &blank, now + FAILURES_WAIT);
+            self.messages.failures.insert((kind, name), row.with_detail(detail, routed));
         } else {
             let key = (
                 name,
                 format!("{kind} {}", if blank.status == Status::Waiting { "approval" } else { "gave-up" }),
             );
-            let row = add(self.messages.gathered.get(&key), URGENT_WAIT);
-            self.messages.gathered.insert(key, row);
+            let row = Failures::copy_or_new(self.messages.gathered.get(&key), &blank, now + URGENT_WAIT);
+            self.messages.gathered.insert(key, row.with_detail(detail, routed));
         }
     }
 
@@ -211,17 +229,20 @@ impl State {
 
     /// The message without the details that the route of a receiver keeps from it.
     fn share_of(&self, receiver: &Name, whole: &Notification) -> Notification {
-        let is_routed = |detail: &Detail| match detail.run.and_then(|run| self.alert_of_run(run)) {
-            Some(alert) => self.is_routed(receiver, alert),
-            None if self.is_routed(receiver, &self.stand_in(whole, detail)) => true,
-            None => self
-                .alerts_of(&whole.source.1)
-                .any(|active| active.alert.node == detail.node && self.is_routed(receiver, &active.alert)),
-        };
         let mut message = whole.clone();
-        message.details.retain(is_routed);
+        message.details.retain(|detail| self.is_detail_routed(receiver, whole, detail));
         message.failures = (whole.failures - (whole.details.len() - message.details.len()) as u32).max(1);
         message
+    }
+
+    fn is_detail_routed(&self, receiver: &Name, message: &Notification, detail: &Detail) -> bool {
+        if let Some(alert) = detail.run.and_then(|run| self.alert_of_run(run)) {
+            return self.is_routed(receiver, alert);
+        }
+        self.is_routed(receiver, &self.stand_in(message, detail))
+            || self
+                .alerts_of(&message.source.1)
+                .any(|active| active.alert.node == detail.node && self.is_routed(receiver, &active.alert))
     }
 
     /// What routes look at if no alert is behind a detail.

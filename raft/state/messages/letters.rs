@@ -15,7 +15,7 @@ use rscaler_command::plans::ThreadId;
 use rscaler_model::holds::words;
 use rscaler_model::{
     Alert, Detail, Held, Kind, Name, Notification, Notify, Occasion, Per, RunAlert, RunAlerts, RunId,
-    Settings, Status,
+    Settings, Status, Timestamp,
 };
 
 /// The most alerts that a message lists, and the most bytes that they take beyond those of its details.
@@ -28,8 +28,15 @@ pub(super) struct Mention {
     /// Its index among the rows.
     pub(super) at: usize,
     pub(super) news: Option<Phase>,
-    /// What the receivers knew before.
-    told: Phase,
+    /// The phase that the previous message reported.
+    previous: Phase,
+}
+
+impl Mention {
+    /// Whether `reminder` is about this alert.
+    fn is_in(&self, reminder: Option<&Reminder>, alerts: &[Seen]) -> bool {
+        reminder.is_some_and(|reminder| reminder.is_about(&alerts[self.at]))
+    }
 }
 
 /// A message for one receiver.
@@ -54,23 +61,25 @@ impl State {
     /// Whether a receiver is to hear of an alert of the trigger `name`.
     pub(super) fn concerns(&self, receiver: &Name, name: &Name, alert: Option<&Alert>) -> bool {
         let Some(alert) = alert else { return true };
+        if !self.is_built_in(name) {
+            return self.is_routed(receiver, alert);
+        }
+        let is_about_receiver = alert.label(RECEIVER_LABEL) == receiver.as_str();
+        if is_about_receiver || !self.is_receiver_of_built_in(receiver, alert) {
+            return false;
+        }
+        // `ALERT_UNTOLD` warns that the routes drop an alert, so the routes must not drop the warning too.
+        self.is_routed(receiver, alert)
+            || name.as_str() == ALERT_UNTOLD
+                && !self.settings().notify.iter().any(|named| self.is_routed(named, alert))
+    }
+
+    /// Whether the settings name this receiver, or it belongs to the failing trigger that the alert is about.
+    fn is_receiver_of_built_in(&self, receiver: &Name, alert: &Alert) -> bool {
         let Settings { notify, escalate, .. } = self.settings();
-        let is_own = || {
-            let mut own = notify
-                .iter()
-                .chain(escalate.iter().flat_map(|escalation| &escalation.to))
-                .chain(self.receivers_of_failing(alert));
-            own.any(|candidate| candidate == receiver)
-        };
-        let is_meant =
-            !self.is_built_in(name) || is_own() && alert.label(RECEIVER_LABEL) != receiver.as_str();
-        // The routes that it warns of must not swallow it.
-        let overrides = || {
-            name.as_str() == ALERT_UNTOLD
-                && self.is_built_in(name)
-                && !notify.iter().any(|named| self.is_routed(named, alert))
-        };
-        is_meant && (self.is_routed(receiver, alert) || overrides())
+        notify.contains(receiver)
+            || escalate.as_ref().is_some_and(|escalation| escalation.to.contains(receiver))
+            || self.receivers_of_failing(alert).contains(receiver)
     }
 
     /// For the alert of a built-in trigger: the receivers of the trigger that fails.
@@ -148,17 +157,19 @@ impl State {
             return false;
         }
         let present = self.present_receivers(name, notify, conversation, alerts);
-        let is_misinformed = |receiver: &Name| {
-            let told = (0..alerts.len()).filter(|at| alerts[*at].row.told != Phase::Ok);
-            let threads = self.threads_of(receiver, (name, notify), alerts, told);
+        for receiver in present.union(&conversation.informed()) {
+            let notified = (0..alerts.len()).filter(|at| alerts[*at].row.told != Phase::Ok);
+            let threads = self.threads_of(receiver, (name, notify), alerts, notified);
             let known = conversation.keys_known_to(receiver);
-            let is_missed = |(key, own): (&u64, &Vec<usize>)| {
-                !known.contains(key) && own.iter().any(|at| !alerts[*at].is_silenced)
-            };
-            present.contains(receiver) && threads.iter().any(is_missed)
-                || known.iter().any(|key| !threads.contains_key(key))
-        };
-        present.union(&conversation.informed()).any(is_misinformed)
+            let lacks_thread = present.contains(receiver)
+                && threads.iter().any(|(key, rows)| {
+                    !known.contains(key) && rows.iter().any(|at| !alerts[*at].is_silenced)
+                });
+            if lacks_thread || known.iter().any(|key| !threads.contains_key(key)) {
+                return true;
+            }
+        }
+        false
     }
 
     /// Sends each receiver what is new among the alerts of a trigger.
@@ -201,21 +212,18 @@ impl State {
                 let own: Vec<Mention> = own.iter().map(|at| by_row[at]).collect();
                 let knows = known.contains(&key);
                 let fires = own.iter().any(|mention| alerts[mention.at].row.told != Phase::Ok);
-                let is_reminded = |mention: &Mention| {
-                    reminder.is_some_and(|reminder| reminder.is_about(&alerts[mention.at]))
-                };
-                let reminds = own.iter().any(is_reminded);
+                let reminds = own.iter().any(|mention| mention.is_in(reminder, alerts));
                 let is_due = if fires {
-                    let is_loud = own.iter().any(|mention| {
+                    let is_unsilenced = own.iter().any(|mention| {
                         alerts[mention.at].row.told != Phase::Ok && !alerts[mention.at].is_silenced
                     });
                     let has_news = own.iter().any(|mention| mention.news.is_some());
-                    let is_wanted = knows && has_news || is_loud && (!knows || reminds);
+                    let is_wanted = knows && has_news || is_unsilenced && (!knows || reminds);
                     present.contains(receiver) && (is_wanted || !self.has_series_alerts())
                 } else {
                     knows
                         || (is_first || self.has_series_alerts())
-                            && own.iter().any(|mention| mention.told == Phase::Ok)
+                            && own.iter().any(|mention| mention.previous == Phase::Ok)
                 };
                 if !is_due {
                     continue;
@@ -224,7 +232,7 @@ impl State {
                 let is_behind = !knows || self.messages.unsent.contains(&thread);
                 let about = own
                     .iter()
-                    .filter(|mention| is_behind || mention.news.is_some() || is_reminded(mention))
+                    .filter(|mention| is_behind || mention.news.is_some() || mention.is_in(reminder, alerts))
                     .map(|mention| mention.at)
                     .collect();
                 let occasion = if reminds || !self.has_incidents() { occasion } else { Occasion::Change };
@@ -266,22 +274,26 @@ impl State {
             let mut threads = self.threads_of(&receiver, (name, notify), alerts, lasting);
             for key in keys {
                 let about = threads.remove(&key).unwrap_or_default();
-                // A dropped host gets no reminders, but this is still its first message.
-                let is_quiet = |seen: &Seen| {
-                    seen.is_silenced && !detached::is_dropped(self, &seen.row)
-                        || versioned::is_escalation_answered(self, &receiver, notify, seen.incident)
-                };
-                if about.iter().all(|at| is_quiet(&alerts[*at])) {
+                if about.iter().all(|at| self.is_left_out_of_resend(&receiver, notify, &alerts[*at])) {
                     continue;
                 }
-                let mentions: Vec<Mention> =
-                    about.iter().map(|&at| Mention { at, news: None, told: alerts[at].row.told }).collect();
+                let mentions: Vec<Mention> = about
+                    .iter()
+                    .map(|&at| Mention { at, news: None, previous: alerts[at].row.told })
+                    .collect();
                 let (message, listed) = self.compose(&blank, &mentions, alerts, true);
                 let listed = listed.map(|listed| RunAlerts { key, ..listed });
                 let thread = ThreadId { trigger: name.clone(), receiver: receiver.clone(), key };
                 self.post_letter(Letter { thread, message, listed, about }, alerts);
             }
         }
+    }
+
+    /// Whether an alert is silenced, or its escalation to this receiver was answered.
+    fn is_left_out_of_resend(&self, receiver: &Name, notify: &Notify, seen: &Seen) -> bool {
+        // A dropped host gets no reminders, but this is still its first message.
+        seen.is_silenced && !detached::is_dropped(self, &seen.row)
+            || versioned::is_escalation_answered(self, receiver, notify, seen.incident)
     }
 
     fn post_letter(&mut self, Letter { thread, message, listed, about }: Letter, alerts: &[Seen]) {
@@ -302,22 +314,10 @@ impl State {
         knows: bool,
     ) -> (Notification, Option<RunAlerts>) {
         let mut message = blank.clone();
-        let hosts = |is_meant: &dyn Fn(&Mention, &AlertRow) -> bool| {
-            let nodes = mentions
-                .iter()
-                .filter(|mention| is_meant(mention, &alerts[mention.at].row))
-                .map(|mention| alerts[mention.at].row.detail.node.clone());
-            let mut nodes: Vec<_> = nodes.collect();
-            if self.has_series_alerts() {
-                nodes.sort();
-                nodes.dedup();
-            }
-            nodes
-        };
-        let firing = hosts(&|_, row| row.told != Phase::Ok);
-        let mut recovered = hosts(&|mention, _| mention.news == Some(Phase::Ok));
+        let firing = self.hosts_of(mentions, alerts, |mention| alerts[mention.at].row.told != Phase::Ok);
+        let mut recovered = self.hosts_of(mentions, alerts, |mention| mention.news == Some(Phase::Ok));
         recovered.retain(|node| !self.has_series_alerts() || firing.binary_search(node).is_err());
-        let flapping = hosts(&|mention, _| mention.news == Some(Phase::Flapping));
+        let flapping = self.hosts_of(mentions, alerts, |mention| mention.news == Some(Phase::Flapping));
         for (named, nodes) in [
             (&mut message.firing, firing),
             (&mut message.recovered, recovered),
@@ -326,10 +326,10 @@ impl State {
             nodes.iter().for_each(|node| named.add(node.as_ref()));
         }
         if message.firing.count == 0 {
-            // Without any, its route was changed.
+            // If there are no mentions, the route of the receiver was changed.
             let is_unwatched = mentions
                 .iter()
-                .any(|mention| alerts[mention.at].row.is_unwatched && mention.told != Phase::Ok);
+                .any(|mention| alerts[mention.at].row.is_unwatched && mention.previous != Phase::Ok);
             message.status = Status::Recovered;
             if is_unwatched || mentions.is_empty() && self.has_series_alerts() {
                 message.occasion = Occasion::Unwatched;
@@ -371,6 +371,22 @@ impl State {
         (message, self.has_series_alerts().then_some(listed))
     }
 
+    /// The hosts of the mentions that pass `is_selected`.
+    fn hosts_of(
+        &self,
+        mentions: &[Mention],
+        alerts: &[Seen],
+        is_selected: impl Fn(&Mention) -> bool,
+    ) -> Vec<Option<Name>> {
+        let selected = mentions.iter().filter(|mention| is_selected(mention));
+        let mut nodes: Vec<_> = selected.map(|mention| alerts[mention.at].row.detail.node.clone()).collect();
+        if self.has_series_alerts() {
+            nodes.sort();
+            nodes.dedup();
+        }
+        nodes
+    }
+
     /// Gives a row the present value of its alert, and says what has become of its repair.
     fn refresh(&self, name: &Name, row: &mut AlertRow) {
         if row.detached.is_some() {
@@ -390,11 +406,8 @@ impl State {
             return;
         };
         let Some(alarm) = watch.alarm(&watch.unit_of(&series.subject)) else { return };
-        let is_of_other = |id: RunId| {
-            self.run(id).is_some_and(|run| run.created < row.detail.at)
-                && self.alert_of_run(id).is_some_and(|alert| alert.labels != series.alert.labels)
-        };
-        let comes_later = trigger.per != Per::Series && alarm.run.is_some_and(is_of_other);
+        let comes_later = trigger.per != Per::Series
+            && alarm.run.is_some_and(|run| self.is_run_of_earlier_alert(run, &series.alert, row.detail.at));
         row.detail.run = if alarm.raised && !comes_later { alarm.run } else { None };
         let cooldown_left =
             alarm.fired.map(|fired| (fired + trigger.cooldown).since(self.globals.clock.wall));
@@ -417,17 +430,27 @@ impl State {
         };
         row.detail.text = format!("{}; {note}", row.detail.text);
     }
+
+    /// Whether a run was created before `alert` fired, and for an alert with other labels.
+    fn is_run_of_earlier_alert(&self, id: RunId, alert: &Alert, fired: Timestamp) -> bool {
+        self.run(id).is_some_and(|run| run.created < fired)
+            && self.alert_of_run(id).is_some_and(|other| other.labels != alert.labels)
+    }
 }
 
 /// Notes in the rows that their news are in a message. Returns what a message has to mention.
 fn take_news(alerts: &mut [Seen]) -> Vec<Mention> {
-    let mention = |(at, Seen { row, is_silenced, .. }): (usize, &mut Seen)| {
+    let mut mentions = Vec::new();
+    for (at, Seen { row, is_silenced, .. }) in alerts.iter_mut().enumerate() {
         let news = row.news(*is_silenced);
-        let told = row.told;
-        (row.told, row.has_fired) = (news.unwrap_or(told), false);
-        (news.is_some() || told != Phase::Ok).then_some(Mention { at, news, told })
-    };
-    alerts.iter_mut().enumerate().filter_map(mention).collect()
+        let previous = row.told;
+        row.told = news.unwrap_or(previous);
+        row.has_fired = false;
+        if news.is_some() || previous != Phase::Ok {
+            mentions.push(Mention { at, news, previous });
+        }
+    }
+    mentions
 }
 
 /// The alert for the row of an alarm.

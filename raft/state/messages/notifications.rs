@@ -9,9 +9,11 @@ use super::{check, schedules, versioned};
 use crate::State;
 use crate::history::NewFact;
 use crate::runs::jobs::reuse::automatic;
+use crate::triggers::firing;
 use rscaler_model::{
-    Action, Actor, Cause, Detail, FactDetail, FactType, Kind, Name, Notification, Occasion, OnFailure, Retry,
-    RetryOn, Run, RunAlerts, RunId, RunState, Scope, SeriesKey, Status, Target, Task, TaskId, Timestamp,
+    Action, Actor, Cause, Detail, Evidence, FactDetail, FactType, Kind, Name, Notification, Occasion,
+    OnFailure, Retry, RetryOn, Run, RunAlerts, RunId, RunState, Scope, SeriesId, SeriesKey, Status, Target,
+    Task, TaskId, Timestamp,
 };
 
 /// So many messages can wait for one that is not delivered.
@@ -70,10 +72,16 @@ impl State {
         let Some(runs) = self.messages.open_runs.get(line).filter(|runs| runs.len() > waiting_max) else {
             return;
         };
-        let has_key = |id: &&RunId| self.run(**id).is_some_and(|run| self.key_of_message(run) == key);
-        let is_alike = |id: &&RunId| matches!(self.run(**id).map(|run| &run.cause), Some(Cause::Notification(old)) if old.status.is_of_incident() == status.is_of_incident());
-        let Some(id) = runs.iter().skip(1).filter(has_key).find(is_alike).copied() else { return };
+        let mut later = runs.iter().skip(1).copied();
+        let Some(id) = later.find(|id| self.is_replaceable(*id, status, key)) else { return };
         self.drop_run(id, REPLACED);
+    }
+
+    /// Whether a new message with `status` and `key` can replace the message of this run.
+    fn is_replaceable(&self, id: RunId, status: Status, key: u64) -> bool {
+        let Some(run) = self.run(id) else { return false };
+        let Cause::Notification(old) = &run.cause else { return false };
+        self.key_of_message(run) == key && old.status.is_of_incident() == status.is_of_incident()
     }
 
     /// Whether a run waits until earlier messages to the same receiver are through. So a recovery never arrives before its firing.
@@ -158,39 +166,33 @@ impl State {
                 );
                 message.occasion = Occasion::Step;
                 message.firing.add(run.scope.node.as_ref());
-                let detail = |trigger| {
-                    crate::triggers::firing::detail(
-                        trigger,
-                        run.scope.node.clone(),
-                        evidence,
-                        run.created,
-                        Some(run.id),
-                    )
-                };
-                let of_alert = || {
-                    let text = self.alerts_of_run(run).0.first()?.alert.summary();
-                    Some(Detail {
-                        node: run.scope.node.clone(),
-                        text,
-                        at: run.created,
-                        series: None,
-                        run: Some(run.id),
-                    })
-                };
-                message.details.extend(self.conditions_of(trigger).map(detail).or_else(of_alert));
+                message.details.extend(self.detail_of_firing(run, trigger, evidence));
                 Some(Arc::new(message))
             }
             _ => None,
         }
     }
 
+    /// Describes why a trigger has started this run: by the evidence for its conditions, or else by the run's first alert.
+    fn detail_of_firing(&self, run: &Run, trigger: &Name, evidence: &[Evidence]) -> Option<Detail> {
+        let node = run.scope.node.clone();
+        if let Some(conditions) = self.conditions_of(trigger) {
+            return Some(firing::detail(conditions, node, evidence, run.created, Some(run.id)));
+        }
+        let text = self.alerts_of_run(run).0.first()?.alert.summary();
+        Some(Detail { node, text, at: run.created, series: None, run: Some(run.id) })
+    }
+
     /// The samples of a series from `from` up to now, for the graph in a message.
     pub fn samples_since(&self, series: &SeriesKey, from: Timestamp) -> Vec<(i64, f64)> {
-        let is_shown = |id: &_| self.series.key(*id).is_some_and(|key| *key.shown() == *series);
-        let with_labels =
-            || self.series.of_counter_on(&series.counter, &series.node).into_iter().find(is_shown);
-        let id = self.series.id(series.parts()).or_else(with_labels);
+        let id = self.series.id(series.parts()).or_else(|| self.series_shown_as(series));
         id.map_or_else(Vec::new, |id| self.series.window(id, from.0, i64::MAX))
+    }
+
+    /// Finds a series with labels by the key under which it is shown.
+    fn series_shown_as(&self, shown: &SeriesKey) -> Option<SeriesId> {
+        let all = self.series.of_counter_on(&shown.counter, &shown.node);
+        all.into_iter().find(|id| self.series.key(*id).is_some_and(|key| *key.shown() == *shown))
     }
 
     pub(crate) fn index_messages(&mut self) {

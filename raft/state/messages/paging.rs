@@ -17,8 +17,8 @@ use crate::triggers::firing::DETAIL_BYTES_MAX;
 use rscaler_command::built_in::CAUSED_BY_HOST;
 use rscaler_model::holds::words;
 use rscaler_model::{
-    Alarm, Alert, EntryKind, EventKind, Held, IncidentEnd, IncidentEntry, Kind, MessageReader, Name, Notify,
-    Occasion, Paging, RunId, RunState, Silence,
+    Alarm, Alert, Elapsed, EntryKind, EventKind, Held, IncidentEnd, IncidentEntry, Kind, MessageReader, Name,
+    Notify, Occasion, Paging, RunId, RunState, Silence, Timestamp,
 };
 
 /// The key of a check's incident that no pager's route has taken yet. If it shared the key of the incidents that began with it, its
@@ -149,19 +149,14 @@ impl State {
         if !self.has_incidents() {
             return lasting.next().and_then(|_| conversation.reminder(notify, now));
         }
-        let is_unanswered =
-            |id: &u64| self.incident(*id).is_some_and(|incident| incident.acknowledged.is_none());
-        let waiting: BTreeMap<u64, Paging> =
-            lasting.filter_map(|seen| seen.incident.filter(is_unanswered).zip(seen.paging)).collect();
-        let escalates = |paging: &Paging| {
-            !paging.is_escalated
-                && notify
-                    .escalate
-                    .as_ref()
-                    .is_some_and(|escalation| now.since(paging.since) >= escalation.after)
-        };
-        let escalating: BTreeSet<u64> =
-            waiting.iter().filter(|(_, paging)| escalates(paging)).map(|(id, _)| *id).collect();
+        let waiting: BTreeMap<u64, Paging> = lasting
+            .filter_map(|seen| seen.incident.filter(|id| self.is_unacknowledged(*id)).zip(seen.paging))
+            .collect();
+        let escalating: BTreeSet<u64> = waiting
+            .iter()
+            .filter(|(_, paging)| is_escalation_due(paging, notify, now))
+            .map(|(id, _)| *id)
+            .collect();
         if !escalating.is_empty() {
             return Some(Reminder { occasion: Occasion::Escalation, incidents: Some(escalating) });
         }
@@ -169,6 +164,10 @@ impl State {
         let is_due = waiting.values().any(|paging| now.since(paging.last_message) >= repeat);
         is_due
             .then(|| Reminder { occasion: Occasion::Repeat, incidents: Some(waiting.into_keys().collect()) })
+    }
+
+    fn is_unacknowledged(&self, id: u64) -> bool {
+        self.incident(id).is_some_and(|incident| incident.acknowledged.is_none())
     }
 
     /// Whether the incident of an alert gets its key with this message.
@@ -293,14 +292,13 @@ impl State {
                 versioned::note_silence(self, id, &lasting);
                 continue;
             }
-            let ended = |seen: &&Seen| seen.row.series.as_ref().and_then(|series| series.ended);
-            let last = own.iter().copied().max_by_key(ended);
+            let last = own.iter().copied().max_by_key(|seen| ended_at(seen));
             let how = if last.is_none_or(|seen| seen.row.is_unwatched) {
                 IncidentEnd::Removed
             } else {
                 IncidentEnd::Recovered
             };
-            let at = last.as_ref().and_then(ended).unwrap_or(self.globals.clock.wall);
+            let at = last.and_then(ended_at).unwrap_or(self.globals.clock.wall);
             self.end_incident(id, at, how, own.iter().all(|seen| seen.row.news(false).is_none()));
         }
     }
@@ -381,4 +379,14 @@ fn is_deleted_counter(state: &State, job: Name) -> bool {
     }
     let deletion = EventKind::Deleted(Kind::Counter, job);
     state.events_before(None).take(RECENT_EVENTS).any(|event| event.kind == deletion)
+}
+
+fn is_escalation_due(paging: &Paging, notify: &Notify, now: Elapsed) -> bool {
+    !paging.is_escalated
+        && notify.escalate.as_ref().is_some_and(|escalation| now.since(paging.since) >= escalation.after)
+}
+
+/// When an alert stopped firing. `None` if it still fires, and for the row of an alarm.
+fn ended_at(seen: &Seen) -> Option<Timestamp> {
+    seen.row.series.as_ref()?.ended
 }

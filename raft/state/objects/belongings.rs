@@ -107,16 +107,11 @@ impl State {
     }
 
     fn find_kept(&self, name: &Name, uid: u64, spec: &Spec) -> Option<u64> {
-        let present = self.object(spec.kind(), name);
-        let fits = |kept: &Kept| match present {
-            None => kept.is_deleted,
-            Some(present) => {
-                let is_its_place = spec.kind() != Kind::Node || kept.object.spec == *spec;
-                present.meta.uid == uid && is_its_place && leaves_something(spec, &present.spec)
-            }
-        };
+        let present = self.object(spec.kind(), name).map(|object| &**object);
         let mut rows = self.kept_under(spec.kind(), name);
-        rows.find(|(_, kept)| kept.object.meta.uid == uid && fits(kept)).map(|(number, _)| number)
+        let (number, _) =
+            rows.find(|(_, kept)| kept.object.meta.uid == uid && can_return(kept, spec, present))?;
+        Some(number)
     }
 
     /// Takes the rows of the objects that an undo brings back, and gives each deleted object its identity again.
@@ -405,4 +400,11 @@ pub(super) fn keep_belongings(
         state.index_kept_row(number, &kept);
         state.objects.kept.insert(number, kept);
     }
+}
+
+/// Whether a kept object can return as `spec`. `present` is the object that has its name now.
+fn can_return(kept: &Kept, spec: &Spec, present: Option<&Object>) -> bool {
+    let Some(present) = present else { return kept.is_deleted };
+    let is_its_place = spec.kind() != Kind::Node || kept.object.spec == *spec;
+    present.meta.uid == kept.object.meta.uid && is_its_place && leaves_something(spec, &present.spec)
 }

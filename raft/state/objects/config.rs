@@ -106,13 +106,9 @@ impl State {
 
     /// Clusters that are scaled keep the nodes that people add, and don't replace those that they delete.
     fn count_nodes_of_people(&mut self, preview: &Preview, keys: &[(Kind, Name)]) {
-        let cluster = |object: &Option<Arc<Object>>| match object.as_ref().map(|object| &object.spec) {
-            Some(Spec::Node(node)) => Some(node.cluster.clone()),
-            _ => None,
-        };
         for ((_, name), (before, after)) in keys.iter().zip(&preview.objects) {
-            let before = cluster(before);
-            let after = cluster(after);
+            let before = cluster_of_host(before.as_deref());
+            let after = cluster_of_host(after.as_deref());
             if before == after || self.machine(name).is_some() {
                 continue;
             }
@@ -186,8 +182,7 @@ impl State {
         let of_host = spec.and_then(|spec| spec.get::<Node>()).map(|host| &host.cluster);
         let of_trigger = spec.and_then(|spec| spec.get::<rscaler_model::Trigger>()?.only_cluster());
         let fact = NewFact::new(fact_type).cluster(of_host.or(of_trigger)).object(*kind, name);
-        let revision = || Revision::of_object(before.as_ref(), after.as_ref());
-        self.record_revision(origin, fact, revision);
+        self.record_revision(origin, fact, || Revision::of_object(before.as_ref(), after.as_ref()));
     }
 
     pub(crate) fn put_drafted(&mut self, preview: Preview, keys: Vec<(Kind, Name)>) -> Reply {
@@ -431,16 +426,11 @@ impl State {
                 return Err(Rejection::conflict(format!("trigger `{name}` would have no data: {why}")));
             }
         }
-        let is_release = |job: &Name| {
-            draft.spec(Kind::Job, job).and_then(Spec::get::<Job>).is_some_and(|job| job.is_release)
-        };
-        for (needed, cluster, job) in
-            self.needed_by_releases().filter(|(needed, _, job)| gone.contains(needed) && is_release(job))
-        {
-            users
-                .entry(needed)
-                .or_default()
-                .push(format!("the last release of job `{job}` to cluster `{cluster}`"));
+        for (needed, cluster, job) in self.needed_by_releases().filter(|(needed, ..)| gone.contains(needed)) {
+            if draft.spec(Kind::Job, job).and_then(Spec::get::<Job>).is_some_and(|job| job.is_release) {
+                let user = format!("the last release of job `{job}` to cluster `{cluster}`");
+                users.entry(needed).or_default().push(user);
+            }
         }
         let Some(((kind, name), by)) = users.into_iter().next() else { return Ok(()) };
         let shown: Vec<&str> = by.iter().take(10).map(String::as_str).collect();
@@ -685,4 +675,8 @@ pub(super) fn record_each_change(state: &mut State, origin: &Origin, preview: &P
     for (changed, objects) in preview.changed.iter().zip(&preview.objects) {
         state.record_change(origin, changed, objects);
     }
+}
+
+fn cluster_of_host(object: Option<&Object>) -> Option<Name> {
+    Some(object?.spec.get::<Node>()?.cluster.clone())
 }

@@ -22,11 +22,8 @@ impl State {
         if self.objects.by_name.bytes() + self.project_bytes() + most as u64 <= CONFIG_BYTES {
             return Ok(());
         }
-        let size = |object: Option<&Object>| {
-            object.map_or(0, |object| (rscaler_codec::size_plain(object) + OBJECT_BYTES) as u64)
-        };
-        let before = objects.iter().map(|(before, _)| size(before.as_deref())).sum();
-        let after = objects.iter().map(|(_, after)| size(after.as_deref())).sum();
+        let before = objects.iter().map(|(before, _)| object_bytes(before.as_deref())).sum();
+        let after = objects.iter().map(|(_, after)| object_bytes(after.as_deref())).sum();
         self.check_growth(before, after)
     }
 
@@ -53,18 +50,20 @@ impl State {
 
     /// Deletes earlier versions of projects, and then of files, if the configuration comes near its budget.
     pub(crate) fn trim_config(&mut self) {
-        let is_full =
-            |state: &mut State| state.objects.settle() + state.project_bytes_settled() > CONFIG_BYTES / 4 * 3;
         self.trim_belongings();
-        let was_full = is_full(self);
+        let was_full = self.is_config_nearly_full();
         self.trim_projects(was_full);
         for _ in 0..FORGOTTEN_MAX {
-            if !is_full(self) || !self.projects.by_oldest_version().is_empty() {
+            if !self.is_config_nearly_full() || !self.projects.by_oldest_version().is_empty() {
                 break;
             }
             let Some((_, name, version)) = self.objects.old_contents.first().cloned() else { break };
             self.forget_file_version(&name, version);
         }
+    }
+
+    fn is_config_nearly_full(&mut self) -> bool {
+        self.objects.settle() + self.project_bytes_settled() > CONFIG_BYTES / 4 * 3
     }
 
     pub(crate) fn insert_file_version(&mut self, name: &Name, number: u64, version: FileVersion) {
@@ -83,6 +82,10 @@ impl State {
             self.objects.file_versions.iter().map(|((name, number), row)| (row.at, name.clone(), *number));
         self.objects.old_contents = all.collect();
     }
+}
+
+fn object_bytes(object: Option<&Object>) -> u64 {
+    object.map_or(0, |object| (rscaler_codec::size_plain(object) + OBJECT_BYTES) as u64)
 }
 
 #[cfg(test)]

@@ -25,12 +25,11 @@ impl State {
         let key = (Kind::File, name.clone());
         let now = self.globals.clock.wall;
         self.objects.by_name.settle();
-        let size = |file: &File| (file.content.len() + OBJECT_BYTES) as u64;
         let before = match self.objects.by_name.get(&key).map(|object| &object.spec) {
-            Some(Spec::File(present)) => size(present),
+            Some(Spec::File(present)) => file_bytes(present),
             _ => 0,
         };
-        let fits = self.check_growth(before, size(file));
+        let fits = self.check_growth(before, file_bytes(file));
         let row = self.objects.by_name.row_mut(&key);
         let before = row.as_ref().map(|row| &**row.value());
         check_expectation(&key, before, *expect)?;
@@ -38,14 +37,13 @@ impl State {
             return Err(too_large(name));
         }
         fits?;
-        let put_by = || Some(Box::new(origin.actor.clone()));
         let Some(row) = row else {
             let meta = Meta {
                 version: 1,
                 uid: index,
                 created: now,
                 updated: now,
-                put_by: put_by(),
+                put_by: Some(Box::new(origin.actor.clone())),
                 ..Meta::default()
             };
             self.objects.by_name.insert(key, Object { meta, spec: Spec::File(file.clone()) });
@@ -66,7 +64,7 @@ impl State {
         object.meta.version += 1;
         object.meta.updated = now;
         if is_by_another {
-            object.meta.put_by = put_by();
+            object.meta.put_by = Some(Box::new(origin.actor.clone()));
         }
         let version = object.meta.version;
         match has_stood {
@@ -137,4 +135,8 @@ fn too_large(name: &Name) -> Rejection {
         message: format!("file `{name}`: /content: {detail}"),
         fields: vec![FieldError { document: 0, pointer: "/content".to_string(), detail }],
     }
+}
+
+fn file_bytes(file: &File) -> u64 {
+    (file.content.len() + OBJECT_BYTES) as u64
 }

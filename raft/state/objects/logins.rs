@@ -14,11 +14,7 @@ impl State {
         event: LoginEvent,
         changes: &[Change],
     ) -> Outcome {
-        let is_token = |change: &Change| match change {
-            Change::Put { spec, .. } => spec.kind() == Kind::Token,
-            Change::Delete { kind, .. } => *kind == Kind::Token,
-        };
-        if !changes.iter().all(is_token) {
+        if !changes.iter().all(changes_token) {
             return Err(Rejection::conflict("a login changes tokens alone"));
         }
         let done = self.configure_untold(index, changes)?;
@@ -47,6 +43,13 @@ fn failed_login_fact(failed: &FailedLogins) -> NewFact {
     }
     let users = failed.users.iter().take(FailedLogins::USERS_MAX).cloned().collect();
     fact.with(FactDetail::Users(users)).with(failed.more_users.then_some(FactDetail::MoreUsers))
+}
+
+fn changes_token(change: &Change) -> bool {
+    match change {
+        Change::Put { spec, .. } => spec.kind() == Kind::Token,
+        Change::Delete { kind, .. } => *kind == Kind::Token,
+    }
 }
 
 #[cfg(test)]

@@ -23,9 +23,7 @@ impl State {
         let present = self.object(kind, name).map(|object| (object.meta.version, object));
         let present = present.filter(|(_, object)| !object.spec.sealed(name).is_empty());
         let kept = self.kept_under(kind, name).map(|(number, kept)| (KEPT | number, &kept.object));
-        let has_values =
-            move |object: &Object| object.spec.sealed(name).iter().any(|(_, sealed)| sealed.key_id != ERASED);
-        present.into_iter().chain(kept.filter(move |(_, object)| has_values(object)))
+        present.into_iter().chain(kept.filter(move |(_, object)| has_unerased_values(name, object)))
     }
 
     /// The kind and the name of each object that is kept for an undo. They may repeat.
@@ -89,4 +87,8 @@ pub(super) fn erased(name: &Name, object: &Arc<Object>) -> Arc<Object> {
         }
     }
     object
+}
+
+fn has_unerased_values(name: &Name, object: &Object) -> bool {
+    object.spec.sealed(name).iter().any(|(_, sealed)| sealed.key_id != ERASED)
 }

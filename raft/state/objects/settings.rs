@@ -75,17 +75,14 @@ impl State {
         }
         wanted.check_reminders(&mut errors);
         receivers::check_routes(|action| self.spec(Kind::Action, action), wanted, &mut errors);
-        let is_label =
-            |(name, value): (&String, &String)| (1..=63).contains(&name.len()) && value.len() <= 255;
         errors.require(
-            wanted.external_labels.len() <= 16 && wanted.external_labels.iter().all(is_label),
+            wanted.external_labels.len() <= 16
+                && wanted.external_labels.iter().all(|(name, value)| is_valid_label(name, value)),
             "/external_labels",
             "at most 16; a name takes 1 to 63 bytes, a value up to 255",
         );
-        let is_url =
-            |url: &String| url.len() <= 255 && (url.starts_with("https://") || url.starts_with("http://"));
         errors.require(
-            wanted.public_url.iter().all(is_url),
+            wanted.public_url.as_deref().is_none_or(is_valid_url),
             "/public_url",
             "an address such as https://rscaler.example.com",
         );
@@ -124,11 +121,9 @@ impl State {
     }
 
     fn check_series_limits(&self, wanted: &Settings, errors: &mut ValidationErrors) {
-        let is_within =
-            |count: Option<u32>, least, most| count.is_none_or(|count| (least..=most).contains(&count));
         errors.require(is_within(wanted.series_max, 1000, 16_000_000), "/series_max", "1000 to 16000000");
         errors.require(is_within(wanted.series_per_node, 10, 1_000_000), "/series_per_node", "10 to 1000000");
-        // Near the limit, series that have ended are deleted. A slip must not cause that.
+        // Near the limit, series that have ended are deleted. A mistyped limit must not cause that.
         let max = wanted.series_max.map_or(SERIES_MAX, |max| max as usize);
         let needed = self.series.count() * 4 / 3;
         if max < needed.min(self.series.quotas().all) {
@@ -144,4 +139,16 @@ impl State {
     pub(crate) fn wanted_retention(&self) -> Retention {
         KeepLimits::of(&self.globals.settings).retention()
     }
+}
+
+fn is_valid_label(name: &str, value: &str) -> bool {
+    (1..=63).contains(&name.len()) && value.len() <= 255
+}
+
+fn is_valid_url(url: &str) -> bool {
+    url.len() <= 255 && (url.starts_with("https://") || url.starts_with("http://"))
+}
+
+fn is_within(count: Option<u32>, min: u32, max: u32) -> bool {
+    count.is_none_or(|count| (min..=max).contains(&count))
 }

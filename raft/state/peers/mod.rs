@@ -245,9 +245,10 @@ impl State {
         }
         self.refuse_to_lose_the_last_voter(peer)?;
         let names = self.tokens_kept_by(peer);
-        let delete =
-            |name: &Name| Change::Delete { kind: Kind::Token, name: name.clone(), expect: Expect::Any };
-        let deleted: Vec<Change> = names.iter().map(delete).collect();
+        let deleted: Vec<Change> = names
+            .iter()
+            .map(|name| Change::Delete { kind: Kind::Token, name: name.clone(), expect: Expect::Any })
+            .collect();
         let Some(first) = names.first() else { return Ok(deleted) };
         let is_needed = self.preview(&deleted).is_err();
         let is_shown = matches!(actor, Actor::Token(shown) if names.contains(shown));
@@ -377,12 +378,9 @@ impl State {
 
     /// The addresses and keys of all peers, which peers tell each other.
     pub fn neighbours(&self) -> Vec<Neighbour> {
-        let known = |(id, peer): (PeerId, &std::sync::Arc<Peer>)| Neighbour {
-            peer: id,
-            addr: peer.peer_addr.clone(),
-            key: peer.key,
-        };
-        self.peers().map(known).collect()
+        self.peers()
+            .map(|(id, peer)| Neighbour { peer: id, addr: peer.peer_addr.clone(), key: peer.key })
+            .collect()
     }
 
     /// All peers, voters and learners, in the order of their ids.

@@ -78,11 +78,11 @@ impl State {
         if !self.globals.keys.is_changing() || wanted_digest.is_none() {
             return;
         }
-        let holds = |peer: &Peer| peer.newest_key >= wanted;
         let voters = self.peers.by_id.iter().filter(|(_, peer)| peer.role == PeerRole::Voter);
-        let (held, lacking): (Vec<_>, Vec<_>) = voters.partition(|(_, peer)| holds(peer));
-        let present = || self.peers.sessions.iter().filter_map(|(id, _)| self.peers.by_id.get(id));
-        if held.len() > lacking.len() && present().all(|peer| holds(peer)) {
+        let voters = KeyHolders::count(voters.map(|(_, peer)| &**peer), wanted);
+        let live = self.peers.sessions.iter().filter_map(|(id, _)| self.peers.by_id.get(id));
+        let live = KeyHolders::count(live.map(|peer| &**peer), wanted);
+        if voters.with_key > voters.without_key && live.without_key == 0 {
             self.globals.keys =
                 KeyInUse { current: wanted, current_digest: wanted_digest, wanted, wanted_digest };
             self.globals_changed.set();
@@ -91,7 +91,7 @@ impl State {
                 NewFact::new(FactType::KeyRotated).with(FactDetail::Version(u64::from(wanted))),
             );
             self.notify_peers();
-        } else if present().next().is_some() && !present().any(|peer| holds(peer)) {
+        } else if live.with_key == 0 && live.without_key > 0 {
             // No live peer has the key. The one that made it may never come back.
             self.want_new_key();
         }
@@ -123,6 +123,26 @@ impl State {
 /// Whether both have the same length. A value that is sealed with another key keeps its length.
 fn has_size_of(anew: &Sealed, sealed: &Sealed) -> bool {
     anew.ciphertext.len() == sealed.ciphertext.len() && anew.wrapped_key.len() == sealed.wrapped_key.len()
+}
+
+/// How many of some peers have a key, and how many lack it.
+struct KeyHolders {
+    with_key: usize,
+    without_key: usize,
+}
+
+impl KeyHolders {
+    fn count<'a>(peers: impl Iterator<Item = &'a Peer>, key: u32) -> KeyHolders {
+        let mut holders = KeyHolders { with_key: 0, without_key: 0 };
+        for peer in peers {
+            if peer.newest_key >= key {
+                holders.with_key += 1;
+            } else {
+                holders.without_key += 1;
+            }
+        }
+        holders
+    }
 }
 
 #[cfg(test)]

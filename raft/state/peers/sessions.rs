@@ -212,12 +212,9 @@ impl State {
             .collect();
         for (name, object) in self.objects_of(Kind::Node) {
             let Spec::Node(node) = &object.spec else { continue };
-            let is_scraped = || {
-                [ClusterSelector::All, ClusterSelector::Named(node.cluster.clone())]
-                    .iter()
-                    .any(|selector| scraped.contains(selector))
-            };
-            if node.ssh_profile.is_none() && node.jvms.is_empty() && !is_scraped() || !self.is_up(name) {
+            if node.ssh_profile.is_none() && node.jvms.is_empty() && !selects(&scraped, &node.cluster)
+                || !self.is_up(name)
+            {
                 continue;
             }
             let needs = self.needs_of_node(node);
@@ -286,4 +283,8 @@ fn process_of(boot: u128) -> u128 {
 
 pub(super) fn end_session(state: &mut State, peer: PeerId, why: &str) {
     state.remove_session(peer, why, Loss::Resumable);
+}
+
+fn selects(selectors: &BTreeSet<&ClusterSelector>, cluster: &Name) -> bool {
+    selectors.contains(&ClusterSelector::All) || selectors.contains(&ClusterSelector::Named(cluster.clone()))
 }

@@ -43,13 +43,12 @@ impl RowKey for (RunId, Name) {
 
 impl State {
     pub(super) fn change_project(&mut self, origin: &Origin, change: &ProjectChange) -> Outcome {
-        let short = |text: &String| text[..text.floor_char_boundary(REASON_BYTES_MAX)].to_string();
         match change {
             ProjectChange::AddPiece(content) => self.add_piece(content),
             ProjectChange::AddVersion(version) => self.add_project_version(origin, version),
             ProjectChange::Synced { project, failure, known_hosts } => {
                 self.project(project).ok_or_else(|| Rejection::not_found(Kind::Project, project))?;
-                let sync = (self.globals.clock.wall, failure.as_ref().map(short));
+                let sync = (self.globals.clock.wall, failure.as_deref().map(truncated));
                 self.change_history(project, |history| {
                     history.last_sync = Some(sync);
                     let fits =
@@ -63,7 +62,7 @@ impl State {
             ProjectChange::UseRef { run, fetched } => self.use_ref(origin, *run, fetched),
             ProjectChange::Use { run, project, stale } => {
                 self.check_is_needed(*run, project)?;
-                if !self.use_project(*run, project, stale.as_ref().map(short)) {
+                if !self.use_project(*run, project, stale.as_deref().map(truncated)) {
                     return Err(Rejection::conflict(format!("project `{project}` has no files yet")));
                 }
                 self.notify(Notice::Run(*run));
@@ -105,13 +104,7 @@ impl State {
         start: &StartRun,
         sent: &NewVersion,
     ) -> Outcome {
-        let works_in_them = |step: &StartStep| match &step.what {
-            What::Inline(action) => {
-                action.kind.in_project().is_some_and(|action| action.project == sent.project)
-            }
-            What::Named(_) => false,
-        };
-        if !start.steps.iter().all(works_in_them) {
+        if !start.steps.iter().all(|step| works_in(step, &sent.project)) {
             return Err(Rejection::new(
                 RejectionKind::Invalid,
                 "each step must work in the files that were sent",
@@ -168,14 +161,11 @@ impl State {
             _ => check_size(commit.as_ref())?,
         }
         let content = self.add_archive(pieces)?;
-        let reply = |effect, version| {
-            Ok(Reply::Configured(vec![Changed { kind: Kind::Project, name: name.clone(), effect, version }]))
-        };
         let newest = self.project_history(name).and_then(|history| history.versions.last());
         if let Some(same) = newest
             .filter(|version| version.commit == *commit && (commit.is_some() || version.content == content))
         {
-            return reply(Effect::Unchanged, same.number);
+            return Ok(version_reply(name, Effect::Unchanged, same.number));
         }
         let now = self.globals.clock.wall;
         let number = newest.map_or(1, |newest| newest.number + 1);
@@ -195,7 +185,7 @@ impl State {
             .with(FactDetail::Version(number))
             .with(commit.as_ref().map(|commit| FactDetail::Commit(commit.hash.clone())));
         self.record(origin.clone(), fact);
-        reply(Effect::Updated, number)
+        Ok(version_reply(name, Effect::Updated, number))
     }
 
     fn change_history(&mut self, name: &Name, change: impl FnOnce(&mut ProjectHistory)) {
@@ -372,9 +362,13 @@ impl State {
 
     /// The versions that a run uses or has used, by the names of their projects.
     pub fn used_versions(&self, run: RunId) -> Vec<(Name, Arc<UsedVersion>)> {
-        let used =
-            |name: Name| Some((name.clone(), Arc::clone(self.projects.used_versions.get(&(run, name))?)));
-        self.projects_of(run).into_iter().filter_map(used).collect()
+        let mut versions = Vec::new();
+        for name in self.projects_of(run) {
+            if let Some(used) = self.projects.used_versions.get(&(run, name.clone())) {
+                versions.push((name, Arc::clone(used)));
+            }
+        }
+        versions
     }
 }
 
@@ -383,4 +377,20 @@ fn check_size(commit: Option<&Commit>) -> Result<(), Rejection> {
         return Err(Rejection::new(RejectionKind::TooLarge, "the description of the commit is too long"));
     }
     Ok(())
+}
+
+fn truncated(reason: &str) -> String {
+    reason[..reason.floor_char_boundary(REASON_BYTES_MAX)].to_string()
+}
+
+/// Whether a step has an inline action that works in the files of `project`.
+fn works_in(step: &StartStep, project: &Name) -> bool {
+    match &step.what {
+        What::Inline(action) => action.kind.in_project().is_some_and(|action| action.project == *project),
+        What::Named(_) => false,
+    }
+}
+
+fn version_reply(project: &Name, effect: Effect, version: u64) -> Reply {
+    Reply::Configured(vec![Changed { kind: Kind::Project, name: project.clone(), effect, version }])
 }

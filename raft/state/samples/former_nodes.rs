@@ -29,11 +29,14 @@ impl State {
         let cluster = self
             .node(node)
             .and_then(|spec| Some((&spec.cluster, self.object(Kind::Cluster, &spec.cluster)?.meta.uid)));
-        let is_of_cluster = |number: &u64| {
-            let former = self.samples.former_nodes.get(&(node.clone(), *number));
-            former.is_some_and(|former| Some((&former.cluster, former.cluster_uid)) == cluster)
-        };
-        let numbers: Vec<u64> = departures.iter().copied().filter(is_of_cluster).collect();
+        let mut numbers = Vec::new();
+        for &number in departures {
+            if let Some(former) = self.samples.former_nodes.get(&(node.clone(), number))
+                && Some((&former.cluster, former.cluster_uid)) == cluster
+            {
+                numbers.push(number);
+            }
+        }
         if !numbers.is_empty() {
             self.samples.returning.insert(node.clone(), numbers);
         }
@@ -154,9 +157,10 @@ impl State {
     pub fn joined(&self, node: &Name) -> Option<Timestamp> {
         let created = self.object(Kind::Node, node)?.meta.created;
         let returning = self.samples.returning.get(node);
-        let is_over =
-            |former: &&Arc<FormerNode>| returning.is_none_or(|numbers| !numbers.contains(&former.number));
-        Some(self.former_nodes_named(node).rfind(is_over).map_or(created, |last| last.left.max(created)))
+        let last_departure = self
+            .former_nodes_named(node)
+            .rfind(|former| returning.is_none_or(|numbers| !numbers.contains(&former.number)));
+        Some(last_departure.map_or(created, |last| last.left.max(created)))
     }
 
     /// The former node whose series have this [`FormerNode::place`]. `None` for the name of a present node.

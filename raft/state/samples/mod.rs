@@ -200,11 +200,16 @@ impl State {
 
     /// Ends what triggers have tracked of the series that are gone, and have not come back since.
     fn tell_ends(&mut self, ends: &[(SeriesId, f64)]) {
-        let is_gone = |(id, marker): &&(SeriesId, f64)| {
-            is_stale(*marker) && !(self.series.marks_ends() && self.series.live_at(*id).is_some())
-        };
-        let with_key = |(id, _): &(SeriesId, f64)| Some((*id, Arc::clone(self.series.key(*id)?)));
-        let gone: Vec<_> = ends.iter().filter(is_gone).filter_map(with_key).collect();
+        let mut gone = Vec::new();
+        for &(id, marker) in ends {
+            if !is_stale(marker) {
+                continue;
+            }
+            let is_back = self.series.marks_ends() && self.series.live_at(id).is_some();
+            if !is_back && let Some(key) = self.series.key(id) {
+                gone.push((id, Arc::clone(key)));
+            }
+        }
         if !gone.is_empty() {
             versioned::end_in_watches(self, &gone);
             self.dispatch();
@@ -220,9 +225,10 @@ impl State {
             }
             Owner::FormerNode(..) => false,
             Owner::Cluster(cluster) => {
-                let exists =
-                    |name: Name| counter.covers(&name) && self.object(Kind::Cluster, &name).is_some();
-                may_have_cluster_series(self, counter) && Name::new(cluster).is_ok_and(exists)
+                may_have_cluster_series(self, counter)
+                    && Name::new(cluster).is_ok_and(|name| {
+                        counter.covers(&name) && self.object(Kind::Cluster, &name).is_some()
+                    })
             }
             Owner::None => match counter.source {
                 CounterSource::RemoteWrite(_) => counter.clusters.contains(&ClusterSelector::All),
@@ -477,13 +483,19 @@ fn cut(mut output: CheckOutput) -> CheckOutput {
 
 /// The counters that are gone but still have series, in ascending order.
 fn deleted_counters(state: &State) -> Vec<Arc<str>> {
-    let exists = |counter: &str| match trigger_of_counter(counter) {
+    let deleted = state
+        .series
+        .counters()
+        .filter(|counter| &***counter != SCALING_COUNTER && !counter_exists(state, counter));
+    deleted.cloned().collect()
+}
+
+/// Whether the counter exists, or the trigger if it is the counter of a trigger.
+fn counter_exists(state: &State, counter: &str) -> bool {
+    match trigger_of_counter(counter) {
         Some(trigger) => state.object(Kind::Trigger, &trigger).is_some(),
         None => Name::new(counter).is_ok_and(|name| state.object(Kind::Counter, &name).is_some()),
-    };
-    let deleted =
-        state.series.counters().filter(|counter| &***counter != SCALING_COUNTER && !exists(counter));
-    deleted.cloned().collect()
+    }
 }
 
 fn expire_interval(state: &State) -> Duration {

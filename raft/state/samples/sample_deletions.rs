@@ -118,9 +118,10 @@ impl State {
     /// Without their last samples, nodes would seem to have been silent for long. So the triggers that fire on missing data
     /// count it from now on.
     fn await_new_samples(&mut self, deleted: &[(SeriesId, Arc<SeriesKey>)]) {
-        let cluster = |key: &SeriesKey| Some(&self.node(&Name::new(&key.node).ok()?)?.cluster);
-        let read: BTreeSet<_> =
-            deleted.iter().filter_map(|(_, key)| Some((&*key.counter, cluster(key)?))).collect();
+        let read: BTreeSet<_> = deleted
+            .iter()
+            .filter_map(|(_, key)| Some((&*key.counter, self.cluster_of_node_in(key)?)))
+            .collect();
         let mut triggers = BTreeSet::new();
         for (counter, cluster) in read {
             let readers = self.objects.triggers_reading().get(counter).into_iter().flatten().filter(|name| {
@@ -134,6 +135,10 @@ impl State {
         for name in triggers {
             self.triggers.watch_from(name, now);
         }
+    }
+
+    fn cluster_of_node_in(&self, key: &SeriesKey) -> Option<&Name> {
+        Some(&self.node(&Name::new(&key.node).ok()?)?.cluster)
     }
 
     /// Whether series still wait to be deleted.

@@ -136,8 +136,9 @@ impl State {
 pub(super) fn pass_on_settings(state: &mut State) {
     state.series.roll_up_all(state.globals.settings.raw_only.iter().map(|counter| counter.as_str()));
     let Settings { series_max, series_per_node, .. } = state.globals.settings;
-    let or = |setting: Option<u32>, default| setting.map_or(default, |count| count as usize);
-    state.series.limit_live_series(or(series_max, SERIES_MAX), or(series_per_node, SERIES_PER_NODE));
+    let total = series_max.map_or(SERIES_MAX, |count| count as usize);
+    let per_node = series_per_node.map_or(SERIES_PER_NODE, |count| count as usize);
+    state.series.limit_live_series(total, per_node);
 }
 
 /// The rules that hold with these settings.

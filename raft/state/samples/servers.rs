@@ -71,19 +71,22 @@ pub struct Server {
 
 /// The servers in the last reading that has succeeded.
 pub fn last_read(state: &State, node: &Name, counter: &Name) -> Vec<Server> {
-    let server = |id| {
-        let key = state.series().key(id)?.parts();
-        Some(Server {
-            name: label(key, "server")?.to_string(),
-            health: Health::parse(label(key, "state")?)?,
-            reason: label(key, "reason").unwrap_or_default().to_string(),
-            grant: label(key, "grant").unwrap_or_default().to_string(),
-        })
-    };
-    let mut servers =
-        Vec::from_iter(last_series(state, node, counter, STATUS).into_iter().filter_map(server));
+    let mut servers = Vec::from_iter(
+        last_series(state, node, counter, STATUS).into_iter().filter_map(|id| server_in(state, id)),
+    );
     servers.sort_by(|one, other| one.name.cmp(&other.name));
     servers
+}
+
+/// Reads a server from the labels of its status series.
+fn server_in(state: &State, series: SeriesId) -> Option<Server> {
+    let key = state.series().key(series)?.parts();
+    Some(Server {
+        name: label(key, "server")?.to_string(),
+        health: Health::parse(label(key, "state")?)?,
+        reason: label(key, "reason").unwrap_or_default().to_string(),
+        grant: label(key, "grant").unwrap_or_default().to_string(),
+    })
 }
 
 /// Whether the last reading has succeeded, and has neither seen nor missed a server.
@@ -166,11 +169,15 @@ pub fn named_on<'a>(state: &'a State, node: &Name) -> Vec<&'a NamedServer> {
     let all = Vec::from_iter(
         cluster.iter().flat_map(|cluster| &cluster.services).filter(|server| server.applies_to(node)),
     );
-    let is_replaced = |entry: &NamedServer| {
-        let mut own = all.iter().filter(|server| server.node.is_some());
-        entry.node.is_none() && own.any(|other| other.pack == entry.pack && other.server == entry.server)
-    };
-    all.iter().copied().filter(|server| !is_replaced(server)).collect()
+    all.iter().copied().filter(|server| !is_overridden(server, &all)).collect()
+}
+
+/// Whether `entry` is for the whole cluster, and `all` has an entry for the same server that names the node.
+fn is_overridden(entry: &NamedServer, all: &[&NamedServer]) -> bool {
+    entry.node.is_none()
+        && all
+            .iter()
+            .any(|other| other.node.is_some() && other.pack == entry.pack && other.server == entry.server)
 }
 
 /// Those of [`named_on`] that are for one counter.

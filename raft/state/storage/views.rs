@@ -138,11 +138,11 @@ impl State {
     /// Reads about `max` more rows of a view. Returns whether there are more; `None` if the view is of another state.
     pub fn read_view(&mut self, view: &mut View, max: usize) -> Option<bool> {
         let purpose = view.purpose;
-        let is_it = |open: &Open| Arc::ptr_eq(&open.token, &view.token);
-        match self.views.open[purpose as usize].as_mut().filter(|open| is_it(open)) {
+        let is_this_view = |open: &Open| Arc::ptr_eq(&open.token, &view.token);
+        match self.views.open[purpose as usize].as_mut().filter(|open| is_this_view(open)) {
             Some(open) => view.part.append(std::mem::take(&mut open.early)),
             None => {
-                let at = self.views.overtaken.iter().position(is_it)?;
+                let at = self.views.overtaken.iter().position(is_this_view)?;
                 view.part.append(self.views.overtaken.swap_remove(at).early);
                 return Some(false);
             }

@@ -36,6 +36,10 @@ fn able_takers(takers: &[Taker], needs: &Needs) -> impl Iterator<Item = Candidat
     able(takers, |taker| &taker.session.capabilities, needs).into_iter().map(|taker| taker.candidate)
 }
 
+fn any_has_room(takers: &[Taker], needs: &Needs) -> bool {
+    able_takers(takers, needs).any(|candidate| candidate.has_room())
+}
+
 /// With a smaller capacity than this, nothing is kept free for other owners: the peers would do much less than they could.
 const SHARED_CAPACITY_MIN: u32 = 8;
 
@@ -43,9 +47,11 @@ const SHARED_CAPACITY_MIN: u32 = 8;
 /// many tasks as peers can still take from others afterwards. So one owner alone uses at most three quarters of the
 /// capacity, and a task of another owner begins at once. Tasks that only some of the peers can do are not limited.
 fn has_share(peers: &[Candidate], given: u32) -> bool {
-    let sum = |of: fn(&Candidate) -> u32| peers.iter().map(of).fold(0, u32::saturating_add);
-    let left = sum(|peer| peer.tasks_max.saturating_sub(peer.tasks)).saturating_sub(1);
-    sum(|peer| peer.tasks_max) < SHARED_CAPACITY_MIN || given == 0 || given < left.saturating_mul(3)
+    let capacity = peers.iter().map(|peer| peer.tasks_max).fold(0, u32::saturating_add);
+    let free =
+        peers.iter().map(|peer| peer.tasks_max.saturating_sub(peer.tasks)).fold(0, u32::saturating_add);
+    let left = free.saturating_sub(1);
+    capacity < SHARED_CAPACITY_MIN || given == 0 || given < left.saturating_mul(3)
 }
 
 /// What a peer needs to speak to the JVMs of a profile; `None` if the object is not a JVM profile.
@@ -75,10 +81,13 @@ impl State {
         let mut used_up: BTreeSet<Needs> = BTreeSet::new();
         let suspects = OnceCell::new();
         while takers.iter().any(|taker| taker.candidate.has_room()) {
-            let is_full = |needs: &&Needs| {
-                used_up.contains(*needs) || !able_takers(&takers, needs).any(|candidate| candidate.has_room())
-            };
-            let full: BTreeSet<Needs> = self.tasks.queue.needs().filter(is_full).cloned().collect();
+            let full: BTreeSet<Needs> = self
+                .tasks
+                .queue
+                .needs()
+                .filter(|needs| used_up.contains(*needs) || !any_has_room(&takers, needs))
+                .cloned()
+                .collect();
             let Some(id) = self.tasks.queue.next(&full) else { break };
             let Some((line, needs)) = self.line_of(id) else { break };
             if crate::messages::versioned::holds_attempt(self, id) {

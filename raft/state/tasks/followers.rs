@@ -37,12 +37,14 @@ impl State {
             .get(&ended)
             .and_then(|task| self.runs.by_id().get(&task.run)?.steps.get(task.step as usize));
         let Some(step) = step.filter(|step| step.tasks.first == ended) else { return };
-        let follows =
-            |id: &TaskId| self.tasks.by_id.get(id).is_some_and(|task| self.followed_by(task).is_some());
-        let followers: Vec<TaskId> = step.tasks.iter().filter(follows).collect();
+        let followers: Vec<TaskId> = step.tasks.iter().filter(|id| self.is_follower(*id)).collect();
         for id in followers {
             self.end_like(id, ended);
         }
+    }
+
+    fn is_follower(&self, id: TaskId) -> bool {
+        self.tasks.by_id.get(&id).is_some_and(|task| self.followed_by(task).is_some())
     }
 
     fn first_of_step(&self, task: &Task) -> Option<TaskId> {

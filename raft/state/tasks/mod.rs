@@ -96,12 +96,7 @@ impl State {
             }
             Progress::Asks(question) => {
                 if let Some(task) = self.tasks.by_id.get_mut(&report.task) {
-                    let short = |text: &String| shorten(text, Question::BYTES_MAX);
-                    task.question = question.as_ref().map(|question| Question {
-                        text: short(&question.text),
-                        default: question.default.as_ref().map(short),
-                        ..question.clone()
-                    });
+                    task.question = question.as_ref().map(shortened_question);
                 }
                 self.index_question(report.task);
                 self.notify(Notice::Task(report.task));
@@ -432,10 +427,7 @@ impl State {
                 totals.tail_bytes += bytes;
             }
             self.tasks.outputs.insert((id, sequence), chunk);
-            let too_much = |totals: &OutputTotals| {
-                totals.tail_bytes > half || totals.next - totals.tail_start > CHUNKS_KEPT_MAX
-            };
-            while totals.tail_start < totals.next && too_much(&totals) {
+            while totals.tail_start < totals.next && is_tail_too_long(&totals) {
                 if let Some(chunk) = self.tasks.outputs.remove(&(id, totals.tail_start)) {
                     let cut = chunk.bytes.len() as u64;
                     totals.tail_bytes -= cut;
@@ -544,4 +536,16 @@ fn cancel_queued(state: &mut State, id: TaskId) {
     let Some(task) = state.tasks.by_id.get_mut(&id) else { return };
     task.reason = Some(task.why_cancelled_early().to_string());
     state.end_task(id, TaskState::Cancelled);
+}
+
+fn shortened_question(question: &Question) -> Question {
+    Question {
+        text: shorten(&question.text, Question::BYTES_MAX),
+        default: question.default.as_ref().map(|default| shorten(default, Question::BYTES_MAX)),
+        ..question.clone()
+    }
+}
+
+fn is_tail_too_long(totals: &OutputTotals) -> bool {
+    totals.tail_bytes > Task::OUTPUT_BYTES_MAX / 2 || totals.next - totals.tail_start > CHUNKS_KEPT_MAX
 }

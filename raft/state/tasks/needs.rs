@@ -13,10 +13,13 @@ pub(crate) fn able<'a, Peer>(
     capabilities: impl Fn(&Peer) -> &Capabilities,
     needs: &Needs,
 ) -> Vec<&'a Peer> {
-    let labels = || needs.iter().filter(|need| Capabilities::is_label(need));
-    let reach = |peer: &&Peer| labels().all(|label| capabilities(peer).takes(label));
-    let most = peers.iter().filter(reach).map(|peer| capabilities(peer).count(needs)).max();
-    peers.iter().filter(reach).filter(|peer| Some(capabilities(peer).count(needs)) == most).collect()
+    let with_labels = peers.iter().filter(|peer| has_labels(capabilities(peer), needs));
+    let most = with_labels.clone().map(|peer| capabilities(peer).count(needs)).max();
+    with_labels.filter(|peer| Some(capabilities(peer).count(needs)) == most).collect()
+}
+
+fn has_labels(capabilities: &Capabilities, needs: &Needs) -> bool {
+    needs.iter().filter(|need| Capabilities::is_label(need)).all(|label| capabilities.takes(label))
 }
 
 impl State {
@@ -29,19 +32,22 @@ impl State {
     /// What a peer needs to carry out the tasks of a line, by the current configuration of their nodes.
     pub(crate) fn needs_of_line(&self, line: &Line) -> Needs {
         let node = line.node.as_ref().and_then(|node| self.node(node));
-        let of = |need: &Need| match need {
-            Need::Label(label) => Needs::from([label.clone()]),
-            Need::Jvm(Some(jvm)) => self.needs_of_jvm(jvm),
-            Need::Jvm(None) => {
-                node.map(|node| versioned::needs_of_unnamed_jvm(self, node)).unwrap_or_default()
-            }
-        };
         let joint = line.joint.and_then(|task| self.tasks.by_id.get(&task));
         // Without nodes the task fails, and says why.
         let joint = joint.and_then(|task| self.nodes_of_task(task).ok()).unwrap_or_default();
         let nodes = node.into_iter().chain(joint.iter().filter_map(|node| self.node(node)));
         let labels = nodes.flat_map(|node| node.peer_labels.iter().cloned());
-        line.needs.iter().flat_map(of).chain(labels).collect()
+        line.needs.iter().flat_map(|need| self.resolve_need(need, node)).chain(labels).collect()
+    }
+
+    fn resolve_need(&self, need: &Need, node: Option<&Node>) -> Needs {
+        match need {
+            Need::Label(label) => Needs::from([label.clone()]),
+            Need::Jvm(Some(jvm)) => self.needs_of_jvm(jvm),
+            Need::Jvm(None) => {
+                node.map(|node| versioned::needs_of_unnamed_jvm(self, node)).unwrap_or_default()
+            }
+        }
     }
 
     /// What a peer needs to speak to the JVMs of a profile.

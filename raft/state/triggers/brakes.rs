@@ -29,13 +29,9 @@ impl State {
             }
         }
         if let Some(run) = versioned::repair_at_work(self, &due.trigger, due.node.as_ref()) {
-            let is_evidence =
-                |run: &Run| run.steps.get(run.current as usize).is_some_and(|step| step.is_evidence);
-            let does = if self.run(run).is_some_and(|run| is_evidence(run)) {
-                "collects evidence on"
-            } else {
-                "repairs"
-            };
+            let step = self.run(run).and_then(|run| run.steps.get(run.current as usize));
+            let does =
+                if step.is_some_and(|step| step.is_evidence) { "collects evidence on" } else { "repairs" };
             return Err(State::too_many(format!("run {run} still {does} this host")));
         }
         let open = self.runs.shares().open_runs(&RunOwner::Trigger(due.trigger.clone()));

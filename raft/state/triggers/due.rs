@@ -18,8 +18,7 @@ use rscaler_command::{Rejection, RejectionKind};
 use rscaler_decide::watch::AlarmKey;
 use rscaler_model::holds::TriggerHold;
 use rscaler_model::{
-    Actor, Alert, Cause, EventId, Evidence, Name, RunId, RunOwner, Scope, Subject, Timestamp, WindowPart,
-    stored,
+    Actor, Alert, Cause, EventId, Evidence, Name, RunId, RunOwner, Scope, Timestamp, WindowPart, stored,
 };
 
 /// The most runs that one tick begins, or tries to begin.
@@ -236,10 +235,14 @@ impl State {
 pub(super) fn alert_of_due(state: &State, due: &DueRun) -> Option<Arc<Alert>> {
     let watch = state.triggers.watching.watches.get(&due.trigger)?;
     let windows = OpenWindows::new(state);
-    let on_node = || watch.active_of(&due.unit).filter(|subject| watch.node_of(subject) == due.node.as_ref());
-    let is_free =
-        |subject: &&Subject| windows.of_subject(Some(WindowPart::Steps), &due.trigger, subject).is_none();
-    state.alert_of(&due.trigger, on_node().find(is_free).or_else(|| on_node().next())?)
+    let mut first = None;
+    for subject in watch.active_of(&due.unit).filter(|subject| watch.node_of(subject) == due.node.as_ref()) {
+        if windows.of_subject(Some(WindowPart::Steps), &due.trigger, subject).is_none() {
+            return state.alert_of(&due.trigger, subject);
+        }
+        first = first.or(Some(subject));
+    }
+    state.alert_of(&due.trigger, first?)
 }
 
 /// When the cooldown begins if a run starts later than its firing.

@@ -4,6 +4,7 @@
 //! the same time, only the first one counts.
 
 use std::collections::BTreeMap;
+use std::mem::discriminant;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -84,10 +85,10 @@ impl State {
             RuleHealth::Partial(text) => RuleHealth::Partial(shorten(text, RuleHealth::BYTES_MAX)),
             RuleHealth::Failed(text) => RuleHealth::Failed(shorten(text, RuleHealth::BYTES_MAX)),
         };
-        let is_alike = |last: &&Arc<RuleProgress>| {
-            std::mem::discriminant(&last.health) == std::mem::discriminant(&health)
+        let since = match last {
+            Some(last) if discriminant(&last.health) == discriminant(&health) => last.since,
+            _ => *at,
         };
-        let since = last.filter(is_alike).map_or(*at, |last| last.since);
         let first = last.filter(|last| last.version == *version).and_then(|last| last.first);
         let first = first.or((!matches!(health, RuleHealth::Failed(_))).then_some(*at));
         let progress = RuleProgress { version: *version, first, at: *at, by: actor.clone(), health, since };
@@ -166,13 +167,15 @@ impl State {
     fn may_keep(&mut self, name: &Name, id: u64, alert: &Alert) -> bool {
         let has_room = self.triggers.settle_results() < 2 * ALERTS_BYTES;
         let known = self.triggers.results.get(&(name.clone(), id));
-        let is_covered = |cluster: &Name| self.trigger(name).is_some_and(|trigger| trigger.covers(cluster));
         let is_in_place = alert.node.as_ref().is_none_or(|node| {
             self.node(node).map(|host| &host.cluster) == alert.cluster.as_ref() && alert.cluster.is_some()
         });
         known.map_or(has_room, |known| known.node == alert.node)
             && alert.bytes() <= Alert::BYTES_MAX
-            && alert.cluster.iter().all(is_covered)
+            && alert
+                .cluster
+                .iter()
+                .all(|cluster| self.trigger(name).is_some_and(|trigger| trigger.covers(cluster)))
             && is_in_place
     }
 

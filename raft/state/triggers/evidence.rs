@@ -89,14 +89,15 @@ impl State {
     /// Whether this value of a series would end one of those alerts.
     pub fn would_clear(&self, id: SeriesId, value: f64) -> bool {
         let readers = self.series.key(id).and_then(|key| self.objects.triggers_reading().get(&*key.counter));
-        let clears = |name: &Name| {
-            let mut conditions = self.trigger(name).into_iter().flat_map(|trigger| trigger.when()).zip(0..);
-            conditions.any(|(rule, condition)| {
-                self.phase_of(name, &Subject::Series { condition, series: id }).is_active()
-                    && !rule.op.holds(value, rule.recover.unwrap_or(rule.threshold))
-            })
-        };
-        readers.into_iter().flatten().any(clears)
+        readers.into_iter().flatten().any(|name| self.would_clear_in(name, id, value))
+    }
+
+    fn would_clear_in(&self, name: &Name, series: SeriesId, value: f64) -> bool {
+        let Some(trigger) = self.trigger(name) else { return false };
+        trigger.when().iter().zip(0..).any(|(condition, index)| {
+            self.phase_of(name, &Subject::Series { condition: index, series }).is_active()
+                && !condition.op.holds(value, condition.recover.unwrap_or(condition.threshold))
+        })
     }
 }
 

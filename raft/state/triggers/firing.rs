@@ -42,16 +42,20 @@ pub(crate) fn compared<'a>(
     evidence: &'a [Evidence],
 ) -> Vec<(&'a Evidence, Option<&'a Condition>)> {
     if conditions.matching == Matching::All && conditions.when.len() > 1 {
-        let met = |condition| Some((evidence.iter().find(|one| is_met(condition, one))?, Some(condition)));
-        let all: Vec<_> = conditions.when.iter().filter_map(met).collect();
+        let mut all = Vec::new();
+        for condition in &conditions.when {
+            if let Some(sample) = evidence.iter().find(|sample| is_met(condition, sample)) {
+                all.push((sample, Some(condition)));
+            }
+        }
         if !all.is_empty() {
             return all;
         }
     }
     // The samples of the series that fired come first, and the newest of them last.
-    let telling = evidence.iter().take_while(|one| one.series == evidence[0].series).last();
-    let with_condition = |one| (one, conditions.when.iter().find(|condition| is_met(condition, one)));
-    telling.into_iter().map(with_condition).collect()
+    let of_first_series = evidence.iter().take_while(|sample| sample.series == evidence[0].series);
+    let Some(newest) = of_first_series.last() else { return Vec::new() };
+    vec![(newest, conditions.when.iter().find(|condition| is_met(condition, newest)))]
 }
 
 fn is_met(condition: &Condition, one: &Evidence) -> bool {

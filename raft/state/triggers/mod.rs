@@ -578,15 +578,20 @@ fn watches_the_same(_: &State, one: &Trigger, other: &Trigger) -> bool {
     let (Some(one), Some(other)) = (one.conditions(), other.conditions()) else {
         return one.expression().is_some() && other.expression().is_some() && is_per_alike;
     };
-    let read = |conditions: &Conditions| {
-        Vec::from_iter(
-            conditions.when.iter().map(|condition| (condition.counter.clone(), condition.instance.clone())),
-        )
-    };
-    read(one) == read(other)
+    reads_the_same(one, other)
         && is_per_alike
         && one.cluster == other.cluster
         && one.matching == other.matching
         && one.aggregate == other.aggregate
         && one.no_data == other.no_data
+}
+
+/// Whether both read the same counters and instances, in the same order.
+fn reads_the_same(one: &Conditions, other: &Conditions) -> bool {
+    one.when.len() == other.when.len()
+        && one
+            .when
+            .iter()
+            .zip(&other.when)
+            .all(|(one, other)| one.counter == other.counter && one.instance == other.instance)
 }

@@ -93,16 +93,18 @@ impl<'a> OpenWindows<'a> {
         node: Option<&Name>,
     ) -> Option<TriggerHold> {
         let node = node?;
-        let only_looks = || {
-            trigger
-                .and_then(|name| self.state.trigger(name))
-                .is_some_and(|spec| spec.has_steps() && !spec.has_repair())
-        };
-        let is_held = part == Some(WindowPart::Steps) && self.state.cordon_holds_steps(node) && !only_looks();
+        let is_held = part == Some(WindowPart::Steps)
+            && self.state.cordon_holds_steps(node)
+            && !self.only_collects_evidence(trigger);
         if is_held {
             return Some(TriggerHold::Cordon);
         }
         self.state.is_quiet(node).then_some(TriggerHold::Drain)
+    }
+
+    fn only_collects_evidence(&self, trigger: Option<&Name>) -> bool {
+        let trigger = trigger.and_then(|name| self.state.trigger(name));
+        trigger.is_some_and(|trigger| trigger.has_steps() && !trigger.has_repair())
     }
 
     /// Whether a window holds back the messages, and lets the steps run.

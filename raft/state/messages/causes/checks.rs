@@ -65,9 +65,11 @@ pub fn fails_with_host(state: &State, node: &Name, counter: &Name) -> bool {
 
 /// Whether an alert about the counter `own` stands for its host, as seen from a check `other`. `up{job="linux"} == 0` does.
 pub(in crate::messages) fn stands_for_host(state: &State, own: &Name, other: &Name) -> bool {
-    let is_linux =
-        |name| state.counter(name).is_some_and(|counter| matches!(counter.source, CounterSource::Linux(_)));
-    is_linux(own) && !is_linux(other)
+    is_linux(state, own) && !is_linux(state, other)
+}
+
+fn is_linux(state: &State, name: &Name) -> bool {
+    state.counter(name).is_some_and(|counter| matches!(counter.source, CounterSource::Linux(_)))
 }
 
 /// Whether the path to a host leads through a jump host that a person has cordoned, and that does not answer.

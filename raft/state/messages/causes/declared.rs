@@ -25,6 +25,10 @@ impl Reach {
     fn of(node: Option<&Name>, instance: &str) -> Reach {
         node.cloned().map_or_else(|| Reach::Instance(instance.to_string()), Reach::Host)
     }
+
+    fn in_trigger(per: Per, node: Option<&Name>, instance: &str) -> Reach {
+        if per == Per::Trigger { Reach::Everywhere } else { Reach::of(node, instance) }
+    }
 }
 
 /// An alert of a trigger in `depends_on`.
@@ -60,16 +64,12 @@ impl<'a> DeclaredCauses<'a> {
     fn add_trigger(&mut self, trigger: &'a Name) {
         let state = self.state;
         let Some(spec) = state.trigger(trigger) else { return };
-        let reach = |node: Option<&Name>, instance: &str| {
-            if spec.per == Per::Trigger { Reach::Everywhere } else { Reach::of(node, instance) }
-        };
-        let rank = |phase: Phase| (!phase.is_active(), began(phase));
         for (subject, phase) in state.phases_of(trigger) {
             self.searched += 1;
             let node = state.node_of_subject(subject);
             let alert = if node.is_none() { state.identify(trigger, subject) } else { None };
             let instance = alert.as_ref().map_or("", |alert| alert.label("instance"));
-            let known = self.present.entry(reach(node.as_ref(), instance)).or_default();
+            let known = self.present.entry(Reach::in_trigger(spec.per, node.as_ref(), instance)).or_default();
             if known.get(trigger).is_none_or(|other| rank(phase) < rank(other.phase)) {
                 known.insert(trigger, DeclaredCause { trigger, node, hold: spec.hold, phase });
             }
@@ -82,7 +82,7 @@ impl<'a> DeclaredCauses<'a> {
             }
             let Some((ended, _)) = incident.end else { continue };
             let node = incident.alert.node.clone();
-            let reach = reach(node.as_ref(), incident.alert.label("instance"));
+            let reach = Reach::in_trigger(spec.per, node.as_ref(), incident.alert.label("instance"));
             if self.ended.get(&reach).is_none_or(|(other, _)| *other < ended) {
                 self.ended
                     .insert(reach, (ended, Inhibition { trigger: Some(trigger.clone()), node, until: None }));
@@ -142,4 +142,9 @@ pub(super) fn depends_on(state: &State, trigger: &Name, other: &Name) -> bool {
         }
     }
     found.contains(other)
+}
+
+/// Sorts firing alerts before pending ones, and then by the time at which they began.
+fn rank(phase: Phase) -> impl Ord {
+    (!phase.is_active(), began(phase))
 }

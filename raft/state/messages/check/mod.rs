@@ -17,9 +17,9 @@ mod sentence;
 use std::cell::OnceCell;
 
 use rscaler_model::{
-    ALERT_NAME, ActionKind, Alert, Cause, EntryKind, Incident, Kind, LabelSelector, MaintenanceWindow,
-    MessageReader, Name, Notification, Notify, Occasion, Run, RunAlert, RunAlerts, RunId, RunState, Silence,
-    Status, StepState, TaskId, Timestamp, WindowPart, WindowScope, holds::TriggerHold,
+    ALERT_NAME, ActionKind, Alert, Cause, EntryKind, Incident, Kind, MaintenanceWindow, MessageReader, Name,
+    Notification, Notify, Occasion, Run, RunAlert, RunAlerts, RunId, RunState, Silence, Status, StepState,
+    TaskId, Timestamp, WindowPart, WindowScope, holds::TriggerHold,
 };
 
 pub(super) use self::doubt::is_in_doubt;
@@ -208,14 +208,15 @@ fn needs_approval(state: &State, id: RunId) -> bool {
 pub fn is_muted_by_name(state: &State, alert: &Alert, now: Timestamp) -> bool {
     let mut unnamed = alert.labels.clone();
     unnamed.remove(ALERT_NAME);
-    let names_alert =
-        |selector: &LabelSelector| selector.matches(&alert.labels) && !selector.matches(&unnamed);
     state.objects_of(Kind::MaintenanceWindow).any(|(name, object)| {
         let Some(MaintenanceWindow { scope: WindowScope::Alerts(selector), only, .. }) = object.spec.get()
         else {
             return false;
         };
         let is_open = state.opening_of(name, object).is_some_and(|(from, to)| (from..to).contains(&now));
-        is_open && *only != Some(WindowPart::Steps) && names_alert(selector)
+        is_open
+            && *only != Some(WindowPart::Steps)
+            && selector.matches(&alert.labels)
+            && !selector.matches(&unnamed)
     })
 }

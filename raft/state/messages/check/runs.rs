@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rscaler_model::{
-    Cause, Incident, Name, Run, RunId, RunStep, Silence, StepState, TaskFailure, TaskState, Timestamp,
+    Cause, Incident, Name, Run, RunId, Silence, StepState, TaskFailure, TaskState, Timestamp,
 };
 
 use super::Check;
@@ -86,9 +86,9 @@ impl Check<'_> {
 pub(in crate::messages) fn unreached_hosts(state: &State, run: &Run) -> Option<BTreeSet<Name>> {
     let mut hosts = BTreeSet::new();
     let mut searched = 0..TASKS_MAX;
-    let has_failed_tasks = |step: &RunStep| step.failed + step.past.failed > 0;
     for step in run.steps.iter().filter(|step| !step.is_evidence) {
-        match (has_failed_tasks(step), step.state) {
+        let has_failed_tasks = step.failed + step.past.failed > 0;
+        match (has_failed_tasks, step.state) {
             (true, _) => {}
             (false, StepState::Failed) => return None,
             (false, _) => continue,

@@ -5,8 +5,7 @@ use super::{receivers, steps};
 use crate::runs;
 use rscaler_model::target_template::{self, Variable};
 use rscaler_model::{
-    Action, Aggregate, Argument, Credential, Job, JobCall, Kind, Name, Pace, Spec, Step, Target,
-    ValidationErrors,
+    Action, Aggregate, Job, JobCall, Kind, Name, Pace, Spec, Step, Target, ValidationErrors,
 };
 
 pub(super) fn check(draft: &Draft<'_>, job: &Job, errors: &mut ValidationErrors) {
@@ -105,8 +104,7 @@ pub(super) fn check_call(draft: &Draft<'_>, spec: &Spec, errors: &mut Validation
     let known = errors.found.len();
     let results = draft.state().results_in(job, |name| draft.spec(Kind::Action, name)?.get());
     runs::versioned::check_values(draft.state(), job, with, &results, errors);
-    let is_sealed = |argument: &Argument| matches!(argument, Argument::Hidden(Credential::Sealed(_)));
-    errors.require(!with.values().any(is_sealed), "/with", "write `{secret: NAME}`");
+    errors.require(!with.values().any(steps::is_sealed), "/with", "write `{secret: NAME}`");
     if errors.found.len() == known {
         let mut of_steps = ValidationErrors::default();
         let steps = job.steps_with(with, |name| draft.spec(Kind::Action, name)?.get());
@@ -114,9 +112,9 @@ pub(super) fn check_call(draft: &Draft<'_>, spec: &Spec, errors: &mut Validation
         let of_values = of_steps.found.into_iter().filter(|(pointer, _)| pointer.contains("/with"));
         errors.found.extend(of_values.map(|(_, detail)| ("/with".to_string(), detail)));
     }
-    let uses = |is_open: fn(&Target) -> bool| job.steps.iter().any(|step| is_open(&step.target));
+    let needs_run_node = job.steps.iter().any(|step| step.target.needs_run_node());
     let detail = format!("job `{name}` acts on the host that fired, and here none does");
-    errors.require(has_node || !uses(Target::needs_run_node), "/job", &detail);
+    errors.require(has_node || !needs_run_node, "/job", &detail);
     match &job.cluster {
         None => {
             let detail = format!("job `{name}` needs a cluster, and has none of its own");
@@ -127,7 +125,7 @@ pub(super) fn check_call(draft: &Draft<'_>, spec: &Spec, errors: &mut Validation
             );
         }
         // A trigger may well watch one cluster and repair another.
-        Some(_) if spec.kind() == Kind::Trigger && !uses(Target::needs_run_node) => {}
+        Some(_) if spec.kind() == Kind::Trigger && !needs_run_node => {}
         Some(cluster) => {
             let detail = format!("job `{name}` acts only on cluster `{cluster}`");
             errors.require(clusters.iter().all(|covered| *covered == Some(cluster)), "/job", &detail);

@@ -1,5 +1,5 @@
 use super::super::config::Draft;
-use rscaler_model::{Action, Argument, Credential, Kind, Parameter, Spec, ValidationErrors};
+use rscaler_model::{Action, Kind, Parameter, Spec, ValidationErrors};
 
 /// Checks the steps of actions that deploy or remove nodes: their values, and that they don't deploy or remove others.
 pub(super) fn check(draft: &Draft<'_>, action: &Action, errors: &mut ValidationErrors) {
@@ -16,7 +16,6 @@ pub(super) fn check(draft: &Draft<'_>, action: &Action, errors: &mut ValidationE
                 .fail(&at, Parameter::unknown_to(Kind::Action, &Vec::from_iter(&inner.parameters), name)),
             None => Parameter::check_arguments(&given, &step.with, &at, errors),
         }
-        let is_sealed = |argument: &Argument| matches!(argument, Argument::Hidden(Credential::Sealed(_)));
-        errors.require(!step.with.values().any(is_sealed), &at, "write `{secret: NAME}`");
+        errors.require(!step.with.values().any(super::steps::is_sealed), &at, "write `{secret: NAME}`");
     }
 }

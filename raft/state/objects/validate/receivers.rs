@@ -86,11 +86,17 @@ pub(crate) fn check_routes<'a>(
         errors.fail("/escalate", format!("it needs an action `{gone}` of type email or webhook"));
     }
     check(&find, further, "/escalate", errors);
-    let can_beat = |kind: &ActionKind| matches!(kind, ActionKind::Webhook(webhook) if webhook.properties().reader.is_program() && webhook.body.is_none());
-    if let Some(name) = settings.heartbeat.as_ref().filter(|name| !kind_of(name).is_some_and(can_beat)) {
+    if let Some(name) =
+        settings.heartbeat.as_ref().filter(|name| !kind_of(name).is_some_and(can_send_heartbeat))
+    {
         let detail = format!(
             "it needs an action `{name}` of type webhook without a `body`, and with no preset but `alertmanager`"
         );
         errors.fail("/heartbeat", detail);
     }
+}
+
+fn can_send_heartbeat(kind: &ActionKind) -> bool {
+    let ActionKind::Webhook(webhook) = kind else { return false };
+    webhook.properties().reader.is_program() && webhook.body.is_none()
 }

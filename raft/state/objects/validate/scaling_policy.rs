@@ -4,14 +4,12 @@ use rscaler_model::{Action, ActionKind, Cluster, Kind, Name, ScalingPolicy, Spec
 
 /// Checks a scaling policy together with its actions and counters, and with the policies of other clusters.
 pub(super) fn check(draft: &Draft<'_>, name: &Name, policy: &ScalingPolicy, errors: &mut ValidationErrors) {
-    let is_kind = |action: &Name, fits: fn(&Action) -> bool| match draft.spec(Kind::Action, action) {
-        Some(Spec::Action(action)) => fits(action),
-        _ => true,
-    };
-    let deploys = is_kind(&policy.deploy, |action| matches!(action.kind, ActionKind::DeployNode(_)));
+    let deploys = find_action(draft, &policy.deploy)
+        .is_none_or(|action| matches!(action.kind, ActionKind::DeployNode(_)));
     errors.require(deploys, "/deploy", "this action has another type: name one of type deploy-node");
     if let Some(remove) = &policy.remove {
-        let removes = is_kind(remove, |action| matches!(action.kind, ActionKind::RemoveNode(_)));
+        let removes =
+            find_action(draft, remove).is_none_or(|action| matches!(action.kind, ActionKind::RemoveNode(_)));
         errors.require(removes, "/remove", "this action has another type: name one of type remove-node");
     }
     check_parameters(draft, policy, errors);
@@ -28,11 +26,11 @@ pub(super) fn check(draft: &Draft<'_>, name: &Name, policy: &ScalingPolicy, erro
             errors.fail(&format!("/rules/{position}/counter"), why);
         }
     }
-    let is_other = |(other, object): &(&Name, &std::sync::Arc<rscaler_model::Object>)| {
+    let duplicate = draft.of_kind(Kind::ScalingPolicy).find(|(other, object)| {
         *other != name
             && object.spec.get::<ScalingPolicy>().is_some_and(|other| other.cluster == policy.cluster)
-    };
-    if let Some((other, _)) = draft.of_kind(Kind::ScalingPolicy).find(is_other) {
+    });
+    if let Some((other, _)) = duplicate {
         errors.fail(
             "/cluster",
             format!("cluster `{}` has the scaling-policy `{other}` already", policy.cluster),
@@ -43,10 +41,9 @@ pub(super) fn check(draft: &Draft<'_>, name: &Name, policy: &ScalingPolicy, erro
 /// Checks that the actions of a policy have the values that they need.
 pub(super) fn check_parameters(draft: &Draft<'_>, policy: &ScalingPolicy, errors: &mut ValidationErrors) {
     super::service::check_balancers(draft, policy.service(), errors);
-    let action_named = |name: &Name| draft.spec(Kind::Action, name)?.get::<Action>();
     for (pointer, name) in [("/deploy", Some(&policy.deploy)), ("/remove", policy.remove.as_ref())] {
-        let parameters =
-            name.and_then(action_named).map_or_else(Vec::new, |action| action.all_parameters(action_named));
+        let Some(action) = name.and_then(|name| find_action(draft, name)) else { continue };
+        let parameters = action.all_parameters(|name| find_action(draft, name));
         if let Some(needed) = parameters.iter().find(|parameter| parameter.is_needed()) {
             errors.fail(
                 pointer,
@@ -54,4 +51,8 @@ pub(super) fn check_parameters(draft: &Draft<'_>, policy: &ScalingPolicy, errors
             );
         }
     }
+}
+
+fn find_action<'a>(draft: &'a Draft<'_>, name: &Name) -> Option<&'a Action> {
+    draft.spec(Kind::Action, name)?.get()
 }

@@ -46,10 +46,11 @@ pub(super) fn check(draft: &Draft<'_>, steps: &[Step], open: &[Parameter], error
             );
         }
         let mut parameters = action.all_parameters(action_named);
-        let comes_later =
-            |name: &String| open.iter().any(|open| open.name == *name) || results.contains(name.as_str());
-        parameters
-            .retain(|parameter| options.with.contains_key(&parameter.name) || !comes_later(&parameter.name));
+        parameters.retain(|parameter| {
+            let name = &parameter.name;
+            let comes_later = open.iter().any(|open| open.name == *name) || results.contains(name.as_str());
+            options.with.contains_key(name) || !comes_later
+        });
         if let Some(result) = step.result_in(action_named) {
             results.extend(runs::versioned::parameter_filled_by(draft.state(), result));
         }
@@ -61,31 +62,24 @@ pub(super) fn check(draft: &Draft<'_>, steps: &[Step], open: &[Parameter], error
         );
         Parameter::check_arguments(&parameters, &options.with, &at("with"), errors);
         // Only credentials of objects are sealed again when the keys change.
-        let is_sealed = |argument: &Argument| matches!(argument, Argument::Hidden(Credential::Sealed(_)));
         errors.require(!options.with.values().any(is_sealed), &at("with"), "write `{secret: NAME}`");
     }
 }
 
+pub(super) fn is_sealed(argument: &Argument) -> bool {
+    matches!(argument, Argument::Hidden(Credential::Sealed(_)))
+}
+
 /// Refuses a change of an action or a job after which a job, a trigger, a schedule or a scaling policy could not start its run.
 pub(crate) fn steps_of_others(draft: &Draft<'_>, keys: &[(Kind, Name)]) -> Result<(), Rejection> {
-    let has_changed = |(kind, name): &&(Kind, Name)| {
-        let Some(before) = draft.state().spec(*kind, name).and_then(Spec::get::<Action>) else {
-            return false;
-        };
-        let after = draft.spec(*kind, name).and_then(Spec::get::<Action>);
-        after.is_none_or(|after| versioned::affects_steps(draft.state(), before, after))
-    };
-    let changed: Vec<&Name> =
-        keys.iter().filter(|key| key.0 == Kind::Action).filter(has_changed).map(|key| &key.1).collect();
-    let is_changed_job = |name: &Name| keys.iter().any(|key| key.0 == Kind::Job && key.1 == *name);
+    let changed: Vec<&Name> = keys
+        .iter()
+        .filter(|(kind, name)| *kind == Kind::Action && has_action_changed(draft, name))
+        .map(|key| &key.1)
+        .collect();
     if changed.is_empty() && keys.iter().all(|key| key.0 != Kind::Job) {
         return Ok(());
     }
-    let is_changed = |name: &Name| {
-        let action = draft.spec(Kind::Action, name).and_then(Spec::get::<Action>);
-        let inner = action.map_or(&[][..], |action| action.kind.content().inner_steps());
-        inner.iter().map(|step| &step.action).chain([name]).any(|name| changed.contains(&name))
-    };
     let users = [Kind::Job, Kind::Trigger, Kind::Schedule, Kind::ScalingPolicy, Kind::Cluster]
         .into_iter()
         .flat_map(|kind| draft.of_kind(kind));
@@ -98,10 +92,13 @@ pub(crate) fn steps_of_others(draft: &Draft<'_>, keys: &[(Kind, Name)]) -> Resul
         } else {
             let (steps, call) = object.spec.steps();
             match (&object.spec, call) {
-                (spec, Some(call)) if is_changed_job(&call.name) || !changed.is_empty() => {
+                (spec, Some(call)) if has_job(keys, &call.name) || !changed.is_empty() => {
                     super::job::check_call(draft, spec, &mut errors);
                 }
-                _ if !steps.iter().filter_map(Step::named).any(is_changed) => {}
+                _ if !steps
+                    .iter()
+                    .filter_map(Step::named)
+                    .any(|action| uses_any(draft, action, &changed)) => {}
                 (Spec::Job(job), _) => super::job::check(draft, job, &mut errors),
                 (Spec::Cluster(cluster), _) => {
                     super::service::check_balancers(draft, cluster.service(), &mut errors)
@@ -117,6 +114,26 @@ pub(crate) fn steps_of_others(draft: &Draft<'_>, keys: &[(Kind, Name)]) -> Resul
         }
     }
     Ok(())
+}
+
+/// Whether an existing action is deleted, or is edited in a way that affects the steps that name it.
+fn has_action_changed(draft: &Draft<'_>, name: &Name) -> bool {
+    let Some(before) = draft.state().spec(Kind::Action, name).and_then(Spec::get::<Action>) else {
+        return false;
+    };
+    let after = draft.spec(Kind::Action, name).and_then(Spec::get::<Action>);
+    after.is_none_or(|after| versioned::affects_steps(draft.state(), before, after))
+}
+
+fn has_job(keys: &[(Kind, Name)], job: &Name) -> bool {
+    keys.iter().any(|(kind, name)| *kind == Kind::Job && name == job)
+}
+
+/// Whether the action `name`, or the action of one of its inner steps, is among `actions`.
+fn uses_any(draft: &Draft<'_>, name: &Name, actions: &[&Name]) -> bool {
+    let action = draft.spec(Kind::Action, name).and_then(Spec::get::<Action>);
+    let inner = action.map_or(&[][..], |action| action.kind.content().inner_steps());
+    inner.iter().map(|step| &step.action).chain([name]).any(|name| actions.contains(&name))
 }
 
 /// Whether the steps that name an edited action must be checked again.
