@@ -121,7 +121,8 @@ fn names_of_nouns(nouns: impl IntoIterator<Item = Noun>) -> Vec<CompletionCandid
 }
 
 fn beginning_with(typed: &OsStr, mut offered: Vec<CompletionCandidate>) -> Vec<CompletionCandidate> {
-    offered.retain(|it| it.get_value().as_encoded_bytes().starts_with(typed.as_encoded_bytes()));
+    offered
+        .retain(|candidate| candidate.get_value().as_encoded_bytes().starts_with(typed.as_encoded_bytes()));
     offered
 }
 

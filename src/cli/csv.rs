@@ -53,12 +53,14 @@ fn write_table(titles: &[String], rows: &[Vec<Value>], header: Header) -> csv::R
 
 /// Whether a spreadsheet may turn a text into a number, a date or a truth value, as it does with `6.10`, `1e5`, `dec01` and `true`.
 fn looks_like_value(text: &str) -> bool {
-    let letters = String::from_iter(text.chars().filter(|it| it.is_alphabetic())).to_lowercase();
-    if !text.contains(|it: char| it.is_ascii_digit()) {
+    let letters =
+        String::from_iter(text.chars().filter(|character| character.is_alphabetic())).to_lowercase();
+    if !text.contains(|character: char| character.is_ascii_digit()) {
         return ["true", "false"].contains(&text.trim().to_lowercase().as_str());
     }
     let is_month = letters.len() >= 3 && MONTHS.split(' ').any(|month| month.starts_with(&letters));
-    let is_plain = text.chars().all(|it| it.is_ascii_alphanumeric() || " .,:/+-%$()".contains(it));
+    let is_plain =
+        text.chars().all(|character| character.is_ascii_alphanumeric() || " .,:/+-%$()".contains(character));
     let is_path = text.starts_with('/');
     is_plain && !is_path && (is_month || ["", "e", "am", "pm"].contains(&letters.as_str()))
 }

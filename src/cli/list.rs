@@ -148,7 +148,7 @@ impl<'a, T: Serialize> List<'a, T> {
             let steady = self.columns.iter().filter(|(title, _)| !RESTLESS.contains(title));
             let mut cells: Vec<String> = steady.map(|(_, cell)| cell(item)).collect();
             // A change of an object counts even if no column shows it.
-            cells.extend(output::value(item).map(|it| it["version"].to_string()));
+            cells.extend(output::value(item).map(|object| object["version"].to_string()));
             let name = (self.name)(item);
             if before.remove(&name).as_ref() != Some(&cells) {
                 rows.push(position);
@@ -195,7 +195,8 @@ mod tests {
     use super::*;
     use crate::output::field;
 
-    const COLUMNS: &[Column<Value>] = &[("state", |it| field(it, "state")), ("age", |it| field(it, "age"))];
+    const COLUMNS: &[Column<Value>] =
+        &[("state", |row| field(row, "state")), ("age", |row| field(row, "age"))];
 
     fn item(name: &str, state: &str, age: u32, version: u32) -> Value {
         json!({"name": name, "state": state, "age": age, "version": version})
@@ -203,7 +204,7 @@ mod tests {
 
     #[test]
     fn a_watch_prints_changes_but_not_the_passing_of_time() {
-        let list = List::new(COLUMNS, |it| field(it, "name"));
+        let list = List::new(COLUMNS, |row| field(row, "name"));
         let mut known = HashMap::new();
         let first = ["older", "failed", "edited", "deleted"].map(|name| item(name, "ok", 1, 1));
         assert_eq!(list.changes(&mut known, &first).rows, [0, 1, 2, 3]);
@@ -220,7 +221,7 @@ mod tests {
 
     #[test]
     fn a_list_of_the_newest_tells_of_a_gap_but_not_of_old_items() {
-        let list = List::new(COLUMNS, |it| field(it, "name")).of_newest(2);
+        let list = List::new(COLUMNS, |row| field(row, "name")).of_newest(2);
         let mut known = HashMap::new();
         let mut read = |names: [&str; 2]| list.changes(&mut known, &names.map(|name| item(name, "ok", 1, 1)));
         assert!(!read(["1", "2"]).has_gap);

@@ -72,8 +72,8 @@ mod tests {
     use crate::output::{ago, field};
 
     const COLUMNS: &[Column<Value>] = &[
-        ("ssh profile", |it| it["cell"].as_str().map_or_else(|| field(it, "cell"), str::to_string)),
-        ("age", |it| ago(&it["created"])),
+        ("ssh profile", |row| row["cell"].as_str().map_or_else(|| field(row, "cell"), str::to_string)),
+        ("age", |row| ago(&row["created"])),
     ];
 
     #[test]

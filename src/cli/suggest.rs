@@ -16,7 +16,10 @@ async fn similar_names(client: &Client, kinds: &[Kind], name: &str) -> Option<St
     for kind in kinds {
         objects.extend(client.list(*kind, None, ITEMS_MAX).await.unwrap_or_default());
     }
-    did_you_mean(name, objects.iter().filter_map(|object| object["name"].as_str()).filter(|it| *it != name))
+    did_you_mean(
+        name,
+        objects.iter().filter_map(|object| object["name"].as_str()).filter(|other| *other != name),
+    )
 }
 
 /// The filters of a list that name objects. A name that no object has is no error, because history outlives its objects.
@@ -42,7 +45,7 @@ impl<'a> NameFilters<'a> {
         for (kinds, name) in names.iter().filter(|_| items.is_empty()) {
             if self.is_unknown(kinds, name).await {
                 let nouns: Vec<&str> = kinds.iter().map(|kind| kind::singular(*kind)).collect();
-                let similar = similar_names(self.client, kinds, name).await.map(|it| format!("; {it}"));
+                let similar = similar_names(self.client, kinds, name).await.map(|hint| format!("; {hint}"));
                 let name = printable(name);
                 eprintln!(
                     "warning: there is no {} `{name}`{}",

@@ -115,7 +115,7 @@ pub(crate) fn expiry(text: &str) -> Result<Expiry, String> {
 /// A time, or how long ago it was. A date stands for its beginning on this machine.
 pub(crate) fn past(text: &str) -> Result<Expiry, String> {
     let midnight = Date::strptime("%Y-%m-%d", text).and_then(|date| date.to_zoned(TimeZone::system()));
-    let text = midnight.map_or_else(|_| text.to_string(), |it| it.timestamp().to_string());
+    let text = midnight.map_or_else(|_| text.to_string(), |midnight| midnight.timestamp().to_string());
     read(
         &text,
         "a duration such as 90s, 5m, 1h30m or 7d, or a time such as 2026-02-03T04:05:06Z or 2026-02-03",
@@ -172,8 +172,9 @@ mod tests {
 
     #[test]
     fn a_date_is_its_midnight_here() {
-        let midnight =
-            Date::constant(2026, 2, 3).to_zoned(TimeZone::system()).map(|it| it.timestamp().to_string());
+        let midnight = Date::constant(2026, 2, 3)
+            .to_zoned(TimeZone::system())
+            .map(|midnight| midnight.timestamp().to_string());
         assert_eq!(past("2026-02-03"), Ok(past(&midnight.unwrap_or_default()).expect("it is a time")));
         assert!(past("2026-02-03T04:05").is_err(), "its hours must not be dropped");
     }
@@ -181,7 +182,7 @@ mod tests {
     #[test]
     fn a_missing_comma_and_a_pattern_are_slips() {
         for (selector, says) in [("a!=1 b=2", "commas"), ("a!=1|2", "`!~`"), ("b,a!=~1", "`!~`")] {
-            assert!(slip_in_selector(selector).is_some_and(|it| it.contains(says)), "{selector}");
+            assert!(slip_in_selector(selector).is_some_and(|advice| advice.contains(says)), "{selector}");
         }
         assert_eq!(slip_in_selector("team=web shop, a != 1,!old,b=~1|2"), None);
     }

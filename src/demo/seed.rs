@@ -197,7 +197,7 @@ mod tests {
         let path = format!("{}:/usr/bin:/bin", home.join("bin").display());
         let mut forms = BTreeSet::new();
         let documents = parsed(&all(&key, fleet.hosts()).unwrap());
-        for counter in of_kind(&documents, "counter").into_iter().filter(|it| it["type"] == "ssh") {
+        for counter in of_kind(&documents, "counter").into_iter().filter(|counter| counter["type"] == "ssh") {
             let form = form(counter);
             forms.insert(form.name());
             let mut sh = Command::new("/bin/sh");

@@ -136,7 +136,9 @@ async fn new_events(client: &Client, seen: Option<u64>) -> anyhow::Result<(Vec<E
 async fn triggers(client: &Client) -> anyhow::Result<Vec<(Resource<Trigger>, TriggerState)>> {
     let mut triggers = Vec::new();
     let all = client.list::<serde_json::Value>(Kind::Trigger, None, TRIGGERS_MAX).await?;
-    for trigger in all.into_iter().filter_map(|it| serde_json::from_value::<Resource<Trigger>>(it).ok()) {
+    for trigger in
+        all.into_iter().filter_map(|document| serde_json::from_value::<Resource<Trigger>>(document).ok())
+    {
         if trigger.spec.enabled {
             match client.trigger_state(trigger.name.as_str()).await {
                 Ok(state) => triggers.push((trigger, state)),

@@ -57,7 +57,9 @@ mod tests {
 
     #[test]
     fn standard_input_has_the_present_and_the_new_password() {
-        let read = |input: &str| from_lines(input).ok().map(|it| [it.password, it.new_password].join("|"));
+        let read = |input: &str| {
+            from_lines(input).ok().map(|change| [change.password, change.new_password].join("|"))
+        };
         assert_eq!(read("old one\r\n new one").as_deref(), Some("old one| new one"));
         assert_eq!((read("new"), read("old\nnew\nnew")), (None, None));
     }

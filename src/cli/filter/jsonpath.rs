@@ -58,12 +58,19 @@ impl Path {
     }
 
     pub(crate) fn find<'a>(&self, data: &'a Value) -> Vec<&'a Value> {
-        self.0.iter().fold(vec![data], |found, step| found.into_iter().flat_map(|it| step.find(it)).collect())
+        self.0
+            .iter()
+            .fold(vec![data], |found, step| found.into_iter().flat_map(|parent| step.find(parent)).collect())
     }
 
     /// The values that it finds, with spaces between them.
     pub(crate) fn text(&self, data: &Value) -> String {
-        self.find(data).into_iter().filter(|it| !it.is_null()).map(text_of).collect::<Vec<_>>().join(" ")
+        self.find(data)
+            .into_iter()
+            .filter(|found| !found.is_null())
+            .map(text_of)
+            .collect::<Vec<_>>()
+            .join(" ")
     }
 }
 
@@ -90,7 +97,8 @@ impl Step {
             return Some((step, rest));
         }
         let (name, rest) = text.split_at(text.find(['.', '[']).unwrap_or(text.len()));
-        let is_name = !name.is_empty() && name.chars().all(|it| it.is_alphanumeric() || "_-/".contains(it));
+        let is_name = !name.is_empty()
+            && name.chars().all(|character| character.is_alphanumeric() || "_-/".contains(character));
         let step = if name == "*" { Some(Step::All) } else { is_name.then(|| Step::Field(name.to_string())) };
         Some((step?, rest))
     }
@@ -106,7 +114,7 @@ impl Step {
             Step::Index(index @ ..0) => Vec::from_iter(items.iter().nth_back(index.unsigned_abs() - 1)),
             Step::Index(index) => Vec::from_iter(items.get(index.unsigned_abs())),
             Step::All => {
-                items.iter().chain(data.as_object().into_iter().flat_map(|it| it.values())).collect()
+                items.iter().chain(data.as_object().into_iter().flat_map(|object| object.values())).collect()
             }
             Step::Where { path, is_equal, text } => {
                 items.iter().filter(|item| (path.text(item) == *text) == *is_equal).collect()

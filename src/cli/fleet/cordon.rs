@@ -57,20 +57,24 @@ async fn change(
         if scaling.actual == 0 {
             eprintln!("warning: cluster {cluster} has no host in service");
         }
-        scaling.warnings.iter().for_each(|it| eprintln!("warning: cluster {cluster}: {}", printable(it)));
+        scaling
+            .warnings
+            .iter()
+            .for_each(|warning| eprintln!("warning: cluster {cluster}: {}", printable(warning)));
     }
     if format != Format::Table {
         return output::items(format, &states, &[]);
     }
     states
         .iter()
-        .try_for_each(|it| output::say(&format!("host/{} is {}", it.node, service(&it.out_of_service))))
+        .try_for_each(|host| output::say(&format!("host/{} is {}", host.node, service(&host.out_of_service))))
 }
 
 /// `in service`, or `out of service` with the reasons.
 pub(crate) fn service(absences: &[Absence]) -> String {
-    let reason = |it: &Absence| {
-        it.detail.clone() + &it.until.map(|at| format!(" (until {})", moment(&at))).unwrap_or_default()
+    let reason = |absence: &Absence| {
+        absence.detail.clone()
+            + &absence.until.map(|at| format!(" (until {})", moment(&at))).unwrap_or_default()
     };
     let reasons: Vec<String> = absences.iter().map(reason).collect();
     if reasons.is_empty() {

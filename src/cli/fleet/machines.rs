@@ -101,7 +101,7 @@ fn tell_news(before: &Reclaimed, after: &Reclaimed) {
             machine.instance.as_deref().unwrap_or("no id")
         );
     }
-    for machine in lacking_in(before, after).filter(|it| after.launched_since.contains(&it.node)) {
+    for machine in lacking_in(before, after).filter(|machine| after.launched_since.contains(&machine.node)) {
         eprintln!(
             "launched since the backup: {} ({})",
             machine.node,
@@ -115,7 +115,10 @@ fn tell_news(before: &Reclaimed, after: &Reclaimed) {
 
 /// The machines of `other` that `answer` lacks.
 fn lacking_in<'a>(answer: &'a Reclaimed, other: &'a Reclaimed) -> impl Iterator<Item = &'a Machine> {
-    other.machines.iter().filter(|machine| answer.machines.iter().all(|it| it.instance != machine.instance))
+    other
+        .machines
+        .iter()
+        .filter(|machine| answer.machines.iter().all(|listed| listed.instance != machine.instance))
 }
 
 /// Says so if a restored control plane has machines to take back. `doctor` names them too, so a failure is not reported.

@@ -23,13 +23,13 @@ pub(super) fn no_such_command(tree: &Command, word: &str, next: Option<&str>) ->
     let nouns: Vec<Noun> = Noun::all().filter(|noun| noun.meaning(tree, word, true).is_some()).collect();
     if !nouns.is_empty() && known_tip.is_none() {
         let similar =
-            next.and_then(|next| suggest::did_you_mean(next, nouns.iter().flat_map(|it| it.names())));
+            next.and_then(|next| suggest::did_you_mean(next, nouns.iter().flat_map(|noun| noun.names())));
         let lines: Vec<String> =
-            nouns.iter().take(6).map(|it| format!("`rscaler {word} {}`", it.singular())).collect();
+            nouns.iter().take(6).map(|noun| format!("`rscaler {word} {}`", noun.singular())).collect();
         let examples = format!("write {}, and then the name or number", lines.join(" or "));
         return error(format!("`{word}` needs a noun"), similar.into_iter().chain([examples]));
     }
-    let commands = tree.get_subcommands().filter(|it| !it.is_hide_set()).map(Command::get_name);
+    let commands = tree.get_subcommands().filter(|command| !command.is_hide_set()).map(Command::get_name);
     let mut known: Vec<&str> = commands.chain(VERBS.iter().flat_map(|names| names.iter().copied())).collect();
     for noun in Noun::all() {
         known.extend(noun.names());
@@ -37,7 +37,8 @@ pub(super) fn no_such_command(tree: &Command, word: &str, next: Option<&str>) ->
     let first = known_tip.or_else(|| suggest::did_you_mean(word, known));
     let last = "`rscaler --help` lists the commands".to_string();
     // `auth login` exists, so the second word of `auth can-i` is the wrong one.
-    let begins_phrase = PHRASES.iter().any(|(typed, _)| typed.split_once(' ').is_some_and(|it| it.0 == word));
+    let begins_phrase =
+        PHRASES.iter().any(|(typed, _)| typed.split_once(' ').is_some_and(|words| words.0 == word));
     let typed =
         next.filter(|_| begins_phrase).map_or_else(|| word.to_string(), |next| format!("{word} {next}"));
     error(format!("there is no command `{typed}`"), first.into_iter().chain([last]))
@@ -95,20 +96,21 @@ pub(super) fn with_tip(tree: &Command, line: &[OsString], mut error: clap::Error
 fn for_unknown_argument(tree: &Command, line: &[OsString], usage: &str, word: &str) -> Vec<String> {
     let names: Vec<&str> = usage.split_whitespace().skip(2).collect();
     let command = names.iter().fold(tree, |command, name| command.find_subcommand(name).unwrap_or(command));
-    let line: Vec<&str> = line.iter().filter_map(|it| it.to_str()).collect();
-    let (before, rest) =
-        line.split_at(line.iter().skip(2).position(|it| *it == word).map_or(line.len(), |at| at + 2));
+    let line: Vec<&str> = line.iter().filter_map(|argument| argument.to_str()).collect();
+    let (before, rest) = line
+        .split_at(line.iter().skip(2).position(|argument| *argument == word).map_or(line.len(), |at| at + 2));
     // A token must not be repeated into a log.
     let joined = |words: &[&str]| {
-        shlex::try_join(words.iter().copied().take_while(|it| !it.starts_with("--token"))).unwrap_or_default()
+        shlex::try_join(words.iter().copied().take_while(|word| !word.starts_with("--token")))
+            .unwrap_or_default()
     };
-    let has_option = before.iter().any(|it| it.starts_with('-'));
+    let has_option = before.iter().any(|argument| argument.starts_with('-'));
     match names.as_slice() {
         ["query", ..] if !word.starts_with("--") => Vec::new(),
         [first, ..] if word.starts_with('-') => {
             vec![tips::of_option(word, first).map_or_else(|| options_of(command), str::to_string)]
         }
-        _ if word.contains('=') && command.get_arguments().any(|it| it.get_id() == "with") => {
+        _ if word.contains('=') && command.get_arguments().any(|argument| argument.get_id() == "with") => {
             vec![format!("give a parameter with `--with {word}`")]
         }
         [first @ ("run" | "ssh"), ..] if *first == "ssh" || has_option => {

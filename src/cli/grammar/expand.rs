@@ -56,8 +56,9 @@ fn renamed(command: Command, noun: Noun) -> Command {
 pub(crate) fn for_completion(mut tree: Command, words: &[String]) -> Command {
     let is_known = |word: &&String| {
         tree.find_subcommand(word).is_some()
-            || Noun::all()
-                .any(|it| it.names().contains(&word.as_str()) || it.meaning(&tree, word, true).is_some())
+            || Noun::all().any(|noun| {
+                noun.names().contains(&word.as_str()) || noun.meaning(&tree, word, true).is_some()
+            })
     };
     // The last word is still being typed.
     let before = words.split_last().map_or(&[][..], |(_, before)| before);
@@ -86,13 +87,14 @@ pub(crate) fn for_completion(mut tree: Command, words: &[String]) -> Command {
 fn with_first_word(tree: Command, first: &'static str) -> Command {
     let command = tree.find_subcommand(first);
     let is_command_of = |noun: &Noun| {
-        command.is_none_or(|it| noun.command(&tree).map(Command::get_name) == Some(it.get_name()))
+        command.is_none_or(|command| noun.command(&tree).map(Command::get_name) == Some(command.get_name()))
     };
     if let Some(noun) = Noun::of(first).filter(is_command_of) {
         let is_new_name = command.is_none() && first != noun.plural();
         let tree = with_verbs(tree, noun);
-        return tree
-            .mut_subcommand(noun.plural(), |it| add_synonyms(it).aliases(is_new_name.then_some(first)));
+        return tree.mut_subcommand(noun.plural(), |command| {
+            add_synonyms(command).aliases(is_new_name.then_some(first))
+        });
     }
     if command.is_some() && synonyms(first).is_empty() {
         return tree;

@@ -24,8 +24,10 @@ pub(super) fn add_synonyms(command: Command) -> Command {
     if command.is_hide_set() || UNCHANGED.contains(&command.get_name()) {
         return command;
     }
-    let longs = command.get_arguments().filter_map(|it| it.get_long().map(|long| format!("--{long}")));
-    let shorts = command.get_arguments().filter_map(|it| it.get_short().map(|short| format!("-{short}")));
+    let longs =
+        command.get_arguments().filter_map(|option| option.get_long().map(|long| format!("--{long}")));
+    let shorts =
+        command.get_arguments().filter_map(|option| option.get_short().map(|short| format!("-{short}")));
     let taken: Vec<String> = longs.chain(shorts).collect();
     command.mut_args(|option| with_synonyms(option, &taken)).mut_subcommands(add_synonyms)
 }

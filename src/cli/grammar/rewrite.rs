@@ -109,7 +109,7 @@ fn verb_and_noun(tree: &Command, line: &Line) -> Result<Option<Vec<OsString>>, c
     let is_verb = !synonyms(verb).is_empty();
     if let Some(command) = command.filter(|_| !is_verb || verb == "run") {
         // The word after another command is its argument: `import hosts`, or `mute host 1h` for a trigger named `host`.
-        let arguments = command.get_positionals().filter(|it| !it.is_last_set()).count();
+        let arguments = command.get_positionals().filter(|argument| !argument.is_last_set()).count();
         let takes_words = arguments > 0 || command.has_subcommands();
         let has_extra_word = line.words.len() > arguments + 1
             || line.word(2).is_some_and(|word| word.starts_with(char::is_alphabetic));
@@ -186,9 +186,10 @@ impl Line {
                 "--dry-run=client" | "--dry-run=server" => line.all[position] = "--dry-run".into(),
                 option if option.len() > 1 && option.starts_with('-') => {
                     let command = line.word(0).and_then(|first| tree.find_subcommand(first));
-                    let known =
-                        command.and_then(|it| find_option(it, option)).or_else(|| find_option(tree, option));
-                    position += usize::from(known.is_some_and(|it| it.get_action().takes_values()));
+                    let known = command
+                        .and_then(|command| find_option(command, option))
+                        .or_else(|| find_option(tree, option));
+                    position += usize::from(known.is_some_and(|option| option.get_action().takes_values()));
                 }
                 _ => line.words.push((position, word.clone())),
             }
@@ -212,9 +213,10 @@ impl Line {
         }
         let (last, format) =
             match ["--output", "--format", "-o"].iter().find_map(|name| word.strip_prefix(name)) {
-                Some("") => {
-                    (position + 1, self.all.get(position + 1).and_then(|it| it.to_str()).unwrap_or_default())
-                }
+                Some("") => (
+                    position + 1,
+                    self.all.get(position + 1).and_then(|word| word.to_str()).unwrap_or_default(),
+                ),
                 Some(joined) => (position, joined.trim_start_matches('=')),
                 None => return false,
             };
@@ -247,7 +249,7 @@ impl Line {
         phrase
             .split(' ')
             .zip(*first..)
-            .all(|(word, position)| self.all.get(position).is_some_and(|it| it == word))
+            .all(|(word, position)| self.all.get(position).is_some_and(|typed| typed == word))
     }
 
     /// The line with other words instead of its first `count`. All options come after the new words.
@@ -283,7 +285,8 @@ impl Line {
 fn find_option<'a>(command: &'a Command, written: &str) -> Option<&'a Arg> {
     let is_it = |option: &&Arg| match written.strip_prefix("--") {
         Some(long) => {
-            option.get_long() == Some(long) || option.get_all_aliases().is_some_and(|it| it.contains(&long))
+            option.get_long() == Some(long)
+                || option.get_all_aliases().is_some_and(|aliases| aliases.contains(&long))
         }
         None => {
             let mut shorts =

@@ -38,12 +38,12 @@ pub struct AlertsArgs {
 
 pub(crate) const COLUMNS: &[Column<Alert>] = &[
     ("state", state),
-    ("since", |it| ago(&it.fired.unwrap_or(it.since))),
-    ("trigger", |it| cell(&it.trigger)),
-    ("severity", |it| cell(&it.labels.get("severity"))),
-    ("host", |it| cell(&it.node)),
-    ("labels", |it| shortened(&printable(&own_labels(it)), SUMMARY_SHOWN_MAX)),
-    ("value", |it| it.value.map_or("-".to_string(), rscaler_model::rounded)),
+    ("since", |alert| ago(&alert.fired.unwrap_or(alert.since))),
+    ("trigger", |alert| cell(&alert.trigger)),
+    ("severity", |alert| cell(&alert.labels.get("severity"))),
+    ("host", |alert| cell(&alert.node)),
+    ("labels", |alert| shortened(&printable(&own_labels(alert)), SUMMARY_SHOWN_MAX)),
+    ("value", |alert| alert.value.map_or("-".to_string(), rscaler_model::rounded)),
     ("summary", |alert| {
         shortened(&cell(&alert.annotations.keys().next().map(|_| &alert.summary)), SUMMARY_SHOWN_MAX)
     }),
@@ -135,10 +135,13 @@ fn hint_on_columns(selector: &str) -> Option<&'static str> {
 /// The alerts in this state. Those that were `shown` before and have ended follow once as `ok`, so that a watch reports their end.
 fn choose(mut alerts: Vec<Alert>, state: Option<&str>, shown: &mut Vec<Alert>) -> Vec<Alert> {
     let present: HashSet<String> = alerts.iter().map(name).collect();
-    let (lasting, ended): (Vec<_>, Vec<_>) = shown.drain(..).partition(|it| present.contains(&name(it)));
+    let (lasting, ended): (Vec<_>, Vec<_>) =
+        shown.drain(..).partition(|alert| present.contains(&name(alert)));
     let was_shown: HashSet<String> = lasting.iter().map(name).collect();
     // An alert that was shown stays in the watch until it ends.
-    alerts.retain(|it| state.is_none_or(|state| cell(&it.state) == state) || was_shown.contains(&name(it)));
+    alerts.retain(|alert| {
+        state.is_none_or(|state| cell(&alert.state) == state) || was_shown.contains(&name(alert))
+    });
     shown.extend(alerts.iter().cloned());
     let end = |mut alert: Alert| {
         (alert.state, alert.value) = (Standing::Ok, None);
@@ -171,7 +174,7 @@ mod tests {
                 serde_json::from_value::<Alert>(alert).unwrap()
             };
             let chosen = choose(states.iter().map(alert).collect(), Some("firing"), &mut shown);
-            chosen.iter().map(|it| it.state).collect::<Vec<_>>()
+            chosen.iter().map(|alert| alert.state).collect::<Vec<_>>()
         };
         assert_eq!(look(&["pending"]), []);
         assert_eq!(look(&["firing"]), [Standing::Firing]);

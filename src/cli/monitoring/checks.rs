@@ -109,11 +109,11 @@ pub(crate) async fn checks(client: &Client, format: Format, args: ChecksArgs) ->
     // An older peer does not know them.
     let mut failures = client.cluster_failures().await.unwrap_or_default();
     let is = |asked: &Option<Name>, name: &str| asked.as_ref().is_none_or(|asked| asked.as_str() == name);
-    failures.retain(|it| {
+    failures.retain(|failure| {
         args.node.is_none()
-            && is(&filter.cluster, &it.cluster)
-            && is(&filter.counter, &it.counter)
-            && filter.search.as_ref().is_none_or(|text| it.reason.contains(text))
+            && is(&filter.cluster, &failure.cluster)
+            && is(&filter.counter, &failure.counter)
+            && filter.search.as_ref().is_none_or(|text| failure.reason.contains(text))
     });
     let is_for_people = format == Format::Table && args.options.is_empty();
     if is_for_people {

@@ -36,7 +36,8 @@ pub struct TryArgs {
     cluster: Option<Name>,
 }
 
-const COLUMNS: &[Column<TriedSample>] = &[("series", |it| cell(&it.series)), ("value", |it| cell(&it.value))];
+const COLUMNS: &[Column<TriedSample>] =
+    &[("series", |sample| cell(&sample.series)), ("value", |sample| cell(&sample.value))];
 
 pub(crate) async fn run(client: &Client, format: Format, command: CountersCommand) -> Done {
     let CountersCommand::Try(TryArgs { name, files, node, cluster }) = command;
@@ -64,7 +65,7 @@ async fn try_files(client: &Client, format: Format, sources: &Sources, asked: &T
         let place = |pointer: &str| {
             let within = pointer.strip_prefix("/counter");
             within
-                .and_then(|it| sources.place(&format!("/{position}{it}")))
+                .and_then(|pointer| sources.place(&format!("/{position}{pointer}")))
                 .unwrap_or_else(|| option(pointer))
         };
         match client.try_counter(&TryCounter { counter: Some(document), ..asked.clone() }).await {

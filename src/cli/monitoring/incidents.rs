@@ -84,25 +84,25 @@ enum IncidentCommand {
 }
 
 const COLUMNS: &[Column<Incident>] = &[
-    ("id", |it| it.id.to_string()),
+    ("id", |incident| incident.id.to_string()),
     ("state", state),
-    ("severity", |it| cell(&it.severity)),
-    ("trigger", |it| cell(&it.trigger)),
-    ("host", |it| cell(&it.node.as_ref().or(it.cluster.as_ref()))),
-    ("age", |it| ago(&it.began)),
-    ("lasted", |it| cell(&it.ended.map(|_| it.duration))),
-    ("repair", |it| cell(&it.repair)),
-    ("summary", |it| shortened(&summary(it), SUMMARY_SHOWN_MAX)),
+    ("severity", |incident| cell(&incident.severity)),
+    ("trigger", |incident| cell(&incident.trigger)),
+    ("host", |incident| cell(&incident.node.as_ref().or(incident.cluster.as_ref()))),
+    ("age", |incident| ago(&incident.began)),
+    ("lasted", |incident| cell(&incident.ended.map(|_| incident.duration))),
+    ("repair", |incident| cell(&incident.repair)),
+    ("summary", |incident| shortened(&summary(incident), SUMMARY_SHOWN_MAX)),
     ("notified", notified),
 ];
 
 const COUNT_COLUMNS: &[Column<IncidentCount>] = &[
-    ("trigger", |it| cell(&it.trigger)),
-    ("incidents", |it| it.incidents.to_string()),
-    ("open", |it| it.open.to_string()),
-    ("hosts", |it| it.hosts.to_string()),
-    ("time", |it| Span(Duration::from_secs(it.seconds)).to_string()),
-    ("last", |it| moment(&it.last)),
+    ("trigger", |count| cell(&count.trigger)),
+    ("incidents", |count| count.incidents.to_string()),
+    ("open", |count| count.open.to_string()),
+    ("hosts", |count| count.hosts.to_string()),
+    ("time", |count| Span(Duration::from_secs(count.seconds)).to_string()),
+    ("last", |count| moment(&count.last)),
 ];
 
 /// The reason why somebody was not notified, or else the receivers that were.
@@ -123,7 +123,10 @@ fn state(incident: &Incident) -> String {
         incident.caused_by.map(|id| format!(", caused by incident {id}")),
         incident.calm_since.map(|since| format!(", calm since {}", moment(&since))),
         incident.muted_by.as_ref().map(|name| super::alerts::hold_mark(name, incident.hold.as_ref())),
-        incident.acknowledged.as_ref().map(|it| format!(", acknowledged by {}", printable(&it.by))),
+        incident
+            .acknowledged
+            .as_ref()
+            .map(|acknowledgement| format!(", acknowledged by {}", printable(&acknowledgement.by))),
     ];
     coloured("open", 31) + &marks.into_iter().flatten().collect::<String>()
 }
@@ -179,14 +182,14 @@ async fn list(client: &Client, format: Format, args: IncidentsArgs) -> Done {
     if args.by.is_some() {
         let read =
             async || Ok::<_, Failure>(names.checked(incident_summary(client, &filter).await?.triggers).await);
-        let list = List::new(COUNT_COLUMNS, |it| format!("trigger/{}", it.trigger));
+        let list = List::new(COUNT_COLUMNS, |count| format!("trigger/{}", count.trigger));
         if args.csv {
             return print_counts_as_csv(&list.arrange(&args.options, read().await?)?, &args.options);
         }
         return list.print(format, &args.options, read).await.map(drop);
     }
     let read = async || Ok::<_, Failure>(names.checked(client.incidents(&filter).await?).await);
-    let list = List::new(COLUMNS, |it| it.id.to_string());
+    let list = List::new(COLUMNS, |incident| incident.id.to_string());
     if args.csv {
         return print_csv(&list.arrange(&args.options, read().await?)?, &args.options);
     }
@@ -203,18 +206,18 @@ async fn list(client: &Client, format: Format, args: IncidentsArgs) -> Done {
 fn print_csv(incidents: &[Incident], options: &ListOptions) -> Done {
     let titles =
         ["id", "state", "severity", "trigger", "host", "cluster", "began", "ended", "seconds", "summary"];
-    let row = |it: &Incident| {
+    let row = |incident: &Incident| {
         vec![
-            json!(it.id),
-            json!(it.state),
-            json!(it.severity),
-            json!(it.trigger),
-            json!(it.node),
-            json!(it.cluster),
-            json!(it.began),
-            json!(it.ended),
-            json!(it.duration.0.as_secs()),
-            json!(summary(it)),
+            json!(incident.id),
+            json!(incident.state),
+            json!(incident.severity),
+            json!(incident.trigger),
+            json!(incident.node),
+            json!(incident.cluster),
+            json!(incident.began),
+            json!(incident.ended),
+            json!(incident.duration.0.as_secs()),
+            json!(summary(incident)),
         ]
     };
     csv::print_table(titles.map(String::from).into(), incidents.iter().map(row).collect(), options.header())
@@ -222,8 +225,8 @@ fn print_csv(incidents: &[Incident], options: &ListOptions) -> Done {
 
 fn print_counts_as_csv(counts: &[IncidentCount], options: &ListOptions) -> Done {
     let titles = ["trigger", "incidents", "open", "hosts", "seconds", "last"];
-    let row = |it: &IncidentCount| {
-        let count = json!(it);
+    let row = |total: &IncidentCount| {
+        let count = json!(total);
         titles.iter().map(|title| count[title].clone()).collect()
     };
     csv::print_table(titles.map(String::from).into(), counts.iter().map(row).collect(), options.header())
@@ -239,7 +242,7 @@ fn story(incident: &Incident) -> String {
         .node
         .as_ref()
         .map(|node| format!(" on {node}"))
-        .or(incident.cluster.as_ref().map(|it| format!(" in cluster {it}")));
+        .or(incident.cluster.as_ref().map(|cluster| format!(" in cluster {cluster}")));
     let lasts = if incident.ended.is_some() { "after" } else { "for" };
     let mut lines = vec![
         format!("Incident {id}: {trigger}{}: {}", place.unwrap_or_default(), summary(incident)),

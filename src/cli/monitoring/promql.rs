@@ -149,7 +149,7 @@ fn list(series: &PromqlSeries) -> String {
 }
 
 fn finite_point(seconds: f64, value: &str) -> Option<(i64, f64)> {
-    Some((ms(seconds), value.parse().ok().filter(|it: &f64| it.is_finite())?))
+    Some((ms(seconds), value.parse().ok().filter(|number: &f64| number.is_finite())?))
 }
 
 fn graph(series: &PromqlSeries, extremes: &[(f64, String, String)]) -> String {

@@ -193,8 +193,10 @@ fn title(series: &SeriesPoints) -> String {
     let node = series.node.clone().or_else(|| Some("(whole cluster)".to_string()));
     let place = [&node, &series.jvm, &series.instance];
     let place: Vec<&str> = place.into_iter().flatten().map(String::as_str).collect();
-    let left =
-        series.former.as_ref().map(|it| format!(" (in {} until {})", it.cluster, output::moment(&it.left)));
+    let left = series
+        .former
+        .as_ref()
+        .map(|former| format!(" (in {} until {})", former.cluster, output::moment(&former.left)));
     format!("{} {}{}", cell(&series.counter), cell(&place.join(" ")), left.unwrap_or_default())
 }
 

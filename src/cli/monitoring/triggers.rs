@@ -228,7 +228,9 @@ pub(crate) async fn run(client: &Client, format: Format, command: TriggerCommand
             let lacks_host = node.is_none();
             let started = client.execute_trigger(name.as_str(), &ExecuteTrigger { node }).await;
             let started = started.map_err(|error| match error.problem() {
-                Some(problem) if lacks_host && problem.errors.iter().any(|it| it.pointer == "/node") => {
+                Some(problem)
+                    if lacks_host && problem.errors.iter().any(|error| error.pointer == "/node") =>
+                {
                     Failure::Usage(format!("the steps of `{name}` need `--host`"))
                 }
                 _ => Failure::from(error),

@@ -146,7 +146,8 @@ async fn pretend(
         Ok(references) => references,
         Err(error) => return Outcome::of(error),
     };
-    let users = references.iter().filter_map(|it| Some((kind::of(&it.kind)?, it.name.clone())));
+    let users =
+        references.iter().filter_map(|reference| Some((kind::of(&reference.kind)?, reference.name.clone())));
     let followed = if kind == Kind::Cluster { followed_hosts(client, name).await? } else { BTreeSet::new() };
     let users: Vec<(Kind, Name)> =
         users.filter(|user| !gone.contains(user) && !followed.contains(user)).collect();

@@ -38,11 +38,17 @@ struct EventRow {
     message: String,
 }
 
-const EVENT_COLUMNS: &[Column<EventRow>] =
-    &[("age", |it| it.age.clone()), ("by", |it| cell(&it.by)), ("event", |it| cell(&it.message))];
+const EVENT_COLUMNS: &[Column<EventRow>] = &[
+    ("age", |event| event.age.clone()),
+    ("by", |event| cell(&event.by)),
+    ("event", |event| cell(&event.message)),
+];
 
-const CHANGE_COLUMNS: &[Column<HostChange>] =
-    &[("age", |it| ago(&it.at)), ("run", |it| cell(&it.run)), ("change", |it| cell(&it.text))];
+const CHANGE_COLUMNS: &[Column<HostChange>] = &[
+    ("age", |change| ago(&change.at)),
+    ("run", |change| cell(&change.run)),
+    ("change", |change| cell(&change.text)),
+];
 
 #[derive(Args, Debug)]
 pub struct DescribeArgs {
@@ -188,7 +194,7 @@ async fn newest_tasks(client: &Client, kind: Kind, name: &Name) -> Result<Option
 async fn state(client: &Client, kind: Kind, name: &Name, object: &Value) -> Result<Option<State>, Error> {
     let (data, lines) = match kind {
         Kind::Node => {
-            let health = client.node_states().await?.into_iter().find(|it| it.node == *name);
+            let health = client.node_states().await?.into_iter().find(|host| host.node == *name);
             let readings = client.checks(name.as_str()).await?;
             let mut lines = Vec::new();
             if let Some(health) = &health {
@@ -293,9 +299,10 @@ fn text(kind: Kind, name: &Name, description: &Description) -> Result<String, Fa
         ("Recent runs".to_string(), description.runs.as_ref().map(|runs| table(runs, RUN_COLUMNS))),
         match &description.history {
             Some(history) => ("History".to_string(), Some(table(history, CHANGE_COLUMNS))),
-            None => {
-                ("Recent tasks".to_string(), description.tasks.as_ref().map(|it| table(it, TASK_COLUMNS)))
-            }
+            None => (
+                "Recent tasks".to_string(),
+                description.tasks.as_ref().map(|tasks| table(tasks, TASK_COLUMNS)),
+            ),
         },
         ("Recent events".to_string(), event_rows(description).map(|rows| table(&rows, EVENT_COLUMNS))),
     ];
@@ -306,7 +313,7 @@ fn text(kind: Kind, name: &Name, description: &Description) -> Result<String, Fa
 /// The state of a host says whether it can be read. Its first line must not say only `ok` while an alert fires.
 fn state_lines(kind: Kind, state: &State, description: &Description) -> Vec<String> {
     let mut lines = state.lines.clone();
-    let firing = description.alerts.iter().flatten().filter(|it| it.state == Standing::Firing).count();
+    let firing = description.alerts.iter().flatten().filter(|alert| alert.state == Standing::Firing).count();
     if let Some(first) = lines.first_mut().filter(|_| firing > 0 && kind != Kind::Trigger) {
         *first = format!("{}; {first}", coloured(&format!("{} firing", counted(firing, "alert")), 31));
     }
@@ -323,11 +330,14 @@ fn event_rows(description: &Description) -> Option<Vec<EventRow>> {
     };
     // A host's history has its runs, and what people did.
     let is_in_history =
-        |it: &Event| description.history.is_some() && (it.run.is_some() || it.audit.is_some());
-    let events = description.events.as_ref()?.iter().filter(|it| !is_in_history(it));
-    let events = events.map(|it| row(it.id, &it.at, &it.actor, &it.text, &it.message));
-    let firings =
-        description.firings.iter().flatten().map(|it| row(it.id, &it.at, "system", &it.text, &it.message));
+        |event: &Event| description.history.is_some() && (event.run.is_some() || event.audit.is_some());
+    let events = description.events.as_ref()?.iter().filter(|event| !is_in_history(event));
+    let events = events.map(|event| row(event.id, &event.at, &event.actor, &event.text, &event.message));
+    let firings = description
+        .firings
+        .iter()
+        .flatten()
+        .map(|firing| row(firing.id, &firing.at, "system", &firing.text, &firing.message));
     let mut rows: Vec<EventRow> = events.chain(firings).collect();
     rows.sort_by_key(|row| Reverse(row.id));
     rows.dedup_by_key(|row| row.id);
@@ -346,11 +356,12 @@ fn section(title: &str, lines: &[String]) -> String {
 /// A line for each kind: `hosts: web01, web02`.
 fn users(references: &[Reference]) -> Vec<String> {
     let line = |group: &[Reference]| {
-        let names: Vec<&str> = group.iter().take(NAMES_MAX).map(|it| it.name.as_str()).collect();
+        let names: Vec<&str> =
+            group.iter().take(NAMES_MAX).map(|reference| reference.name.as_str()).collect();
         let more = group.len() - names.len();
         let more = if more == 0 { String::new() } else { format!(" and {more} more") };
-        let kind =
-            kind::of(&group[0].kind).map_or_else(|| cell(&group[0].kind), |it| kind::plural(it).to_string());
+        let kind = kind::of(&group[0].kind)
+            .map_or_else(|| cell(&group[0].kind), |kind| kind::plural(kind).to_string());
         format!("{kind}: {}{more}", names.join(", "))
     };
     references.chunk_by(|one, next| one.kind == next.kind).map(line).collect()

@@ -35,9 +35,11 @@ struct ListedKind {
 }
 
 const KIND_COLUMNS: &[Column<ListedKind>] = &[
-    ("kind", |it| it.names[0].to_string()),
-    ("other names", |it| it.names[1..].join(", ")),
-    ("what it is", |it| it.description.split_inclusive(". ").next().unwrap_or_default().trim().to_string()),
+    ("kind", |kind| kind.names[0].to_string()),
+    ("other names", |kind| kind.names[1..].join(", ")),
+    ("what it is", |kind| {
+        kind.description.split_inclusive(". ").next().unwrap_or_default().trim().to_string()
+    }),
 ];
 
 /// A kind, a type of a kind, or a field.
@@ -81,7 +83,7 @@ pub fn explain(api: &Value, format: Format, args: ExplainArgs) -> Done {
     let place = find(api, &path).map_err(Failure::Usage)?;
     let explain_all = |places: BTreeMap<&str, Place>| {
         let mut all: Vec<Explained> = places.iter().map(|(name, place)| place.explained(name)).collect();
-        all.sort_by_key(|it| !it.required);
+        all.sort_by_key(|field| !field.required);
         all
     };
     let explanation = Explanation {
@@ -100,7 +102,9 @@ pub fn explain(api: &Value, format: Format, args: ExplainArgs) -> Done {
     for (title, entries) in [("Fields", &explanation.fields), (types.as_str(), &explanation.types)] {
         text.extend((!entries.is_empty()).then(|| format!("\n\n{title}:")));
         text.extend(
-            entries.iter().map(|it| format!("\n  {}{}", heading(it), wrapped(&it.description, "      "))),
+            entries
+                .iter()
+                .map(|field| format!("\n  {}{}", heading(field), wrapped(&field.description, "      "))),
         );
     }
     output::say(&text)
@@ -109,7 +113,9 @@ pub fn explain(api: &Value, format: Format, args: ExplainArgs) -> Done {
 /// The fields that the documents of a kind can have, whatever their type.
 pub(crate) fn field_names(api: &Value, kind: Kind) -> Vec<&str> {
     let objects = Place::of(api, kind).objects().into_iter();
-    let fields = objects.filter_map(|it| it.schema["properties"].as_object()).flat_map(|it| it.keys());
+    let fields = objects
+        .filter_map(|object| object.schema["properties"].as_object())
+        .flat_map(|properties| properties.keys());
     fields.map(String::as_str).collect()
 }
 
@@ -123,10 +129,12 @@ fn find<'a>(api: &'a Value, path: &str) -> Result<Place<'a>, String> {
         inner.extend(&types);
         // A field that only some types have can be named without its type, if they agree on it.
         let owners: Vec<(&str, Place)> =
-            types.iter().filter_map(|(name, it)| Some((*name, it.fields().remove(part)?))).collect();
+            types.iter().filter_map(|(name, place)| Some((*name, place.fields().remove(part)?))).collect();
         place = match (inner.get(part), owners.as_slice()) {
             (Some(found), _) => *found,
-            (None, [(_, first), others @ ..]) if others.iter().all(|(_, it)| it.schema == first.schema) => {
+            (None, [(_, first), others @ ..])
+                if others.iter().all(|(_, place)| place.schema == first.schema) =>
+            {
                 *first
             }
             (None, [_, ..]) => {
@@ -146,15 +154,15 @@ fn find<'a>(api: &'a Value, path: &str) -> Result<Place<'a>, String> {
 }
 
 /// `for (duration), default 0s`
-fn heading(it: &Explained) -> String {
-    let note = match &it.default {
-        _ if it.required => ", required".to_string(),
+fn heading(field: &Explained) -> String {
+    let note = match &field.default {
+        _ if field.required => ", required".to_string(),
         Some(value) => {
             format!(", default {}", value.as_str().map_or_else(|| value.to_string(), String::from))
         }
         None => String::new(),
     };
-    format!("{} ({}){note}", it.name, it.value)
+    format!("{} ({}){note}", field.name, field.value)
 }
 
 /// The text in indented lines, each after a line break.
@@ -176,8 +184,8 @@ fn list(value: &Value) -> &[Value] {
 impl<'a> Place<'a> {
     fn of(api: &'a Value, kind: Kind) -> Place<'a> {
         let named = &api["components"]["schemas"];
-        let listed = list(&api["x-kinds"]).iter().find(|it| it["kind"] == kind.as_str());
-        let name = listed.and_then(|it| it["schema"].as_str()).unwrap_or_default();
+        let listed = list(&api["x-kinds"]).iter().find(|listed| listed["kind"] == kind.as_str());
+        let name = listed.and_then(|listed| listed["schema"].as_str()).unwrap_or_default();
         Place { named, schema: &named[name], is_required: false }
     }
 
@@ -210,14 +218,15 @@ impl<'a> Place<'a> {
         }
         let inner = [&self.schema["items"], &self.schema["additionalProperties"]]
             .into_iter()
-            .filter(|it| it.is_object());
-        inner.map(|it| self.at(it)).chain(self.alternatives()).flat_map(Place::objects).collect()
+            .filter(|schema| schema.is_object());
+        inner.map(|schema| self.at(schema)).chain(self.alternatives()).flat_map(Place::objects).collect()
     }
 
     fn types(self) -> BTreeMap<&'a str, Place<'a>> {
         let objects = self.objects();
-        let typed =
-            objects.iter().filter_map(|it| Some((it.schema["properties"]["type"]["enum"][0].as_str()?, *it)));
+        let typed = objects
+            .iter()
+            .filter_map(|object| Some((object.schema["properties"]["type"]["enum"][0].as_str()?, *object)));
         typed.filter(|_| objects.len() > 1).collect()
     }
 
@@ -228,8 +237,9 @@ impl<'a> Place<'a> {
         let mut fields = BTreeMap::new();
         for object in &objects {
             for (name, schema) in object.schema["properties"].as_object().into_iter().flatten() {
-                let is_common = objects.iter().all(|it| it.schema["properties"][name] == *schema);
-                let is_required = is_common && list(&object.schema["required"]).iter().any(|it| it == name);
+                let is_common = objects.iter().all(|object| object.schema["properties"][name] == *schema);
+                let is_required =
+                    is_common && list(&object.schema["required"]).iter().any(|required| required == name);
                 if schema["readOnly"] != true && (is_common || !has_types) {
                     fields.insert(name.as_str(), Place { schema, is_required, ..self });
                 }
@@ -240,12 +250,15 @@ impl<'a> Place<'a> {
 
     fn explained(self, name: &str) -> Explained {
         let chain = || std::iter::successors(Some(self), |place| place.target());
-        let description = chain().find_map(|it| it.schema["description"].as_str()).unwrap_or_default();
+        let description = chain().find_map(|place| place.schema["description"].as_str()).unwrap_or_default();
         Explained {
             name: name.to_string(),
             value: self.form(),
             required: self.is_required,
-            default: chain().find_map(|it| it.schema.get("default")).filter(|it| !it.is_null()).cloned(),
+            default: chain()
+                .find_map(|place| place.schema.get("default"))
+                .filter(|default| !default.is_null())
+                .cloned(),
             description: description.replace('\n', " "),
         }
     }
@@ -258,7 +271,7 @@ impl<'a> Place<'a> {
             (_, Some(target)) => return target.form(),
             _ => {}
         }
-        let values = list(&self.schema["enum"]).iter().filter(|it| !it.is_null()).map(output::cell);
+        let values = list(&self.schema["enum"]).iter().filter(|choice| !choice.is_null()).map(output::cell);
         let mut forms: Vec<String> = values.chain(self.alternatives().into_iter().map(Place::form)).collect();
         forms.dedup();
         if !forms.is_empty() {
@@ -277,8 +290,9 @@ impl<'a> Place<'a> {
 
     /// A line for each field and type below this place.
     fn outline(self, depth: usize) -> String {
-        let fields = self.fields().into_iter().map(|(name, it)| (format!("{name} ({})", it.form()), it));
-        let types = self.types().into_iter().map(|(name, it)| (format!("type: {name}"), it));
+        let fields =
+            self.fields().into_iter().map(|(name, place)| (format!("{name} ({})", place.form()), place));
+        let types = self.types().into_iter().map(|(name, place)| (format!("type: {name}"), place));
         let line = |(text, place): (String, Place)| {
             let inner = if depth < DEPTH_MAX { place.outline(depth + 1) } else { String::new() };
             format!("\n{}{text}{inner}", "  ".repeat(depth))

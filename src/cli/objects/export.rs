@@ -86,7 +86,7 @@ fn followed_hosts(lists: &[(Kind, Vec<Value>)]) -> BTreeSet<String> {
     let has_inventory =
         |cluster: &&Value| ["url", "script"].iter().any(|source| !cluster["follow"][source].is_null());
     let clusters: BTreeSet<String> =
-        all(Kind::Cluster).filter(has_inventory).map(|it| field(it, "name")).collect();
+        all(Kind::Cluster).filter(has_inventory).map(|cluster| field(cluster, "name")).collect();
     let is_followed = |host: &&Value| {
         host["labels"][FollowedInventory::HOST].is_string() && clusters.contains(&field(host, "cluster"))
     };

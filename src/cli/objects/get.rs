@@ -123,9 +123,11 @@ impl KindListArgs {
         if objects.is_empty() && !self.options.watch {
             self.selection.warn_of_mistyped_label(client, kind).await;
         }
-        objects.retain(|it| named.is_empty() || named.iter().any(|(_, name)| it["name"] == name.as_str()));
+        objects.retain(|object| {
+            named.is_empty() || named.iter().any(|(_, name)| object["name"] == name.as_str())
+        });
         live::add(client, kind, &mut objects).await?;
-        objects.retain(|it| self.state.as_ref().is_none_or(|state| it["state"] == *state));
+        objects.retain(|object| self.state.as_ref().is_none_or(|state| object["state"] == *state));
         Ok(objects)
     }
 
@@ -170,7 +172,8 @@ pub(crate) async fn get(client: &Client, format: Format, args: GetArgs) -> Done 
         check_chosen(client, selection, &named).await?;
         if has_many_kinds && is_list && format == Format::Table {
             let groups = objects.chunk_by(|one, next| one.0 == next.0);
-            let lists = groups.map(|group| (group[0].0, group.iter().map(|(_, it)| it.clone()).collect()));
+            let lists =
+                groups.map(|group| (group[0].0, group.iter().map(|(_, object)| object.clone()).collect()));
             return print_tables(client, format, &args.list, lists.collect()).await;
         }
         if has_many_kinds || !is_list {
@@ -237,12 +240,14 @@ fn print_named(format: Format, objects: Vec<(Kind, Value)>) -> Done {
     match (format, objects.as_slice()) {
         (Format::Json, [(_, object)]) => output::object(format, object),
         (Format::Json, _) => {
-            output::items(format, &objects.iter().map(|(_, it)| it).collect::<Vec<_>>(), &[])
+            output::items(format, &objects.iter().map(|(_, object)| object).collect::<Vec<_>>(), &[])
         }
-        (Format::Name, _) => {
-            objects.iter().try_for_each(|(kind, it)| output::say(&format!("{kind}/{}", field(it, "name"))))
-        }
-        _ => output::documents(&objects.iter().map(|(kind, it)| document(*kind, it)).collect::<Vec<_>>()),
+        (Format::Name, _) => objects
+            .iter()
+            .try_for_each(|(kind, object)| output::say(&format!("{kind}/{}", field(object, "name")))),
+        _ => output::documents(
+            &objects.iter().map(|(kind, object)| document(*kind, object)).collect::<Vec<_>>(),
+        ),
     }
 }
 

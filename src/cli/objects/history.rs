@@ -124,7 +124,8 @@ async fn undo_one(client: &Client, format: Format, args: &UndoArgs, mut undo: Un
     undo.dry_run = args.dry_run;
     let answer = client.undo(&undo).await?;
     print_applied(format, &answer)?;
-    let is_partial = answer.changes.iter().any(|it| it.effect == "unchanged" && !it.warnings.is_empty());
+    let is_partial =
+        answer.changes.iter().any(|change| change.effect == "unchanged" && !change.warnings.is_empty());
     if is_partial {
         Err(Failure::Failed("not everything can be undone: see above".to_string()))
     } else {

@@ -133,7 +133,9 @@ pub(crate) fn columns(kind: Kind) -> &'static [Column<Value>] {
         ],
         Kind::Schedule => &[
             ("name", name),
-            ("when", |i| i["every"].as_str().map_or_else(|| field(i, "cron"), |it| format!("every {it}"))),
+            ("when", |i| {
+                i["every"].as_str().map_or_else(|| field(i, "cron"), |interval| format!("every {interval}"))
+            }),
             ("next", |i| {
                 if i["enabled"] == false { "disabled".to_string() } else { moment(&i["status"]["times"][0]) }
             }),
@@ -243,10 +245,11 @@ fn releases(host: &Value) -> String {
 
 /// Peers before 0.4.0 send no titles.
 fn step_titles(job: &Value) -> String {
-    let titles: Vec<String> = match job["status"]["step_titles"].as_array().filter(|it| !it.is_empty()) {
-        Some(titles) => titles.iter().map(cell).collect(),
-        None => job["steps"].as_array().into_iter().flatten().map(|step| field(step, "action")).collect(),
-    };
+    let titles: Vec<String> =
+        match job["status"]["step_titles"].as_array().filter(|titles| !titles.is_empty()) {
+            Some(titles) => titles.iter().map(cell).collect(),
+            None => job["steps"].as_array().into_iter().flatten().map(|step| field(step, "action")).collect(),
+        };
     titles.join(" > ")
 }
 

@@ -49,8 +49,11 @@ pub(crate) fn transition(stage: &Value) -> Option<&'static str> {
 
 /// Why a host with this status is out of service, as an addition to its state.
 pub(crate) fn remark(status: &Value) -> String {
-    let reasons =
-        status["out_of_service"].as_array().into_iter().flatten().filter_map(|it| it["reason"].as_str());
+    let reasons = status["out_of_service"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(|absence| absence["reason"].as_str());
     let reasons = reasons.filter_map(|reason| match reason {
         "setting-up" | "leaving" if transition(&status["stage"]).is_some() => None,
         "setting-up" => Some("being added"),

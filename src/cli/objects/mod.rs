@@ -119,10 +119,15 @@ fn print_applied(format: Format, answer: &ApplyAnswer) -> Done {
     warn(answer.changes.iter().flat_map(|change| &change.warnings));
     if format == Format::Name {
         // The text of a new token is shown only once.
-        for (name, token) in answer.changes.iter().filter_map(|it| Some((&it.name, it.token.as_ref()?))) {
+        for (name, token) in
+            answer.changes.iter().filter_map(|change| Some((&change.name, change.token.as_ref()?)))
+        {
             eprintln!("the text of token {name}: {token}");
         }
-        return answer.changes.iter().try_for_each(|it| output::say(&format!("{}/{}", it.kind, it.name)));
+        return answer
+            .changes
+            .iter()
+            .try_for_each(|change| output::say(&format!("{}/{}", change.kind, change.name)));
     }
     if format != Format::Table {
         return output::object(format, answer);
@@ -168,13 +173,13 @@ pub(super) fn warn<'a>(warnings: impl IntoIterator<Item = &'a String>) {
 /// `hostname: "10.0.0.11" -> "10.0.0.12"`
 fn difference_text(difference: &Difference) -> String {
     let mut sides = [&difference.before, &difference.after]
-        .map(|it| it.as_ref().map_or("absent".to_string(), Value::to_string));
+        .map(|side| side.as_ref().map_or("absent".to_string(), Value::to_string));
     // Two scripts often begin alike, and would look the same once they are shortened.
     let alike = sides[0].chars().zip(sides[1].chars()).take_while(|(before, after)| before == after).count();
-    if alike > VALUE_SHOWN_MAX / 3 && sides.iter().any(|it| it.chars().count() > VALUE_SHOWN_MAX) {
-        sides = sides.map(|it| "…".chars().chain(it.chars().skip(alike - CONTEXT_SHOWN)).collect());
+    if alike > VALUE_SHOWN_MAX / 3 && sides.iter().any(|side| side.chars().count() > VALUE_SHOWN_MAX) {
+        sides = sides.map(|side| "…".chars().chain(side.chars().skip(alike - CONTEXT_SHOWN)).collect());
     }
-    let [before, after] = sides.map(|it| shortened(&it, VALUE_SHOWN_MAX));
+    let [before, after] = sides.map(|side| shortened(&side, VALUE_SHOWN_MAX));
     format!("{}: {before} -> {after}", field_of(&difference.pointer))
 }
 

@@ -40,14 +40,14 @@ pub struct PinArgs {
 
 pub(crate) async fn update(client: &Client, format: Format, args: UpdateArgs) -> Done {
     let mut objects = chosen(client, &args.targets, args.edits.as_deref()).await?;
-    for pinned in
-        objects.extract_if(.., |it| it.standing == PackStanding::Pinned && !args.targets.contains(&path(it)))
-    {
+    for pinned in objects.extract_if(.., |object| {
+        object.standing == PackStanding::Pinned && !args.targets.contains(&path(object))
+    }) {
         if is_behind(&pinned) {
             eprintln!("{} is pinned: name it to update it", path(&pinned));
         }
     }
-    let documents: Vec<Value> = objects.iter().filter_map(|it| it.update.clone()).collect();
+    let documents: Vec<Value> = objects.iter().filter_map(|object| object.update.clone()).collect();
     let mut answer = apply(client, &documents, true).await?;
     if format == Format::Table {
         show_plan(&answer)?;
@@ -91,12 +91,14 @@ async fn chosen(
     edits: Option<&str>,
 ) -> Result<Vec<PackObject>, Failure> {
     let mut objects = rscaler_client::packs::objects(client, edits).await?;
-    if let Some(unknown) = targets.iter().find(|target| !objects.iter().any(|it| is_meant(it, target))) {
+    if let Some(unknown) =
+        targets.iter().find(|target| !objects.iter().any(|object| is_meant(object, target)))
+    {
         return Err(Failure::Failed(format!(
             "`{unknown}` is neither a pack that is set up, nor an object of one such as trigger/disk-full: see `rscaler packs list`"
         )));
     }
-    objects.retain(|it| targets.is_empty() || targets.iter().any(|target| is_meant(it, target)));
+    objects.retain(|object| targets.is_empty() || targets.iter().any(|target| is_meant(object, target)));
     Ok(objects)
 }
 
@@ -119,7 +121,8 @@ fn show_plan(plan: &ApplyAnswer) -> Done {
     let reference = format!("/labels/{}", REFERENCE.replace('/', "~1"));
     let mut only_labelled = 0;
     for change in &plan.changes {
-        let differences: Vec<&Difference> = change.diff.iter().filter(|it| it.pointer != reference).collect();
+        let differences: Vec<&Difference> =
+            change.diff.iter().filter(|difference| difference.pointer != reference).collect();
         if differences.is_empty() {
             only_labelled += 1;
             continue;
@@ -138,7 +141,7 @@ fn show_plan(plan: &ApplyAnswer) -> Done {
 
 /// Names what stays behind its pack after this update.
 fn report_rest(format: Format, objects: &[PackObject], args: &UpdateArgs) -> Done {
-    for object in objects.iter().filter(|it| is_behind(it)) {
+    for object in objects.iter().filter(|object| is_behind(object)) {
         let path = path(object);
         if object.update.is_none() && (!object.outdated.is_empty() || args.edits.is_some()) {
             eprintln!(

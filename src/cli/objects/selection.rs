@@ -192,7 +192,7 @@ impl Selection {
             _ => {
                 return match client.list_of_cluster(kind, label, cluster, ITEMS_MAX).await {
                     // If the same request works without the cluster, this kind has no such filter.
-                    Err(Error::Problem(it)) if it.status == 400 => {
+                    Err(Error::Problem(problem)) if problem.status == 400 => {
                         client.list::<Value>(kind, label, 1).await.map(|_| None)
                     }
                     listed => listed.map(Some),
@@ -282,8 +282,9 @@ fn names_of(kind: Kind, objects: &[Value]) -> Vec<(Kind, Name)> {
 async fn schedules_of(client: &Client, label: Option<&str>, cluster: &Name) -> Result<Vec<Value>, Error> {
     let jobs: Vec<Value> = client.list_of_cluster(Kind::Job, None, cluster, ITEMS_MAX).await?;
     let mut schedules: Vec<Value> = client.list(Kind::Schedule, label, ITEMS_MAX).await?;
-    schedules
-        .retain(|it| it["cluster"] == cluster.as_str() || jobs.iter().any(|job| job["name"] == it["job"]));
+    schedules.retain(|schedule| {
+        schedule["cluster"] == cluster.as_str() || jobs.iter().any(|job| job["name"] == schedule["job"])
+    });
     Ok(schedules)
 }
 

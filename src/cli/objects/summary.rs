@@ -15,11 +15,12 @@ use crate::output::{self, Format, moment, printable};
 pub(super) fn sort(NodeSummary { columns, rows, .. }: &mut NodeSummary, title: Option<&str>) -> Done {
     let Some(first) = columns.first() else { return Ok(()) };
     let is_descending = title.map_or(first.descending, |title| title.starts_with('-'));
-    let name = title
-        .map_or(first.name.clone(), |it| it.trim_start_matches('-').to_lowercase().replace([' ', '_'], "-"));
-    let column = columns.iter().find(|it| it.name == name);
+    let name = title.map_or(first.name.clone(), |title| {
+        title.trim_start_matches('-').to_lowercase().replace([' ', '_'], "-")
+    });
+    let column = columns.iter().find(|column| column.name == name);
     if column.is_none() && !["name", "cluster"].contains(&name.as_str()) {
-        let all = Vec::from_iter(columns.iter().map(|it| it.name.as_str())).join(", ");
+        let all = Vec::from_iter(columns.iter().map(|column| column.name.as_str())).join(", ");
         return Err(Failure::Usage(format!(
             "--sort: there is no column `{name}`; use one of name, cluster, {all}"
         )));
@@ -67,7 +68,7 @@ fn text<'a>(row: &'a SummaryRow, column: &SummaryColumn) -> &'a str {
 fn notes(row: &SummaryRow) -> String {
     // It may have moved to a cluster that the table does not cover.
     let left = row.removed.map(|at| format!("left cluster {} at {}", row.cluster, moment(&at)));
-    Vec::from_iter(left.into_iter().chain(row.cells.values().filter_map(|it| it.note.clone()))).join("; ")
+    Vec::from_iter(left.into_iter().chain(row.cells.values().filter_map(|cell| cell.note.clone()))).join("; ")
 }
 
 pub(super) fn print(summary: &NodeSummary, format: Format, options: &ListOptions) -> Done {
@@ -92,8 +93,10 @@ fn document(row: &SummaryRow, columns: &[SummaryColumn]) -> Value {
 
 fn print_table(summary: &NodeSummary, options: &ListOptions) -> Done {
     let NodeSummary { columns, rows, .. } = summary;
-    let titles =
-        ["name", "cluster"].into_iter().chain(columns.iter().map(|it| it.name.as_str())).chain(["notes"]);
+    let titles = ["name", "cluster"]
+        .into_iter()
+        .chain(columns.iter().map(|column| column.name.as_str()))
+        .chain(["notes"]);
     let titles = titles.map(|title| title.replace('-', " ").to_uppercase()).collect();
     let cells = rows.iter().map(|row| {
         let own = columns.iter().map(|column| match text(row, column) {
@@ -132,7 +135,7 @@ pub(super) fn print_csv(summary: &NodeSummary, options: &ListOptions) -> Done {
 }
 
 fn explain(NodeSummary { from, to, columns, notes, .. }: &NodeSummary) {
-    if columns.iter().any(|it| it.name == "availability") {
+    if columns.iter().any(|column| column.name == "availability") {
         eprintln!("From {} to {}.", moment(from), moment(to));
     }
     notes.iter().for_each(|note| eprintln!("{}", printable(note)));

@@ -21,12 +21,12 @@ use crate::{complete, csv};
 pub(super) const USAGES: [&str; 3] = ["cpu", "memory", "disk"];
 
 const COLUMNS: &[Column<Value>] = &[
-    ("name", |it| field(it, "name")),
-    ("cluster", |it| field(it, "cluster")),
+    ("name", |host| field(host, "name")),
+    ("cluster", |host| field(host, "cluster")),
     ("state", state),
-    ("cpu", |it| percent(it, "cpu")),
-    ("memory", |it| percent(it, "memory")),
-    ("disk", |it| percent(it, "disk")),
+    ("cpu", |host| percent(host, "cpu")),
+    ("memory", |host| percent(host, "memory")),
+    ("disk", |host| percent(host, "disk")),
 ];
 /// How many firing triggers the state of a host names.
 const TRIGGERS_NAMED: usize = 3;
@@ -115,7 +115,7 @@ pub(crate) async fn top(client: &Client, format: Format, mut args: TopArgs) -> D
         let mut hosts = args.selection.list(client, Kind::Node).await?;
         hosts.retain(|host| named.is_empty() || named.iter().any(|(_, name)| host["name"] == name.as_str()));
         live::add(client, Kind::Node, &mut hosts).await?;
-        let row = |it: &Value| json!({"name": it["name"], "cluster": it["cluster"], "state": it["state"], "stage": it["status"]["stage"], "out_of_service": it["status"]["out_of_service"]});
+        let row = |host: &Value| json!({"name": host["name"], "cluster": host["cluster"], "state": host["state"], "stage": host["status"]["stage"], "out_of_service": host["status"]["out_of_service"]});
         let mut rows: Vec<Value> = hosts.iter().map(row).collect();
         add_firing(client, &mut rows).await?;
         for usage in USAGES {
@@ -137,7 +137,7 @@ pub(crate) async fn top(client: &Client, format: Format, mut args: TopArgs) -> D
         }
         Ok(rows)
     };
-    let list = List::new(COLUMNS, |it| format!("node/{}", field(it, "name")));
+    let list = List::new(COLUMNS, |host| format!("node/{}", field(host, "name")));
     if args.csv {
         return print_csv(&list.arrange(&args.options, read().await?)?, &args.options);
     }
@@ -256,16 +256,17 @@ async fn users(client: &Client, host: &str, kind: &str, at: Option<Time>) -> Res
 fn print_users(kind: &str, users: &Value) -> Done {
     let mut users: Vec<_> = users.as_array().into_iter().flatten().collect();
     if let Some(others) = users.get_mut(USERS_SHOWN / 2..) {
-        others.sort_by_key(|it| std::cmp::Reverse(it["memory_bytes"].as_f64().unwrap_or_default() as u64));
+        others
+            .sort_by_key(|user| std::cmp::Reverse(user["memory_bytes"].as_f64().unwrap_or_default() as u64));
     }
     if users.is_empty() {
         return Ok(());
     }
-    let row = |it: &Value| {
-        let cores = it["cpu_cores"].as_f64().map(|cores| format!("{cores:.2}"));
+    let row = |user: &Value| {
+        let cores = user["cpu_cores"].as_f64().map(|cores| format!("{cores:.2}"));
         let memory =
-            it["memory_bytes"].as_f64().map(|bytes| format!("{:.0} MiB", bytes / f64::from(1 << 20)));
-        vec![field(it, "name"), output::cell(&cores), output::cell(&memory)]
+            user["memory_bytes"].as_f64().map(|bytes| format!("{:.0} MiB", bytes / f64::from(1 << 20)));
+        vec![field(user, "name"), output::cell(&cores), output::cell(&memory)]
     };
     output::say("")?;
     output::rows(
@@ -293,7 +294,7 @@ async fn by_label_at(
     };
     Ok(samples
         .into_iter()
-        .filter_map(|it| Some((it.metric.get(label)?.clone(), it.value.1.parse().ok()?)))
+        .filter_map(|sample| Some((sample.metric.get(label)?.clone(), sample.value.1.parse().ok()?)))
         .collect())
 }
 

@@ -73,7 +73,7 @@ impl Condition {
             (Condition::Field { name, path, value }, Some(object)) => match path.text(object) {
                 // A host answers before it is set up, and while it is drained.
                 found if found == *value && found == "ok" => {
-                    live::transition(&object["status"]["stage"]).map(|it| format!("is {it}"))
+                    live::transition(&object["status"]["stage"]).map(|transition| format!("is {transition}"))
                 }
                 found if found == *value => None,
                 found if found.is_empty() => Some(format!("has no field {name}")),
@@ -134,7 +134,8 @@ async fn holds(client: &Client, kind: Kind, names: &[Name], condition: &Conditio
     loop {
         let mut objects: Vec<Value> = client.list(kind, None, ITEMS_MAX).await?;
         live::add(client, kind, &mut objects).await?;
-        let objects: HashMap<String, &Value> = objects.iter().map(|it| (field(it, "name"), it)).collect();
+        let objects: HashMap<String, &Value> =
+            objects.iter().map(|object| (field(object, "name"), object)).collect();
         if let Condition::Field { .. } = condition {
             // A mistyped name must not be waited for.
             for missing in names.iter().filter(|name| !objects.contains_key(name.as_str())) {
@@ -188,8 +189,10 @@ fn why_not_at_size(scaling: &ClusterScaling) -> Result<Option<String>, Failure> 
     let is_degraded = scaling.reasons.iter().any(|reason| reason.degraded);
     let is_settled =
         *actual == desired && !is_degraded && scaling.in_flight == 0 && scaling.renewal.is_none();
-    let held =
-        scaling.machines.iter().find_map(|it| Some(format!("{}: {}", it.node, it.waiting.as_ref()?.reason)));
+    let held = scaling
+        .machines
+        .iter()
+        .find_map(|machine| Some(format!("{}: {}", machine.node, machine.waiting.as_ref()?.reason)));
     let why = held.as_ref().unwrap_or(explanation);
     Ok((!is_settled)
         .then(|| format!("waiting: cluster/{cluster} has {actual} of {desired} hosts in service. {why}")))

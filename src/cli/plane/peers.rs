@@ -294,7 +294,8 @@ async fn keys_replaced(client: &Client) -> Done {
     loop {
         let waited = without_keys(&client.peers().await?);
         if waited.is_empty() {
-            let has_recovery_key = client.backup_status().await.is_ok_and(|it| it.recovery_key.is_some());
+            let has_recovery_key =
+                client.backup_status().await.is_ok_and(|status| status.recovery_key.is_some());
             let advice = if has_recovery_key {
                 "the recovery key still opens new backups"
             } else {

@@ -66,7 +66,7 @@ pub(crate) async fn settings(client: &Client, format: Format, command: SettingsC
                 })?;
                 if let Some((map @ ("routes" | "external_labels"), key)) = name.split_once('.') {
                     patch.entry(map).or_insert(Value::Null)[key] =
-                        Some(value).filter(|it| !it.is_empty()).into();
+                        Some(value).filter(|text| !text.is_empty()).into();
                     continue;
                 }
                 if let Some(field @ ("after" | "to")) = name.strip_prefix("escalate.") {

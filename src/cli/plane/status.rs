@@ -62,7 +62,8 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
     let troubles = client.delivery_troubles().await.ok();
     let backups = client.backup_status().await.ok();
     let list = super::troubles::read(client).await.unwrap_or_default();
-    let list: Vec<Trouble> = list.into_iter().filter(|it| it.status >= DiagnosisStatus::Warning).collect();
+    let list: Vec<Trouble> =
+        list.into_iter().filter(|trouble| trouble.status >= DiagnosisStatus::Warning).collect();
     let incidents = client.incidents(&json!({})).await.unwrap_or_default();
     let triggers = client.trigger_states().await?;
     let failed: Vec<String> = triggers.iter().filter_map(last_run_failed).collect();
@@ -121,8 +122,9 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
         ))?;
     }
     // Failing readings are counted below, and most advice is left to `doctor`.
-    let is_shown = |it: &&Trouble| {
-        (it.trigger.is_some() || it.check == "backups") && !(it.check == "checks" && it.cluster.is_some())
+    let is_shown = |trouble: &&Trouble| {
+        (trouble.trigger.is_some() || trouble.check == "backups")
+            && !(trouble.check == "checks" && trouble.cluster.is_some())
     };
     for Trouble { message, advice, .. } in list.iter().filter(is_shown).take(TROUBLES_SHOWN) {
         output::say(&format!(

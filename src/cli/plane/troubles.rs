@@ -42,26 +42,24 @@ fn trouble(check: &str, status: DiagnosisStatus, message: String, advice: impl I
 /// What its other routes say. Still older peers lack some of these, too.
 async fn of_older_peer(client: &Client) -> Result<Vec<Trouble>, Error> {
     let mut all = Vec::new();
-    for it in client.delivery_troubles().await.unwrap_or_default() {
+    for failing in client.delivery_troubles().await.unwrap_or_default() {
         let message = format!(
             "messages of {} don't get through, first {} ago: {}",
-            it.action,
-            ago(&it.since),
-            it.reason
+            failing.action,
+            ago(&failing.since),
+            failing.reason
         );
         let advice =
-            format!("correct the action or its receiver, then try `rscaler actions test {}`", it.action);
+            format!("correct the action or its receiver, then try `rscaler actions test {}`", failing.action);
         all.push(Trouble {
             trigger: Name::new("rscaler.receiver-fails").ok(),
             ..trouble("receivers", DiagnosisStatus::Failed, message, advice)
         });
     }
-    let backups = client.backup_status().await.map(|it| it.problems).unwrap_or_default();
-    all.extend(
-        backups
-            .into_iter()
-            .map(|it| trouble(&it.check, it.status, it.message, it.advice.unwrap_or_default())),
-    );
+    let backups = client.backup_status().await.map(|status| status.problems).unwrap_or_default();
+    all.extend(backups.into_iter().map(|problem| {
+        trouble(&problem.check, problem.status, problem.message, problem.advice.unwrap_or_default())
+    }));
     let failing =
         client.search_checks(&CheckFilter { failing: true, ..CheckFilter::default() }, FAILING_MAX).await?;
     if let Some(first) = failing.first() {

@@ -35,8 +35,10 @@ pub(crate) fn complete_with_secrets(
     secrets: Vec<(String, Name)>,
     parameters: &[Parameter],
 ) -> Result<Arguments, Failure> {
-    let mut with =
-        complete(given, parameters.iter().filter(|it| secrets.iter().all(|(name, _)| *name != it.name)))?;
+    let mut with = complete(
+        given,
+        parameters.iter().filter(|parameter| secrets.iter().all(|(name, _)| *name != parameter.name)),
+    )?;
     with.extend(secrets.into_iter().map(|(name, secret)| (name, Argument::Secret(secret))));
     Ok(with)
 }

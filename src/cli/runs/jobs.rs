@@ -70,7 +70,7 @@ pub(crate) async fn jobs(client: &Client, format: Format, command: JobsCommand) 
     args.hosts.warn_of_slip();
     let mut request = JobRequest::default();
     // Ignore an error here: the request that starts the job will report it.
-    let job = client.get::<Resource<Job>>(Kind::Job, name).await.ok().map(|it| it.spec);
+    let job = client.get::<Resource<Job>>(Kind::Job, name).await.ok().map(|job| job.spec);
     let lacks_host = args.hosts.single().is_none() && job.as_ref().is_some_and(needs_one_host);
     let parameters = match job {
         Some(job) => parameters_of(client, job).await,
@@ -109,11 +109,12 @@ pub(crate) async fn jobs(client: &Client, format: Format, command: JobsCommand) 
 
 /// A refusal in the words of the options. The field `nodes` stands for three of them, so its name would not help.
 fn refusal(error: rscaler_client::Error, lacks_host: bool, parameters: &[Parameter]) -> Failure {
-    let secret = parameters.iter().filter(|it| it.secret).find(|parameter| {
+    let secret = parameters.iter().filter(|parameter| parameter.secret).find(|parameter| {
         let pointer = format!("/with/{}", parameter.name);
-        error.problem().is_some_and(|problem| problem.errors.iter().any(|it| it.pointer == pointer))
+        error.problem().is_some_and(|problem| problem.errors.iter().any(|error| error.pointer == pointer))
     });
-    let is_of_scope = error.problem().is_some_and(|it| it.code == "invalid" && it.errors.is_empty());
+    let is_of_scope =
+        error.problem().is_some_and(|problem| problem.code == "invalid" && problem.errors.is_empty());
     let failure = Failure::from(error)
         .naming(|pointer| if pointer == "/nodes" { String::new() } else { field_of(pointer) });
     if lacks_host && is_of_scope {
@@ -145,8 +146,9 @@ async fn parameters_of(client: &Client, job: Job) -> Vec<Parameter> {
             }
             let theirs = run::parameters_of(client, action).await;
             for own in parameters.iter_mut().filter(|own| !step.with.contains_key(&own.name)) {
-                own.required |=
-                    theirs.iter().any(|it| it.name == own.name && it.required && it.default.is_none());
+                own.required |= theirs.iter().any(|parameter| {
+                    parameter.name == own.name && parameter.required && parameter.default.is_none()
+                });
             }
         }
         parameters.retain(|own| Some(&own.name) != result.as_ref());

@@ -185,7 +185,7 @@ async fn only_kind_with(client: &Client, text: &str) -> Result<Noun, Failure> {
         [] => {
             let jobs: Vec<Value> = client.list(Kind::Job, None, ITEMS_MAX).await.unwrap_or_default();
             let similar = suggest::did_you_mean(text, jobs.iter().filter_map(|job| job["name"].as_str()));
-            let similar = similar.map(|it| format!("\n  {it}")).unwrap_or_default();
+            let similar = similar.map(|hint| format!("\n  {hint}")).unwrap_or_default();
             Err(Failure::Failed(format!(
                 "no job, schedule, trigger, action, cluster or host is named `{name}`{similar}"
             )))

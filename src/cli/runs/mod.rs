@@ -278,18 +278,18 @@ pub(crate) struct ListedTask {
 }
 
 pub(crate) const TASK_COLUMNS: &[Column<ListedTask>] = &[
-    ("task", |it| cell(&it.task.id)),
-    ("run", |it| cell(&it.task.run)),
-    ("action", |it| title(&it.task.title, &it.task.action, &it.task.summary)),
-    ("host", |it| cell(&it.task.node)),
-    ("state", |it| state(&it.task.state)),
-    ("peer", |it| it.peer.clone()),
-    ("attempt", |it| cell(&it.task.attempt)),
-    ("exit", |it| cell(&it.task.exit_code)),
-    ("age", |it| ago(&it.task.created)),
-    ("reason", |it| match &it.task.question {
+    ("task", |listed| cell(&listed.task.id)),
+    ("run", |listed| cell(&listed.task.run)),
+    ("action", |listed| title(&listed.task.title, &listed.task.action, &listed.task.summary)),
+    ("host", |listed| cell(&listed.task.node)),
+    ("state", |listed| state(&listed.task.state)),
+    ("peer", |listed| listed.peer.clone()),
+    ("attempt", |listed| cell(&listed.task.attempt)),
+    ("exit", |listed| cell(&listed.task.exit_code)),
+    ("age", |listed| ago(&listed.task.created)),
+    ("reason", |listed| match &listed.task.question {
         Some(question) => format!("asks: {}", cell(&question.text)),
-        None => cell(&verdict::reason_of_task(&it.task)),
+        None => cell(&verdict::reason_of_task(&listed.task)),
     }),
 ];
 
@@ -310,8 +310,9 @@ pub(crate) fn state(state: &impl Serialize) -> String {
 /// The outcome of a release, and why a run waits or has failed, or else how far its rollout has come.
 fn reason(run: &Run) -> String {
     let rollout = run.rollout.as_ref().filter(|rollout| run.state == RunState::Running && rollout.total > 0);
-    let progress =
-        rollout.map(|it| format!("{} of {} done", it.done, output::counted(it.total as usize, "host")));
+    let progress = rollout.map(|rollout| {
+        format!("{} of {} done", rollout.done, output::counted(rollout.total as usize, "host"))
+    });
     let reason = follow::why_held(run).or_else(|| verdict::reason_of_run(run));
     let outcome = run.outcome.as_deref().map(output::printable);
     let parts = Vec::from_iter(outcome.into_iter().chain(reason.or(progress)));
@@ -323,8 +324,10 @@ fn place(run: &Run) -> String {
     let whole = run.node.as_ref().or(run.cluster.as_ref());
     let targets: Vec<&Option<Target>> = run.steps.iter().map(|step| &step.target).collect();
     let (cluster, nodes, labels) = match (&run.narrowed_to, &targets[..]) {
-        (Some(it), _) => (whole, &it.nodes, &it.labels),
-        (_, [Some(Target::Selected(it))]) => (it.cluster.as_ref(), &it.nodes, &it.labels),
+        (Some(narrowed), _) => (whole, &narrowed.nodes, &narrowed.labels),
+        (_, [Some(Target::Selected(selection))]) => {
+            (selection.cluster.as_ref(), &selection.nodes, &selection.labels)
+        }
         _ => return cell(&whole),
     };
     let labels = (!labels.is_empty()).then(|| cell(labels));
@@ -617,7 +620,8 @@ pub(crate) async fn tasks(client: &Client, format: Format, command: TasksCommand
                 let tasks = names.checked(client.tasks(&filter, args.limit).await?).await;
                 Ok(with_peers(client, tasks).await)
             };
-            let list = List::new(TASK_COLUMNS, |it| format!("task/{}", it.task.id)).of_newest(args.limit);
+            let list =
+                List::new(TASK_COLUMNS, |listed| format!("task/{}", listed.task.id)).of_newest(args.limit);
             list.print(format, &args.options, read).await.map(|_| ())
         }
         TasksCommand::Show { ids } => print_each(format, &ids, async |id| client.task(id).await).await,

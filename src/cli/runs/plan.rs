@@ -71,7 +71,7 @@ fn facts(step: &PlannedStep, is_in_batch: bool) -> Vec<String> {
 }
 
 fn left_out(step: &PlannedStep) -> impl Iterator<Item = String> {
-    step.left_out.iter().map(|it| format!("not on {}: {}", it.node, printable(&it.reason)))
+    step.left_out.iter().map(|host| format!("not on {}: {}", host.node, printable(&host.reason)))
 }
 
 /// A step that has all hosts of the batches.

@@ -98,17 +98,17 @@ struct StartOptions {
 }
 
 const COLUMNS: &[Column<ReleaseEntry>] = &[
-    ("release", |it| cell(&it.number)),
-    ("state", |it| super::state(&it.state)),
-    ("job", |it| cell(&it.job)),
-    ("values", |it| cell(&value_words(&it.with, it.reference.as_deref()).join(" "))),
-    ("hosts", |it| match it.unconfirmed {
-        0 => cell(&it.hosts),
-        unconfirmed => format!("{} (+{unconfirmed} unconfirmed)", it.hosts),
+    ("release", |release| cell(&release.number)),
+    ("state", |release| super::state(&release.state)),
+    ("job", |release| cell(&release.job)),
+    ("values", |release| cell(&value_words(&release.with, release.reference.as_deref()).join(" "))),
+    ("hosts", |release| match release.unconfirmed {
+        0 => cell(&release.hosts),
+        unconfirmed => format!("{} (+{unconfirmed} unconfirmed)", release.hosts),
     }),
-    ("by", |it| cell(&it.by)),
-    ("age", |it| ago(&it.at)),
-    ("run", |it| cell(&it.run)),
+    ("by", |release| cell(&release.by)),
+    ("age", |release| ago(&release.at)),
+    ("run", |release| cell(&release.run)),
     ("notes", notes),
 ];
 
@@ -117,7 +117,7 @@ pub(crate) async fn releases(client: &Client, format: Format, args: ReleasesArgs
         (Some(ReleasesCommand::Rollback(args)), _) => roll_back(client, format, args).await,
         (Some(ReleasesCommand::Promote(args)), _) => promote(client, format, args).await,
         (None, Some(cluster)) => {
-            let list = List::new(COLUMNS, |it| format!("release/{}", it.number));
+            let list = List::new(COLUMNS, |release| format!("release/{}", release.number));
             list.print(format, &args.options, async || Ok(calls::list(client, &cluster).await?)).await?;
             Ok(())
         }
@@ -233,7 +233,7 @@ fn value_text(argument: &Argument) -> String {
 
 fn value_words(with: &Arguments, reference: Option<&str>) -> Vec<String> {
     let words = with.iter().map(|(name, argument)| format!("{name}={}", value_text(argument)));
-    words.chain(reference.map(|it| format!("at {it}"))).map(|word| printable(&word)).collect()
+    words.chain(reference.map(|reference| format!("at {reference}"))).map(|word| printable(&word)).collect()
 }
 
 fn source_text(source: &ReleaseSource) -> String {

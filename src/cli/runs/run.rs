@@ -315,7 +315,7 @@ pub(crate) async fn run(client: &Client, format: Format, args: RunArgs) -> Done 
     }
     if args.single_node().is_none()
         && let Some(name) = &args.action
-        && action(client, name).await.is_some_and(|it| has_unstopped_batches(&it))
+        && action(client, name).await.is_some_and(|action| has_unstopped_batches(&action))
     {
         eprintln!(
             "warning: the `batch` of action `{name}` goes on after failures: add `max_failures: 0%` to stop at the first"

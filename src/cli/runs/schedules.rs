@@ -34,7 +34,7 @@ pub enum SchedulesCommand {
 pub(crate) async fn schedules(client: &Client, format: Format, command: SchedulesCommand) -> Done {
     match command {
         SchedulesCommand::List(args) => {
-            args.print(client, format, Kind::Schedule, |it| it["status"].clone()).await
+            args.print(client, format, Kind::Schedule, |schedule| schedule["status"].clone()).await
         }
         SchedulesCommand::Run { name, waiting } => {
             waiting.finish(client, format, client.run_schedule(name.as_str()).await?, "run ").await

@@ -87,7 +87,7 @@ pub(super) fn left_out(run: &Run) -> impl Iterator<Item = String> {
     let named = run
         .left_out
         .iter()
-        .map(|it| format!("step {} left out {}: {}", it.step + 1, it.node, printable(&it.reason)));
+        .map(|host| format!("step {} left out {}: {}", host.step + 1, host.node, printable(&host.reason)));
     let more = run.more_left_out.map(|more| format!("{more} more hosts were left out"));
     let warnings = run.warnings.iter().map(|warning| format!("warning: {}", printable(warning)));
     named.chain(more).chain(run.for_new_machines.as_deref().map(printable)).chain(warnings)

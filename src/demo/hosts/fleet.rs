@@ -288,7 +288,7 @@ async fn keep_moving(models: Models, tick: Duration) {
                 let target = sandbox.load_target();
                 let version = sandbox.version();
                 let figures = (0..seconds).fold(None, |_, _| Some(model.step(target, version)));
-                figures.map_or(Ok(()), |it| sandbox.write(&it))
+                figures.map_or(Ok(()), |figures| sandbox.write(&figures))
             })
         });
         let Ok(result) = step.await else { return };

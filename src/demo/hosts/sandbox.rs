@@ -87,8 +87,8 @@ impl Sandbox {
 
     /// The version that a script has last given to the web service.
     pub(super) fn version(&self) -> Version {
-        let is_bad =
-            fs::read_to_string(self.home.join("www/version")).is_ok_and(|it| it.trim() == BAD_VERSION);
+        let is_bad = fs::read_to_string(self.home.join("www/version"))
+            .is_ok_and(|version| version.trim() == BAD_VERSION);
         if is_bad { Version::Bad } else { Version::Good }
     }
 

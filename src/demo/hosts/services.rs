@@ -39,7 +39,9 @@ const OTHERS_MIB: f64 = 1150.0;
 
 /// The folders of the [`files`], relative to the host's directory.
 pub(super) fn folders() -> impl Iterator<Item = String> {
-    SERVICES.iter().flat_map(|it| [format!("proc/{}", it.pid), format!("sys/fs/cgroup/{}", it.cgroup)])
+    SERVICES
+        .iter()
+        .flat_map(|service| [format!("proc/{}", service.pid), format!("sys/fs/cgroup/{}", service.cgroup)])
 }
 
 /// Their paths relative to the host's directory, and their content.

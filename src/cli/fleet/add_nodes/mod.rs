@@ -145,11 +145,11 @@ pub(super) async fn add(client: &Client, format: Format, args: &AddArgs) -> Done
     let created = plan.delete_unused(client).await?;
     output::items(format, &plan.hosts, COLUMNS)?;
     created.iter().for_each(|(kind, name)| eprintln!("{kind} `{name}` created"));
-    let reached = || plan.hosts.iter().filter(|it| it.failure.is_none());
+    let reached = || plan.hosts.iter().filter(|host| host.failure.is_none());
     let has_new_jvms =
         until_interrupted(jvms::offer(client, args, reached().collect())).await.unwrap_or(Ok(false))?;
     let wants_jvms = has_new_jvms || args.jvms || args.triggers;
-    let watched = || reached().filter(|it| wants_jvms || it.cluster == args.cluster.as_str());
+    let watched = || reached().filter(|host| wants_jvms || host.cluster == args.cluster.as_str());
     for cluster in watched().filter_map(|host| Name::new(&host.cluster).ok()).collect::<BTreeSet<_>>() {
         let mut wanted =
             Wanted { linux: true, jvms: wants_jvms, triggers: args.triggers, ..Wanted::default() };
@@ -167,7 +167,7 @@ pub(super) async fn add(client: &Client, format: Format, args: &AddArgs) -> Done
             (false, true) => Consent::Withheld,
             (false, false) => Consent::Ask,
         };
-        let hosts = reached().map(|it| it.name.clone()).collect();
+        let hosts = reached().map(|host| host.name.clone()).collect();
         until_interrupted(complete_set_up(client, &hosts, consent)).await.transpose()?;
         services::offer_certificates(client, &reached().collect::<Vec<_>>()).await;
     }
@@ -251,7 +251,7 @@ async fn watch(client: &Client, cluster: &Name, wanted: &Wanted, notify: &[Name]
         true => client.suggestions(cluster).await?,
         false => client.suggestions_with_packs(cluster).await?,
     };
-    if wanted.packs.contains("jvm") && suggestions.iter().all(|it| it.id != "jvm") {
+    if wanted.packs.contains("jvm") && suggestions.iter().all(|suggestion| suggestion.id != "jvm") {
         eprintln!(
             "No host of `{cluster}` has a JVM yet, so the pack `jvm` is not set up: `rscaler packs add` looks for them."
         );
@@ -271,16 +271,18 @@ async fn watch(client: &Client, cluster: &Name, wanted: &Wanted, notify: &[Name]
             offered.push(suggestion.title.to_lowercase().replace("jvm", "JVM"));
         }
     }
-    for trigger in documents.iter_mut().filter(|it| is_trigger(it) && !notify.is_empty()) {
+    for trigger in documents.iter_mut().filter(|document| is_trigger(document) && !notify.is_empty()) {
         trigger["notify"] = json!(notify);
     }
     // A host that is down then sends one message.
     let is_host_down = |document: &serde_json::Value| document["labels"]["suggestion"] == "host-down";
-    if let Some(host_down) = documents.iter().find(|it| is_host_down(it)).map(|it| it["name"].clone()) {
+    if let Some(host_down) =
+        documents.iter().find(|document| is_host_down(document)).map(|trigger| trigger["name"].clone())
+    {
         documents
             .iter_mut()
-            .filter(|it| is_trigger(it) && !is_host_down(it))
-            .for_each(|it| it["depends_on"] = json!([host_down]));
+            .filter(|document| is_trigger(document) && !is_host_down(document))
+            .for_each(|trigger| trigger["depends_on"] = json!([host_down]));
     }
     if !documents.is_empty() {
         client.apply_values(&documents, &ApplyOptions::default()).await?;

@@ -76,10 +76,10 @@ struct Listed {
 }
 
 const COLUMNS: &[Column<Listed>] = &[
-    ("pack", |it| cell(&it.name)),
-    ("clusters", |it| cell(&(!it.clusters.is_empty()).then(|| it.clusters.join(",")))),
-    ("state", |it| cell(&it.state)),
-    ("description", |it| cell(&it.description)),
+    ("pack", |pack| cell(&pack.name)),
+    ("clusters", |pack| cell(&(!pack.clusters.is_empty()).then(|| pack.clusters.join(",")))),
+    ("state", |pack| cell(&pack.state)),
+    ("description", |pack| cell(&pack.description)),
 ];
 
 /// Calls `connect` only if it needs a control plane, which `show` does not.
@@ -115,7 +115,9 @@ async fn list(client: &Client, format: Format) -> Done {
         objects => objects?,
     };
     let mut all = BTreeMap::new();
-    for (counter, is_stored) in shipped.map(|it| (it, false)).chain(stored.into_iter().map(|it| (it, true))) {
+    for (counter, is_stored) in
+        shipped.map(|counter| (counter, false)).chain(stored.into_iter().map(|counter| (counter, true)))
+    {
         let Some(name) = pack_of(&counter) else { continue };
         let listed = all.entry(name.to_string()).or_insert_with(|| Listed {
             name: name.to_string(),
@@ -131,15 +133,15 @@ async fn list(client: &Client, format: Format) -> Done {
 
 /// The triggers of the packs `linux` and `jvm` read every counter of that type.
 fn pack_of(counter: &Value) -> Option<&str> {
-    let of_type = counter["type"].as_str().filter(|it| [packs::LINUX.name, packs::JVM.name].contains(it));
+    let of_type = counter["type"].as_str().filter(|name| [packs::LINUX.name, packs::JVM.name].contains(name));
     counter["labels"][packs::LABEL].as_str().or(of_type)
 }
 
 /// The state of that object of the pack which most needs a look.
 fn state_of(pack: &str, objects: &[PackObject]) -> Option<&'static str> {
-    let states = objects.iter().filter(|it| it.pack == pack).map(|it| match it.standing {
+    let states = objects.iter().filter(|object| object.pack == pack).map(|object| match object.standing {
         PackStanding::Pinned => (1, "pinned"),
-        _ if pack_updates::is_behind(it) => (0, "outdated"),
+        _ if pack_updates::is_behind(object) => (0, "outdated"),
         PackStanding::Copy => (2, "copy"),
         PackStanding::Follows => (3, "follows"),
     });
@@ -152,7 +154,7 @@ pub(super) fn any_has(names: &BTreeSet<String>, member: &str) -> bool {
         .iter()
         .filter_map(|name| packs::named(name))
         .flat_map(packs::Pack::members)
-        .any(|it| it.name() == member)
+        .any(|shipped| shipped.name() == member)
 }
 
 async fn add(client: &Client, args: AddPacks) -> Done {
@@ -164,8 +166,8 @@ async fn add(client: &Client, args: AddPacks) -> Done {
         clusters.insert(cluster.clone(), Vec::new());
     }
     for node in nodes.iter().filter(|node| node["ssh_profile"].is_string()) {
-        let [name, cluster, profile] = ["name", "cluster", "ssh_profile"].map(|it| field(node, it));
-        let is_meant = |it: &Name| args.cluster.as_ref().is_none_or(|only| only == it);
+        let [name, cluster, profile] = ["name", "cluster", "ssh_profile"].map(|key| field(node, key));
+        let is_meant = |cluster: &Name| args.cluster.as_ref().is_none_or(|only| only == cluster);
         if let Some(key) = Name::new(&cluster).ok().filter(is_meant) {
             clusters.entry(key).or_default().push(Host {
                 name,
@@ -202,7 +204,7 @@ async fn add(client: &Client, args: AddPacks) -> Done {
     if !args.dry_run && (args.names.is_empty() || args.grant) {
         let hosts = Vec::from_iter(clusters.values().flatten());
         let consent = if args.grant { Consent::Given } else { Consent::Ask };
-        complete_set_up(client, &hosts.iter().map(|it| it.name.clone()).collect(), consent).await?;
+        complete_set_up(client, &hosts.iter().map(|host| host.name.clone()).collect(), consent).await?;
         services::offer_certificates(client, &hosts).await;
     }
     match unsearched {

@@ -57,7 +57,7 @@ impl Plan {
         let has_cluster =
             existing(client, Kind::Cluster, &mut names).await?.contains_key(args.cluster.as_str());
         let is_meant = |profile: &&Value| {
-            addresses.iter().any(|it| it.user.as_deref().is_some_and(|user| fits(profile, user)))
+            addresses.iter().any(|address| address.user.as_deref().is_some_and(|user| fits(profile, user)))
         };
         let with_key = match &args.identity {
             Some(file) => with_key(client, profiles.values().filter(is_meant), &read_key(file)?).await,
@@ -75,7 +75,7 @@ impl Plan {
             let at_address = nodes.values().find(|node| plan.is_at(node, &address, args));
             let known = at_address.or_else(|| plan.host_named(&nodes, &address, args)).cloned();
             let node = known.clone().map_or_else(|| plan.new_node(&address, args), Ok)?;
-            let [name, cluster, profile] = ["name", "cluster", "ssh_profile"].map(|it| field(&node, it));
+            let [name, cluster, profile] = ["name", "cluster", "ssh_profile"].map(|key| field(&node, key));
             if plan.hosts.iter().all(|host| host.name != name) {
                 nodes.insert(name.clone(), node);
                 plan.hosts.push(Host {
@@ -100,7 +100,7 @@ impl Plan {
         let profile =
             |name: Option<&str>| name.and_then(|name| self.profiles.get(name)).unwrap_or(&Value::Null);
         let its = profile(node["ssh_profile"].as_str());
-        let given = profile(args.ssh_profile.as_ref().map(|it| it.as_str()));
+        let given = profile(args.ssh_profile.as_ref().map(|name| name.as_str()));
         let port = |own: Option<u64>, profile: &Value| own.or(profile["port"].as_u64()).unwrap_or(22);
         node["hostname"].as_str().is_some_and(|hostname| hostname.eq_ignore_ascii_case(&address.host))
             && port(node["port"].as_u64(), its) == port(address.port.map(u64::from), given)
@@ -132,7 +132,7 @@ impl Plan {
     fn new_node(&mut self, address: &Address, args: &AddArgs) -> Result<Value, Failure> {
         let profile = self.profile(address.user.as_deref(), args)?;
         if !args.fingerprints.is_empty()
-            && self.profiles.get(&profile).is_some_and(|it| it["host_key"] == "accept-new")
+            && self.profiles.get(&profile).is_some_and(|document| document["host_key"] == "accept-new")
         {
             return Err(Failure::Usage(format!(
                 "ssh-profile `{profile}` trusts any new host: --fingerprint needs a strict one, or -i"
@@ -154,11 +154,11 @@ impl Plan {
 
     fn profile(&mut self, user: Option<&str>, args: &AddArgs) -> Result<String, Failure> {
         if let Some(name) = &args.ssh_profile {
-            return match (self.profiles.get(name.as_str()).map(|it| field(it, "user")), user) {
+            return match (self.profiles.get(name.as_str()).map(|profile| field(profile, "user")), user) {
                 (None, _) => {
                     let similar =
                         crate::suggest::did_you_mean(name.as_str(), self.profiles.keys().map(String::as_str));
-                    let similar = similar.map(|it| format!("; {it}")).unwrap_or_default();
+                    let similar = similar.map(|hint| format!("; {hint}")).unwrap_or_default();
                     Err(Failure::Failed(format!("there is no ssh-profile `{name}`{similar}")))
                 }
                 (Some(its), Some(user)) if its != user => {
@@ -209,7 +209,7 @@ impl Plan {
         let mut locked: Vec<_> = self
             .documents
             .iter_mut()
-            .filter(|it| it["key"].as_str().is_some_and(rscaler_types::is_encrypted_key))
+            .filter(|document| document["key"].as_str().is_some_and(rscaler_types::is_encrypted_key))
             .collect();
         if !locked.is_empty() {
             let passphrase = prompt::secret_line("Passphrase of the key")?;
@@ -230,7 +230,7 @@ impl Plan {
             let document =
                 pointer.split('/').find_map(|part| self.documents.get(part.parse::<usize>().ok()?));
             document
-                .and_then(|it| it["hostname"].as_str())
+                .and_then(|node| node["hostname"].as_str())
                 .or(pointer.rsplit('/').next())
                 .unwrap_or_default()
                 .to_string()
@@ -291,9 +291,10 @@ fn read_key(file: &Path) -> Result<String, Failure> {
 async fn with_key(client: &Client, profiles: impl Iterator<Item = &Value>, key: &str) -> BTreeSet<String> {
     let mut found = BTreeSet::new();
     let options = ApplyOptions { dry_run: true, ..ApplyOptions::default() };
-    for mut profile in profiles.filter(|it| it["host_key"] == "strict").cloned() {
+    for mut profile in profiles.filter(|profile| profile["host_key"] == "strict").cloned() {
         (profile["kind"], profile["key"]) = (json!(Kind::SshProfile.as_str()), json!(key));
-        let changes = client.apply_values(&[profile], &options).await.into_iter().flat_map(|it| it.changes);
+        let changes =
+            client.apply_values(&[profile], &options).await.into_iter().flat_map(|answer| answer.changes);
         found.extend(changes.filter(|change| change.effect == "unchanged").map(|change| change.name));
     }
     found
@@ -330,7 +331,10 @@ async fn existing(
     names: &mut Import,
 ) -> Result<BTreeMap<String, Value>, Failure> {
     let all: Vec<Value> = client.list(kind, None, ITEMS_MAX).await?;
-    Ok(all.into_iter().map(|it| (names.reserve(kind, &field(&it, "name")).to_string(), it)).collect())
+    Ok(all
+        .into_iter()
+        .map(|object| (names.reserve(kind, &field(&object, "name")).to_string(), object))
+        .collect())
 }
 
 /// A personal key opens more than these hosts, so `--yes` alone does not hand it over.

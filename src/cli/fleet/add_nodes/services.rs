@@ -35,8 +35,8 @@ pub(super) async fn find(client: &Client, cluster: &Name, hosts: &[&Host]) -> Re
     for (number, host) in hosts.iter().enumerate() {
         let FoundServices { mut services, failure } = searches.next().await.unwrap_or_default();
         let is_shown = number < HOSTS_SHOWN_MAX;
-        services.retain(|it| is_shown || !found.packs.contains(&it.pack));
-        let mut names: Vec<String> = services.iter().map(|it| it.pack.clone()).collect();
+        services.retain(|service| is_shown || !found.packs.contains(&service.pack));
+        let mut names: Vec<String> = services.iter().map(|service| service.pack.clone()).collect();
         if is_shown {
             names.extend(watched_jvms(client, host).await?);
         }
@@ -84,7 +84,8 @@ async fn watched_jvms(client: &Client, host: &Host) -> Result<Option<String>, Fa
 pub(super) async fn offer_certificates(client: &Client, hosts: &[&Host]) {
     for cluster in BTreeSet::from_iter(hosts.iter().filter_map(|host| Name::new(&host.cluster).ok())) {
         let offered = client.suggestions_with_packs(&cluster).await.unwrap_or_default();
-        let lacks_triggers = offered.iter().any(|it| it.id == "certificates" && !it.present);
+        let lacks_triggers =
+            offered.iter().any(|suggestion| suggestion.id == "certificates" && !suggestion.present);
         let query = format!("count by (node) (ssl_cert_not_after{{cluster=\"{cluster}\"}})");
         if lacks_triggers && by_label(client, &query, "node").await.is_ok_and(|found| !found.is_empty()) {
             eprintln!("A database has a certificate. `rscaler packs add certificates` warns before it ends.");

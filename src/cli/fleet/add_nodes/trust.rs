@@ -97,7 +97,7 @@ fn has_other_key(test: &HostTest, given: &[String]) -> bool {
     let accepted = test.connection.steps.iter().find(|step| step.ok && step.step == ConnectionStage::HostKey);
     let Some(step) = accepted else { return false };
     let fingerprint = test.fingerprint.as_deref().or_else(|| old_wording::fingerprint(&step.detail));
-    !given.is_empty() && !given.iter().any(|it| Some(it.as_str()) == fingerprint)
+    !given.is_empty() && !given.iter().any(|expected| Some(expected.as_str()) == fingerprint)
 }
 
 #[cfg(test)]

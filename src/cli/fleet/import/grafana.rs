@@ -109,7 +109,7 @@ async fn convert_on_peer(
 fn earlier_name(title: &str, name: &Name) -> Option<String> {
     let title = title.to_ascii_lowercase();
     let words: Vec<&str> =
-        title.split(|c: char| !c.is_ascii_alphanumeric()).filter(|it| !it.is_empty()).collect();
+        title.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty()).collect();
     let mut earlier = words.join("-");
     earlier.truncate(Name::BYTES_MAX);
     (!earlier.is_empty() && earlier != name.as_str())
@@ -143,7 +143,7 @@ mod tests {
     #[test]
     fn a_dashboard_that_the_first_release_named_differently_gets_a_warning() {
         let warning = |title, name| earlier_name(title, &Name::new(name).ok()?);
-        assert!(warning("Köln / Web", "koln-web").is_some_and(|it| it.ends_with("--name k-ln-web")));
+        assert!(warning("Köln / Web", "koln-web").is_some_and(|text| text.ends_with("--name k-ln-web")));
         assert_eq!(warning("Node Exporter Full", "node-exporter-full"), None);
     }
 }

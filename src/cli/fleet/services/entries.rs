@@ -78,7 +78,7 @@ impl Entry {
         let wrong = |_| Failure::Usage(format!("`{}` is no service: write PACK:SERVER", self.service));
         Ok(NamedServer {
             pack: Name::new(pack).map_err(wrong)?,
-            server: server.map(|it| NamedServer::listed_name(pack, it)),
+            server: server.map(|server| NamedServer::listed_name(pack, server)),
             node: (!self.all_hosts).then(|| self.host.clone()),
             ignore: true,
             user: None,
@@ -109,8 +109,9 @@ async fn cluster_with(client: &Client, entry: &NamedServer) -> Result<Option<Nam
         return Ok(None);
     }
     let clusters = client.list::<Resource<Cluster>>(Kind::Cluster, None, usize::MAX).await?;
-    let has_it = |it: &Resource<Cluster>| it.spec.services.iter().any(|it| is_same(it, entry));
-    Ok(clusters.into_iter().find(has_it).map(|it| it.name))
+    let has_it =
+        |cluster: &Resource<Cluster>| cluster.spec.services.iter().any(|listed| is_same(listed, entry));
+    Ok(clusters.into_iter().find(has_it).map(|cluster| cluster.name))
 }
 
 /// Edits the entries of a cluster, and loses no other person's edit.
@@ -156,20 +157,21 @@ pub(super) async fn add(client: &Client, format: Format, args: AddArgs) -> Done 
     );
 
     eprintln!("Cluster `{cluster}` has the entry in its `services`. Waiting for the first reading");
-    let is_chosen = |it: &ServiceStatus| {
-        it.cluster == cluster
-            && is_about(&entry, it)
-            && entry.node.as_ref().is_none_or(|host| *host == it.node)
+    let is_chosen = |service: &ServiceStatus| {
+        service.cluster == cluster
+            && is_about(&entry, service)
+            && entry.node.as_ref().is_none_or(|host| *host == service.node)
     };
     let is_read = |now: &ServiceStatus| {
         let is_current = added.changed_at.is_none_or(|changed| now.read_at >= Some(changed));
         now.state != ServiceState::Pending
             && (is_current || matches!(now.state, ServiceState::Unknown | ServiceState::Ignored))
     };
-    let is_of_ignored_pack =
-        |it: &ServiceStatus| it.pack == args.pack && it.server.is_none() && it.state == ServiceState::Ignored;
+    let is_of_ignored_pack = |service: &ServiceStatus| {
+        service.pack == args.pack && service.server.is_none() && service.state == ServiceState::Ignored
+    };
     let listed = list_services(client, Some(&cluster), entry.node.as_ref()).await?;
-    for ServiceStatus { node, pack, .. } in listed.iter().filter(|it| is_of_ignored_pack(it)) {
+    for ServiceStatus { node, pack, .. } in listed.iter().filter(|service| is_of_ignored_pack(service)) {
         eprintln!(
             "warning: {node} ignores the whole pack, until you run `rscaler services remove {node} {pack}`"
         );
@@ -216,7 +218,7 @@ pub(super) async fn ignore(client: &Client, args: &Entry) -> Done {
     let entry = args.to_ignored()?;
     let cluster = cluster_of(client, &args.host).await?;
     let listed = list_services(client, None, Some(&args.host)).await?;
-    let own = Vec::from_iter(listed.iter().filter(|it| it.pack == entry.pack.as_str()));
+    let own = Vec::from_iter(listed.iter().filter(|service| service.pack == entry.pack.as_str()));
     // The script of an earlier release lists no single servers, and a job's server is listed only while it runs.
     if own.is_empty() && packs::named(entry.pack.as_str()).is_none() {
         let all = Vec::from_iter(listed.iter().map(name_of)).join(", ");
@@ -225,8 +227,9 @@ pub(super) async fn ignore(client: &Client, args: &Entry) -> Done {
             args.host, args.service
         )));
     }
-    let is_whole =
-        |it: &&ServiceStatus| it.server.is_none() && !packs::with_servers().any(|of| of == it.pack);
+    let is_whole = |service: &&ServiceStatus| {
+        service.server.is_none() && !packs::with_servers().any(|of| of == service.pack)
+    };
     if entry.server.is_some() && entry.pack.as_str() != "containers" && own.first().is_some_and(is_whole) {
         let host = &args.host;
         let pack = &entry.pack;
@@ -235,16 +238,16 @@ pub(super) async fn ignore(client: &Client, args: &Entry) -> Done {
         )));
     }
     // A container is listed only as its engine.
-    let is_within = |it: &ServiceStatus| args.service.starts_with(&format!("{}/", name_of(it)));
-    if !own.iter().any(|it| is_about(&entry, it) || is_within(it)) {
-        let others = Vec::from_iter(own.iter().map(|it| name_of(it)));
+    let is_within = |service: &ServiceStatus| args.service.starts_with(&format!("{}/", name_of(service)));
+    if !own.iter().any(|service| is_about(&entry, service) || is_within(service)) {
+        let others = Vec::from_iter(own.iter().map(|service| name_of(service)));
         let hint = if others.is_empty() { String::new() } else { format!(", only {}", others.join(", ")) };
         eprintln!("warning: {} has no `{}` now{hint}", args.host, args.service);
     }
     let changed = change(client, &cluster, |entries| {
         // A host's own entry would replace the one for all hosts.
         let mut hosts = Vec::new();
-        for own in entries.iter_mut().filter(|it| entry.node.is_none() && !it.ignore) {
+        for own in entries.iter_mut().filter(|listed| entry.node.is_none() && !listed.ignore) {
             if let Some(host) = &own.node
                 && own.pack == entry.pack
                 && own.server == entry.server
@@ -253,7 +256,7 @@ pub(super) async fn ignore(client: &Client, args: &Entry) -> Done {
                 own.ignore = true;
             }
         }
-        let old = entries.iter_mut().find(|it| is_same(it, &entry));
+        let old = entries.iter_mut().find(|listed| is_same(listed, &entry));
         let was_named = old.map(|old| !std::mem::replace(&mut old.ignore, true));
         entries.extend(was_named.is_none().then(|| entry.clone()));
         Ok((was_named == Some(true), hosts))
@@ -282,11 +285,11 @@ pub(super) async fn remove(client: &Client, args: &Entry) -> Done {
     };
     let Entry { host, service, .. } = args;
     let was_ignored = change(client, &cluster, |entries| {
-        if let Some(position) = entries.iter().position(|it| is_same(it, &entry)) {
+        if let Some(position) = entries.iter().position(|listed| is_same(listed, &entry)) {
             return Ok(entries.remove(position).ignore);
         }
         let for_all = NamedServer { node: None, ..entry.clone() };
-        Err(Failure::Failed(match entries.iter().any(|it| is_same(it, &for_all)) {
+        Err(Failure::Failed(match entries.iter().any(|listed| is_same(listed, &for_all)) {
             true => format!("the entry for {service} is for each host of `{cluster}`: add --all-hosts"),
             false => format!(
                 "cluster `{cluster}` has no such entry. To stop watching a server that a pack has found: \

@@ -90,7 +90,9 @@ pub(super) async fn grant(client: &Client, format: Format, args: GrantArgs) -> D
         client.get::<Value>(Kind::Cluster, cluster.as_str()).await?;
     }
     let mut services = list_services(client, args.cluster.as_ref(), None).await?;
-    services.retain(|it| it.grant.is_some() && (args.hosts.is_empty() || args.hosts.contains(&it.node)));
+    services.retain(|service| {
+        service.grant.is_some() && (args.hosts.is_empty() || args.hosts.contains(&service.node))
+    });
     let planned = plan(&services);
     if planned.is_empty() {
         eprintln!("No service lacks a grant. `rscaler services --failing` shows what else they lack.");
@@ -104,11 +106,12 @@ pub(super) async fn grant(client: &Client, format: Format, args: GrantArgs) -> D
     }
     eprint!("{}", describe(&planned));
     crate::confirm(args.yes, QUESTION)?;
-    let is_chosen =
-        |now: &ServiceStatus| services.iter().any(|it| it.node == now.node && name_of(it) == name_of(now));
+    let is_chosen = |now: &ServiceStatus| {
+        services.iter().any(|service| service.node == now.node && name_of(service) == name_of(now))
+    };
     let after = carry_out(client, &planned, is_chosen).await?;
     output::items(format, &after, COLUMNS)?;
-    match after.iter().filter(|it| it.state != ServiceState::Up).count() {
+    match after.iter().filter(|service| service.state != ServiceState::Up).count() {
         0 => Ok(()),
         left => Err(Failure::Failed(format!("{left} of {} services still can't be read", after.len()))),
     }
@@ -141,17 +144,21 @@ async fn carry_out(
             eprintln!("The grant for {service} has failed; `rscaler logs {id}` shows its output.");
         }
     }
-    for host in BTreeSet::from_iter(planned.iter().flat_map(|it| &it.hosts)) {
+    for host in BTreeSet::from_iter(planned.iter().flat_map(|grant| &grant.hosts)) {
         read_now(client, host, None).await?;
     }
-    wait_for(client, chosen, |it| it.grant.is_none() || !granted.contains(&(&it.node, name_of(it)))).await
+    wait_for(client, chosen, |service| {
+        service.grant.is_none() || !granted.contains(&(&service.node, name_of(service)))
+    })
+    .await
 }
 
 /// Waits for the first readings of hosts whose packs were just set up, offers the grants, and says what is still lacking.
 pub(crate) async fn complete_set_up(client: &Client, hosts: &BTreeSet<String>, consent: Consent) -> Done {
-    let is_chosen = |it: &ServiceStatus| hosts.contains(it.node.as_str());
+    let is_chosen = |service: &ServiceStatus| hosts.contains(service.node.as_str());
     // A package manager may take a minute, and needs no grant.
-    let is_read = |it: &ServiceStatus| it.state != ServiceState::Pending || it.pack == "updates";
+    let is_read =
+        |service: &ServiceStatus| service.state != ServiceState::Pending || service.pack == "updates";
     let mut services = wait_for(client, is_chosen, is_read).await?;
     let planned = plan(&services);
     let has_terminal = std::io::stdin().is_terminal() && std::io::stderr().is_terminal();
@@ -167,7 +174,7 @@ pub(crate) async fn complete_set_up(client: &Client, hosts: &BTreeSet<String>, c
 }
 
 fn summarize(services: &[ServiceStatus]) {
-    let lacking = Vec::from_iter(services.iter().filter(|it| it.reason.is_some()));
+    let lacking = Vec::from_iter(services.iter().filter(|service| service.reason.is_some()));
     if !lacking.is_empty() {
         eprintln!("These can't be read yet:");
     }
@@ -177,13 +184,14 @@ fn summarize(services: &[ServiceStatus]) {
     if lacking.len() > TROUBLES_SHOWN_MAX {
         eprintln!("  and {} more", lacking.len() - TROUBLES_SHOWN_MAX);
     }
-    if services.iter().any(|it| it.grant.is_some()) {
+    if services.iter().any(|service| service.grant.is_some()) {
         eprintln!("`rscaler services grant` shows what root has to allow, and offers to do it.");
     }
-    let servers =
-        Vec::from_iter(services.iter().filter(|it| it.server.is_some() && it.state != ServiceState::Ignored));
+    let servers = Vec::from_iter(
+        services.iter().filter(|service| service.server.is_some() && service.state != ServiceState::Ignored),
+    );
     if !servers.is_empty() {
-        let read = servers.iter().filter(|it| it.state == ServiceState::Up).count();
+        let read = servers.iter().filter(|server| server.state == ServiceState::Up).count();
         eprintln!("{read} of {} servers are read; `rscaler services` lists them.", servers.len());
     }
 }

@@ -51,12 +51,12 @@ enum ServiceCommand {
 }
 
 const COLUMNS: &[Column<ServiceStatus>] = &[
-    ("host", |it| cell(&it.node)),
-    ("service", |it| cell(&name_of(it))),
+    ("host", |service| cell(&service.node)),
+    ("service", |service| cell(&name_of(service))),
     ("state", state),
     ("works", |service| answers(service.state).0.to_string()),
     ("readable", |service| answers(service.state).1.to_string()),
-    ("reason", |it| cell(&it.reason)),
+    ("reason", |service| cell(&service.reason)),
 ];
 
 /// As `ignore` and `remove` take it.
@@ -102,10 +102,10 @@ async fn list(client: &Client, format: Format, args: &ServicesArgs) -> Done {
         .with(&[Kind::Cluster], args.cluster.as_ref());
     let read = async || {
         let mut all = list_services(client, args.cluster.as_ref(), args.node.as_ref()).await?;
-        all.retain(|it| !args.failing || it.reason.is_some());
+        all.retain(|service| !args.failing || service.reason.is_some());
         Ok::<_, Failure>(names.checked(all).await)
     };
-    let list = List::new(COLUMNS, |it| format!("{}/{}", it.node, name_of(it)));
+    let list = List::new(COLUMNS, |service| format!("{}/{}", service.node, name_of(service)));
     list.print(format, &args.options, read).await.map(drop)
 }
 

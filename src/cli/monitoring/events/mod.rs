@@ -173,7 +173,7 @@ fn changes(event: &Event) -> String {
     let all = event
         .changes
         .iter()
-        .map(|it| format!("{}: {} -> {}", it.pointer, shown(&it.before), shown(&it.after)));
+        .map(|change| format!("{}: {} -> {}", change.pointer, shown(&change.before), shown(&change.after)));
     output::printable(&all.collect::<Vec<_>>().join("; "))
 }
 

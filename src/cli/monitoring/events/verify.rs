@@ -62,7 +62,7 @@ fn is_same(one: &Value, other: &Value) -> bool {
         }
         (Value::Object(one), Value::Object(other)) => {
             one.len() == other.len()
-                && one.iter().all(|(key, one)| other.get(key).is_some_and(|it| is_same(one, it)))
+                && one.iter().all(|(key, one)| other.get(key).is_some_and(|other| is_same(one, other)))
         }
         _ => one == other,
     }

@@ -53,7 +53,8 @@ pub(super) fn run(
             "it needs {last} evaluations, but the limit is {EVALUATIONS_MAX}: choose a longer `evaluation_interval`"
         ));
     }
-    let spacing_ms = duration(test, "interval")?.map_or(interval_ms, |it| it.0.as_millis() as i64).max(1);
+    let spacing_ms =
+        duration(test, "interval")?.map_or(interval_ms, |interval| interval.0.as_millis() as i64).max(1);
     // How many values of a series are there at a step. As in promtool, no query sees later ones.
     let arrived = |step: i64| (step * interval_ms / spacing_ms + 1) as usize;
     let input = input(test, arrived(last).min(SAMPLES_MAX + 1))?;
@@ -127,11 +128,12 @@ fn input(test: &Value, most: usize) -> Result<BTreeMap<Labels, Vec<Option<f64>>>
 }
 
 fn series_labels(text: &str) -> Result<Labels, String> {
-    if text.chars().all(|it| it.is_whitespace() || "{}".contains(it)) {
+    if text.chars().all(|character| character.is_whitespace() || "{}".contains(character)) {
         return Ok(Labels::default());
     }
     let matchers = parse_selector(text).map_err(|error| format!("`{text}`: {error}"))?;
-    let pairs: Option<Vec<_>> = matchers.iter().map(|it| Some((it.name(), it.exact()?))).collect();
+    let pairs: Option<Vec<_>> =
+        matchers.iter().map(|matcher| Some((matcher.name(), matcher.exact()?))).collect();
     pairs.map(Labels::new).ok_or(format!("`{text}`: the labels of a series are written with `=`"))
 }
 

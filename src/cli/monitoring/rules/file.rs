@@ -42,7 +42,8 @@ pub(crate) fn read(sources: &Sources) -> Files {
 
 fn read_only(sources: &Sources, is_wanted: impl Fn(&Value) -> bool) -> Files {
     let mut files = Files::default();
-    for (position, document) in sources.texts().iter().enumerate().filter(|(_, it)| is_wanted(it)) {
+    for (position, document) in sources.texts().iter().enumerate().filter(|(_, document)| is_wanted(document))
+    {
         let place = |pointer: &str| sources.line(position, pointer);
         // `kubectl get -o yaml` prints a list.
         match document["items"].as_array() {
@@ -61,10 +62,13 @@ pub(super) fn read_with_documents(sources: &Sources) -> Files {
         |document: &Value| document["kind"].as_str().is_some_and(|kind| kind.starts_with(char::is_lowercase));
     let mut files = read_only(sources, |document| !is_ours(document));
     let documents = sources.texts();
-    let mut ours: Vec<_> =
-        documents.iter().enumerate().filter(|(_, it)| is_ours(it) && it["expr"].is_string()).collect();
+    let mut ours: Vec<_> = documents
+        .iter()
+        .enumerate()
+        .filter(|(_, document)| is_ours(document) && document["expr"].is_string())
+        .collect();
     let position =
-        |document: &Value| document["position"].as_str().and_then(|it| it.parse().ok()).unwrap_or(0);
+        |document: &Value| document["position"].as_str().and_then(|text| text.parse().ok()).unwrap_or(0);
     ours.sort_by_key(|(_, document)| (document["group"].as_str(), position(document)));
     for (at, document) in ours {
         let (group, fields) = as_rule(document);
@@ -81,7 +85,7 @@ fn as_rule(document: &Value) -> (Value, Value) {
         "rule_group" => *value != document["group"],
         label => !rscaler_model::pack_labels::contains(label),
     });
-    let group = Some(&document["group"]).filter(|it| !it.is_null()).unwrap_or(&document["name"]);
+    let group = Some(&document["group"]).filter(|group| !group.is_null()).unwrap_or(&document["name"]);
     let alert =
         Some(labels.get("alertname").unwrap_or(&document["name"])).filter(|_| document["kind"] == "trigger");
     let mut rule = json!({"alert": alert, "record": document["metric"], "labels": labels});
@@ -144,7 +148,7 @@ fn rule(group: &Value, position: usize, fields: &Value, place: &str) -> Result<R
     let mut labels = texts(group, "labels")?;
     labels.extend(texts(fields, "labels")?);
     let limit = text(group, "limit")?
-        .map(|it| it.parse::<usize>())
+        .map(|limit| limit.parse::<usize>())
         .transpose()
         .map_err(|_| "`limit` must be a whole number")?;
     let definition = Definition {

@@ -46,8 +46,8 @@ pub(crate) fn test(format: Format, files: &[PathBuf]) -> Done {
         }
         reports.push(report);
     }
-    let passed: usize = reports.iter().map(|it| it.passed).sum();
-    let failed: usize = reports.iter().map(|it| it.failures.len()).sum();
+    let passed: usize = reports.iter().map(|report| report.passed).sum();
+    let failed: usize = reports.iter().map(|report| report.failures.len()).sum();
     match format {
         Format::Table => {
             output::say(&format!("{} passed, {failed} failed", output::counted(passed, "check")))?
@@ -86,7 +86,7 @@ fn test_file(path: &Path, report: &mut Report) -> Result<(), String> {
         if found.is_empty() {
             eprintln!("{}: warning: no file matches `{}`", path.display(), printable(pattern));
         }
-        found.retain(|it| !paths.contains(it));
+        found.retain(|path| !paths.contains(path));
         paths.extend(found);
     }
     let mut files = file::read_with_documents(&read(&paths)?);
@@ -108,8 +108,8 @@ fn test_file(path: &Path, report: &mut Report) -> Result<(), String> {
     };
     let rules = files.rules.into_iter().map(parse).collect::<Result<Vec<_>, String>>()?;
     let interval_ms = duration(document, "evaluation_interval")?
-        .map(|it| it.0.as_millis() as i64)
-        .filter(|it| *it > 0)
+        .map(|interval| interval.0.as_millis() as i64)
+        .filter(|interval_ms| *interval_ms > 0)
         .unwrap_or(60_000);
     let tests = list(&document["tests"]).ok_or("`tests` must be a list")?;
     for (position, test) in tests.iter().enumerate() {
@@ -131,7 +131,8 @@ fn test_file(path: &Path, report: &mut Report) -> Result<(), String> {
 /// The files that match a path with `*` and `?`, in the order of their names.
 fn expand(pattern: &Path) -> Vec<PathBuf> {
     let step = |found: Vec<PathBuf>, part: Component<'_>| {
-        let Some(wild) = part.as_os_str().to_str().filter(|it| it.contains(['*', '?'])).map(WildMatch::new)
+        let Some(wild) =
+            part.as_os_str().to_str().filter(|text| text.contains(['*', '?'])).map(WildMatch::new)
         else {
             return found.into_iter().map(|path| path.join(part)).collect();
         };

@@ -60,12 +60,12 @@ impl<'a> Replay<'a> {
             let results = results.map_err(|why| format!("the rule at {} fails: {why}", source.place))?.series;
             let values: BTreeMap<Labels, f64> = match source.definition.is_alert {
                 true => advance(&mut self.alerts[position], source, results, at_ms),
-                false => results.into_iter().map(|it| (it.labels, it.value)).collect(),
+                false => results.into_iter().map(|series| (series.labels, series.value)).collect(),
             };
             present.extend(values.keys().cloned());
             let ended = self.written[position]
                 .keys()
-                .filter(|it| !present.contains(*it))
+                .filter(|labels| !present.contains(*labels))
                 .map(|labels| (labels, &STALE));
             for (labels, value) in ended.chain(&values) {
                 self.storage.add(labels.clone(), [(at_ms - source.definition.offset_ms, *value)]);
@@ -82,7 +82,7 @@ impl<'a> Replay<'a> {
             .rules
             .iter()
             .zip(&self.alerts)
-            .filter(|((it, _), _)| it.definition().is_alert && it.definition().name == name)
+            .filter(|((rule, _), _)| rule.definition().is_alert && rule.definition().name == name)
         {
             let show = |(labels, alert): (&Labels, &Active)| {
                 let annotations = rule.annotations(&self.context(alert.at_ms), &alert.series);
@@ -92,7 +92,7 @@ impl<'a> Replay<'a> {
                 )
             };
             all.get_or_insert_with(Vec::new)
-                .extend(alerts.iter().filter(|(_, it)| it.phase.is_active()).map(show));
+                .extend(alerts.iter().filter(|(_, alert)| alert.phase.is_active()).map(show));
         }
         all
     }
@@ -106,7 +106,7 @@ fn advance(
     at_ms: i64,
 ) -> BTreeMap<Labels, f64> {
     for series in results {
-        let phase = alerts.get(&series.labels).map_or(Phase::Ok, |it| it.phase);
+        let phase = alerts.get(&series.labels).map_or(Phase::Ok, |alert| alert.phase);
         alerts.insert(series.labels.clone(), Active { phase, series, at_ms });
     }
     alerts.retain(|_, alert| {

@@ -64,28 +64,28 @@ pub struct Which {
 }
 
 const VERSION_COLUMNS: &[Column<ProjectVersion>] = &[
-    ("version", |it| cell(&it.version)),
-    ("age", |it| ago(&it.at)),
-    ("by", |it| cell(&it.by)),
-    ("files", |it| cell(&it.files)),
-    ("size", |it| size(it.bytes)),
-    ("commit", |it| cell(&commit(it))),
-    ("subject", |it| cell(&it.subject)),
+    ("version", |version| cell(&version.version)),
+    ("age", |version| ago(&version.at)),
+    ("by", |version| cell(&version.by)),
+    ("files", |version| cell(&version.files)),
+    ("size", |version| size(version.bytes)),
+    ("commit", |version| cell(&commit(version))),
+    ("subject", |version| cell(&version.subject)),
 ];
 
 const FILE_COLUMNS: &[Column<ProjectFile>] = &[
-    ("mode", |it| cell(&it.mode)),
-    ("size", |it| size(it.bytes)),
-    ("path", |it| match &it.link {
-        Some(target) => format!("{} -> {}", cell(&it.path), cell(target)),
-        None => cell(&it.path),
+    ("mode", |file| cell(&file.mode)),
+    ("size", |file| size(file.bytes)),
+    ("path", |file| match &file.link {
+        Some(target) => format!("{} -> {}", cell(&file.path), cell(target)),
+        None => cell(&file.path),
     }),
 ];
 
 pub(crate) async fn projects(client: &Client, format: Format, command: ProjectsCommand) -> Done {
     match command {
         ProjectsCommand::List(args) => {
-            args.print(client, format, Kind::Project, |it| it["status"].clone()).await
+            args.print(client, format, Kind::Project, |project| project["status"].clone()).await
         }
         ProjectsCommand::Push(args) => push::push(client, format, args).await,
         ProjectsCommand::Sync(Which { project }) => {

@@ -77,14 +77,14 @@ impl Converter<'_> {
             ));
         }
         let clusters: BTreeSet<&str> = args.clusters.iter().map(Name::as_str).collect();
-        let unless_zero = |time: Span| Some(time).filter(|it| !it.0.is_zero());
+        let unless_zero = |time: Span| Some(time).filter(|span| !span.0.is_zero());
         let mut fields = json!({
             "labels": labels(rule)?,
             "expr": definition.expr,
             "clusters": if args.all_series || clusters.is_empty() { BTreeSet::from(["*"]) } else { clusters },
             "interval": rule.interval.unwrap_or(args.interval),
             "group": rule.group,
-            "position": Some(rule.position).filter(|it| *it > 0),
+            "position": Some(rule.position).filter(|position| *position > 0),
             "query_offset": unless_zero(Span(Duration::from_millis(definition.offset_ms.unsigned_abs()))),
             "limit": definition.limit,
         });
@@ -92,8 +92,8 @@ impl Converter<'_> {
             Kind::Trigger => json!({
                 "for": unless_zero(rule.hold),
                 "keep_firing_for": unless_zero(rule.keep_firing_for),
-                "annotations": Some(&definition.annotations).filter(|it| !it.is_empty()),
-                "notify": Some(&args.notify).filter(|it| !it.is_empty()),
+                "annotations": Some(&definition.annotations).filter(|annotations| !annotations.is_empty()),
+                "notify": Some(&args.notify).filter(|channels| !channels.is_empty()),
                 "group_wait": args.group_wait,
                 // Prometheus tells of every change.
                 "flapping": 0,

@@ -34,7 +34,7 @@ impl<'a> Names<'a> {
     /// The objects that an earlier release has made of these rules for these clusters, and that keep their names to themselves.
     pub(super) fn superseded(&self, rules: &[Rule], clusters: &[Name]) -> Vec<(Kind, Vec<&str>)> {
         let is_covered =
-            |cluster: &Value| clusters.is_empty() || clusters.iter().any(|it| cluster == it.as_str());
+            |cluster: &Value| clusters.is_empty() || clusters.iter().any(|name| cluster == name.as_str());
         let is_old = |object: &Value| match object["clusters"].as_array() {
             Some(all) => object["type"] == "query" && all.iter().all(is_covered),
             None => is_covered(&object["cluster"]),
@@ -65,7 +65,7 @@ impl<'a> Names<'a> {
         let namesakes =
             self.existing.values().filter(|object| *rule_name(object) == *rule.definition.name).count();
         let is_own = |key: &(Kind, String)| {
-            self.existing.get(key).is_some_and(|it| is_made_of(it, rule)) && !self.given.contains(key)
+            self.existing.get(key).is_some_and(|object| is_made_of(object, rule)) && !self.given.contains(key)
         };
         let own = (1..=namesakes * NUMBERS_TRIED).map(key).find(is_own);
         let mut is_usual = true;
@@ -96,7 +96,7 @@ fn rule_name(object: &Value) -> &Value {
 
 fn is_made_of(object: &Value, rule: &Rule) -> bool {
     *rule_name(object) == *rule.definition.name
-        && [&object["group"], &object["labels"][GROUP_LABEL]].iter().any(|it| **it == *rule.group)
+        && [&object["group"], &object["labels"][GROUP_LABEL]].iter().any(|group| **group == *rule.group)
 }
 
 /// Replaces the end of a name that is too long by a hash, so that names with the same beginning stay apart.
@@ -110,8 +110,12 @@ fn fitted(name: String) -> String {
 /// The words of a rule's name and its severity, in lower case. Rules often share a name and differ in severity. It is always
 /// part of the name, so that adding a rule renames no other.
 fn words(rule: &Rule) -> Vec<String> {
-    let severity =
-        rule.definition.labels.get("severity").filter(|it| !it.contains("{{")).map_or("", String::as_str);
+    let severity = rule
+        .definition
+        .labels
+        .get("severity")
+        .filter(|severity| !severity.contains("{{"))
+        .map_or("", String::as_str);
     let chars: Vec<char> = format!(" {} {severity} ", rule.definition.name).chars().collect();
     let mut spaced = String::new();
     for around in chars.windows(3) {

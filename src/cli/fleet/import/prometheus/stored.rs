@@ -17,15 +17,21 @@ type Jobs = BTreeMap<String, BTreeSet<String>>;
 
 /// Lines for the report.
 pub(super) async fn unmatched(client: &Client, rules: &[Rule]) -> Vec<String> {
-    let recorded: BTreeSet<&str> =
-        rules.iter().filter(|it| !it.definition.is_alert).map(|it| it.definition.name.as_str()).collect();
+    let recorded: BTreeSet<&str> = rules
+        .iter()
+        .filter(|rule| !rule.definition.is_alert)
+        .map(|rule| rule.definition.name.as_str())
+        .collect();
     let named = rules
         .iter()
         .flat_map(|rule| rscaler_rules::named_jobs(&rule.definition.expr))
         .map(|(metric, _)| metric);
-    let is_plain = |metric: &str| metric.chars().all(|it| it.is_ascii_alphanumeric() || "_:".contains(it));
-    let metrics: BTreeSet<String> =
-        named.filter(|it| is_plain(it) && it != "ALERTS" && !recorded.contains(it.as_str())).collect();
+    let is_plain = |metric: &str| {
+        metric.chars().all(|character| character.is_ascii_alphanumeric() || "_:".contains(character))
+    };
+    let metrics: BTreeSet<String> = named
+        .filter(|metric| is_plain(metric) && metric != "ALERTS" && !recorded.contains(metric.as_str()))
+        .collect();
     let metrics = Vec::from_iter(metrics);
     let jobs = jobs_of(client, &metrics).await;
     let mut lines = Vec::new();
@@ -47,9 +53,9 @@ pub(super) async fn unmatched(client: &Client, rules: &[Rule]) -> Vec<String> {
         };
         let misled: BTreeSet<String> = rules
             .iter()
-            .filter(|it| names_label(it, label))
+            .filter(|rule| names_label(rule, label))
             .filter(reads)
-            .map(|it| it.definition.name.clone())
+            .map(|rule| rule.definition.name.clone())
             .collect();
         lines.extend((!misled.is_empty()).then(|| {
             format!("the exporter's own label `{label}` is `exported_{label}` here, so write that in these rules: {}", some_of(&misled))
@@ -77,11 +83,13 @@ async fn stored(client: &Client, metrics: &[String], more: &str) -> Option<Vec<(
     let names = |mut labels: BTreeMap<String, String>| {
         (labels.remove(NAME).unwrap_or_default(), labels.remove("job").unwrap_or_default())
     };
-    Some(found.into_iter().map(|it| names(it.metric)).collect())
+    Some(found.into_iter().map(|sample| names(sample.metric)).collect())
 }
 
 fn names_label(Rule { definition, .. }: &Rule, label: &str) -> bool {
-    let mut words = definition.expr.split(|it: char| !it.is_ascii_alphanumeric() && !"_:\"'".contains(it));
+    let mut words = definition
+        .expr
+        .split(|character: char| !character.is_ascii_alphanumeric() && !"_:\"'".contains(character));
     let mut templates = definition.annotations.values().chain(definition.labels.values());
     words.any(|word| word == label) || templates.any(|text| text.contains(&format!("abels.{label}")))
 }
@@ -97,7 +105,9 @@ fn report(rules: &[Rule], jobs: &Jobs) -> Vec<String> {
             if known.is_empty() {
                 missing.insert(metric);
                 blind.insert(rule.definition.name.clone());
-            } else if let Some(matcher) = matcher.filter(|it| !known.iter().any(|job| it.matches(job))) {
+            } else if let Some(matcher) =
+                matcher.filter(|matcher| !known.iter().any(|job| matcher.matches(job)))
+            {
                 let counts = others.entry(matcher.value().to_string()).or_default();
                 // Every job has `up`, so it says nothing about which one is meant.
                 known
