@@ -141,10 +141,12 @@ impl Where {
         let own_token = named.as_ref().and_then(|context| context.token.clone());
         let context = self.over(named.unwrap_or_default())?;
         let is_replaced = self.token.is_none() && own_token.is_some() && own_token != context.token;
-        if let Some(name) = self.context.as_ref().filter(|_| is_replaced) {
+        if is_replaced && let Some(name) = &self.context {
             eprintln!("RSCALER_TOKEN takes precedence over the token of context `{name}`");
         }
-        if let Some(name) = self.context.as_ref().filter(|_| self.ignores_variables()) {
+        if let Some(name) = &self.context
+            && self.ignores_variables()
+        {
             eprintln!(
                 "warning: RSCALER_API names no peer of context `{name}`, so RSCALER_API, RSCALER_TOKEN and RSCALER_CA are ignored, \
                  and the context's own token counts. To use them, add --api \"$RSCALER_API\""
@@ -157,11 +159,13 @@ impl Where {
     pub(crate) fn resolve_for_login(&self, user: &str) -> Result<(String, Context), Failure> {
         let file = read()?;
         let name = file.name_for_login(self.context(), self.api().as_deref(), user)?;
-        let kept = name.as_ref().and_then(|name| file.contexts.get(name));
+        let mut kept = name.as_ref().and_then(|name| file.contexts.get(name));
         // If there is no context of this user, one of another user has the URLs and certificates, too. But a new name
         // that was given without `--api` does not say which control plane is meant.
-        let says_where = self.api().is_some() || self.context().is_none();
-        let kept = kept.or_else(|| file.of_the_same_place(self.api().as_deref()).filter(|_| says_where));
+        let is_plane_known = self.api().is_some() || self.context().is_none();
+        if kept.is_none() && is_plane_known {
+            kept = file.of_the_same_place(self.api().as_deref());
+        }
         let place = self.over(kept.cloned().unwrap_or_default())?;
         let name = name.unwrap_or_else(|| file.new_name(&place.api, user));
         Ok((name, Context { token: None, ca: place.ca.map(absolute), user: Some(user.to_string()), ..place }))
@@ -198,9 +202,10 @@ impl Where {
     /// Whether the variables are for another control plane than that of `--context`.
     fn ignores_variables(&self) -> bool {
         let chosen = self.context.as_ref().and_then(|name| read().ok()?.contexts.remove(name));
-        chosen
-            .zip(given(&None, "RSCALER_API").filter(|_| self.api.is_none()))
-            .is_some_and(|(context, api)| !have_common_peer(&context.api, &api))
+        self.api.is_none()
+            && chosen
+                .zip(given(&None, "RSCALER_API"))
+                .is_some_and(|(context, api)| !have_common_peer(&context.api, &api))
     }
 
     /// Replaces the values of a context by those from flags and environment.
@@ -355,7 +360,9 @@ pub(crate) fn run(at: &Where, format: Format, command: &ContextCommand) -> Done 
                 .api()
                 .ok_or_else(|| Failure::Usage("give --api as well, or set RSCALER_API".to_string()))?;
             let mut context = Context { api, token: at.token(), ca: at.ca().map(absolute), user: None };
-            if let Some(old) = file.contexts.remove(name).filter(|_| *keep_login) {
+            if let Some(old) = file.contexts.remove(name)
+                && *keep_login
+            {
                 context = Context { token: old.token, user: old.user, ca: context.ca.or(old.ca), ..context };
             }
             file.contexts.insert(name.clone(), context);

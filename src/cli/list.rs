@@ -157,7 +157,9 @@ impl<'a, T: Serialize> List<'a, T> {
         }
         let is_all_new = count_before > 0 && before.len() == count_before;
         let has_gap = is_all_new && self.newest == Some(items.len());
-        let mut gone: Vec<String> = before.into_keys().filter(|_| self.newest.is_none()).collect();
+        // An item that drops out of a list of the newest items may still exist, so it is not reported as gone.
+        let mut gone: Vec<String> =
+            if self.newest.is_none() { before.into_keys().collect() } else { Vec::new() };
         gone.sort();
         Changes { rows, gone, has_gap }
     }

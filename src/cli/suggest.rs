@@ -42,7 +42,10 @@ impl<'a> NameFilters<'a> {
     /// Passes a reading of the list on. If the first one is empty, warns of each name that no object has.
     pub(crate) async fn checked<T>(&self, items: Vec<T>) -> Vec<T> {
         let names = self.names.take();
-        for (kinds, name) in names.iter().filter(|_| items.is_empty()) {
+        if !items.is_empty() {
+            return items;
+        }
+        for (kinds, name) in &names {
             if self.is_unknown(kinds, name).await {
                 let nouns: Vec<&str> = kinds.iter().map(|kind| kind::singular(*kind)).collect();
                 let similar = similar_names(self.client, kinds, name).await.map(|hint| format!("; {hint}"));
@@ -84,7 +87,10 @@ pub(crate) fn mistyped_label(selector: &LabelSelector, objects: &[Value]) -> Opt
         }
         let LabelCondition::Is(value) = condition else { return None };
         let values = labels().filter_map(|labels| labels.get(key)?.as_str()).collect();
-        let similar = mistake(value, values).filter(|_| condition.pattern().is_none())?;
+        let similar = mistake(value, values)?;
+        if condition.pattern().is_some() {
+            return None;
+        }
         Some(format!("the label `{key}={value}`; {similar}"))
     })
 }

@@ -76,14 +76,15 @@ fn grant(text: &str) -> Result<Grant, String> {
 
 impl From<RightsArgs> for GivenRights {
     fn from(RightsArgs { role, grant, job, cluster, group, terminals, secrets }: RightsArgs) -> GivenRights {
-        // With groups alone, the API says that there is no role for them to go with.
-        let is_meant = role.is_some() || grant.is_empty();
+        // With grants and no role, `terminals` and `secrets` belong only to the grants. With groups alone, they are sent, so
+        // that the API can answer that they need a role.
+        let is_only_for_grants = role.is_none() && !grant.is_empty();
         let of_jobs = Grant { jobs: job.clone(), clusters: cluster, ..rscaler_types::Role::Operator.into() };
         let grants = grant.into_iter().map(|grant| Grant { terminals, secrets, ..grant });
         GivenRights {
             role: role.map(Into::into),
-            terminals: terminals.filter(|_| is_meant),
-            secrets: secrets.filter(|_| is_meant),
+            terminals: if is_only_for_grants { None } else { terminals },
+            secrets: if is_only_for_grants { None } else { secrets },
             grants: grants.chain((!job.is_empty()).then_some(of_jobs)).collect(),
             groups: group,
         }

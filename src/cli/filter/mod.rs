@@ -96,7 +96,9 @@ fn with_only(fields: &[String], data: &Value) -> Result<Value, Failure> {
     // An empty field may be left out of all items, so an unknown field among known fields is only a warning.
     let unknown = fields.iter().filter(|field| items(data).iter().all(|item| item.get(field).is_none()));
     let unknown: Vec<&str> = unknown.map(String::as_str).collect();
-    if let Some(first) = items(data).first().filter(|_| !unknown.is_empty()) {
+    if let Some(first) = items(data).first()
+        && !unknown.is_empty()
+    {
         let known: Vec<&String> = first.as_object().into_iter().flat_map(|object| object.keys()).collect();
         let message =
             format!("--json: no item has `{}`; the fields are {}", unknown.join("`, `"), cell(&known));

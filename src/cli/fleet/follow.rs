@@ -55,7 +55,9 @@ pub(crate) fn summary(cluster: &Name, state: &FollowState) -> Vec<String> {
         (None, Some(listed)) => format!("its inventory lists {}", counted(listed as usize, "host")),
         (None, None) => "its inventory has not been read yet".to_string(),
     }];
-    if let Some(why) = state.doubt.as_ref().filter(|_| !state.missing.is_empty()) {
+    if let Some(why) = &state.doubt
+        && !state.missing.is_empty()
+    {
         lines.push(format!("missing there, and kept because {why}: {}", some_of(&state.missing)));
         lines.push(format!("if they are really gone: rscaler hosts prune {cluster}"));
     }

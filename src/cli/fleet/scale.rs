@@ -305,7 +305,7 @@ fn show_forecast(forecast: &[Forecast]) -> Done {
 
 fn node_count(text: &str) -> Result<u32, String> {
     let is_number = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
-    let number = text.parse().ok().filter(|_| is_number);
+    let number = if is_number { text.parse().ok() } else { None };
     number.ok_or_else(|| {
         "give the whole number of hosts that the cluster should have, such as 6, or begin with one of the commands explain, test and replace"
             .to_string()

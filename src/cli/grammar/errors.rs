@@ -39,8 +39,10 @@ pub(super) fn no_such_command(tree: &Command, word: &str, next: Option<&str>) ->
     // `auth login` exists, so the second word of `auth can-i` is the wrong one.
     let begins_phrase =
         PHRASES.iter().any(|(typed, _)| typed.split_once(' ').is_some_and(|words| words.0 == word));
-    let typed =
-        next.filter(|_| begins_phrase).map_or_else(|| word.to_string(), |next| format!("{word} {next}"));
+    let typed = match next {
+        Some(next) if begins_phrase => format!("{word} {next}"),
+        _ => word.to_string(),
+    };
     error(format!("there is no command `{typed}`"), first.into_iter().chain([last]))
 }
 

@@ -64,8 +64,8 @@ pub(super) fn rewrite(tree: &Command, line: Vec<OsString>) -> Result<Rewritten, 
 
 fn check_verb(tree: &Command, line: &Line) -> Result<(), clap::Error> {
     let (Some(first), Some(second)) = (line.word(0), line.word(1)) else { return Ok(()) };
-    if let Some(noun) =
-        first_noun(tree, line).filter(|_| first != "run" || line.begins_with(&format!("run {second}")))
+    if let Some(noun) = first_noun(tree, line)
+        && (first != "run" || line.begins_with(&format!("run {second}")))
     {
         errors::check_verb(second, noun, line.word(2))?;
     }
@@ -107,7 +107,9 @@ fn verb_and_noun(tree: &Command, line: &Line) -> Result<Option<Vec<OsString>>, c
     let meaning = noun.meaning(tree, verb, name.is_some() || line.word(2).is_some());
     let command = tree.find_subcommand(verb);
     let is_verb = !synonyms(verb).is_empty();
-    if let Some(command) = command.filter(|_| !is_verb || verb == "run") {
+    if let Some(command) = command
+        && (!is_verb || verb == "run")
+    {
         // The word after another command is its argument: `import hosts`, or `mute host 1h` for a trigger named `host`.
         let arguments = command.get_positionals().filter(|argument| !argument.is_last_set()).count();
         let takes_words = arguments > 0 || command.has_subcommands();

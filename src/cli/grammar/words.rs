@@ -201,7 +201,9 @@ impl Noun {
         }
         let verb = verb?;
         // `users add` needs the options of `users create`.
-        if let Some(own) = self.own_verb(tree, verb).filter(|_| verb == "create") {
+        if verb == "create"
+            && let Some(own) = self.own_verb(tree, verb)
+        {
             return Some(own);
         }
         if is_for_all_kinds(tree, verb) && self.takes(verb) {

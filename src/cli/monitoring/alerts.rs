@@ -112,7 +112,9 @@ pub(crate) async fn run(client: &Client, format: Format, args: AlertsArgs) -> Do
     } else {
         List::new(COLUMNS, name).print(format, &args.options, chosen).await?
     };
-    if let Some(hint) = hint.filter(|_| listed.is_empty()) {
+    if listed.is_empty()
+        && let Some(hint) = hint
+    {
         eprintln!("{hint}");
     }
     Ok(())

@@ -204,13 +204,14 @@ pub(crate) async fn run(client: &Client, format: Format, command: TriggerCommand
             for run in client.runs(&filter, 5).await? {
                 let to = cell(&run.steps.first().map(|step| &step.action));
                 let title = cell(&run.cause.reason);
-                // While it is being tried again, only its task knows what went wrong.
-                let task = client
-                    .tasks(&TaskFilter::of_run(run.id), 1)
-                    .await?
-                    .pop()
-                    .filter(|_| run.state == RunState::Running);
-                let why = run.reason.clone().or_else(|| task?.history.pop()?.reason);
+                let task = client.tasks(&TaskFilter::of_run(run.id), 1).await?.pop();
+                let why = match &run.reason {
+                    // While a message is being retried, only its task knows what went wrong.
+                    None if run.state == RunState::Running => {
+                        task.and_then(|mut task| task.history.pop()?.reason)
+                    }
+                    reason => reason.clone(),
+                };
                 let result =
                     cell(&run.state) + &why.map(|why| format!(", {}", printable(&why))).unwrap_or_default();
                 output::say(&format!(

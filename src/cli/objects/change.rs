@@ -162,7 +162,19 @@ pub(crate) async fn label(client: &Client, format: Format, args: LabelArgs) -> D
         return Err(Failure::Usage("give KEY=VALUE to set a label, or KEY- to remove it".to_string()));
     }
     let objects = read_chosen(client, &args.kind, &names, &args.selection, args.all).await?;
-    for (kind, object) in objects.iter().filter(|_| !args.overwrite) {
+    if !args.overwrite {
+        check_no_label_is_replaced(&objects, &labels)?;
+    }
+    let effect = if labels.values().all(Value::is_null) { "unlabeled" } else { "labeled" };
+    let patch = json!({"labels": labels});
+    if args.dry_run {
+        return preview(client, format, &objects, &patch).await;
+    }
+    send(client, format, &objects, &patch, effect).await
+}
+
+fn check_no_label_is_replaced(objects: &[(Kind, Value)], labels: &Map<String, Value>) -> Done {
+    for (kind, object) in objects {
         for (key, value) in labels.iter().filter(|(_, value)| !value.is_null()) {
             if let Some(old) = object["labels"][key].as_str().filter(|old| value != old) {
                 let name = output::field(object, "name");
@@ -172,12 +184,7 @@ pub(crate) async fn label(client: &Client, format: Format, args: LabelArgs) -> D
             }
         }
     }
-    let effect = if labels.values().all(Value::is_null) { "unlabeled" } else { "labeled" };
-    let patch = json!({"labels": labels});
-    if args.dry_run {
-        return preview(client, format, &objects, &patch).await;
-    }
-    send(client, format, &objects, &patch, effect).await
+    Ok(())
 }
 
 /// Runs `rscaler enable` or `rscaler disable`.
@@ -336,7 +343,10 @@ pub(crate) fn typed(value: &Value) -> Result<rscaler_documents::Node, Failure> {
 fn parse(text: &str) -> Result<rscaler_documents::Node, Failure> {
     let wrong = |why: String| Failure::Usage(format!("`{}`: {why}", output::shortened(text, 60)));
     let mut nodes = rscaler_documents::parse(text).map_err(|error| wrong(error.to_string()))?;
-    nodes.pop().filter(|_| nodes.is_empty()).ok_or_else(|| wrong("one value is needed".to_string()))
+    match nodes.pop() {
+        Some(node) if nodes.is_empty() => Ok(node),
+        _ => Err(wrong("one value is needed".to_string())),
+    }
 }
 
 #[cfg(test)]

@@ -111,7 +111,8 @@ pub(crate) async fn delete(client: &Client, format: Format, args: DeleteArgs) ->
             };
             return Err(with_rest(failure, &[&objects[..], &round[position..]].concat()));
         }
-        if let Some(failure) = conflict.filter(|_| objects.len() == round.len()) {
+        let is_stuck = objects.len() == round.len();
+        if is_stuck && let Some(failure) = conflict {
             return Err(with_rest(failure, &objects));
         }
     }
@@ -206,7 +207,10 @@ fn say_deleted(format: Format, object: &str, args: &DeleteArgs) -> Done {
 
 /// Fails if one of several objects does not exist, so that a mistyped name deletes nothing.
 pub(crate) async fn check_all_exist(client: &Client, objects: &[(Kind, Name)]) -> Done {
-    for (kind, name) in objects.iter().filter(|_| objects.len() > 1) {
+    if objects.len() <= 1 {
+        return Ok(());
+    }
+    for (kind, name) in objects {
         // The deletion itself reports all other errors.
         if let Err(error) = client.get::<Value>(*kind, name.as_str()).await
             && error.status() == Some(404)

@@ -252,10 +252,11 @@ async fn state(client: &Client, kind: Kind, name: &Name, object: &Value) -> Resu
         }
         Kind::Schedule => {
             let state = client.schedule_state(name.as_str()).await?;
-            let next =
-                state.times.first().filter(|_| state.enabled).map(|at| format!("next run at {}", moment(at)));
-            let line =
-                next.unwrap_or_else(|| if state.enabled { "no next run" } else { "disabled" }.to_string());
+            let line = match state.times.first() {
+                _ if !state.enabled => "disabled".to_string(),
+                Some(at) => format!("next run at {}", moment(at)),
+                None => "no next run".to_string(),
+            };
             (json!(state), vec![line])
         }
         Kind::ScalingPolicy => {
@@ -314,7 +315,10 @@ fn text(kind: Kind, name: &Name, description: &Description) -> Result<String, Fa
 fn state_lines(kind: Kind, state: &State, description: &Description) -> Vec<String> {
     let mut lines = state.lines.clone();
     let firing = description.alerts.iter().flatten().filter(|alert| alert.state == Standing::Firing).count();
-    if let Some(first) = lines.first_mut().filter(|_| firing > 0 && kind != Kind::Trigger) {
+    if firing > 0
+        && kind != Kind::Trigger
+        && let Some(first) = lines.first_mut()
+    {
         *first = format!("{}; {first}", coloured(&format!("{} firing", counted(firing, "alert")), 31));
     }
     lines

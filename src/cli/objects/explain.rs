@@ -224,10 +224,13 @@ impl<'a> Place<'a> {
 
     fn types(self) -> BTreeMap<&'a str, Place<'a>> {
         let objects = self.objects();
-        let typed = objects
+        if objects.len() <= 1 {
+            return BTreeMap::new();
+        }
+        objects
             .iter()
-            .filter_map(|object| Some((object.schema["properties"]["type"]["enum"][0].as_str()?, *object)));
-        typed.filter(|_| objects.len() > 1).collect()
+            .filter_map(|object| Some((object.schema["properties"]["type"]["enum"][0].as_str()?, *object)))
+            .collect()
     }
 
     /// The fields that people write. Of several types, only the fields that all of them have.

@@ -107,9 +107,11 @@ impl KindListArgs {
         if let Some(hint) = self.selection.hint(objects.is_empty()) {
             eprintln!("{}", printable(&hint));
         }
-        for object in objects.iter().filter(|_| format == Format::Table) {
-            if let Some(problem) = object["status"]["problem"].as_str() {
-                eprintln!("{}: {}", field(object, "name"), printable(problem));
+        if format == Format::Table {
+            for object in &objects {
+                if let Some(problem) = object["status"]["problem"].as_str() {
+                    eprintln!("{}: {}", field(object, "name"), printable(problem));
+                }
             }
         }
         Ok(())
@@ -226,7 +228,10 @@ async fn read_named(
 
 /// Fails if `--label` or `--cluster` excludes an object that is named.
 async fn check_chosen(client: &Client, selection: &Selection, named: &[(Kind, Name)]) -> Done {
-    for group in named.chunk_by(|one, next| one.0 == next.0).filter(|_| !selection.is_empty()) {
+    if selection.is_empty() {
+        return Ok(());
+    }
+    for group in named.chunk_by(|one, next| one.0 == next.0) {
         let chosen = selection.list(client, group[0].0).await?;
         let is_chosen = |name: &Name| chosen.iter().any(|object| object["name"] == name.as_str());
         if let Some((kind, name)) = group.iter().find(|(_, name)| !is_chosen(name)) {

@@ -61,8 +61,11 @@ const COLUMNS: &[Column<HistoryEntry>] = &[
     ("EFFECT", |entry| cell(&entry.effect)),
     ("VERSION", |entry| cell(&entry.version)),
     ("FIELDS", |entry| {
-        let fields: Vec<String> =
-            entry.diff.iter().filter(|_| entry.effect == "updated").map(difference_text).collect();
+        let fields: Vec<String> = if entry.effect == "updated" {
+            entry.diff.iter().map(difference_text).collect()
+        } else {
+            Vec::new()
+        };
         shortened(&cell(&fields.join(", ")), FIELDS_SHOWN_MAX)
     }),
 ];

@@ -174,7 +174,8 @@ async fn have_their_size(client: &Client, kind: Kind, names: &[Name]) -> Done {
 
 fn why_not_at_size(scaling: &ClusterScaling) -> Result<Option<String>, Failure> {
     let ClusterScaling { cluster, actual, explanation, .. } = scaling;
-    let Some(desired) = scaling.desired.filter(|_| !scaling.dry_run) else {
+    let desired = if scaling.dry_run { None } else { scaling.desired };
+    let Some(desired) = desired else {
         return Err(Failure::Usage(format!(
             "no scaling policy sets the size of cluster `{cluster}`. To wait for its hosts, use `rscaler wait hosts --cluster {cluster}`"
         )));

@@ -87,7 +87,9 @@ pub(crate) async fn request(client: &Client, format: Format, args: ApiArgs) -> D
     if method == "GET" && args.input.is_none() {
         let path = fields.iter().fold(path, |path, (name, value)| with_parameter(&path, name, value));
         let mut next = get(client, format, &path).await?;
-        while let Some(cursor) = next.filter(|_| args.paginate) {
+        while args.paginate
+            && let Some(cursor) = next
+        {
             next = get(client, format, &with_parameter(&path, "cursor", &cursor)).await?;
         }
         return Ok(());

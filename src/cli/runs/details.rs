@@ -56,7 +56,9 @@ pub(super) fn text(run: &Run) -> Result<String, Failure> {
             Some(mut action) => {
                 more.put_into(&mut action);
                 let mut fields = without_defaults(output::value(&action)?);
-                if let Some(fields) = fields.as_object_mut().filter(|_| step.action.is_none()) {
+                if step.action.is_none()
+                    && let Some(fields) = fields.as_object_mut()
+                {
                     // Nobody has written these: the parameters are those of the job, and one attempt is the default.
                     fields.retain(|name, value| {
                         name != "parameters" && (name != "retry" || value["attempts"] != 1)

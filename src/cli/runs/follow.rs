@@ -76,7 +76,8 @@ pub(crate) async fn run(client: &Client, id: u64, layout: Layout) -> Result<Run,
             let begun =
                 group.iter().filter(|task| !matches!(task.state, TaskState::Queued | TaskState::Assigned));
             for task in begun.filter(|task| followed.insert(task.id)) {
-                let prefix = task.node.as_ref().filter(|_| layout.names_nodes).map(ToString::to_string);
+                let prefix =
+                    if layout.names_nodes { task.node.as_ref().map(ToString::to_string) } else { None };
                 let client = client.clone();
                 let places = Arc::clone(&places);
                 let task = task.id;
@@ -92,7 +93,9 @@ pub(crate) async fn run(client: &Client, id: u64, layout: Layout) -> Result<Run,
         // The reason for a wait belongs below the output of the steps before it.
         let is_between_steps = is_held_anew && tasks.iter().all(|task| task.state.is_final());
         read = read.and(join(&mut readers, over || is_between_steps).await?);
-        held.iter().filter(|_| is_held_anew).for_each(|why| eprintln!("{why}"));
+        if is_held_anew && let Some(why) = &held {
+            eprintln!("{why}");
+        }
         if over {
             return read.map(|()| run);
         }

@@ -128,7 +128,9 @@ async fn print_task(client: &Client, id: u64, args: &LogsArgs) -> Done {
 async fn print_chosen(client: &Client, id: u64, args: &LogsArgs) -> Done {
     client.run(id).await?;
     let tasks = tasks_of(client, id, args).await?;
-    if let Some(host) = args.node.as_ref().filter(|_| tasks.is_empty()) {
+    if tasks.is_empty()
+        && let Some(host) = &args.node
+    {
         NameFilters::new(client).with(&[Kind::Node], Some(host)).checked(tasks).await;
         return Err(Failure::Failed(format!("run {id} has no task on host `{host}`")));
     }

@@ -410,8 +410,11 @@ async fn print_output(
     let tasks: Vec<Task> = tasks.into_iter().rev().collect();
     let mut headings = headings::Headings::default();
     for group in follow::groups(&run, &tasks) {
-        let lines = headings.before(&run, group).filter(|_| run.rollout.is_some());
-        lines.iter().flatten().for_each(|line| eprintln!("{line}"));
+        if run.rollout.is_some()
+            && let Some(lines) = headings.before(&run, group)
+        {
+            lines.iter().for_each(|line| eprintln!("{line}"));
+        }
         for task in group {
             let subject = follow::subject(task);
             let prefix = (tasks.len() > 1).then_some(subject.as_str());

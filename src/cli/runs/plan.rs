@@ -60,7 +60,9 @@ fn facts(step: &PlannedStep, is_in_batch: bool) -> Vec<String> {
         }
         None => {}
     }
-    facts.extend(left_out(step).filter(|_| !is_in_batch));
+    if !is_in_batch {
+        facts.extend(left_out(step));
+    }
     facts.extend(step.with.iter().map(|(name, argument)| match argument {
         Argument::Text(text) => format!("with {name}={text}"),
         Argument::Secret(_) | Argument::Hidden => format!("with {name}=***"),

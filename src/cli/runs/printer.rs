@@ -71,7 +71,9 @@ impl<'a> Printer<'a> {
 
     pub(super) fn finish(mut self) -> Done {
         for channel in std::iter::once(&mut self.out).chain(&mut self.err) {
-            if let Some(prefix) = self.prefix.filter(|_| !channel.pending.is_empty()) {
+            if let Some(prefix) = self.prefix
+                && !channel.pending.is_empty()
+            {
                 channel.pending.push(b'\n');
                 channel.write_lines(prefix, &channel.pending)?;
             }

@@ -160,7 +160,8 @@ impl RunArgs {
     /// The host, if only a single one is named.
     fn single_node(&self) -> Option<Name> {
         let Selector { cluster, nodes, labels } = self.selector();
-        self.hosts.single().filter(|_| cluster.is_none() && nodes.len() == 1 && labels.is_empty())
+        let selects_one_host = cluster.is_none() && nodes.len() == 1 && labels.is_empty();
+        if selects_one_host { self.hosts.single() } else { None }
     }
 
     /// Whether it is meant to go some hosts at a time, although its script ends before its host goes down.
@@ -177,7 +178,9 @@ impl RunArgs {
         if let Some(node) = self.single_node() {
             return Ok(client.run_on_node(node.as_str(), &self.request(client).await?).await?);
         }
-        if let Some(action) = self.action.clone().filter(|_| self.selector() == Selector::default()) {
+        if let Some(action) = self.action.clone()
+            && self.selector() == Selector::default()
+        {
             return Ok(client.run_action(action.as_str(), &self.request(client).await?.with).await?);
         }
         if self.local.is_given() && self.selector() == Selector::default() {
@@ -337,7 +340,10 @@ async fn dry_run(client: &Client, format: Format, args: &RunArgs) -> Done {
     let selected = client.selected_nodes(&selector).await?;
     let hosts = selector.nodes.iter().filter_map(|name| Name::new(name).ok());
     let hosts = hosts.filter(|name| !selected.nodes.contains(name)).map(|name| (Kind::Node, name));
-    let cluster = args.cluster.clone().filter(|_| selected.count == 0).map(|name| (Kind::Cluster, name));
+    let cluster = match &args.cluster {
+        Some(name) if selected.count == 0 => Some((Kind::Cluster, name.clone())),
+        _ => None,
+    };
     let action = args.action.clone().map(|name| (Kind::Action, name));
     for (kind, name) in hosts.chain(cluster).chain(action) {
         client.get::<serde_json::Value>(kind, name.as_str()).await?;

@@ -125,8 +125,10 @@ async fn list(client: &Client, format: Format) -> Done {
             state: state_of(name, &objects),
             description: counter["description"].as_str().unwrap_or_default().to_string(),
         });
-        let clusters = counter["clusters"].as_array().into_iter().flatten().filter_map(Value::as_str);
-        listed.clusters.extend(clusters.filter(|_| is_stored).map(str::to_string));
+        if is_stored {
+            let clusters = counter["clusters"].as_array().into_iter().flatten().filter_map(Value::as_str);
+            listed.clusters.extend(clusters.map(str::to_string));
+        }
     }
     output::items(format, &all.into_values().collect::<Vec<_>>(), COLUMNS)
 }

@@ -339,8 +339,10 @@ async fn existing(
 
 /// A personal key opens more than these hosts, so `--yes` alone does not hand it over.
 fn own_key() -> Result<PathBuf, Failure> {
-    let key = local::default_key().filter(|_| stdin().is_terminal());
-    let key = key.ok_or_else(|| Failure::Usage("name the private key with -i FILE".into()))?;
+    let key = match local::default_key() {
+        Some(key) if stdin().is_terminal() => key,
+        _ => return Err(Failure::Usage("name the private key with -i FILE".into())),
+    };
     confirm(false, &format!("Store your key {key} in the control plane, encrypted"))
         .map_err(|failure| failure.and(": name another key with -i FILE"))?;
     Ok(local::path(key))

@@ -58,11 +58,11 @@ pub(super) async fn run(
     for file in &args.files {
         let failed = |why: String| Failure::Failed(printable(&format!("{}: {why}", file.display())));
         let source = read(file).map_err(|why| failed(format!("{why:#}")))?;
-        let tried = match client.as_ref().filter(|_| why_untried.is_none()) {
-            Some(client) => {
+        let tried = match &client {
+            Some(client) if why_untried.is_none() => {
                 convert_on_peer(client, &source, &args.jobs).await.map_err(|why| why_untried = Some(why)).ok()
             }
-            None => None,
+            _ => None,
         };
         let converted = match tried {
             Some(converted) => converted,
@@ -84,7 +84,9 @@ pub(super) async fn run(
         import.differences.extend(jobs.iter().map(advice).chain(empty).map(|line| format!("{name}: {line}")));
     }
     import.print(format, &TITLES)?;
-    if let Some(why) = why_untried.filter(|_| !args.offline) {
+    if !args.offline
+        && let Some(why) = why_untried
+    {
         eprintln!("The queries were not checked against the stored series: {}", printable(&why));
     }
     Ok(())

@@ -86,8 +86,7 @@ fn as_rule(document: &Value) -> (Value, Value) {
         label => !rscaler_model::pack_labels::contains(label),
     });
     let group = Some(&document["group"]).filter(|group| !group.is_null()).unwrap_or(&document["name"]);
-    let alert =
-        Some(labels.get("alertname").unwrap_or(&document["name"])).filter(|_| document["kind"] == "trigger");
+    let alert = (document["kind"] == "trigger").then(|| labels.get("alertname").unwrap_or(&document["name"]));
     let mut rule = json!({"alert": alert, "record": document["metric"], "labels": labels});
     for field in ["expr", "for", "keep_firing_for", "annotations"] {
         rule[field] = document[field].clone();
@@ -136,14 +135,14 @@ fn rule(group: &Value, position: usize, fields: &Value, place: &str) -> Result<R
         (None, Some(name)) => (name, false),
         _ => return Err("it needs either `alert` or `record`".to_string()),
     };
-    let of_alerts =
-        ["for", "keep_firing_for", "annotations"].into_iter().find(|field| !fields[field].is_null());
-    match of_alerts.filter(|_| !is_alert) {
-        Some(field) => return Err(format!("`{field}` is for alerting rules")),
-        None if !is_alert && name.contains(['{', '}']) => {
+    if !is_alert {
+        let alert_fields = ["for", "keep_firing_for", "annotations"];
+        if let Some(field) = alert_fields.into_iter().find(|field| !fields[field].is_null()) {
+            return Err(format!("`{field}` is for alerting rules"));
+        }
+        if name.contains(['{', '}']) {
             return Err("`record` is only a name: put the labels into `labels`".to_string());
         }
-        None => {}
     }
     let mut labels = texts(group, "labels")?;
     labels.extend(texts(fields, "labels")?);

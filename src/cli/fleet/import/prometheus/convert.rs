@@ -21,7 +21,7 @@ const NAMES_SHOWN: usize = 10;
 type Notes = BTreeSet<String>;
 
 pub(super) fn convert(files: &Files, args: &RulesArgs, existing: &Existing) -> Import {
-    let only = args.clusters.first().filter(|_| args.clusters.len() == 1);
+    let only = if args.clusters.len() == 1 { args.clusters.first() } else { None };
     let mut converter = Converter { args, names: Names::new(existing, only), import: Import::default() };
     converter.import.left_out.clone_from(&files.left_out);
     // Most notes are the same for many rules.
