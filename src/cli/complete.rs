@@ -93,31 +93,38 @@ pub(crate) fn sources_of_output() -> ArgValueCompleter {
 
 fn nouns_or_names(typed: &OsStr, nouns: &[Noun]) -> Vec<CompletionCandidate> {
     let noun_of = |word: &str| Noun::of(word).filter(|noun| nouns.contains(noun));
-    let names = |noun| match noun {
-        Noun::Kind(kind) => names_of(kind),
-        Noun::Record("tasks") => task_numbers(),
-        Noun::Record(_) => run_numbers(),
-    };
     let mut earlier = typed_words();
     earlier.pop();
     let offered =
         match (typed.to_string_lossy().split_once('/'), earlier.iter().find_map(|word| noun_of(word))) {
             (Some((word, _)), _) => {
-                let names = noun_of(word).map(names).unwrap_or_default();
+                let names = noun_of(word).map(objects_of).unwrap_or_default();
                 names.into_iter().map(|name| name.add_prefix(format!("{word}/"))).collect()
             }
-            (None, Some(noun)) => names(noun),
+            (None, Some(noun)) => objects_of(noun),
             (None, None) => names_of_nouns(nouns.iter().copied()),
         };
     beginning_with(typed, offered)
 }
 
+/// The names or numbers of the objects that a noun stands for.
+fn objects_of(noun: Noun) -> Vec<CompletionCandidate> {
+    match noun {
+        Noun::Kind(kind) => names_of(kind),
+        Noun::Record("tasks") => task_numbers(),
+        Noun::Record(_) => run_numbers(),
+    }
+}
+
 /// The plural of each noun. Its other names are offered only if no plural fits.
 fn names_of_nouns(nouns: impl IntoIterator<Item = Noun>) -> Vec<CompletionCandidate> {
-    let names = |noun: Noun| {
-        noun.names().into_iter().map(move |name| CompletionCandidate::new(name).hide(name != noun.plural()))
-    };
-    nouns.into_iter().flat_map(names).collect()
+    let mut candidates = Vec::new();
+    for noun in nouns {
+        for name in noun.names() {
+            candidates.push(CompletionCandidate::new(name).hide(name != noun.plural()));
+        }
+    }
+    candidates
 }
 
 fn beginning_with(typed: &OsStr, mut offered: Vec<CompletionCandidate>) -> Vec<CompletionCandidate> {
@@ -128,11 +135,12 @@ fn beginning_with(typed: &OsStr, mut offered: Vec<CompletionCandidate>) -> Vec<C
 
 fn names_of(kind: Kind) -> Vec<CompletionCandidate> {
     let objects: Vec<Value> = ask(async |client| client.list(kind, None, NAMES_MAX).await);
-    let described = |object: &Value| {
-        let description = object["description"].as_str().unwrap_or_default().to_string();
-        candidate(field(object, "name"), description)
-    };
-    objects.iter().map(described).collect()
+    objects.iter().map(object_candidate).collect()
+}
+
+fn object_candidate(object: &Value) -> CompletionCandidate {
+    let description = object["description"].as_str().unwrap_or_default().to_string();
+    candidate(field(object, "name"), description)
 }
 
 /// Offers the names of peers.
@@ -174,22 +182,27 @@ fn candidate(text: String, help: String) -> CompletionCandidate {
 
 /// Asks the control plane for a list. It is empty if no peer answers soon.
 fn ask<T>(question: impl AsyncFnOnce(&Client) -> Result<Vec<T>, Error>) -> Vec<T> {
-    let answer = || {
-        // The line is not complete, so only the options that say where the peers are, such as `--api`, are read.
-        let place = Where::augment_args(Command::new("rscaler")).no_binary_name(true);
-        let words = typed_words();
-        let options = place.get_arguments().filter_map(|option| {
-            let long = format!("--{}", option.get_long()?);
-            let apart = words.windows(2).find(|pair| pair[0] == long).map(|pair| pair.join("="));
-            apart.or_else(|| words.iter().find(|word| word.starts_with(&format!("{long}="))).cloned())
-        });
-        let options: Vec<String> = options.collect();
-        let line = place.try_get_matches_from(options).ok()?;
-        let client = connection::open(&Where::from_arg_matches(&line).ok()?).ok()?;
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
-        runtime.block_on(async { tokio::time::timeout(ANSWER_MAX, question(&client)).await.ok()?.ok() })
+    let Some(client) = connect() else { return Vec::new() };
+    let Ok(runtime) = tokio::runtime::Builder::new_current_thread().enable_all().build() else {
+        return Vec::new();
     };
-    answer().unwrap_or_default()
+    let answer =
+        runtime.block_on(async { tokio::time::timeout(ANSWER_MAX, question(&client)).await.ok()?.ok() });
+    answer.unwrap_or_default()
+}
+
+/// The line is not complete, so only the options that say where the peers are, such as `--api`, are read from it.
+fn connect() -> Option<Client> {
+    let place = Where::augment_args(Command::new("rscaler")).no_binary_name(true);
+    let words = typed_words();
+    let options = place.get_arguments().filter_map(|option| {
+        let long = format!("--{}", option.get_long()?);
+        let apart = words.windows(2).find(|pair| pair[0] == long).map(|pair| pair.join("="));
+        apart.or_else(|| words.iter().find(|word| word.starts_with(&format!("{long}="))).cloned())
+    });
+    let options: Vec<String> = options.collect();
+    let line = place.try_get_matches_from(options).ok()?;
+    connection::open(&Where::from_arg_matches(&line).ok()?).ok()
 }
 
 /// The words of the line after the program, up to the one that is completed. Shells pass them after `--`.

@@ -129,11 +129,7 @@ impl Where {
     pub fn resolve(&self) -> Result<Context, Failure> {
         let file = read()?;
         // The token of the current context must not be sent to another control plane that `--api` names.
-        let elsewhere = |name: &String| {
-            let its = file.contexts.get(name).map_or("", |context| context.api.as_str());
-            self.api().is_some_and(|api| !peers(&api).all(|peer| peers(its).any(|known| known == peer)))
-        };
-        let in_use = file.current.clone().filter(|name| !elsewhere(name));
+        let in_use = file.current.clone().filter(|name| !self.names_other_peers(file.contexts.get(name)));
         let named = match self.context().or(in_use) {
             Some(name) => Some(file.contexts.get(&name).cloned().ok_or_else(|| no_context(&name))?),
             None => None,
@@ -153,6 +149,12 @@ impl Where {
             );
         }
         Ok(context)
+    }
+
+    /// Whether `--api` or its variable names a peer that the context does not have.
+    fn names_other_peers(&self, context: Option<&Context>) -> bool {
+        let known_api = context.map_or("", |context| context.api.as_str());
+        self.api().is_some_and(|api| !peers(&api).all(|peer| peers(known_api).any(|known| known == peer)))
     }
 
     /// The context for a login, still without a token, and the name under which it is to be kept. The name may be new.
@@ -222,8 +224,13 @@ impl Where {
 
 /// The value of a flag, or else of its variable. An empty text counts as absent.
 fn given(flag: &Option<String>, variable: &str) -> Option<String> {
-    let says = |text: &String| !text.trim().is_empty();
-    flag.clone().filter(says).or_else(|| std::env::var(variable).ok().filter(says))
+    flag.clone()
+        .filter(|text| is_not_blank(text))
+        .or_else(|| std::env::var(variable).ok().filter(|text| is_not_blank(text)))
+}
+
+fn is_not_blank(text: &str) -> bool {
+    !text.trim().is_empty()
 }
 
 impl ContextFile {
@@ -236,17 +243,13 @@ impl ContextFile {
         api: Option<&str>,
         user: &str,
     ) -> Result<Option<String>, Failure> {
-        let is_anothers = |name: &String| {
-            let context = self.contexts.get(name);
-            context.and_then(|context| context.user.as_ref()).is_some_and(|other| other != user)
-        };
         let Some(api) = api else {
-            return Ok(named.or_else(|| self.current.clone().filter(|name| !is_anothers(name))));
+            return Ok(
+                named.or_else(|| self.current.clone().filter(|name| !self.belongs_to_other_user(name, user)))
+            );
         };
-        let has_other =
-            |name: &String| self.contexts.get(name).filter(|context| !have_common_peer(&context.api, api));
         if let Some(name) = named {
-            return match has_other(&name) {
+            return match self.context_of_other_plane(&name, api) {
                 None => Ok(Some(name)),
                 Some(other) => Err(Failure::Usage(format!(
                     "context `{name}` is for {}, not for {api}: choose another name with --context, or forget it with \
@@ -256,7 +259,21 @@ impl ContextFile {
             };
         }
         let mut known = self.current.iter().chain(self.contexts.keys());
-        Ok(known.find(|name| has_other(name).is_none() && !is_anothers(name)).cloned())
+        Ok(known
+            .find(|name| {
+                self.context_of_other_plane(name, api).is_none() && !self.belongs_to_other_user(name, user)
+            })
+            .cloned())
+    }
+
+    fn belongs_to_other_user(&self, name: &str, user: &str) -> bool {
+        let context = self.contexts.get(name);
+        context.and_then(|context| context.user.as_ref()).is_some_and(|other| other != user)
+    }
+
+    /// Returns the context with this name if it has no peer in common with `api`.
+    fn context_of_other_plane(&self, name: &str, api: &str) -> Option<&Context> {
+        self.contexts.get(name).filter(|context| !have_common_peer(&context.api, api))
     }
 
     /// A context of the control plane at `api`; without `api`, the current context.
@@ -294,11 +311,14 @@ fn no_context(name: &str) -> Failure {
 
 /// Makes paths absolute, so that they are right in every working directory.
 fn absolute(paths: String) -> String {
-    let whole = |path: &str| match std::path::absolute(path.trim()) {
+    paths.split(',').map(absolute_path).collect::<Vec<_>>().join(",")
+}
+
+fn absolute_path(path: &str) -> String {
+    match std::path::absolute(path.trim()) {
         Ok(path) => path.display().to_string(),
         Err(_) => path.to_string(),
-    };
-    paths.split(',').map(whole).collect::<Vec<_>>().join(",")
+    }
 }
 
 /// Writes a context to the file and makes it the current one.
@@ -331,9 +351,12 @@ pub(crate) fn run(at: &Where, format: Format, command: &ContextCommand) -> Done 
             return output::items(format, &listed.collect::<Vec<_>>(), &[]);
         }
         ContextCommand::Current => {
-            let none =
-                || Failure::Failed("there is no current context: `rscaler login` makes one".to_string());
-            return output::say(&file.current.ok_or_else(none)?);
+            return match &file.current {
+                Some(name) => output::say(name),
+                None => {
+                    Err(Failure::Failed("there is no current context: `rscaler login` makes one".to_string()))
+                }
+            };
         }
         ContextCommand::List => {
             for (name, context) in &file.contexts {

@@ -71,8 +71,7 @@ fn write(all: &[PromqlSeries]) -> csv::Result<Vec<u8>> {
     let header: Vec<String> = names.iter().map(|name| as_text(name)).collect();
     out.write_record(row("time", &header, "value"))?;
     for series in all {
-        let label = |name: &&str| series.metric.get(*name).map(|value| as_text(value)).unwrap_or_default();
-        let labels: Vec<String> = names.iter().map(label).collect();
+        let labels: Vec<String> = names.iter().map(|name| label_cell(series, name)).collect();
         for (at, value) in &series.values {
             let at = jiff::Timestamp::from_millisecond(ms(*at)).map(|at| at.to_string()).unwrap_or_default();
             let value = if value.parse::<f64>().is_ok() { value.clone() } else { as_text(value) };
@@ -82,6 +81,10 @@ fn write(all: &[PromqlSeries]) -> csv::Result<Vec<u8>> {
     out.into_inner().map_err(|error| error.into_error().into())
 }
 
+fn label_cell(series: &PromqlSeries, name: &str) -> String {
+    series.metric.get(name).map(|value| as_text(value)).unwrap_or_default()
+}
+
 fn row<'a>(time: &'a str, labels: &'a [String], value: &'a str) -> impl Iterator<Item = &'a str> {
     [time].into_iter().chain(labels.iter().map(String::as_str)).chain([value])
 }
@@ -89,12 +92,13 @@ fn row<'a>(time: &'a str, labels: &'a [String], value: &'a str) -> impl Iterator
 /// Puts `'` wherever a spreadsheet would begin a formula. Depending on its language it splits at `;` or at tabs, and then
 /// ignores our quotes.
 fn as_text(text: &str) -> String {
-    let tame = |part: &str| {
-        let begin = part.trim_start_matches(|c: char| c.is_whitespace() || c == '"');
-        let is_formula = begin.starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠']);
-        format!("{}{part}", if is_formula { "'" } else { "" })
-    };
-    text.split_inclusive([';', '\t', '\r', '\n']).map(tame).collect()
+    text.split_inclusive([';', '\t', '\r', '\n']).map(escape_formula).collect()
+}
+
+fn escape_formula(part: &str) -> String {
+    let begin = part.trim_start_matches(|c: char| c.is_whitespace() || c == '"');
+    let is_formula = begin.starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠']);
+    format!("{}{part}", if is_formula { "'" } else { "" })
 }
 
 #[cfg(test)]

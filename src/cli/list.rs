@@ -95,19 +95,22 @@ impl<'a, T: Serialize> List<'a, T> {
             return self.watch(format, options, read).await;
         }
         let items = self.arrange(options, read().await?)?;
-        let data = || items.iter().map(self.data).collect::<Vec<_>>();
         match format {
-            Format::Json => filter::print(&data().into(), options.header())?,
-            Format::Yaml => output::documents(&data())?,
+            Format::Json => filter::print(&self.data_of(&items).into(), options.header())?,
+            Format::Yaml => output::documents(&self.data_of(&items))?,
             Format::Table if !options.no_headers => output::items(format, &items, self.columns)?,
             Format::Table | Format::Name => self.print_rows(format, &items, 0..items.len())?,
         }
         // Names are usually piped to another command, which would miss the older items.
-        let is_told = format == Format::Name || std::io::stdout().is_terminal();
-        if is_told && self.newest == Some(items.len()) {
+        let wants_warning = format == Format::Name || std::io::stdout().is_terminal();
+        if wants_warning && self.newest == Some(items.len()) {
             eprintln!("the list stops after the newest {}: raise --limit to see more", items.len());
         }
         Ok(items)
+    }
+
+    fn data_of(&self, items: &[T]) -> Vec<Value> {
+        items.iter().map(self.data).collect()
     }
 
     async fn watch(

@@ -36,7 +36,8 @@ impl Period {
     }
 }
 
-fn parameter(time: Expiry) -> String {
+/// Formats a time for the `from` or `to` of a query. A duration means that long ago.
+pub(super) fn parameter(time: Expiry) -> String {
     match time {
         Expiry::At(at) => at.0.0.to_string(),
         Expiry::After(span) => format!("-{span}"),
@@ -60,11 +61,13 @@ fn in_calendar(text: &str, now: &Zoned) -> Result<(i64, i64), String> {
         _ if let Ok(day) = Date::strptime("%Y-%m-%d", format!("{text}-01")) => (day, 1.month()),
         _ => return Err(format!("it takes {CALENDAR}. For a duration, use --since")),
     };
-    let midnight = |day: Date| {
-        let zoned = day.to_zoned(now.time_zone().clone()).map_err(|error| error.to_string())?;
-        Ok::<_, String>(zoned.timestamp().as_millisecond())
-    };
-    Ok((midnight(first)?, midnight(first.saturating_add(length))?))
+    Ok((midnight_ms(first, now)?, midnight_ms(first.saturating_add(length), now)?))
+}
+
+/// The start of the day in the time zone of `now`.
+fn midnight_ms(day: Date, now: &Zoned) -> Result<i64, String> {
+    let zoned = day.to_zoned(now.time_zone().clone()).map_err(|error| error.to_string())?;
+    Ok(zoned.timestamp().as_millisecond())
 }
 
 #[cfg(test)]

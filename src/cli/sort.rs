@@ -48,9 +48,10 @@ pub(crate) fn by<T: Serialize>(title: &str, columns: &[Column<T>], items: &mut [
 }
 
 fn key<T: Serialize>((title, cell): &Column<T>, item: &T) -> Option<Key> {
-    // The cell of an age is rounded.
-    let created = || output::value(item).ok()?["created"].as_str()?.parse::<jiff::Timestamp>().ok();
-    if let Some(created) = (*title == "age").then(created).flatten() {
+    // The cell of an age is rounded, so the exact time is used.
+    if *title == "age"
+        && let Some(created) = created(item)
+    {
         return Some(Key::Millionths((-created.as_microsecond()).into()));
     }
     let cell = cell(item);
@@ -61,6 +62,10 @@ fn key<T: Serialize>((title, cell): &Column<T>, item: &T) -> Option<Key> {
     key.or_else(|| text.parse::<Span>().ok().map(|span| Key::Duration(span.into())))
         .or_else(|| text.parse().ok().map(Key::Time))
         .or_else(|| (!matches!(text, "" | "-")).then(|| Key::Text(text.to_string())))
+}
+
+fn created<T: Serialize>(item: &T) -> Option<jiff::Timestamp> {
+    output::value(item).ok()?["created"].as_str()?.parse().ok()
 }
 
 #[cfg(test)]

@@ -77,22 +77,23 @@ impl<'a> NameFilters<'a> {
 /// Names a label of a selector that none of the `objects` has, if one of them has a similar label.
 pub(crate) fn mistyped_label(selector: &LabelSelector, objects: &[Value]) -> Option<String> {
     let labels = || objects.iter().filter_map(|object| object["labels"].as_object());
-    let mistake = |typed: &str, known: Vec<&str>| {
-        if known.contains(&typed) { None } else { did_you_mean(typed, known) }
-    };
     selector.0.iter().find_map(|(key, condition)| {
         let keys = labels().flat_map(|labels| labels.keys()).map(String::as_str).collect();
-        if let Some(similar) = mistake(key, keys) {
+        if let Some(similar) = suggest_if_unknown(key, keys) {
             return Some(format!("the label `{key}`; {similar}"));
         }
         let LabelCondition::Is(value) = condition else { return None };
         let values = labels().filter_map(|labels| labels.get(key)?.as_str()).collect();
-        let similar = mistake(value, values)?;
+        let similar = suggest_if_unknown(value, values)?;
         if condition.pattern().is_some() {
             return None;
         }
         Some(format!("the label `{key}={value}`; {similar}"))
     })
+}
+
+fn suggest_if_unknown(typed: &str, known: Vec<&str>) -> Option<String> {
+    if known.contains(&typed) { None } else { did_you_mean(typed, known) }
 }
 
 #[cfg(test)]

@@ -62,22 +62,24 @@ pub(crate) fn check_selector(text: &str) -> Result<(), String> {
 
 /// What is probably wrong with a selector. Values of labels may have any characters, so it is valid all the same.
 pub(crate) fn slip_in_selector(text: &str) -> Option<String> {
-    let slip = |(key, condition): &(String, LabelCondition)| {
-        let (LabelCondition::Is(value) | LabelCondition::IsNot(value)) = condition else { return None };
-        let advice = if condition.pattern().is_some() {
-            return None;
-        } else if value.contains('=') && value.contains(' ') {
-            "put commas between conditions"
-        } else if value.starts_with('~') {
-            "a pattern follows `=~` or `!~`, and must be a valid regular expression"
-        } else if value.contains(['|', '*']) {
-            "a regular expression follows `=~` or `!~`"
-        } else {
-            return None;
-        };
-        Some(format!("--label compares `{key}` with the exact text `{value}`: {advice}"))
+    let selector: rscaler_model::LabelSelector = text.parse().ok()?;
+    selector.0.iter().find_map(|(key, condition)| slip_in_condition(key, condition))
+}
+
+fn slip_in_condition(key: &str, condition: &LabelCondition) -> Option<String> {
+    let (LabelCondition::Is(value) | LabelCondition::IsNot(value)) = condition else { return None };
+    let advice = if condition.pattern().is_some() {
+        return None;
+    } else if value.contains('=') && value.contains(' ') {
+        "put commas between conditions"
+    } else if value.starts_with('~') {
+        "a pattern follows `=~` or `!~`, and must be a valid regular expression"
+    } else if value.contains(['|', '*']) {
+        "a regular expression follows `=~` or `!~`"
+    } else {
+        return None;
     };
-    text.parse::<rscaler_model::LabelSelector>().ok()?.0.iter().find_map(slip)
+    Some(format!("--label compares `{key}` with the exact text `{value}`: {advice}"))
 }
 
 /// For commands that scripts may rely on to take such a selector.

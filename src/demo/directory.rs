@@ -162,8 +162,9 @@ impl Directory {
 
 /// Deletes the temporary directory of a demo that was killed, if no process uses it any more.
 pub(super) fn remove_left(entry: &Entry) {
-    let is_ours = |name: &std::ffi::OsStr| name.as_encoded_bytes().starts_with(PREFIX.as_bytes());
-    if entry.temporary && entry.dir.file_name().is_some_and(is_ours) && entry.dir.join(LOCK).is_file() {
+    let has_our_prefix =
+        entry.dir.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(PREFIX.as_bytes()));
+    if entry.temporary && has_our_prefix && entry.dir.join(LOCK).is_file() {
         // No other demo can have started to use the directory, because only this demo knew its name.
         if let Ok(_lock) = lock(&entry.dir) {
             let _ = fs::remove_dir_all(&entry.dir);

@@ -53,16 +53,6 @@ impl DemoJvm {
 
     /// Its profile, counters and action as documents.
     pub(super) fn documents(&self) -> Vec<Value> {
-        let counter = |name: &str, mbean: &str, attribute: &str, more: Value| {
-            let mut document = json!({
-                "kind": "counter", "name": name, "type": "jmx", "mbean": mbean, "attribute": attribute,
-                "interval": "5s", "clusters": [CLUSTER],
-            });
-            for (key, value) in more.as_object().into_iter().flatten() {
-                document[key] = value.clone();
-            }
-            document
-        };
         let memory = "java.lang:type=Memory";
         let shop = "demo:type=Shop";
         vec![
@@ -71,21 +61,32 @@ impl DemoJvm {
                 "description": "A JVM that the demo runs, without a password: its agent listens on loopback only",
             }),
             json!({"kind": "counter", "name": "jvm", "type": "jvm", "interval": "5s", "clusters": [CLUSTER]}),
-            counter("heap", memory, "HeapMemoryUsage", json!({"key": "used", "unit": "bytes"})),
-            counter(
+            jmx_counter("heap", memory, "HeapMemoryUsage", json!({"key": "used", "unit": "bytes"})),
+            jmx_counter(
                 "gc",
                 "java.lang:type=GarbageCollector,name=*",
                 "CollectionCount",
                 json!({"rate": true, "unit": "/s"}),
             ),
-            counter("orders", shop, "Orders", json!({"rate": true, "unit": "/s"})),
-            counter("orders-waiting", shop, "Waiting", json!({"unit": "orders"})),
+            jmx_counter("orders", shop, "Orders", json!({"rate": true, "unit": "/s"})),
+            jmx_counter("orders-waiting", shop, "Waiting", json!({"unit": "orders"})),
             json!({
                 "kind": "action", "name": "rush", "type": "jmx-invoke", "jvm": PROFILE, "mbean": shop, "operation": "rush",
                 "args": ["10"], "description": "Ten times as many orders for the demo's JVM",
             }),
         ]
     }
+}
+
+fn jmx_counter(name: &str, mbean: &str, attribute: &str, more: Value) -> Value {
+    let mut document = json!({
+        "kind": "counter", "name": name, "type": "jmx", "mbean": mbean, "attribute": attribute,
+        "interval": "5s", "clusters": [CLUSTER],
+    });
+    for (key, value) in more.as_object().into_iter().flatten() {
+        document[key] = value.clone();
+    }
+    document
 }
 
 #[cfg(test)]

@@ -121,10 +121,9 @@ impl Machines {
             }
         };
         self.spread(fleet);
-        let port =
-            |node: &str| fleet.hosts().iter().find(|host| host.name == node).map(|host| host.addr.port());
-        let described =
-            found.into_iter().filter_map(|machine| Some(Described { port: port(&machine.node)?, machine }));
+        let described = found
+            .into_iter()
+            .filter_map(|machine| Some(Described { port: port_of(fleet, &machine.node)?, machine }));
         Ok(described.collect())
     }
 
@@ -142,6 +141,10 @@ impl Machines {
     fn find(&self, wanted: &str) -> Option<usize> {
         self.all.iter().position(|machine| machine.id == wanted || machine.token == wanted)
     }
+}
+
+fn port_of(fleet: &Fleet, node: &str) -> Option<u16> {
+    fleet.hosts().iter().find(|host| host.name == node).map(|host| host.addr.port())
 }
 
 /// How many hosts the traffic would keep busy, `seconds` after the start.

@@ -93,18 +93,10 @@ impl Peers {
     /// Creates the peers without starting them. Their data directories are below `dir`.
     /// They order machines from the demo through the socket `demo`.
     pub(super) fn new(program: &Path, dir: &Path, records: &[PeerRecord], demo: &Path) -> Peers {
-        let peer = |record: &PeerRecord| Peer {
-            data: dir.join(&record.name),
-            log: dir.join(format!("{}.log", record.name)),
-            log_from: 0,
-            record: record.clone(),
-            ended: None,
-            running: None,
-        };
         Peers {
             program: program.to_owned(),
             demo: demo.to_owned(),
-            peers: records.iter().map(peer).collect(),
+            peers: records.iter().map(|record| stopped_peer(dir, record)).collect(),
         }
     }
 
@@ -190,8 +182,7 @@ impl Peers {
     /// Asks all peers to stop. Kills those that still run after `timeout`, or as soon as `hurry` is ready. Returns the names
     /// of killed peers.
     pub(super) async fn stop(&mut self, timeout: Duration, hurry: impl Future<Output = ()>) -> Vec<String> {
-        let running = || self.peers.iter().filter_map(|peer| Some((peer, peer.running.as_ref()?)));
-        for (_, running) in running() {
+        for running in self.peers.iter().filter_map(|peer| peer.running.as_ref()) {
             signal(running.pid, Signal::TERM);
         }
         let deadline = Instant::now() + timeout;
@@ -227,6 +218,17 @@ impl Peers {
     }
 }
 
+fn stopped_peer(dir: &Path, record: &PeerRecord) -> Peer {
+    Peer {
+        data: dir.join(&record.name),
+        log: dir.join(format!("{}.log", record.name)),
+        log_from: 0,
+        record: record.clone(),
+        ended: None,
+        running: None,
+    }
+}
+
 fn signal(pid: u32, signal: Signal) {
     if let Some(pid) = i32::try_from(pid).ok().and_then(Pid::from_raw) {
         // The process may have ended already. But nobody has waited for it yet, so its id can't belong to another process.
@@ -235,15 +237,18 @@ fn signal(pid: u32, signal: Signal) {
 }
 
 fn arguments(record: &PeerRecord, start: Start<'_>) -> Vec<String> {
-    let text = |arguments: &[&str]| arguments.iter().map(|a| (*a).to_owned()).collect::<Vec<_>>();
-    let mut arguments = text(&["server", "--exit-on-stdin-eof", "--name", &record.name]);
-    arguments.extend(text(&["--api", &record.api.to_string(), "--peer", &record.peer.to_string()]));
+    let mut arguments = owned(&["server", "--exit-on-stdin-eof", "--name", &record.name]);
+    arguments.extend(owned(&["--api", &record.api.to_string(), "--peer", &record.peer.to_string()]));
     match start {
-        Start::Bootstrap => arguments.extend(text(&["--bootstrap"])),
-        Start::Join { at, .. } => arguments.extend(text(&["--join", &at.to_string()])),
+        Start::Bootstrap => arguments.extend(owned(&["--bootstrap"])),
+        Start::Join { at, .. } => arguments.extend(owned(&["--join", &at.to_string()])),
         Start::Again => {}
     }
     arguments
+}
+
+fn owned(arguments: &[&str]) -> Vec<String> {
+    arguments.iter().map(|argument| (*argument).to_owned()).collect()
 }
 
 /// A description of how a process ended: "was killed (signal 9)".
@@ -259,15 +264,7 @@ pub(super) fn how_it_ended(status: ExitStatus) -> String {
 
 /// The last lines of a log, starting at byte `from`, or the reason why it can't be read.
 pub(super) fn end_of_log(path: &Path, from: u64) -> String {
-    let read = || {
-        let mut file = File::open(path)?;
-        let length = file.metadata()?.len();
-        file.seek(SeekFrom::Start(length.saturating_sub(LOG_BYTES_SHOWN).max(from)))?;
-        let mut bytes = Vec::new();
-        file.take(LOG_BYTES_SHOWN).read_to_end(&mut bytes)?;
-        Ok::<_, io::Error>(bytes)
-    };
-    let bytes = match read() {
+    let bytes = match read_end(path, from) {
         Ok(bytes) => bytes,
         Err(error) => return format!("its log {} could not be read: {error}", path.display()),
     };
@@ -283,14 +280,24 @@ pub(super) fn end_of_log(path: &Path, from: u64) -> String {
     format!("the end of its log {}:\n{}", path.display(), shown.join("\n"))
 }
 
+fn read_end(path: &Path, from: u64) -> io::Result<Vec<u8>> {
+    let mut file = File::open(path)?;
+    let length = file.metadata()?.len();
+    file.seek(SeekFrom::Start(length.saturating_sub(LOG_BYTES_SHOWN).max(from)))?;
+    let mut bytes = Vec::new();
+    file.take(LOG_BYTES_SHOWN).read_to_end(&mut bytes)?;
+    Ok(bytes)
+}
+
 /// Finds unused loopback addresses for new peers.
 ///
 /// # Errors
 /// If there are too few, or if the `wanted` port of the first peer's API is not free.
 pub(super) fn choose_addresses(count: usize, wanted: Option<u16>) -> anyhow::Result<Vec<PeerRecord>> {
     if let Some(port) = wanted {
-        let refusal = || format!("the port {port} on 127.0.0.1 can't be used: give another one with --port");
-        TcpListener::bind((Ipv4Addr::LOCALHOST, port)).with_context(refusal)?;
+        TcpListener::bind((Ipv4Addr::LOCALHOST, port)).with_context(|| {
+            format!("the port {port} on 127.0.0.1 can't be used: give another one with --port")
+        })?;
     }
     let first = wanted.unwrap_or(PORT_FIRST);
     let last = first.saturating_add(PORTS - 1);
@@ -302,14 +309,13 @@ pub(super) fn choose_addresses(count: usize, wanted: Option<u16>) -> anyhow::Res
         held.push(listener);
         Some(addr)
     });
-    let mut next = || {
-        let none = || format!("too few ports from {first} to {last} are free on 127.0.0.1");
-        free.next().with_context(none)
-    };
-    let apis = (0..count).map(|_| next()).collect::<anyhow::Result<Vec<_>>>()?;
-    let peers = (0..count).map(|_| next()).collect::<anyhow::Result<Vec<_>>>()?;
-    let record = |(index, (api, peer))| PeerRecord { name: format!("p{}", index + 1), api, peer };
-    Ok(apis.into_iter().zip(peers).enumerate().map(record).collect())
+    let apis: Vec<SocketAddr> = free.by_ref().take(count).collect();
+    let peers: Vec<SocketAddr> = free.take(count).collect();
+    if apis.len() < count || peers.len() < count {
+        bail!("too few ports from {first} to {last} are free on 127.0.0.1");
+    }
+    let pairs = apis.into_iter().zip(peers).enumerate();
+    Ok(pairs.map(|(index, (api, peer))| PeerRecord { name: format!("p{}", index + 1), api, peer }).collect())
 }
 
 /// The first address that another process uses, with the system's error.

@@ -33,8 +33,10 @@ impl Provider for Demo {
     async fn launch(&self, order: &Order) -> Result<LaunchResult, ProviderError> {
         let order = machines::Order::Launch { node: order.node.to_string(), token: order.token.clone() };
         let made = self.ask(order).await?;
-        let none = || ProviderError::Busy("the demo has started no host".to_string());
-        made.first().map(launched).map(LaunchResult::Made).ok_or_else(none)
+        match made.first() {
+            Some(machine) => Ok(LaunchResult::Made(launched(machine))),
+            None => Err(ProviderError::Busy("the demo has started no host".to_string())),
+        }
     }
 
     async fn find(&self, token: &str) -> Result<Option<Launched>, ProviderError> {

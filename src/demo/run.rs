@@ -126,11 +126,10 @@ struct Signals {
 
 impl Signals {
     fn new() -> anyhow::Result<Signals> {
-        let listen = |kind| signal(kind).context("could not listen for signals");
         let all = [
-            listen(SignalKind::interrupt())?,
-            listen(SignalKind::terminate())?,
-            listen(SignalKind::hangup())?,
+            listen_for(SignalKind::interrupt())?,
+            listen_for(SignalKind::terminate())?,
+            listen_for(SignalKind::hangup())?,
         ];
         Ok(Signals { all })
     }
@@ -144,6 +143,10 @@ impl Signals {
             _ = hangup.recv() => {}
         }
     }
+}
+
+fn listen_for(kind: SignalKind) -> anyhow::Result<Signal> {
+    signal(kind).context("could not listen for signals")
 }
 
 /// All parts of a demo. If [`Demo::end`] did not stop them, they are dropped in this order.
@@ -346,13 +349,9 @@ impl Demo {
     /// The first time, applies all documents. Later, only updates addresses and adds new hosts, so that the user's
     /// changes are kept.
     async fn seed(&mut self, client: &Client) -> anyhow::Result<()> {
-        let is_machine =
-            |host: &&SimulatedHost| self.machines.all().iter().any(|machine| machine.node == host.name);
         let (ordered, hosts): (Vec<_>, Vec<_>) =
-            self.fleet.hosts().iter().cloned().partition(|host| is_machine(&host));
+            self.fleet.hosts().iter().cloned().partition(|host| self.is_machine(host));
         let hosts = &hosts[..];
-        let apply =
-            |documents: String| async move { client.apply(documents, &ApplyOptions::default()).await };
         if self.record.complete {
             let (old, new): (Vec<_>, Vec<_>) =
                 hosts.iter().cloned().partition(|host| self.record.hosts.contains(&host.name));
@@ -372,12 +371,12 @@ impl Demo {
                 }
             }
             if !new.is_empty() {
-                apply(seed::nodes(&new)?).await?;
+                client.apply(seed::nodes(&new)?, &ApplyOptions::default()).await?;
             }
         } else {
-            apply(seed::all(&self.key, hosts)?).await?;
+            client.apply(seed::all(&self.key, hosts)?, &ApplyOptions::default()).await?;
             if let Some(jvm) = &self.jvm {
-                apply(seed::documents(&jvm.documents())?).await?;
+                client.apply(seed::documents(&jvm.documents())?, &ApplyOptions::default()).await?;
                 let jvms = serde_json::json!({"jvms": [jvm::PROFILE]});
                 client.patch(Kind::Node, &hosts[0].name, &jvms).await?;
             }
@@ -388,6 +387,10 @@ impl Demo {
             self.directory.write_record(&self.record)?;
         }
         Ok(())
+    }
+
+    fn is_machine(&self, host: &SimulatedHost) -> bool {
+        self.machines.all().iter().any(|machine| machine.node == host.name)
     }
 
     /// Prints what happens and handles requests. Returns only on an error, for example if standard output is closed.
@@ -476,10 +479,10 @@ impl Demo {
     }
 
     fn restart(&mut self, name: &str) -> anyhow::Result<u32> {
-        let index = self.peers.all().iter().position(|peer| peer.record.name == name);
-        let names =
-            || self.peers.all().iter().map(|peer| peer.record.name.as_str()).collect::<Vec<_>>().join(", ");
-        let index = index.with_context(|| format!("there is no peer \"{name}\"; there are {}", names()))?;
+        let Some(index) = self.peers.all().iter().position(|peer| peer.record.name == name) else {
+            let names: Vec<&str> = self.peers.all().iter().map(|peer| peer.record.name.as_str()).collect();
+            bail!("there is no peer \"{name}\"; there are {}", names.join(", "));
+        };
         self.peers.start(index, Start::Again)
     }
 
@@ -490,7 +493,17 @@ impl Demo {
     }
 
     fn status(&self) -> Status {
-        let peer = |peer: &Peer| PeerStatus {
+        Status {
+            dir: self.directory.path().to_owned(),
+            pid: std::process::id(),
+            token_file: self.directory.token_file(),
+            peers: self.peers.all().iter().map(|peer| self.peer_status(peer)).collect(),
+            hosts: self.fleet.hosts().iter().map(|host| self.host_status(host)).collect(),
+        }
+    }
+
+    fn peer_status(&self, peer: &Peer) -> PeerStatus {
+        PeerStatus {
             name: peer.record.name.clone(),
             api: peer.url(),
             pid: peer.pid(),
@@ -498,18 +511,14 @@ impl Demo {
             leads: peer.pid().is_some() && self.story.leader() == Some(&peer.record.name),
             log: peer.log.clone(),
             log_from: peer.log_from,
-        };
-        let host = |host: &SimulatedHost| HostStatus {
+        }
+    }
+
+    fn host_status(&self, host: &SimulatedHost) -> HostStatus {
+        HostStatus {
             name: host.name.clone(),
             addr: host.addr,
             load1: self.story.loads().get(&host.name).copied(),
-        };
-        Status {
-            dir: self.directory.path().to_owned(),
-            pid: std::process::id(),
-            token_file: self.directory.token_file(),
-            peers: self.peers.all().iter().map(peer).collect(),
-            hosts: self.fleet.hosts().iter().map(host).collect(),
         }
     }
 
@@ -539,12 +548,13 @@ impl Demo {
 
 /// Opens a socket for requests. Tries twice, because another demo that ends may delete the directory in between.
 fn listen(registry: &Registry) -> anyhow::Result<(Listed, Control)> {
-    let once = || {
-        let listed = registry.reserve(std::process::id())?;
-        let control = Control::listen(listed.socket())?;
-        Ok((listed, control))
-    };
-    once().or_else(|_: anyhow::Error| once())
+    try_listen(registry).or_else(|_| try_listen(registry))
+}
+
+fn try_listen(registry: &Registry) -> anyhow::Result<(Listed, Control)> {
+    let listed = registry.reserve(std::process::id())?;
+    let control = Control::listen(listed.socket())?;
+    Ok((listed, control))
 }
 
 /// Prints a message and returns it as the answer.

@@ -70,8 +70,10 @@ impl Viewer {
     /// # Errors
     /// If a client can't be created.
     pub(super) fn new(urls: &[String], token: &str) -> anyhow::Result<Viewer> {
-        let client = |url: &String| Client::builder().endpoint(url).token(token).patience(TIMEOUT).build();
-        let peers = urls.iter().map(client).collect::<Result<_, _>>()?;
+        let mut peers = Vec::new();
+        for url in urls {
+            peers.push(Client::builder().endpoint(url).token(token).patience(TIMEOUT).build()?);
+        }
         Ok(Viewer { peers, at: 0, seen: None })
     }
 
@@ -118,13 +120,14 @@ async fn look_at(client: &Client, seen: Option<u64>) -> anyhow::Result<(View, Op
 
 /// Returns the events after `seen`, oldest first, and the id of the newest event. The API lists the newest event first.
 async fn new_events(client: &Client, seen: Option<u64>) -> anyhow::Result<(Vec<Event>, Option<u64>)> {
-    let newest = async |most| client.events(&EventFilter::default(), most).await;
+    let filter = EventFilter::default();
     let Some(seen) = seen else {
-        return Ok((Vec::new(), Some(newest(1).await?.first().map_or(0, |event| event.id))));
+        let newest = client.events(&filter, 1).await?;
+        return Ok((Vec::new(), Some(newest.first().map_or(0, |event| event.id))));
     };
-    let mut new = newest(EVENTS_FIRST).await?;
+    let mut new = client.events(&filter, EVENTS_FIRST).await?;
     if new.len() == EVENTS_FIRST && new.iter().all(|event| event.id > seen) {
-        new = newest(ITEMS_MAX).await?;
+        new = client.events(&filter, ITEMS_MAX).await?;
     }
     new.retain(|event| event.id > seen);
     new.reverse();

@@ -30,7 +30,8 @@ pub(super) fn text(
     let mut text = String::from("\n");
     let urls: Vec<_> = status.peers.iter().map(|peer| peer.api.as_str()).collect();
     for peer in &status.peers {
-        let (Some(pid), leads) = (peer.pid, if peer.leads { ", leads" } else { "" }) else { continue };
+        let Some(pid) = peer.pid else { continue };
+        let leads = if peer.leads { ", leads" } else { "" };
         say(&mut text, &format!("  {}   {}   process {pid}{leads}", peer.name, peer.api));
     }
     let kept = if temporary { "removed at the end" } else { "kept" };
@@ -105,18 +106,22 @@ fn say(text: &mut String, line: &str) {
 pub(super) fn program_to_name(program: &Path) -> Option<PathBuf> {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let first = std::env::split_paths(&path).map(|dir| dir.join("rscaler")).find(|file| file.is_file());
-    let same = |file: PathBuf| std::fs::canonicalize(file).ok() == std::fs::canonicalize(program).ok();
-    if first.is_some_and(same) { None } else { Some(program.to_owned()) }
+    let is_on_path =
+        first.is_some_and(|file| std::fs::canonicalize(file).ok() == std::fs::canonicalize(program).ok());
+    if is_on_path { None } else { Some(program.to_owned()) }
 }
 
 /// Quotes a text as one word of POSIX shell.
 pub(super) fn quoted(text: &str) -> String {
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || "_-./:,@%+=".contains(c);
-    if !text.is_empty() && text.chars().all(is_plain) {
+    if !text.is_empty() && text.chars().all(needs_no_quotes) {
         text.to_owned()
     } else {
         format!("'{}'", text.replace('\'', r"'\''"))
     }
+}
+
+fn needs_no_quotes(character: char) -> bool {
+    character.is_ascii_alphanumeric() || "_-./:,@%+=".contains(character)
 }
 
 #[cfg(test)]

@@ -45,12 +45,14 @@ fn text_of(value: &Value) -> String {
 
 impl Path {
     pub(crate) fn parse(text: &str) -> Result<Path, String> {
-        let wrong =
-            || format!("`{text}` is not a path such as .name, .steps[0] or .items[*].name; --jq can do more");
         let mut rest = text.trim().trim_start_matches(['{', '$', '@']).trim_end_matches('}');
         let mut steps = Vec::new();
         while !matches!(rest, "" | ".") {
-            let (step, after) = Step::parse(rest).ok_or_else(wrong)?;
+            let Some((step, after)) = Step::parse(rest) else {
+                return Err(format!(
+                    "`{text}` is not a path such as .name, .steps[0] or .items[*].name; --jq can do more"
+                ));
+            };
             steps.push(step);
             rest = after;
         }
@@ -125,19 +127,18 @@ impl Step {
 
 impl Template {
     pub(crate) fn parse(text: &str) -> Result<Template, String> {
-        let wrong =
-            || "write paths in braces, such as {.items[*].name}, and one {end} for each {range}".to_string();
+        const USAGE: &str = "write paths in braces, such as {.items[*].name}, and one {end} for each {range}";
         let mut pieces = text.split('{');
         let mut parts = vec![Part::Text(pieces.next().unwrap_or_default().to_string())];
         // For each open range: its path, and the parts before it.
         let mut ranges: Vec<(Path, Vec<Part>)> = Vec::new();
         for piece in pieces {
-            let (inner, after) = piece.split_once('}').ok_or_else(wrong)?;
+            let (inner, after) = piece.split_once('}').ok_or(USAGE)?;
             let inner = inner.trim();
             if let Some(path) = inner.strip_prefix("range ") {
                 ranges.push((Path::parse(path)?, std::mem::take(&mut parts)));
             } else if inner == "end" {
-                let (path, before) = ranges.pop().ok_or_else(wrong)?;
+                let (path, before) = ranges.pop().ok_or(USAGE)?;
                 let body = std::mem::replace(&mut parts, before);
                 parts.push(Part::Range(path, Template(body)));
             } else if let Some(text) = unquoted(inner) {
@@ -147,16 +148,21 @@ impl Template {
             }
             parts.push(Part::Text(after.to_string()));
         }
-        if text.contains('{') && ranges.is_empty() { Ok(Template(parts)) } else { Err(wrong()) }
+        if text.contains('{') && ranges.is_empty() { Ok(Template(parts)) } else { Err(USAGE.to_string()) }
     }
 
     pub(crate) fn fill(&self, data: &Value) -> String {
-        let fill = |part: &Part| match part {
-            Part::Text(text) => text.clone(),
-            Part::Values(path) => path.text(data),
-            Part::Range(path, body) => path.find(data).into_iter().map(|item| body.fill(item)).collect(),
-        };
-        self.0.iter().map(fill).collect()
+        let mut filled = String::new();
+        for part in &self.0 {
+            match part {
+                Part::Text(text) => filled.push_str(text),
+                Part::Values(path) => filled.push_str(&path.text(data)),
+                Part::Range(path, body) => {
+                    filled.extend(path.find(data).into_iter().map(|item| body.fill(item)))
+                }
+            }
+        }
+        filled
     }
 }
 

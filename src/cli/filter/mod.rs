@@ -107,21 +107,32 @@ fn with_only(fields: &[String], data: &Value) -> Result<Value, Failure> {
         }
         eprintln!("warning: {message}");
     }
-    let chosen =
-        |item: &Value| fields.iter().map(|field| (field.clone(), item[field].clone())).collect::<Value>();
-    Ok(data.as_array().map_or_else(|| chosen(data), |items| items.iter().map(chosen).collect()))
+    Ok(match data.as_array() {
+        Some(items) => items.iter().map(|item| select_fields(fields, item)).collect(),
+        None => select_fields(fields, data),
+    })
+}
+
+fn select_fields(fields: &[String], item: &Value) -> Value {
+    fields.iter().map(|field| (field.clone(), item[field].clone())).collect()
 }
 
 fn table(columns: &[(String, Path)], data: &Value, header: Header) -> String {
-    let found = |path: &Path, item| match path.find(item).as_slice() {
+    let titles = columns.iter().map(|(title, _)| title.clone()).collect();
+    let text = output::grid(titles, items(data).iter().map(|item| table_row(columns, item)), None);
+    text.lines().skip(usize::from(header == Header::Hidden)).collect::<Vec<_>>().join("\n")
+}
+
+fn table_row(columns: &[(String, Path)], item: &Value) -> Vec<String> {
+    columns.iter().map(|(_, path)| cell_at(path, item).replace('\n', " ")).collect()
+}
+
+fn cell_at(path: &Path, item: &Value) -> String {
+    match path.find(item).as_slice() {
         [] => cell(&Value::Null),
         [one] => cell(one),
         several => cell(several),
-    };
-    let row = |item| columns.iter().map(|(_, path)| found(path, item).replace('\n', " ")).collect();
-    let titles = columns.iter().map(|(title, _)| title.clone()).collect();
-    let text = output::grid(titles, items(data).iter().map(row), None);
-    text.lines().skip(usize::from(header == Header::Hidden)).collect::<Vec<_>>().join("\n")
+    }
 }
 
 /// As in gh, a text is printed without quotes, and in a pipe each result is one line.

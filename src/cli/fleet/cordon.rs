@@ -72,16 +72,16 @@ async fn change(
 
 /// `in service`, or `out of service` with the reasons.
 pub(crate) fn service(absences: &[Absence]) -> String {
-    let reason = |absence: &Absence| {
-        absence.detail.clone()
-            + &absence.until.map(|at| format!(" (until {})", moment(&at))).unwrap_or_default()
-    };
-    let reasons: Vec<String> = absences.iter().map(reason).collect();
+    let reasons: Vec<String> = absences.iter().map(absence_text).collect();
     if reasons.is_empty() {
         "in service".to_string()
     } else {
         printable(&format!("out of service: {}", reasons.join("; ")))
     }
+}
+
+fn absence_text(absence: &Absence) -> String {
+    absence.detail.clone() + &absence.until.map(|at| format!(" (until {})", moment(&at))).unwrap_or_default()
 }
 
 /// Such as `release version=2 (run 7)`.

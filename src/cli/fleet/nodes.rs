@@ -68,8 +68,9 @@ async fn import(
     ssh_profile: Option<Name>,
     dry_run: bool,
 ) -> Done {
-    let unnamed = || Failure::Usage(format!("`{value}` can't be the name of a cluster: say --cluster"));
-    let cluster = cluster.or_else(|| Name::new(&value).ok()).ok_or_else(unnamed)?;
+    let Some(cluster) = cluster.or_else(|| Name::new(&value).ok()) else {
+        return Err(Failure::Usage(format!("`{value}` can't be the name of a cluster: say --cluster")));
+    };
     let ec2_profile = given_or_only(client, Kind::Ec2Profile, ec2_profile).await?;
     let ssh_profile = given_or_only(client, Kind::SshProfile, ssh_profile).await?;
     let instances = client.ec2_instances(&ec2_profile, &format!("{key}={value}")).await?;

@@ -50,11 +50,10 @@ pub(super) fn no_such_command(tree: &Command, word: &str, next: Option<&str>) ->
 pub(super) fn no_such_verb(tree: &Command, noun: Noun, word: &str, next: Option<&str>) -> clap::Error {
     let verbs = noun.verbs(tree);
     let is_verb = Noun::all().any(|other| other.meaning(tree, word, true).is_some());
-    let as_name = || {
-        let can_be_shown = !is_verb && next.is_none() && noun.meaning(tree, "describe", true).is_some();
-        can_be_shown.then(|| format!("if it is a name, use `rscaler describe {} {word}`", noun.singular()))
-    };
-    let first = suggest::did_you_mean(word, verbs.iter().map(String::as_str)).or_else(as_name);
+    let mut first = suggest::did_you_mean(word, verbs.iter().map(String::as_str));
+    if first.is_none() && !is_verb && next.is_none() && noun.meaning(tree, "describe", true).is_some() {
+        first = Some(format!("if it is a name, use `rscaler describe {} {word}`", noun.singular()));
+    }
     let all = format!("its verbs are {}", verbs.join(", "));
     error(format!("`{}` has no verb `{word}`", noun.plural()), first.into_iter().chain([all]))
 }
@@ -67,11 +66,12 @@ pub(super) fn check_verb(verb: &str, noun: Noun, name: Option<&str>) -> Result<(
 
 /// Adds tips to an error of clap.
 pub(super) fn with_tip(tree: &Command, line: &[OsString], mut error: clap::Error) -> clap::Error {
-    let text = |kind| error.get(kind).map(ToString::to_string).unwrap_or_default();
-    let argument = text(ContextKind::InvalidArg);
-    let value = text(ContextKind::InvalidValue);
+    let argument = context_text(&error, ContextKind::InvalidArg);
+    let value = context_text(&error, ContextKind::InvalidValue);
     let tips = match error.kind() {
-        ErrorKind::UnknownArgument => for_unknown_argument(tree, line, &text(ContextKind::Usage), &argument),
+        ErrorKind::UnknownArgument => {
+            for_unknown_argument(tree, line, &context_text(&error, ContextKind::Usage), &argument)
+        }
         ErrorKind::MissingRequiredArgument if argument.contains("<KIND>") => {
             vec!["name a kind, such as `hosts`; `rscaler explain` lists the kinds".to_string()]
         }
@@ -94,6 +94,10 @@ pub(super) fn with_tip(tree: &Command, line: &[OsString], mut error: clap::Error
     error
 }
 
+fn context_text(error: &clap::Error, kind: ContextKind) -> String {
+    error.get(kind).map(ToString::to_string).unwrap_or_default()
+}
+
 /// `usage` is such as `Usage: rscaler runs list [OPTIONS]`.
 fn for_unknown_argument(tree: &Command, line: &[OsString], usage: &str, word: &str) -> Vec<String> {
     let names: Vec<&str> = usage.split_whitespace().skip(2).collect();
@@ -101,11 +105,6 @@ fn for_unknown_argument(tree: &Command, line: &[OsString], usage: &str, word: &s
     let line: Vec<&str> = line.iter().filter_map(|argument| argument.to_str()).collect();
     let (before, rest) = line
         .split_at(line.iter().skip(2).position(|argument| *argument == word).map_or(line.len(), |at| at + 2));
-    // A token must not be repeated into a log.
-    let joined = |words: &[&str]| {
-        shlex::try_join(words.iter().copied().take_while(|word| !word.starts_with("--token")))
-            .unwrap_or_default()
-    };
     let has_option = before.iter().any(|argument| argument.starts_with('-'));
     match names.as_slice() {
         ["query", ..] if !word.starts_with("--") => Vec::new(),
@@ -116,12 +115,18 @@ fn for_unknown_argument(tree: &Command, line: &[OsString], usage: &str, word: &s
             vec![format!("give a parameter with `--with {word}`")]
         }
         [first @ ("run" | "ssh"), ..] if *first == "ssh" || has_option => {
-            vec![format!("a command comes last, after `--`: rscaler {first} ... -- {}", joined(rest))]
+            vec![format!(
+                "a command comes last, after `--`: rscaler {first} ... -- {}",
+                join_before_token(rest)
+            )]
         }
         ["run", ..] => vec![
             match rest {
                 [host, command @ ..] if !command.is_empty() => {
-                    format!("to run a command on a host: rscaler run --host {host} -- {}", joined(command))
+                    format!(
+                        "to run a command on a host: rscaler run --host {host} -- {}",
+                        join_before_token(command)
+                    )
                 }
                 _ => format!("a command comes last, after `--`: rscaler run --host HOST -- {word}"),
             },
@@ -132,6 +137,11 @@ fn for_unknown_argument(tree: &Command, line: &[OsString], usage: &str, word: &s
         }
         _ => Vec::new(),
     }
+}
+
+/// Joins the words for a shell. It stops at `--token`, because a token must not be repeated into a log.
+fn join_before_token(words: &[&str]) -> String {
+    shlex::try_join(words.iter().copied().take_while(|word| !word.starts_with("--token"))).unwrap_or_default()
 }
 
 fn options_of(command: &Command) -> String {

@@ -54,18 +54,15 @@ fn renamed(command: Command, noun: Noun) -> Command {
 
 /// The tree for completing a line with these words: it has all nouns, and all that can follow the first word.
 pub(crate) fn for_completion(mut tree: Command, words: &[String]) -> Command {
-    let is_known = |word: &&String| {
-        tree.find_subcommand(word).is_some()
-            || Noun::all().any(|noun| {
-                noun.names().contains(&word.as_str()) || noun.meaning(&tree, word, true).is_some()
-            })
-    };
     // The last word is still being typed.
     let before = words.split_last().map_or(&[][..], |(_, before)| before);
     // A command for all kinds that has its kind completes the rest itself.
     let has_kind = before.iter().any(|word| kind::of(word.split('/').next().unwrap_or(word)).is_some());
-    let first =
-        before.iter().find(is_known).filter(|first| !(has_kind && is_for_all_kinds(&tree, first))).cloned();
+    let first = before
+        .iter()
+        .find(|word| is_known_word(&tree, word))
+        .filter(|first| !(has_kind && is_for_all_kinds(&tree, first)))
+        .cloned();
     if let Some(first) = first {
         // The process ends after one answer, and clap needs names that live as long.
         tree = with_first_word(tree, first.leak());
@@ -73,23 +70,27 @@ pub(crate) fn for_completion(mut tree: Command, words: &[String]) -> Command {
     let nouns =
         Noun::all().map(Noun::plural).chain(["list"]).filter(|name| tree.find_subcommand(name).is_none());
     let nouns: Vec<Command> = nouns.map(Command::new).collect();
-    let is_missing =
-        |(typed, _): &&(&str, &str)| !typed.contains(' ') && tree.find_subcommand(typed).is_none();
     let phrases = PHRASES
         .iter()
-        .filter(is_missing)
+        .filter(|(typed, _)| !typed.contains(' ') && tree.find_subcommand(typed).is_none())
         .filter(|(typed, _)| words.iter().rev().skip(1).any(|word| word == typed));
     let phrases: Vec<Command> =
         phrases.filter_map(|(typed, meant)| copy(&tree, &Meaning::Elsewhere(meant), typed)).collect();
     show_aliases(tree.subcommands(nouns).subcommands(phrases))
 }
 
+/// Whether the word is a command, a noun, or a verb of some noun.
+fn is_known_word(tree: &Command, word: &str) -> bool {
+    tree.find_subcommand(word).is_some()
+        || Noun::all().any(|noun| noun.names().contains(&word) || noun.meaning(tree, word, true).is_some())
+}
+
 fn with_first_word(tree: Command, first: &'static str) -> Command {
     let command = tree.find_subcommand(first);
-    let is_command_of = |noun: &Noun| {
-        command.is_none_or(|command| noun.command(&tree).map(Command::get_name) == Some(command.get_name()))
-    };
-    if let Some(noun) = Noun::of(first).filter(is_command_of) {
+    if let Some(noun) = Noun::of(first)
+        && command
+            .is_none_or(|command| noun.command(&tree).map(Command::get_name) == Some(command.get_name()))
+    {
         let is_new_name = command.is_none() && first != noun.plural();
         let tree = with_verbs(tree, noun);
         return tree.mut_subcommand(noun.plural(), |command| {

@@ -34,15 +34,12 @@ pub(super) fn add_synonyms(command: Command) -> Command {
 
 fn with_synonyms(mut option: Arg, taken: &[String]) -> Arg {
     let Some(declared) = option.get_long().map(|long| format!("--{long}")) else { return option };
-    // `--user` and `--for` are synonyms only of the first name: where a command declares them, they mean something else.
-    let is_declared = |names: &&&[&str]| match names[0] {
-        "--host" | "--label" => names[..3].contains(&declared.as_str()),
-        first => first == declared,
-    };
-    let Some(names) = FLAGS.iter().find(is_declared) else { return option };
-    let is_free = |name: &&&str| **name == declared || !taken.iter().any(|other| other == **name);
+    let Some(names) = FLAGS.iter().find(|names| has_synonyms_in(&declared, names)) else { return option };
     let mut is_first = true;
-    for name in names.iter().filter(is_free) {
+    for &name in *names {
+        if name != declared && taken.iter().any(|other| other == name) {
+            continue;
+        }
         option = match name.strip_prefix("--") {
             Some(long) if std::mem::take(&mut is_first) => option.long(long),
             Some(long) => option.alias(long),
@@ -53,4 +50,13 @@ fn with_synonyms(mut option: Arg, taken: &[String]) -> Arg {
         };
     }
     if names[0] == "--host" { option.value_name("HOST") } else { option }
+}
+
+/// Whether `names` are the synonyms of a declared option. `--user` and `--for` are synonyms only of the first name:
+/// if a command declares them, they mean something else.
+fn has_synonyms_in(declared: &str, names: &[&str]) -> bool {
+    match names[0] {
+        "--host" | "--label" => names[..3].contains(&declared),
+        first => first == declared,
+    }
 }

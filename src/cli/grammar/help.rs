@@ -210,14 +210,17 @@ pub(super) fn add(tree: Command) -> Command {
         }
     }
     let _ = write!(text, "\n{heading}Options of all commands:{heading:#}\n{{options}}{{after-help}}");
-    // `explain` has the long list of kinds.
-    let without_kinds = |arg: Arg| if arg.get_id() == "kind" { arg.hide_possible_values(true) } else { arg };
     let tree = tree.mut_subcommands(|command| command.mut_args(without_kinds));
     let tree = tree.mut_subcommands(|command| match examples(command.get_name()) {
         Some(examples) => command.before_help(examples).help_template(TEMPLATE),
         None => command,
     });
     tree.before_help(examples("").unwrap_or_default()).help_template(text)
+}
+
+/// Hides the long list of kinds, which `explain` shows.
+fn without_kinds(arg: Arg) -> Arg {
+    if arg.get_id() == "kind" { arg.hide_possible_values(true) } else { arg }
 }
 
 fn examples(command: &str) -> Option<StyledStr> {

@@ -232,8 +232,7 @@ impl Line {
 
     /// `xargs` puts the objects last: `label zone=b host/web01`. clap needs one of them first.
     fn put_objects_before_changes(&mut self) {
-        let is_object = |word: &str| !word.contains('=') && !word.ends_with('-');
-        let object = self.words.iter().skip(1).position(|(_, word)| is_object(word));
+        let object = self.words.iter().skip(1).position(|(_, word)| !is_change(word));
         if let (Some("label" | "patch"), Some(changes @ 1..)) = (self.word(0), object) {
             let (position, word) = self.words[changes + 1].clone();
             self.all.swap(self.words[1].0, position);
@@ -283,9 +282,19 @@ impl Line {
     }
 }
 
+/// Whether a word of `label` or `patch` is `KEY=VALUE` or `KEY-`.
+fn is_change(word: &str) -> bool {
+    word.contains('=') || word.ends_with('-')
+}
+
 /// The option that is written like this, in a command or below it. A word such as `--limit=5` has its value, and is not found.
 fn find_option<'a>(command: &'a Command, written: &str) -> Option<&'a Arg> {
-    let is_it = |option: &&Arg| match written.strip_prefix("--") {
+    let own = command.get_arguments().find(|option| is_written_as(option, written));
+    own.or_else(|| command.get_subcommands().find_map(|inner| find_option(inner, written)))
+}
+
+fn is_written_as(option: &Arg, written: &str) -> bool {
+    match written.strip_prefix("--") {
         Some(long) => {
             option.get_long() == Some(long)
                 || option.get_all_aliases().is_some_and(|aliases| aliases.contains(&long))
@@ -295,7 +304,5 @@ fn find_option<'a>(command: &'a Command, written: &str) -> Option<&'a Arg> {
                 option.get_short().into_iter().chain(option.get_all_short_aliases().unwrap_or_default());
             shorts.any(|short| written[1..] == short.to_string())
         }
-    };
-    let own = command.get_arguments().find(is_it);
-    own.or_else(|| command.get_subcommands().find_map(|inner| find_option(inner, written)))
+    }
 }

@@ -140,8 +140,11 @@ pub(super) fn synonyms(word: &str) -> &'static [&'static str] {
 
 /// Whether this verb is a command that takes a kind as its first argument.
 pub(super) fn is_for_all_kinds(tree: &Command, verb: &str) -> bool {
-    let takes_kind = |command: &Command| command.get_positionals().any(|first| first.get_id() == "kind");
     synonyms(verb).first() == Some(&verb) && tree.find_subcommand(verb).is_some_and(takes_kind)
+}
+
+fn takes_kind(command: &Command) -> bool {
+    command.get_positionals().any(|argument| argument.get_id() == "kind")
 }
 
 impl Noun {
@@ -152,8 +155,9 @@ impl Noun {
 
     /// The noun with this name.
     pub(crate) fn of(word: &str) -> Option<Noun> {
-        let record = || RECORDS.map(Noun::Record).into_iter().find(|noun| noun.names().contains(&word));
-        kind::of(word).map(Noun::Kind).or_else(record)
+        kind::of(word)
+            .map(Noun::Kind)
+            .or_else(|| RECORDS.map(Noun::Record).into_iter().find(|noun| noun.names().contains(&word)))
     }
 
     /// The singular, the plural, and then its other names.
@@ -209,16 +213,24 @@ impl Noun {
         if is_for_all_kinds(tree, verb) && self.takes(verb) {
             return Some(Meaning::ForAllKinds(verb));
         }
-        let similar = || synonyms(verb).iter().find_map(|word| self.own_verb(tree, word));
         match verb {
             "list" => self.list(tree),
             "get" | "show" | "describe" if !has_name => self.list(tree),
-            "show" if self.takes("describe") => similar().or(Some(Meaning::ForAllKinds("describe"))),
+            "show" if self.takes("describe") => {
+                self.own_synonym(tree, verb).or(Some(Meaning::ForAllKinds("describe")))
+            }
             "get" | "show" | "describe" => self.own_verb(tree, "show").or_else(|| self.list(tree)),
-            "watch" if has_name => similar().or_else(|| self.watched(Meaning::ForAllKinds("get"))),
+            "watch" if has_name => {
+                self.own_synonym(tree, verb).or_else(|| self.watched(Meaning::ForAllKinds("get")))
+            }
             "watch" => self.watched(self.list(tree)?),
-            _ => similar(),
+            _ => self.own_synonym(tree, verb),
         }
+    }
+
+    /// The first of the noun's own verbs that is a synonym of `verb`.
+    fn own_synonym(self, tree: &Command, verb: &str) -> Option<Meaning> {
+        synonyms(verb).iter().find_map(|word| self.own_verb(tree, word))
     }
 
     /// The verbs of this noun, without synonyms.
@@ -234,9 +246,8 @@ impl Noun {
         // These two only combine other verbs.
         verbs.retain(|verb| !["show", "watch"].contains(verb));
         verbs.extend(self.elsewhere().map(|(_, verb, _)| verb).filter(|verb| synonyms(verb).is_empty()));
-        let is_own = |meaning: &Meaning| matches!(meaning, Meaning::Words(words) if words.len() > 1);
         let meanings = verbs.into_iter().filter_map(|verb| Some((verb, self.meaning(tree, verb, true)?)));
-        meanings.filter(|(_, meaning)| !is_own(meaning)).collect()
+        meanings.filter(|(_, meaning)| !is_own_command(meaning)).collect()
     }
 
     fn elsewhere(self) -> impl Iterator<Item = (Kind, &'static str, &'static str)> {
@@ -271,4 +282,8 @@ impl Noun {
         words.push("--watch".to_string());
         Some(Meaning::Words(words))
     }
+}
+
+fn is_own_command(meaning: &Meaning) -> bool {
+    matches!(meaning, Meaning::Words(words) if words.len() > 1)
 }

@@ -101,16 +101,16 @@ pub(crate) async fn run(client: &Client, format: Format, args: AlertsArgs) -> Do
     }
     let selector = (!selectors.is_empty()).then(|| selectors.join(","));
     let last = RefCell::new(Vec::new());
-    let chosen = async || {
+    let read_chosen = async || {
         let alerts = read(client, args.trigger.as_ref(), selector.as_deref()).await?;
         Ok::<_, Failure>(choose(alerts, args.state.as_deref(), &mut last.borrow_mut()))
     };
     let listed = if format == Format::Table && args.options.is_empty() {
-        let alerts = chosen().await?;
+        let alerts = read_chosen().await?;
         print(format, &alerts)?;
         alerts
     } else {
-        List::new(COLUMNS, name).print(format, &args.options, chosen).await?
+        List::new(COLUMNS, name).print(format, &args.options, read_chosen).await?
     };
     if listed.is_empty()
         && let Some(hint) = hint
@@ -145,11 +145,13 @@ fn choose(mut alerts: Vec<Alert>, state: Option<&str>, shown: &mut Vec<Alert>) -
         state.is_none_or(|state| cell(&alert.state) == state) || was_shown.contains(&name(alert))
     });
     shown.extend(alerts.iter().cloned());
-    let end = |mut alert: Alert| {
-        (alert.state, alert.value) = (Standing::Ok, None);
-        alert
-    };
-    alerts.into_iter().chain(ended.into_iter().map(end)).collect()
+    alerts.into_iter().chain(ended.into_iter().map(mark_as_ended)).collect()
+}
+
+fn mark_as_ended(mut alert: Alert) -> Alert {
+    alert.state = Standing::Ok;
+    alert.value = None;
+    alert
 }
 
 pub(super) fn print(format: Format, alerts: &[Alert]) -> Done {

@@ -106,13 +106,12 @@ pub(crate) async fn checks(client: &Client, format: Format, args: ChecksArgs) ->
         checks.retain(|check| args.node.as_ref().is_none_or(|node| check.node == *node));
         Ok::<_, Failure>(names.checked(checks).await)
     };
-    // An older peer does not know them.
+    // An older peer does not report the failures of clusters, so an error is ignored.
     let mut failures = client.cluster_failures().await.unwrap_or_default();
-    let is = |asked: &Option<Name>, name: &str| asked.as_ref().is_none_or(|asked| asked.as_str() == name);
     failures.retain(|failure| {
         args.node.is_none()
-            && is(&filter.cluster, &failure.cluster)
-            && is(&filter.counter, &failure.counter)
+            && passes(filter.cluster.as_ref(), &failure.cluster)
+            && passes(filter.counter.as_ref(), &failure.counter)
             && filter.search.as_ref().is_none_or(|text| failure.reason.contains(text))
     });
     let is_for_people = format == Format::Table && args.options.is_empty();
@@ -131,4 +130,8 @@ pub(crate) async fn checks(client: &Client, format: Format, args: ChecksArgs) ->
         if is_for_people { output::say(&line)? } else { eprint!("{line}") }
     }
     Ok(())
+}
+
+fn passes(filter: Option<&Name>, name: &str) -> bool {
+    filter.is_none_or(|wanted| wanted.as_str() == name)
 }

@@ -62,12 +62,6 @@ async fn try_files(client: &Client, format: Format, sources: &Sources, asked: &T
             eprintln!("skipped {} {}: {why}", field(&document, "kind"), field(&document, "name"));
             continue;
         }
-        let place = |pointer: &str| {
-            let within = pointer.strip_prefix("/counter");
-            within
-                .and_then(|pointer| sources.place(&format!("/{position}{pointer}")))
-                .unwrap_or_else(|| option(pointer))
-        };
         match client.try_counter(&TryCounter { counter: Some(document), ..asked.clone() }).await {
             Ok(trial) => {
                 if format == Format::Table {
@@ -75,7 +69,9 @@ async fn try_files(client: &Client, format: Format, sources: &Sources, asked: &T
                 }
                 trials.push(trial);
             }
-            Err(error) => match Failure::from(error).naming(place) {
+            Err(error) => match Failure::from(error)
+                .naming(|pointer: &str| place_of_error(sources, position, pointer))
+            {
                 failure if failure.exit_status() != 1 => return Err(failure),
                 failure => {
                     eprintln!("rscaler: {}", printable(&failure.message().unwrap_or_default()));
@@ -95,6 +91,14 @@ async fn try_files(client: &Client, format: Format, sources: &Sources, asked: &T
     } else {
         Ok(())
     }
+}
+
+/// The place in the files, or else the option, that an error about the document at `position` points to.
+fn place_of_error(sources: &Sources, position: usize, pointer: &str) -> String {
+    let within = pointer.strip_prefix("/counter");
+    within
+        .and_then(|pointer| sources.place(&format!("/{position}{pointer}")))
+        .unwrap_or_else(|| option(pointer))
 }
 
 fn why_not(document: &Value) -> Option<&'static str> {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use rscaler_client::{Client, incident_summary};
 use rscaler_types::{Acknowledge, Incident, IncidentCount, IncidentState, IncidentSummary, Kind, Name, Span};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::notifications::{self, MuteOptions};
 use crate::failure::{Done, Failure};
@@ -206,30 +206,36 @@ async fn list(client: &Client, format: Format, args: IncidentsArgs) -> Done {
 fn print_csv(incidents: &[Incident], options: &ListOptions) -> Done {
     let titles =
         ["id", "state", "severity", "trigger", "host", "cluster", "began", "ended", "seconds", "summary"];
-    let row = |incident: &Incident| {
-        vec![
-            json!(incident.id),
-            json!(incident.state),
-            json!(incident.severity),
-            json!(incident.trigger),
-            json!(incident.node),
-            json!(incident.cluster),
-            json!(incident.began),
-            json!(incident.ended),
-            json!(incident.duration.0.as_secs()),
-            json!(summary(incident)),
-        ]
-    };
-    csv::print_table(titles.map(String::from).into(), incidents.iter().map(row).collect(), options.header())
+    csv::print_table(
+        titles.map(String::from).into(),
+        incidents.iter().map(csv_row).collect(),
+        options.header(),
+    )
+}
+
+fn csv_row(incident: &Incident) -> Vec<Value> {
+    vec![
+        json!(incident.id),
+        json!(incident.state),
+        json!(incident.severity),
+        json!(incident.trigger),
+        json!(incident.node),
+        json!(incident.cluster),
+        json!(incident.began),
+        json!(incident.ended),
+        json!(incident.duration.0.as_secs()),
+        json!(summary(incident)),
+    ]
 }
 
 fn print_counts_as_csv(counts: &[IncidentCount], options: &ListOptions) -> Done {
     let titles = ["trigger", "incidents", "open", "hosts", "seconds", "last"];
-    let row = |total: &IncidentCount| {
-        let count = json!(total);
-        titles.iter().map(|title| count[title].clone()).collect()
-    };
-    csv::print_table(titles.map(String::from).into(), counts.iter().map(row).collect(), options.header())
+    let mut rows = Vec::new();
+    for count in counts {
+        let fields = json!(count);
+        rows.push(titles.iter().map(|title| fields[title].clone()).collect());
+    }
+    csv::print_table(titles.map(String::from).into(), rows, options.header())
 }
 
 fn summary(incident: &Incident) -> String {

@@ -126,14 +126,15 @@ pub(crate) fn ms(seconds: f64) -> i64 {
 fn table(all: &[PromqlSeries]) -> Done {
     let names = label_names(all);
     let titles = names.iter().map(|name| if *name == NAME { "metric" } else { name });
-    let row = |series: &PromqlSeries| {
-        let labels = names.iter().map(|name| cell(&series.metric.get(*name)));
-        labels.chain(series.values.iter().map(|(_, value)| printable(value))).collect()
-    };
     output::rows(
         titles.chain(["value"]).map(|title| printable(&title.to_uppercase())).collect(),
-        all.iter().map(row),
+        all.iter().map(|series| table_row(series, &names)),
     )
+}
+
+fn table_row(series: &PromqlSeries, names: &[&str]) -> Vec<String> {
+    let labels = names.iter().map(|name| cell(&series.metric.get(*name)));
+    labels.chain(series.values.iter().map(|(_, value)| printable(value))).collect()
 }
 
 /// `up{job="linux", node="web01"}`

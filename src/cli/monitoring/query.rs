@@ -15,7 +15,7 @@ use crate::failure::{Done, Failure};
 use crate::output;
 use crate::output::{Format, cell};
 use crate::values;
-use crate::{complete, csv};
+use crate::{complete, csv, period};
 
 /// The width of a graph.
 const COLUMNS_MAX: usize = 60;
@@ -151,13 +151,9 @@ async fn of_counter(client: &Client, format: Format, args: &QueryArgs, style: St
 }
 
 async fn samples(client: &Client, args: &QueryArgs, agg: Option<Agg>) -> Result<SamplesAnswer, Failure> {
-    let time = |time: Expiry| match time {
-        Expiry::At(at) => at.0.0.to_string(),
-        Expiry::After(span) => format!("-{span}"),
-    };
     let query = SampleQuery {
-        from: args.since.map(time),
-        to: args.until.map(time),
+        from: args.since.map(period::parameter),
+        to: args.until.map(period::parameter),
         step: args.step.map(|step| step.to_string()),
         agg,
         instance: args.instance.clone(),
@@ -173,9 +169,15 @@ async fn samples(client: &Client, args: &QueryArgs, agg: Option<Agg>) -> Result<
 
 /// The points that `others` have of the same series.
 fn points_in(others: &[SeriesPoints], series: &SeriesPoints) -> Vec<(i64, f64)> {
-    let place = |of: &SeriesPoints| (of.node.clone(), of.jvm.clone(), of.instance.clone(), of.former.clone());
-    let same = others.iter().filter(|other| place(other) == place(series));
+    let same = others.iter().filter(|other| is_same_series(other, series));
     same.flat_map(|one| one.points.iter().copied()).collect()
+}
+
+fn is_same_series(one: &SeriesPoints, other: &SeriesPoints) -> bool {
+    one.node == other.node
+        && one.jvm == other.jvm
+        && one.instance == other.instance
+        && one.former == other.former
 }
 
 fn with_labels(series: &SeriesPoints) -> PromqlSeries {
@@ -284,14 +286,21 @@ pub(crate) fn bar(value: f64, least: f64, most: f64) -> char {
 
 /// A value with five significant digits. It has more if it would look like a round number that it is not: `99.9996`.
 pub(crate) fn figure(value: f64) -> String {
-    let with = |digits: i32| {
-        let magnitude = if value == 0.0 { 0 } else { value.abs().log10().floor() as i32 };
-        let decimals = (digits - 1 - magnitude).clamp(0, 20) as usize;
-        let text = format!("{value:.decimals$}");
-        if text.contains('.') { text.trim_end_matches('0').trim_end_matches('.').to_string() } else { text }
-    };
-    let is_round = |text: &str| text.trim_matches(['-', '0', '.']).len() <= 2;
-    (5..=7).map(with).find(|text| !is_round(text)).unwrap_or_else(|| with(5))
+    (5..=7)
+        .map(|digits| with_significant_digits(value, digits))
+        .find(|text| !looks_round(text))
+        .unwrap_or_else(|| with_significant_digits(value, 5))
+}
+
+fn with_significant_digits(value: f64, digits: i32) -> String {
+    let magnitude = if value == 0.0 { 0 } else { value.abs().log10().floor() as i32 };
+    let decimals = (digits - 1 - magnitude).clamp(0, 20) as usize;
+    let text = format!("{value:.decimals$}");
+    if text.contains('.') { text.trim_end_matches('0').trim_end_matches('.').to_string() } else { text }
+}
+
+fn looks_round(text: &str) -> bool {
+    text.trim_matches(['-', '0', '.']).len() <= 2
 }
 
 #[cfg(test)]

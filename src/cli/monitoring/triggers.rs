@@ -81,7 +81,7 @@ const TEST_FIRINGS: &[Column<TestFiring>] = &[
     ("would have fired", |firing| moment(&firing.at)),
     ("host", |firing| cell(&firing.node)),
     ("recovered", |firing| moment(&firing.recovered)),
-    ("saw", |firing| saw(&firing.evidence)),
+    ("saw", |firing| fired_sample(&firing.evidence)),
 ];
 
 /// A cell for a trigger that has its live state.
@@ -167,16 +167,22 @@ pub(crate) fn last_run(state: &TriggerState) -> String {
 }
 
 /// The sample that made a trigger fire: `disk{/var} 93.5`.
-fn saw(evidence: &[Evidence]) -> String {
+fn fired_sample(evidence: &[Evidence]) -> String {
     // The samples of the series that fired come first, the newest of them last.
-    let series =
-        |one: &Evidence| (one.counter.clone(), one.node.clone(), one.jvm.clone(), one.instance.clone());
-    let Some(sample) = evidence.iter().take_while(|one| series(one) == series(&evidence[0])).last() else {
+    let Some(sample) = evidence.iter().take_while(|sample| is_same_series(sample, &evidence[0])).last()
+    else {
         return String::new();
     };
     let instance = sample.instance.as_ref().map(|name| format!("{{{}}}", printable(name)));
     let value = sample.value.map_or_else(|| "no data".to_string(), |value| cell(&value));
     format!("{}{} {value}", cell(&sample.counter), instance.unwrap_or_default())
+}
+
+fn is_same_series(one: &Evidence, other: &Evidence) -> bool {
+    one.counter == other.counter
+        && one.node == other.node
+        && one.jvm == other.jvm
+        && one.instance == other.instance
 }
 
 /// The state of a trigger, and then a line for its condition, its problem and each of its last firings.

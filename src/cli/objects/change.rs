@@ -341,12 +341,16 @@ pub(crate) fn typed(value: &Value) -> Result<rscaler_documents::Node, Failure> {
 }
 
 fn parse(text: &str) -> Result<rscaler_documents::Node, Failure> {
-    let wrong = |why: String| Failure::Usage(format!("`{}`: {why}", output::shortened(text, 60)));
-    let mut nodes = rscaler_documents::parse(text).map_err(|error| wrong(error.to_string()))?;
+    let mut nodes =
+        rscaler_documents::parse(text).map_err(|error| invalid_value(text, &error.to_string()))?;
     match nodes.pop() {
         Some(node) if nodes.is_empty() => Ok(node),
-        _ => Err(wrong("one value is needed".to_string())),
+        _ => Err(invalid_value(text, "one value is needed")),
     }
+}
+
+fn invalid_value(text: &str, why: &str) -> Failure {
+    Failure::Usage(format!("`{}`: {why}", output::shortened(text, 60)))
 }
 
 #[cfg(test)]

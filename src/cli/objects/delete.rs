@@ -71,9 +71,6 @@ pub(crate) async fn delete(client: &Client, format: Format, args: DeleteArgs) ->
     let has_many_kinds = objects.iter().any(|(kind, _)| *kind != objects[0].0);
     let may_reorder = has_many_kinds || !args.files.is_empty();
     let has_many = objects.len() > 1;
-    let with_rest = |failure: Failure, rest: &[(Kind, Name)]| {
-        if has_many { failure.and(&format!("\n  not deleted: {}", in_words(rest))) } else { failure }
-    };
     let mut gone = BTreeSet::new();
     let mut has_deleted_cluster = false;
     while !objects.is_empty() {
@@ -109,14 +106,19 @@ pub(crate) async fn delete(client: &Client, format: Format, args: DeleteArgs) ->
                 }
                 Ok(Outcome::Missing(failure) | Outcome::InUse(failure)) | Err(failure) => failure,
             };
-            return Err(with_rest(failure, &[&objects[..], &round[position..]].concat()));
+            let rest = [&objects[..], &round[position..]].concat();
+            return Err(if has_many { with_rest(failure, &rest) } else { failure });
         }
         let is_stuck = objects.len() == round.len();
         if is_stuck && let Some(failure) = conflict {
-            return Err(with_rest(failure, &objects));
+            return Err(if has_many { with_rest(failure, &objects) } else { failure });
         }
     }
     Ok(())
+}
+
+fn with_rest(failure: Failure, rest: &[(Kind, Name)]) -> Failure {
+    failure.and(&format!("\n  not deleted: {}", in_words(rest)))
 }
 
 /// The result of one deletion.
@@ -240,14 +242,17 @@ fn objects_of(sources: &Sources) -> Result<Vec<(Kind, Name)>, Failure> {
     if sources.count() == 0 {
         eprintln!("there are no documents: nothing was deleted");
     }
-    let object = |(position, document): (usize, &Value)| {
+    let mut objects = Vec::new();
+    for (position, document) in sources.documents().iter().enumerate().rev() {
         let kind = document["kind"].as_str().and_then(Kind::meant_by);
         let name = document["name"].as_str().and_then(|name| Name::new(name).ok());
-        let place = sources.line(position, "");
-        kind.zip(name)
-            .ok_or_else(|| Failure::Failed(format!("{place}: the document needs a valid `kind` and `name`")))
-    };
-    sources.documents().iter().enumerate().rev().map(object).collect()
+        let Some(object) = kind.zip(name) else {
+            let place = sources.line(position, "");
+            return Err(Failure::Failed(format!("{place}: the document needs a valid `kind` and `name`")));
+        };
+        objects.push(object);
+    }
+    Ok(objects)
 }
 
 /// ``host `web01`, `web02`, cluster `web` ``

@@ -326,26 +326,32 @@ fn state_lines(kind: Kind, state: &State, description: &Description) -> Vec<Stri
 
 /// The events and the firings, newest first.
 fn event_rows(description: &Description) -> Option<Vec<EventRow>> {
-    let row = |id, at: &Time, by: &str, text: &str, message: &str| EventRow {
-        id,
-        age: ago(at),
-        by: by.to_string(),
-        message: output::text_or_message(text, message).to_string(),
-    };
-    // A host's history has its runs, and what people did.
-    let is_in_history =
-        |event: &Event| description.history.is_some() && (event.run.is_some() || event.audit.is_some());
-    let events = description.events.as_ref()?.iter().filter(|event| !is_in_history(event));
-    let events = events.map(|event| row(event.id, &event.at, &event.actor, &event.text, &event.message));
+    let events = description.events.as_ref()?.iter().filter(|event| !is_in_history(description, event));
+    let events =
+        events.map(|event| event_row(event.id, &event.at, &event.actor, &event.text, &event.message));
     let firings = description
         .firings
         .iter()
         .flatten()
-        .map(|firing| row(firing.id, &firing.at, "system", &firing.text, &firing.message));
+        .map(|firing| event_row(firing.id, &firing.at, "system", &firing.text, &firing.message));
     let mut rows: Vec<EventRow> = events.chain(firings).collect();
     rows.sort_by_key(|row| Reverse(row.id));
     rows.dedup_by_key(|row| row.id);
     Some(rows)
+}
+
+fn event_row(id: u64, at: &Time, by: &str, text: &str, message: &str) -> EventRow {
+    EventRow {
+        id,
+        age: ago(at),
+        by: by.to_string(),
+        message: output::text_or_message(text, message).to_string(),
+    }
+}
+
+/// A host's history already shows the events of its runs, and the changes that people made.
+fn is_in_history(description: &Description, event: &Event) -> bool {
+    description.history.is_some() && (event.run.is_some() || event.audit.is_some())
 }
 
 fn section(title: &str, lines: &[String]) -> String {
@@ -359,14 +365,14 @@ fn section(title: &str, lines: &[String]) -> String {
 
 /// A line for each kind: `hosts: web01, web02`.
 fn users(references: &[Reference]) -> Vec<String> {
-    let line = |group: &[Reference]| {
-        let names: Vec<&str> =
-            group.iter().take(NAMES_MAX).map(|reference| reference.name.as_str()).collect();
-        let more = group.len() - names.len();
-        let more = if more == 0 { String::new() } else { format!(" and {more} more") };
-        let kind = kind::of(&group[0].kind)
-            .map_or_else(|| cell(&group[0].kind), |kind| kind::plural(kind).to_string());
-        format!("{kind}: {}{more}", names.join(", "))
-    };
-    references.chunk_by(|one, next| one.kind == next.kind).map(line).collect()
+    references.chunk_by(|one, next| one.kind == next.kind).map(users_of_one_kind).collect()
+}
+
+fn users_of_one_kind(group: &[Reference]) -> String {
+    let names: Vec<&str> = group.iter().take(NAMES_MAX).map(|reference| reference.name.as_str()).collect();
+    let more = group.len() - names.len();
+    let more = if more == 0 { String::new() } else { format!(" and {more} more") };
+    let kind =
+        kind::of(&group[0].kind).map_or_else(|| cell(&group[0].kind), |kind| kind::plural(kind).to_string());
+    format!("{kind}: {}{more}", names.join(", "))
 }

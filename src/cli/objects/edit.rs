@@ -126,8 +126,11 @@ fn parsed(kind: Kind, text: &str) -> Result<Value, Failure> {
 
 /// What to do with an edit that was refused.
 fn advice(kind: Kind, before: &Value, text: &str) -> &'static str {
-    let is_same = |after: Value| ["kind", "name"].iter().all(|field| after[*field] == before[*field]);
-    if parsed(kind, text).map_or(true, is_same) { APPLY } else { KEEP_NAME }
+    if parsed(kind, text).map_or(true, |after| is_same_object(before, &after)) { APPLY } else { KEEP_NAME }
+}
+
+fn is_same_object(before: &Value, after: &Value) -> bool {
+    ["kind", "name"].iter().all(|field| after[*field] == before[*field])
 }
 
 fn with_notes(notes: &[String], text: &str) -> String {
@@ -163,13 +166,12 @@ struct Draft {
 
 impl Draft {
     fn new(kind: Kind, name: &str) -> Result<Draft, Failure> {
-        let cannot = |error| Failure::Failed(format!("cannot make a file to edit: {error}"));
         // An editor may put copies of the file beside it, so the directory is closed as well.
         let private = Permissions::from_mode(0o700);
         let dir = tempfile::Builder::new().prefix("rscaler-edit-").permissions(private).tempdir();
-        let dir = dir.map_err(cannot)?;
+        let dir = dir.map_err(cannot_make_draft)?;
         let path = dir.path().join(format!("{}-{name}.yaml", kind.as_str()));
-        OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path).map_err(cannot)?;
+        OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path).map_err(cannot_make_draft)?;
         Ok(Draft { dir, path })
     }
 
@@ -192,9 +194,12 @@ impl Draft {
     }
 }
 
+fn cannot_make_draft(error: std::io::Error) -> Failure {
+    Failure::Failed(format!("cannot make a file to edit: {error}"))
+}
+
 fn run_editor(path: &Path) -> Done {
-    let set = |name: &&str| std::env::var_os(name).filter(|value| !value.is_empty());
-    let editor = ["VISUAL", "EDITOR"].iter().find_map(set).unwrap_or_else(|| "vi".into());
+    let editor = ["VISUAL", "EDITOR"].into_iter().find_map(nonempty_variable).unwrap_or_else(|| "vi".into());
     // The variable may hold arguments, too, such as `code --wait`. The shell splits them.
     let mut script = OsString::from(&editor);
     script.push(" \"$1\"");
@@ -212,6 +217,10 @@ fn run_editor(path: &Path) -> Done {
     Err(Failure::Failed(format!(
         "the editor `{shown}` failed ({status}): nothing was changed; $EDITOR says which one is used"
     )))
+}
+
+fn nonempty_variable(name: &str) -> Option<OsString> {
+    std::env::var_os(name).filter(|value| !value.is_empty())
 }
 
 #[cfg(test)]

@@ -81,11 +81,6 @@ pub fn explain(api: &Value, format: Format, args: ExplainArgs) -> Done {
         return output::items(format, &listed, KIND_COLUMNS);
     };
     let place = find(api, &path).map_err(Failure::Usage)?;
-    let explain_all = |places: BTreeMap<&str, Place>| {
-        let mut all: Vec<Explained> = places.iter().map(|(name, place)| place.explained(name)).collect();
-        all.sort_by_key(|field| !field.required);
-        all
-    };
     let explanation = Explanation {
         own: place.explained(&path),
         fields: explain_all(place.fields()),
@@ -108,6 +103,13 @@ pub fn explain(api: &Value, format: Format, args: ExplainArgs) -> Done {
         );
     }
     output::say(&text)
+}
+
+/// Explains each place, the required ones first.
+fn explain_all(places: BTreeMap<&str, Place>) -> Vec<Explained> {
+    let mut all: Vec<Explained> = places.iter().map(|(name, place)| place.explained(name)).collect();
+    all.sort_by_key(|field| !field.required);
+    all
 }
 
 /// The fields that the documents of a kind can have, whatever their type.
@@ -252,18 +254,24 @@ impl<'a> Place<'a> {
     }
 
     fn explained(self, name: &str) -> Explained {
-        let chain = || std::iter::successors(Some(self), |place| place.target());
-        let description = chain().find_map(|place| place.schema["description"].as_str()).unwrap_or_default();
+        let description =
+            self.with_targets().find_map(|place| place.schema["description"].as_str()).unwrap_or_default();
         Explained {
             name: name.to_string(),
             value: self.form(),
             required: self.is_required,
-            default: chain()
+            default: self
+                .with_targets()
                 .find_map(|place| place.schema.get("default"))
                 .filter(|default| !default.is_null())
                 .cloned(),
             description: description.replace('\n', " "),
         }
+    }
+
+    /// This place, then the place that it refers to, and so on.
+    fn with_targets(self) -> impl Iterator<Item = Place<'a>> {
+        std::iter::successors(Some(self), |place| place.target())
     }
 
     /// How the value is written.
@@ -296,10 +304,13 @@ impl<'a> Place<'a> {
         let fields =
             self.fields().into_iter().map(|(name, place)| (format!("{name} ({})", place.form()), place));
         let types = self.types().into_iter().map(|(name, place)| (format!("type: {name}"), place));
-        let line = |(text, place): (String, Place)| {
-            let inner = if depth < DEPTH_MAX { place.outline(depth + 1) } else { String::new() };
-            format!("\n{}{text}{inner}", "  ".repeat(depth))
-        };
-        fields.chain(types).map(line).collect()
+        let mut outline = String::new();
+        for (text, place) in fields.chain(types) {
+            outline += &format!("\n{}{text}", "  ".repeat(depth));
+            if depth < DEPTH_MAX {
+                outline += &place.outline(depth + 1);
+            }
+        }
+        outline
     }
 }

@@ -81,16 +81,26 @@ pub(crate) async fn print(
 
 /// The hosts that come and go with the inventory of a cluster in these lists.
 fn followed_hosts(lists: &[(Kind, Vec<Value>)]) -> BTreeSet<String> {
-    let all =
-        |wanted: Kind| lists.iter().filter(move |(kind, _)| *kind == wanted).flat_map(|(_, items)| items);
-    let has_inventory =
-        |cluster: &&Value| ["url", "script"].iter().any(|source| !cluster["follow"][source].is_null());
-    let clusters: BTreeSet<String> =
-        all(Kind::Cluster).filter(has_inventory).map(|cluster| field(cluster, "name")).collect();
-    let is_followed = |host: &&Value| {
-        host["labels"][FollowedInventory::HOST].is_string() && clusters.contains(&field(host, "cluster"))
-    };
-    all(Kind::Node).filter(is_followed).map(|host| field(host, "name")).collect()
+    let clusters: BTreeSet<String> = of_kind(lists, Kind::Cluster)
+        .filter(|cluster| has_inventory(cluster))
+        .map(|cluster| field(cluster, "name"))
+        .collect();
+    of_kind(lists, Kind::Node)
+        .filter(|host| is_followed(host, &clusters))
+        .map(|host| field(host, "name"))
+        .collect()
+}
+
+fn of_kind(lists: &[(Kind, Vec<Value>)], wanted: Kind) -> impl Iterator<Item = &Value> {
+    lists.iter().filter(move |(kind, _)| *kind == wanted).flat_map(|(_, items)| items)
+}
+
+fn has_inventory(cluster: &Value) -> bool {
+    ["url", "script"].iter().any(|source| !cluster["follow"][source].is_null())
+}
+
+fn is_followed(host: &Value, clusters: &BTreeSet<String>) -> bool {
+    host["labels"][FollowedInventory::HOST].is_string() && clusters.contains(&field(host, "cluster"))
 }
 
 /// What the document of an object lacks, and what another control plane needs instead.

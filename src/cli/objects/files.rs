@@ -69,14 +69,8 @@ async fn put(client: &Client, name: Option<Name>, path: &Path) -> Done {
             "a name has lower-case letters, digits, `-`, `_` and `.`, so give one: `rscaler files put NAME {shown}`"
         ))
     })?;
-    let failed = |error: std::io::Error| Failure::Failed(format!("{shown} can't be read: {error}"));
-    let from: Box<dyn Read + Send> = if path == Path::new("-") {
-        Box::new(std::io::stdin())
-    } else {
-        Box::new(std::fs::File::open(path).map_err(failed)?)
-    };
-    let mut content = Vec::new();
-    from.take(File::BYTES_MAX as u64 + 1).read_to_end(&mut content).map_err(failed)?;
+    let content =
+        read_limited(path).map_err(|error| Failure::Failed(format!("{shown} can't be read: {error}")))?;
     if content.len() > File::BYTES_MAX {
         return Err(Failure::Failed(format!(
             "{shown} has more than 8 MiB, which is the most for a file: make it part of a project"
@@ -85,4 +79,16 @@ async fn put(client: &Client, name: Option<Name>, path: &Path) -> Done {
     let bytes = content.len();
     super::warn(&client.put_file_content_with_warnings(name.as_str(), content.into()).await?);
     output::say(&format!("file/{name} stored, {bytes} bytes"))
+}
+
+/// Reads a file, or stdin for `-`. It stops one byte after the limit, which is enough to see that the file is too large.
+fn read_limited(path: &Path) -> std::io::Result<Vec<u8>> {
+    let from: Box<dyn Read + Send> = if path == Path::new("-") {
+        Box::new(std::io::stdin())
+    } else {
+        Box::new(std::fs::File::open(path)?)
+    };
+    let mut content = Vec::new();
+    from.take(File::BYTES_MAX as u64 + 1).read_to_end(&mut content)?;
+    Ok(content)
 }

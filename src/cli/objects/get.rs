@@ -233,9 +233,10 @@ async fn check_chosen(client: &Client, selection: &Selection, named: &[(Kind, Na
     }
     for group in named.chunk_by(|one, next| one.0 == next.0) {
         let chosen = selection.list(client, group[0].0).await?;
-        let is_chosen = |name: &Name| chosen.iter().any(|object| object["name"] == name.as_str());
-        if let Some((kind, name)) = group.iter().find(|(_, name)| !is_chosen(name)) {
-            return Err(Failure::Failed(format!("{kind}/{name} does not match --label or --cluster")));
+        for (kind, name) in group {
+            if !chosen.iter().any(|object| object["name"] == name.as_str()) {
+                return Err(Failure::Failed(format!("{kind}/{name} does not match --label or --cluster")));
+            }
         }
     }
     Ok(())

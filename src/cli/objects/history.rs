@@ -138,12 +138,11 @@ async fn undo_one(client: &Client, format: Format, args: &UndoArgs, mut undo: Un
 
 async fn last_own_change(client: &Client) -> Result<u64, Failure> {
     let own = client.history(None, None, true, DELETIONS_MAX).await?;
-    let none = || {
-        Failure::Failed(
+    let Some(last) = own.first() else {
+        return Err(Failure::Failed(
             "you have changed no object: `rscaler history` shows the changes of others".to_string(),
-        )
+        ));
     };
-    let last = own.first().ok_or_else(none)?;
     if let names @ [_, _, ..] = &deleted_one_by_one(&own)[..] {
         return Err(Failure::Failed(format!(
             "you have deleted several objects, each in a change of its own: `rscaler undo {} {}` brings back all of them",
@@ -157,12 +156,18 @@ async fn last_own_change(client: &Client) -> Result<u64, Failure> {
 
 /// The names that the newest entries have deleted in quick succession, as `rscaler delete` does with several names.
 fn deleted_one_by_one(entries: &[HistoryEntry]) -> Vec<&str> {
-    let belongs_to = |earlier: &HistoryEntry, later: &HistoryEntry| {
-        earlier.kind == later.kind
-            && earlier.change != later.change
-            && later.at.0.0 - earlier.at.0.0 < SAME_COMMAND_MS
-    };
-    let run = entries.chunk_by(|later, earlier| belongs_to(earlier, later)).next().unwrap_or_default();
-    let is_deletion = |entry: &&HistoryEntry| entry.effect == "deleted" && !entry.name.is_empty();
-    run.iter().take_while(is_deletion).map(|entry| entry.name.as_str()).collect()
+    let last_command =
+        entries.chunk_by(|later, earlier| is_same_command(earlier, later)).next().unwrap_or_default();
+    last_command
+        .iter()
+        .take_while(|entry| entry.effect == "deleted" && !entry.name.is_empty())
+        .map(|entry| entry.name.as_str())
+        .collect()
+}
+
+/// Guesses whether one command made both changes: they are separate changes of one kind, made shortly after each other.
+fn is_same_command(earlier: &HistoryEntry, later: &HistoryEntry) -> bool {
+    earlier.kind == later.kind
+        && earlier.change != later.change
+        && later.at.0.0 - earlier.at.0.0 < SAME_COMMAND_MS
 }

@@ -233,8 +233,11 @@ pub(crate) fn wide_columns(kind: Kind) -> impl Iterator<Item = Column<Value>> {
         ],
         _ => &[],
     };
-    let is_new = move |(title, _): &Column<Value>| columns(kind).iter().all(|(other, _)| other != title);
-    own.iter().chain(OF_ALL).copied().filter(is_new)
+    own.iter().chain(OF_ALL).copied().filter(move |(title, _)| !has_column(kind, title))
+}
+
+fn has_column(kind: Kind, title: &str) -> bool {
+    columns(kind).iter().any(|(other, _)| *other == title)
 }
 
 fn releases(host: &Value) -> String {
@@ -306,14 +309,7 @@ pub(crate) fn clusters(trigger: &Value) -> String {
 /// The condition of a trigger: `load1 > 4 for 5m, or no data for 30s`.
 pub(crate) fn condition(trigger: &Value) -> String {
     let word = |name: &str| trigger[name].as_str().unwrap_or_default();
-    let one = |condition: &Value| {
-        let instance = condition["instance"].as_str().map(|name| format!("{{{}}}", printable(name)));
-        let threshold = condition["threshold"].as_f64().unwrap_or_default();
-        let counter = field(condition, "counter");
-        let op = field(condition, "op");
-        format!("{counter}{} {op} {threshold}", instance.unwrap_or_default())
-    };
-    let all: Vec<String> = trigger["when"].as_array().into_iter().flatten().map(one).collect();
+    let all: Vec<String> = trigger["when"].as_array().into_iter().flatten().map(comparison).collect();
     let mut text = all.join(if word("match") == "all" { " and " } else { " or " });
     text += &printable(&word("expr").split_whitespace().collect::<Vec<_>>().join(" "));
     if !matches!(word("aggregate"), "" | "each") {
@@ -326,6 +322,14 @@ pub(crate) fn condition(trigger: &Value) -> String {
         text += &format!(", or no data for {after}");
     }
     text
+}
+
+fn comparison(condition: &Value) -> String {
+    let instance = condition["instance"].as_str().map(|name| format!("{{{}}}", printable(name)));
+    let threshold = condition["threshold"].as_f64().unwrap_or_default();
+    let counter = field(condition, "counter");
+    let op = field(condition, "op");
+    format!("{counter}{} {op} {threshold}", instance.unwrap_or_default())
 }
 
 /// The document of an object: its kind, then its fields in the order in which people write them.

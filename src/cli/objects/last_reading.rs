@@ -10,13 +10,18 @@ use crate::failure::Failure;
 
 /// The time `at` and each of the [`USAGES`]. `None` if the host was not read within 30 days.
 pub(super) async fn last_reading(client: &Client, host: &str) -> Result<Option<Value>, Failure> {
-    let evaluate = async |expression: String, at_ms: Option<i64>| -> Result<Option<f64>, Failure> {
-        let PromqlResult::Vector(samples) = client.promql(&expression, at_ms).await?.data else {
-            return Ok(None);
-        };
-        Ok(samples.first().and_then(|sample| sample.value.1.parse().ok()))
+    find(host, async |expression, at_ms| evaluate_on_peer(client, &expression, at_ms).await).await
+}
+
+async fn evaluate_on_peer(
+    client: &Client,
+    expression: &str,
+    at_ms: Option<i64>,
+) -> Result<Option<f64>, Failure> {
+    let PromqlResult::Vector(samples) = client.promql(expression, at_ms).await?.data else {
+        return Ok(None);
     };
-    find(host, evaluate).await
+    Ok(samples.first().and_then(|sample| sample.value.1.parse().ok()))
 }
 
 /// `evaluate` gives the value of an expression at a time in ms, or now.

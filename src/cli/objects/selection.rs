@@ -99,14 +99,18 @@ impl Subject {
                 "a name goes with one kind: write KIND/NAME for each object".to_string(),
             ));
         }
-        let read = |text: &String| match text.split_once('/') {
-            Some((word, name)) => Ok((kind_of(word)?, values::name(name)?)),
-            None => Ok((self.kind(), values::name(text)?)),
-        };
         let further = names
             .iter()
-            .map(|text| read(text).map_err(|why: String| Failure::Usage(format!("`{text}`: {why}"))));
+            .map(|text| self.parse_object(text).map_err(|why| Failure::Usage(format!("`{text}`: {why}"))));
         self.name.clone().map(|name| Ok((self.kind(), name))).into_iter().chain(further).collect()
+    }
+
+    /// Parses `KIND/NAME`, or a name of this kind.
+    fn parse_object(&self, text: &str) -> Result<(Kind, Name), String> {
+        match text.split_once('/') {
+            Some((word, name)) => Ok((kind_of(word)?, values::name(name)?)),
+            None => Ok((self.kind(), values::name(text)?)),
+        }
     }
 
     /// The object that it names together with an optional further argument.
@@ -207,9 +211,12 @@ impl Selection {
     /// The chosen objects of a kind.
     pub(crate) async fn list(&self, client: &Client, kind: Kind) -> Result<Vec<Value>, Failure> {
         self.check(client).await?;
-        let refusal =
-            || Failure::Usage(format!("--cluster: {} do not belong to clusters", kind::plural(kind)));
-        self.try_list(client, kind).await?.ok_or_else(refusal)
+        match self.try_list(client, kind).await? {
+            Some(objects) => Ok(objects),
+            None => {
+                Err(Failure::Usage(format!("--cluster: {} do not belong to clusters", kind::plural(kind))))
+            }
+        }
     }
 
     /// The objects that are named, or else those that the options choose: without options, all of the kind.
@@ -290,17 +297,18 @@ async fn schedules_of(client: &Client, label: Option<&str>, cluster: &Name) -> R
 
 /// Whether an object of this cluster applies to other clusters, too.
 async fn is_shared(client: &Client, kind: Kind, object: &Value, cluster: &Name) -> Result<bool, Error> {
-    let names_others = |object: &Value| {
-        object["clusters"].as_array().is_some_and(|names| names.iter().any(|name| *name != cluster.as_str()))
-    };
     Ok(match (kind, object["trigger"].as_str()) {
         (Kind::MaintenanceWindow, Some(trigger)) => {
-            names_others(&client.get::<Value>(Kind::Trigger, trigger).await?)
+            names_other_clusters(&client.get::<Value>(Kind::Trigger, trigger).await?, cluster)
         }
         // A window for labels applies in each cluster.
         (Kind::MaintenanceWindow, None) => object["cluster"].is_null() && object["node"].is_null(),
-        _ => names_others(object),
+        _ => names_other_clusters(object, cluster),
     })
+}
+
+fn names_other_clusters(object: &Value, cluster: &Name) -> bool {
+    object["clusters"].as_array().is_some_and(|names| names.iter().any(|name| *name != cluster.as_str()))
 }
 
 #[cfg(test)]

@@ -25,12 +25,15 @@ pub(super) fn sort(NodeSummary { columns, rows, .. }: &mut NodeSummary, title: O
             "--sort: there is no column `{name}`; use one of name, cluster, {all}"
         )));
     }
-    let value = |row: &SummaryRow| match column {
-        Some(column) => value(row, column),
-        None if name == "name" => json!(row.node),
-        None => json!(row.cluster),
-    };
-    let mut keyed: Vec<(Value, SummaryRow)> = rows.drain(..).map(|row| (value(&row), row)).collect();
+    let mut keyed: Vec<(Value, SummaryRow)> = Vec::with_capacity(rows.len());
+    for row in rows.drain(..) {
+        let key = match column {
+            Some(column) => value(&row, column),
+            None if name == "name" => json!(row.node),
+            None => json!(row.cluster),
+        };
+        keyed.push((key, row));
+    }
     keyed.sort_by(|(one, _), (other, _)| {
         let order = match (one, other) {
             (Value::String(one), Value::String(other)) => by_version(one, other),
@@ -72,14 +75,16 @@ fn notes(row: &SummaryRow) -> String {
 }
 
 pub(super) fn print(summary: &NodeSummary, format: Format, options: &ListOptions) -> Done {
-    let NodeSummary { columns, rows, .. } = summary;
-    let data = || Vec::from_iter(rows.iter().map(|row| document(row, columns)));
     match format {
-        Format::Json => filter::print(&data().into(), options.header()),
-        Format::Yaml => output::documents(&data()),
-        Format::Name => rows.iter().try_for_each(|row| output::say(&format!("node/{}", row.node))),
+        Format::Json => filter::print(&documents(summary).into(), options.header()),
+        Format::Yaml => output::documents(&documents(summary)),
+        Format::Name => summary.rows.iter().try_for_each(|row| output::say(&format!("node/{}", row.node))),
         Format::Table => print_table(summary, options),
     }
+}
+
+fn documents(NodeSummary { columns, rows, .. }: &NodeSummary) -> Vec<Value> {
+    Vec::from_iter(rows.iter().map(|row| document(row, columns)))
 }
 
 fn document(row: &SummaryRow, columns: &[SummaryColumn]) -> Value {

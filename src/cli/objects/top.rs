@@ -111,32 +111,7 @@ pub(crate) async fn top(client: &Client, format: Format, mut args: TopArgs) -> D
         client.get::<Value>(*kind, name.as_str()).await?;
     }
     args.options.sort.get_or_insert_with(|| "-cpu".to_string());
-    let read = async || {
-        let mut hosts = args.selection.list(client, Kind::Node).await?;
-        hosts.retain(|host| named.is_empty() || named.iter().any(|(_, name)| host["name"] == name.as_str()));
-        live::add(client, Kind::Node, &mut hosts).await?;
-        let row = |host: &Value| json!({"name": host["name"], "cluster": host["cluster"], "state": host["state"], "stage": host["status"]["stage"], "out_of_service": host["status"]["out_of_service"]});
-        let mut rows: Vec<Value> = hosts.iter().map(row).collect();
-        add_firing(client, &mut rows).await?;
-        for usage in USAGES {
-            let values = by_label(client, &measures::latest(usage, "3m"), "node").await?;
-            for row in &mut rows {
-                row[usage] = json!(values.get(&field(row, "name")));
-            }
-        }
-        // Ages and programs change all the time, and a watch prints each change. In a CSV, an old value would pass for a new one.
-        if args.options.watch || args.csv {
-            return Ok(rows);
-        }
-        add_last_readings(client, &mut rows).await?;
-        if let ([(_, host)], [row]) = (&named[..], &mut rows[..]) {
-            let last_read = serde_json::from_value::<Time>(row["last_reading"]["at"].clone()).ok();
-            for (list, kind) in USERS {
-                row[list] = users(client, host.as_str(), kind, last_read).await?.into();
-            }
-        }
-        Ok(rows)
-    };
+    let read = async || read_rows(client, &args, &named).await;
     let list = List::new(COLUMNS, |host| format!("node/{}", field(host, "name")));
     if args.csv {
         return print_csv(&list.arrange(&args.options, read().await?)?, &args.options);
@@ -150,6 +125,42 @@ pub(crate) async fn top(client: &Client, format: Format, mut args: TopArgs) -> D
         eprintln!("no counter of type `linux` has read these hosts lately: `rscaler checks` shows why");
     }
     Ok(())
+}
+
+async fn read_rows(client: &Client, args: &TopArgs, named: &[(Kind, Name)]) -> Result<Vec<Value>, Failure> {
+    let mut hosts = args.selection.list(client, Kind::Node).await?;
+    hosts.retain(|host| named.is_empty() || named.iter().any(|(_, name)| host["name"] == name.as_str()));
+    live::add(client, Kind::Node, &mut hosts).await?;
+    let mut rows: Vec<Value> = hosts.iter().map(host_row).collect();
+    add_firing(client, &mut rows).await?;
+    for usage in USAGES {
+        let values = by_label(client, &measures::latest(usage, "3m"), "node").await?;
+        for row in &mut rows {
+            row[usage] = json!(values.get(&field(row, "name")));
+        }
+    }
+    // Ages and programs change all the time, and a watch prints each change. In a CSV, an old value would pass for a new one.
+    if args.options.watch || args.csv {
+        return Ok(rows);
+    }
+    add_last_readings(client, &mut rows).await?;
+    if let ([(_, host)], [row]) = (named, &mut rows[..]) {
+        let last_read = serde_json::from_value::<Time>(row["last_reading"]["at"].clone()).ok();
+        for (list, kind) in USERS {
+            row[list] = users(client, host.as_str(), kind, last_read).await?.into();
+        }
+    }
+    Ok(rows)
+}
+
+fn host_row(host: &Value) -> Value {
+    json!({
+        "name": host["name"],
+        "cluster": host["cluster"],
+        "state": host["state"],
+        "stage": host["status"]["stage"],
+        "out_of_service": host["status"]["out_of_service"],
+    })
 }
 
 /// Adds the names of the triggers that fire on each host.
@@ -169,13 +180,7 @@ async fn add_firing(client: &Client, rows: &mut [Value]) -> Done {
 /// The fields of the usages stay as they are, so that no script takes an old value for a new one.
 async fn add_last_readings(client: &Client, rows: &mut [Value]) -> Done {
     let is_single = rows.len() == 1;
-    let is_silent = |row: &Value| match row["state"].as_str() {
-        Some("unreachable" | "not-read") => true,
-        // Many healthy hosts may have no counter of type `linux` at all.
-        Some("ok") if !is_single => false,
-        _ => row["memory"].is_null(),
-    };
-    let mut silent = rows.iter_mut().filter(|row| is_silent(row));
+    let mut silent = rows.iter_mut().filter(|row| is_silent(row, is_single));
     for row in silent.by_ref().take(SILENT_MAX) {
         if let Some(reading) = last_reading(client, &field(row, "name")).await? {
             row["last_reading"] = reading;
@@ -187,14 +192,24 @@ async fn add_last_readings(client: &Client, rows: &mut [Value]) -> Done {
     Ok(())
 }
 
+fn is_silent(row: &Value, is_single: bool) -> bool {
+    match row["state"].as_str() {
+        Some("unreachable" | "not-read") => true,
+        // Many healthy hosts may have no counter of type `linux` at all.
+        Some("ok") if !is_single => false,
+        _ => row["memory"].is_null(),
+    }
+}
+
 fn print_csv(rows: &[Value], options: &ListOptions) -> Done {
     let facts = ["name", "cluster", "state"];
     let titles = facts.map(String::from).into_iter().chain(USAGES.map(|usage| format!("{usage} (percent)")));
-    let cells = |row: &Value| {
-        let facts = [row["name"].clone(), row["cluster"].clone(), worst_state(row).into()];
-        facts.into_iter().chain(USAGES.map(|usage| row[usage].clone())).collect()
-    };
-    csv::print_table(titles.collect(), rows.iter().map(cells).collect(), options.header())
+    csv::print_table(titles.collect(), rows.iter().map(csv_row).collect(), options.header())
+}
+
+fn csv_row(row: &Value) -> Vec<Value> {
+    let facts = [row["name"].clone(), row["cluster"].clone(), worst_state(row).into()];
+    facts.into_iter().chain(USAGES.map(|usage| row[usage].clone())).collect()
 }
 
 async fn sum_up(client: &Client, format: Format, args: TopArgs, named: &[(Kind, Name)]) -> Done {
@@ -243,13 +258,16 @@ async fn users(client: &Client, host: &str, kind: &str, at: Option<Time>) -> Res
         }
     }
     let mut all = Vec::from_iter(all);
-    // Below half a per cent, the order by memory says more.
-    let size = |[cores, bytes]: [Option<f64>; 2]| {
-        ((cores.unwrap_or_default() * 100.0).round() as u64, bytes.unwrap_or_default() as u64)
-    };
-    all.sort_by_key(|(_, values)| std::cmp::Reverse(size(*values)));
-    let row = |(name, [cores, bytes]): (String, [Option<f64>; 2])| json!({"name": name, "cpu_cores": cores, "memory_bytes": bytes});
-    Ok(all.into_iter().map(row).collect())
+    all.sort_by_key(|(_, values)| std::cmp::Reverse(usage_order(*values)));
+    let rows = all
+        .into_iter()
+        .map(|(name, [cores, bytes])| json!({"name": name, "cpu_cores": cores, "memory_bytes": bytes}));
+    Ok(rows.collect())
+}
+
+/// Orders by CPU in whole per cent of a core, then by memory. Below half a per cent, the memory says more than the CPU.
+fn usage_order([cores, bytes]: [Option<f64>; 2]) -> (u64, u64) {
+    ((cores.unwrap_or_default() * 100.0).round() as u64, bytes.unwrap_or_default() as u64)
 }
 
 /// The busiest five, and of the others those with the most memory.
@@ -262,17 +280,17 @@ fn print_users(kind: &str, users: &Value) -> Done {
     if users.is_empty() {
         return Ok(());
     }
-    let row = |user: &Value| {
-        let cores = user["cpu_cores"].as_f64().map(|cores| format!("{cores:.2}"));
-        let memory =
-            user["memory_bytes"].as_f64().map(|bytes| format!("{:.0} MiB", bytes / f64::from(1 << 20)));
-        vec![field(user, "name"), output::cell(&cores), output::cell(&memory)]
-    };
     output::say("")?;
     output::rows(
         [kind, "cores", "memory"].map(str::to_uppercase).into(),
-        users.into_iter().take(USERS_SHOWN).map(row),
+        users.into_iter().take(USERS_SHOWN).map(user_row),
     )
+}
+
+fn user_row(user: &Value) -> Vec<String> {
+    let cores = user["cpu_cores"].as_f64().map(|cores| format!("{cores:.2}"));
+    let memory = user["memory_bytes"].as_f64().map(|bytes| format!("{:.0} MiB", bytes / f64::from(1 << 20)));
+    vec![field(user, "name"), output::cell(&cores), output::cell(&memory)]
 }
 
 pub(crate) async fn by_label(

@@ -130,7 +130,7 @@ async fn newest_runs_end(client: &Client, format: Format, kind: Kind, names: &[N
 /// Returns when the condition holds for all objects at once. Meanwhile it tells of the first object that it waits for.
 async fn holds(client: &Client, kind: Kind, names: &[Name], condition: &Condition) -> Done {
     check(client, kind, condition).await?;
-    let mut told = String::new();
+    let mut last_printed = String::new();
     loop {
         let mut objects: Vec<Value> = client.list(kind, None, ITEMS_MAX).await?;
         live::add(client, kind, &mut objects).await?;
@@ -142,26 +142,23 @@ async fn holds(client: &Client, kind: Kind, names: &[Name], condition: &Conditio
                 client.get::<Value>(kind, missing.as_str()).await?;
             }
         }
-        let why_not = |name: &Name| {
-            Some(format!(
-                "waiting: {kind}/{name} {}",
-                condition.why_not(objects.get(name.as_str()).copied())?
-            ))
-        };
-        let Some(why) = names.iter().find_map(why_not) else { return Ok(()) };
-        pause(why, &mut told).await;
+        let unmet = names
+            .iter()
+            .find_map(|name| Some((name, condition.why_not(objects.get(name.as_str()).copied())?)));
+        let Some((name, why)) = unmet else { return Ok(()) };
+        pause(format!("waiting: {kind}/{name} {why}"), &mut last_printed).await;
     }
 }
 
 /// Returns when each of the clusters, or the cluster of each policy, has had the hosts in service that it should have.
 async fn have_their_size(client: &Client, kind: Kind, names: &[Name]) -> Done {
-    let mut told = String::new();
+    let mut last_printed = String::new();
     for name in names {
         let object: Value = client.get(kind, name.as_str()).await?;
         let cluster = object["cluster"].as_str().unwrap_or(name.as_str());
         let mut scaling = client.scaling(cluster).await?;
         while let Some(why) = why_not_at_size(&scaling)? {
-            pause(why, &mut told).await;
+            pause(why, &mut last_printed).await;
             scaling = client.scaling(cluster).await?;
         }
         // Such a reason may never end although the site works, for example if only an exporter is broken.
@@ -199,11 +196,11 @@ fn why_not_at_size(scaling: &ClusterScaling) -> Result<Option<String>, Failure> 
         .then(|| format!("waiting: cluster/{cluster} has {actual} of {desired} hosts in service. {why}")))
 }
 
-/// Waits for the next look, and says why unless that was `told` already.
-async fn pause(why: String, told: &mut String) {
-    if why != *told {
+/// Prints the reason for the wait if it has changed, and sleeps until the next poll.
+async fn pause(why: String, last_printed: &mut String) {
+    if why != *last_printed {
         eprintln!("{}", printable(&why));
-        *told = why;
+        *last_printed = why;
     }
     tokio::time::sleep(INTERVAL).await;
 }

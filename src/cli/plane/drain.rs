@@ -7,7 +7,7 @@ use rscaler_client::Client;
 use rscaler_types::{Peer, PeerRole};
 
 use crate::failure::Failure;
-use crate::output::cell;
+use crate::output::{cell, counted};
 
 /// How often the peer is checked.
 const LOOK_INTERVAL: Duration = Duration::from_millis(300);
@@ -38,14 +38,9 @@ impl Left {
 
 impl fmt::Display for Left {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let count = |count: u64, one: &str| match count {
-            0 => None,
-            1 => Some(format!("1 {one}")),
-            more => Some(format!("{more} {one}s")),
-        };
         let parts = [
-            count(self.tasks, "task").map(|tasks| format!("runs {tasks}")),
-            count(self.nodes, "host").map(|nodes| format!("monitors {nodes}")),
+            (self.tasks > 0).then(|| format!("runs {}", counted(self.tasks as usize, "task"))),
+            (self.nodes > 0).then(|| format!("monitors {}", counted(self.nodes as usize, "host"))),
             self.leads.then(|| "leads".to_string()),
         ];
         let parts: Vec<String> = parts.into_iter().flatten().collect();

@@ -35,19 +35,22 @@ pub(crate) async fn show(at: &Where, format: Format) -> Done {
 
 /// An older peer does not count by itself, and this command is needed most during an upgrade.
 async fn counts(client: &Client) -> Result<Counts, Error> {
-    let count =
-        async |kind| client.list::<IgnoredAny>(kind, None, ITEMS_MAX).await.map(|objects| objects.len());
     match client.counts().await {
-        Err(Error::Problem(problem)) if problem.status == 404 => {
-            Ok(Counts { clusters: count(Kind::Cluster).await?, nodes: count(Kind::Node).await? })
-        }
+        Err(Error::Problem(problem)) if problem.status == 404 => Ok(Counts {
+            clusters: count(client, Kind::Cluster).await?,
+            nodes: count(client, Kind::Node).await?,
+        }),
         counts => counts,
     }
 }
 
+async fn count(client: &Client, kind: Kind) -> Result<usize, Error> {
+    client.list::<IgnoredAny>(kind, None, ITEMS_MAX).await.map(|objects| objects.len())
+}
+
 async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -> Done {
     let Counts { clusters, nodes } = counts(client).await?;
-    let events = telling(client.events(&EventFilter::default(), EVENTS_READ).await?);
+    let events = notable_events(client.events(&EventFilter::default(), EVENTS_READ).await?);
     let failing = CheckFilter { failing: true, ..CheckFilter::default() };
     // In a large fleet these two take the longest.
     let (failing, samples) = tokio::join!(client.search_checks(&failing, FAILING_MAX), client.sample_usage());
@@ -67,17 +70,16 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
     let incidents = client.incidents(&json!({})).await.unwrap_or_default();
     let triggers = client.trigger_states().await?;
     let failed: Vec<String> = triggers.iter().filter_map(last_run_failed).collect();
-    let is_disabled =
-        |name: &rscaler_types::Name| triggers.iter().any(|state| state.trigger == *name && !state.enabled);
     // An incident that flaps stays open for a while after its last alert.
     let with_incident = Vec::from_iter(
         incidents
             .iter()
             .filter(|incident| incident.calm_since.is_none())
             .map(|incident| &incident.trigger)
-            .filter(|name| !is_disabled(name)),
+            .filter(|name| !is_disabled(&triggers, name)),
     );
-    let firing: Vec<TriggerState> = triggers.into_iter().filter(|t| t.state == Standing::Firing).collect();
+    let firing: Vec<TriggerState> =
+        triggers.into_iter().filter(|trigger| trigger.state == Standing::Firing).collect();
     if format != Format::Table {
         let all = json!({
             "peers": peers, "clusters": clusters, "nodes": nodes,
@@ -121,12 +123,9 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
             output::counted(incidents.len(), "open incident")
         ))?;
     }
-    // Failing readings are counted below, and most advice is left to `doctor`.
-    let is_shown = |trouble: &&Trouble| {
-        (trouble.trigger.is_some() || trouble.check == "backups")
-            && !(trouble.check == "checks" && trouble.cluster.is_some())
-    };
-    for Trouble { message, advice, .. } in list.iter().filter(is_shown).take(TROUBLES_SHOWN) {
+    for Trouble { message, advice, .. } in
+        list.iter().filter(|trouble| is_shown(trouble)).take(TROUBLES_SHOWN)
+    {
         output::say(&format!(
             "{}\n  -> {}\n",
             output::coloured(&output::printable(message), 33),
@@ -156,6 +155,16 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
     output::items(format, &events, columns)
 }
 
+fn is_disabled(triggers: &[TriggerState], name: &rscaler_types::Name) -> bool {
+    triggers.iter().any(|state| state.trigger == *name && !state.enabled)
+}
+
+/// `status` counts failing readings in a line of their own, and leaves most advice to `doctor`.
+fn is_shown(trouble: &Trouble) -> bool {
+    (trouble.trigger.is_some() || trouble.check == "backups")
+        && !(trouble.check == "checks" && trouble.cluster.is_some())
+}
+
 /// `last good backup: 3h ago, /mnt/daily.backup by peer p1`.
 pub fn last_backup(status: &BackupStatus) -> String {
     let Some(last) = status.last else { return "last good backup: none".to_string() };
@@ -181,15 +190,16 @@ fn disturbances(steadiness: &Steadiness) -> Option<String> {
 
 /// The newest events that are worth showing. A peer begins to take work after each start; that is worth showing only if
 /// it was lost or drained before.
-fn telling(events: Vec<Event>) -> Vec<Event> {
-    let was_away = |peer: Option<u64>, older: &[Event]| {
-        let before = older.iter().find(|event| event.peer == peer);
-        before.is_some_and(|event| matches!(event.kind, EventType::PeerLost | EventType::PeerChanged))
-    };
-    let told = events.iter().enumerate().filter(|(position, event)| {
+fn notable_events(events: Vec<Event>) -> Vec<Event> {
+    let notable = events.iter().enumerate().filter(|(position, event)| {
         event.kind != EventType::PeerStarted || was_away(event.peer, &events[position + 1..])
     });
-    told.map(|(_, event)| event.clone()).take(EVENTS_SHOWN).collect()
+    notable.map(|(_, event)| event.clone()).take(EVENTS_SHOWN).collect()
+}
+
+fn was_away(peer: Option<u64>, older: &[Event]) -> bool {
+    let before = older.iter().find(|event| event.peer == peer);
+    before.is_some_and(|event| matches!(event.kind, EventType::PeerLost | EventType::PeerChanged))
 }
 
 /// `web-busy (run 7)`, if the run that followed the last firing of the trigger failed.
@@ -216,8 +226,11 @@ pub fn check_leader(peers: &[Peer]) -> Done {
 
 /// `runs 12 of 192 MiB`.
 fn kept(usage: &Usage) -> String {
-    let mebibytes = |bytes: u64| bytes.div_ceil(1 << 20);
     format!("{} {} of {} MiB", cell(&usage.what), mebibytes(usage.bytes), mebibytes(usage.bytes_max))
+}
+
+fn mebibytes(bytes: u64) -> u64 {
+    bytes.div_ceil(1 << 20)
 }
 
 #[cfg(test)]
@@ -253,6 +266,9 @@ mod tests {
             event("peer-started", 2),
             event("peer-joined", 2),
         ];
-        assert_eq!(telling(events.to_vec()), [events[1].clone(), events[2].clone(), events[4].clone()]);
+        assert_eq!(
+            notable_events(events.to_vec()),
+            [events[1].clone(), events[2].clone(), events[4].clone()]
+        );
     }
 }

@@ -66,14 +66,9 @@ async fn of_older_peer(client: &Client) -> Result<Vec<Trouble>, Error> {
         let message = format!("{} failing, such as {} on {}", failing.len(), first.counter, first.node);
         all.push(trouble("checks", DiagnosisStatus::Warning, message, "`rscaler checks --failing` says why"));
     }
-    let unknown = |check| {
-        trouble(
-            check,
-            DiagnosisStatus::Skipped,
-            "not fully checked: the peer is of an earlier release".to_string(),
-            "",
-        )
-    };
-    all.extend(["receivers", "triggers", "scaling"].map(unknown));
+    for check in ["receivers", "triggers", "scaling"] {
+        let message = "not fully checked: the peer is of an earlier release".to_string();
+        all.push(trouble(check, DiagnosisStatus::Skipped, message, ""));
+    }
     Ok(all)
 }

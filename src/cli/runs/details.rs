@@ -82,13 +82,15 @@ pub(super) fn text(run: &Run) -> Result<String, Failure> {
 /// Leaves out the fields without which the document of an action means the same.
 fn without_defaults(action: Value) -> Value {
     let Value::Object(all) = &action else { return action };
-    let is_default = |name: &str| {
-        let mut rest = all.clone();
-        rest.remove(name);
-        let read = serde_json::from_value::<Action>(rest.into());
-        read.is_ok_and(|read| output::value(&read).is_ok_and(|read| read == action))
-    };
-    all.clone().into_iter().filter(|(name, _)| !is_default(name)).collect()
+    all.clone().into_iter().filter(|(name, _)| !is_default(&action, all, name)).collect()
+}
+
+/// Whether the action is read back the same if one of its fields is left out.
+fn is_default(action: &Value, fields: &serde_json::Map<String, Value>, name: &str) -> bool {
+    let mut rest = fields.clone();
+    rest.remove(name);
+    let read = serde_json::from_value::<Action>(rest.into());
+    read.is_ok_and(|read| output::value(&read).is_ok_and(|read| read == *action))
 }
 
 fn selected_hosts(selector: &rscaler_model::NodeSelector) -> String {

@@ -228,7 +228,7 @@ async fn find(client: &Client, noun: Noun, text: &str, args: &LogsArgs) -> Resul
     };
     let name = values::name_of(kind)(text).map_err(|why| Failure::Usage(format!("`{text}`: {why}")))?;
     client.get::<Value>(kind, name.as_str()).await?;
-    let none = || Failure::Failed(format!("{} `{name}` has no runs", noun.singular()));
+    let no_runs = || Failure::Failed(format!("{} `{name}` has no runs", noun.singular()));
     if kind == Kind::Node {
         // A run for a whole cluster has a task for this host, too.
         let filter = TaskFilter { node: Some(name.clone()), ..TaskFilter::default() };
@@ -237,10 +237,10 @@ async fn find(client: &Client, noun: Noun, text: &str, args: &LogsArgs) -> Resul
             .iter()
             .find(|task| task.kind != SESSION && args.chooses(task))
             .or(tasks.first())
-            .ok_or_else(none)?;
+            .ok_or_else(no_runs)?;
         eprintln!("task {} of run {}", task.id, task.run);
         return Ok(Source::Task(task.id));
     }
     let runs = newest_runs(client, kind, &name, SEARCHED_MAX).await?.unwrap_or_default();
-    first_fitting(client, runs.iter().collect(), args).await?.ok_or_else(none)
+    first_fitting(client, runs.iter().collect(), args).await?.ok_or_else(no_runs)
 }

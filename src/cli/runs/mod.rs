@@ -374,12 +374,13 @@ fn steps(run: &Run) -> String {
 
 pub(crate) async fn with_peers(client: &Client, tasks: Vec<Task>) -> Vec<ListedTask> {
     let peers = client.peers().await.unwrap_or_default();
-    let with_peer = |task: Task| {
+    let mut listed = Vec::with_capacity(tasks.len());
+    for task in tasks {
         let peer = peers.iter().find(|peer| Some(peer.id) == task.peer);
         let peer = peer.map_or_else(|| cell(&task.peer), |peer| cell(&peer.name));
-        ListedTask { task, peer }
-    };
-    tasks.into_iter().map(with_peer).collect()
+        listed.push(ListedTask { task, peer });
+    }
+    listed
 }
 
 /// Prints the output of a run: what its tasks have written so far, or with `follows` until the run ends.
@@ -577,8 +578,12 @@ pub(crate) async fn runs(client: &Client, format: Format, command: RunsCommand) 
             .await
         }
         RunsCommand::Pause { ids } => {
-            let say = |id: u64| eprintln!("run {id} is paused; its running tasks continue");
-            for_each(&ids, async |id| Ok(client.pause_run(id).await.map(|_| say(id))?)).await
+            for_each(&ids, async |id| {
+                client.pause_run(id).await?;
+                eprintln!("run {id} is paused; its running tasks continue");
+                Ok(())
+            })
+            .await
         }
         RunsCommand::Resume { ids } => {
             for_each(&ids, async |id| {

@@ -41,14 +41,13 @@ struct Channel {
 
 impl<'a> Printer<'a> {
     pub(super) fn new(task: u64, prefix: Option<&'a str>, tail: Option<usize>, streams: Streams) -> Self {
-        let channel = |to, only| Channel { to, transcript: Transcript::new(0, only), pending: Vec::new() };
         Printer {
             task,
             bytes: TaskOutput::default(),
             prefix,
             tail,
-            out: channel(Stream::Stdout, streams.separate_stderr.then_some(Stream::Stdout)),
-            err: streams.separate_stderr.then(|| channel(Stream::Stderr, None)),
+            out: Channel::new(Stream::Stdout, streams.separate_stderr.then_some(Stream::Stdout)),
+            err: streams.separate_stderr.then(|| Channel::new(Stream::Stderr, None)),
         }
     }
 
@@ -89,6 +88,10 @@ impl<'a> Printer<'a> {
 }
 
 impl Channel {
+    fn new(to: Stream, only: Option<Stream>) -> Channel {
+        Channel { to, transcript: Transcript::new(0, only), pending: Vec::new() }
+    }
+
     fn print(&mut self, output: &Output, prefix: Option<&str>, tail: Option<usize>) -> Done {
         let text = self.transcript.push(output);
         let text = tail.map_or(&text[..], |count| last_lines(&text, count));

@@ -77,9 +77,8 @@ impl Questions {
             eprintln!("{}\n  answer with `rscaler tasks answer {}`", shown(task, question), task.id);
             return;
         }
-        let is_other =
-            |other: &Task| other.id != task.id && other.step == task.step && other.finished.is_none();
-        let has_others = tasks.iter().any(is_other) && !self.common.lock().is_decided(task, question);
+        let has_others = tasks.iter().any(|other| runs_alongside(other, task))
+            && !self.common.lock().is_decided(task, question);
         let common = has_others.then(|| Arc::clone(&self.common));
         let client = self.client.clone();
         let task = task.clone();
@@ -89,6 +88,11 @@ impl Questions {
             print_failure(ask_for_all(&client, &task, &question, common.as_deref()).await);
         }));
     }
+}
+
+/// Whether `other` is another task of the same step that has not finished.
+fn runs_alongside(other: &Task, task: &Task) -> bool {
+    other.id != task.id && other.step == task.step && other.finished.is_none()
 }
 
 fn print_failure(done: Done) {

@@ -145,10 +145,12 @@ impl Timeout {
 
     pub(crate) async fn limit(&self, waiting: impl Future<Output = Done>) -> Done {
         let Some(timeout) = self.timeout else { return waiting.await };
-        let late = |_| Failure::Failed(format!("stopped waiting after {timeout}; nothing was cancelled"));
         // With 0s, as in kubectl, the state is still read once.
         let limit = Duration::from(timeout).max(Duration::from_secs(1));
-        tokio::time::timeout(limit, waiting).await.map_err(late)?
+        match tokio::time::timeout(limit, waiting).await {
+            Ok(done) => done,
+            Err(_) => Err(Failure::Failed(format!("stopped waiting after {timeout}; nothing was cancelled"))),
+        }
     }
 }
 
@@ -372,24 +374,17 @@ pub(super) fn detached(format: Format, started: RunStarted, label: &str) -> Done
 /// Like [`show`], for a run that this command has started: an interrupt cancels it.
 pub(crate) async fn attend(client: &Client, format: Format, id: u64, layout: Layout) -> Done {
     let mut terminate = signal(SignalKind::terminate())?;
-    // CI systems and `timeout` end a command with SIGTERM. The statuses are those of a shell.
-    let mut interrupted = async || {
-        tokio::select! {
-            _ = tokio::signal::ctrl_c() => 130,
-            _ = terminate.recv() => 143,
-        }
-    };
     eprintln!("run {id}");
     let mut show = pin!(show(client, format, id, layout));
     let shown = tokio::select! {
         shown = &mut show => shown,
-        _ = interrupted() => {
+        _ = interrupted(&mut terminate) => {
             eprintln!("cancelling run {id} (interrupt again to stop waiting)");
             eprintln!("to let a run outlive this command, start it with --detach, and follow it with `rscaler runs attach`");
             client.cancel_run(id).await?;
             tokio::select! {
                 shown = &mut show => shown,
-                status = interrupted() => return Err(Failure::Status(status)),
+                status = interrupted(&mut terminate) => return Err(Failure::Status(status)),
             }
         }
     };
@@ -399,6 +394,15 @@ pub(crate) async fn attend(client: &Client, format: Format, id: u64, layout: Lay
             "\n  run {id} continues without this command: `rscaler runs attach {id}` shows its output and its result"
         )),
     })
+}
+
+/// Waits for Ctrl-C or SIGTERM, and returns the exit status that a shell gives for it. CI systems and `timeout` end a
+/// command with SIGTERM.
+async fn interrupted(terminate: &mut tokio::signal::unix::Signal) -> u8 {
+    tokio::select! {
+        _ = tokio::signal::ctrl_c() => 130,
+        _ = terminate.recv() => 143,
+    }
 }
 
 /// Waits until a run ends, and prints its output: as a table as it is written, as JSON or YAML when the run has ended.

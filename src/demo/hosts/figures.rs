@@ -62,7 +62,6 @@ impl Figures {
         let cached = ((MEMORY_KB - used) * 0.6).round();
         let free = MEMORY_KB - used - cached;
         let available = MEMORY_KB - used;
-        let line = |name: &str, kb: f64| format!("{:<16}{kb:>8} kB\n", format!("{name}:"));
         [
             ("MemTotal", MEMORY_KB),
             ("MemFree", free),
@@ -72,7 +71,7 @@ impl Figures {
             ("SwapTotal", 0.0),
             ("SwapFree", 0.0),
         ]
-        .map(|(name, kb)| line(name, kb))
+        .map(|(name, kb)| format!("{:<16}{kb:>8} kB\n", format!("{name}:")))
         .concat()
     }
 
@@ -107,14 +106,17 @@ impl Figures {
     }
 
     fn status(&self) -> String {
-        let rounded = |value: f64| (value * 10.0).round() / 10.0;
         let status = json!({
             "status": if self.errors > 0.5 { "degraded" } else { "ok" },
             "healthy": self.errors <= 0.5,
-            "requests": {"rate": rounded(self.requests), "total": self.requests_total.round()},
-            "latency_ms": rounded(self.latency_ms),
+            "requests": {"rate": to_one_decimal(self.requests), "total": self.requests_total.round()},
+            "latency_ms": to_one_decimal(self.latency_ms),
             "workers": {"busy": (self.busy * 16.0).round(), "max": 16},
         });
         format!("{status}\n")
     }
+}
+
+fn to_one_decimal(value: f64) -> f64 {
+    (value * 10.0).round() / 10.0
 }

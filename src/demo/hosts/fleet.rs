@@ -263,11 +263,14 @@ fn check_names(names: &[String]) -> Result<(), Error> {
 
 /// The same rule as for names of objects. Such a name is also a safe file name.
 fn check_name(name: &str) -> Result<(), Error> {
-    let is_inner = |b: u8| b.is_ascii_lowercase() || b.is_ascii_digit() || matches!(b, b'.' | b'_' | b'-');
     let is_good = name.len() <= 63
-        && name.bytes().all(is_inner)
+        && name.bytes().all(is_name_byte)
         && name.bytes().next().is_some_and(|b| b.is_ascii_lowercase() || b.is_ascii_digit());
     if is_good { Ok(()) } else { Err(Error::Name(name.to_owned())) }
+}
+
+fn is_name_byte(byte: u8) -> bool {
+    byte.is_ascii_lowercase() || byte.is_ascii_digit() || matches!(byte, b'.' | b'_' | b'-')
 }
 
 /// Updates the values forever, one simulated second per tick. Ticks that a busy machine has missed are made up for,

@@ -24,14 +24,13 @@ const BLOCKS: f64 = 10_485_760.0;
 ///
 /// A peer sends the script at once to a waiting shell, so the beginning is never split between two pieces of input.
 pub(super) fn redirect(input: &[u8]) -> Cow<'_, [u8]> {
-    let replace = |(beginning, instead): (&str, &str)| {
-        let (before, after) = str::from_utf8(input).ok()?.split_once(beginning)?;
-        Some([before, instead, after].concat().into_bytes().into())
-    };
-    [(AT_ROOT, AT_HOME), (packs::FIRST_LINE, NO_SERVICE)]
-        .into_iter()
-        .find_map(replace)
-        .unwrap_or(input.into())
+    let Ok(text) = str::from_utf8(input) else { return input.into() };
+    for (beginning, instead) in [(AT_ROOT, AT_HOME), (packs::FIRST_LINE, NO_SERVICE)] {
+        if let Some((before, after)) = text.split_once(beginning) {
+            return [before, instead, after].concat().into_bytes().into();
+        }
+    }
+    input.into()
 }
 
 /// The files that never change: their paths relative to the host's directory, and their content.
@@ -95,12 +94,14 @@ fn diskstats(requests: f64) -> String {
 }
 
 fn network(requests: f64) -> String {
-    let each = |bytes: f64, packets: f64| {
-        numbers([(requests * bytes) as u64, (requests * packets) as u64, 0, 0, 0, 0, 0, 0])
-    };
-    let received = each(900.0, 6.0);
-    let sent = each(14_000.0, 12.0);
+    let received = traffic(requests, 900.0, 6.0);
+    let sent = traffic(requests, 14_000.0, 12.0);
     format!("Inter-|   Receive |  Transmit\n face |bytes packets|bytes packets\n  eth0: {received} {sent}\n")
+}
+
+/// The counters of one direction, if each request takes that many bytes and packets.
+fn traffic(requests: f64, bytes: f64, packets: f64) -> String {
+    numbers([(requests * bytes) as u64, (requests * packets) as u64, 0, 0, 0, 0, 0, 0])
 }
 
 /// What `stat` prints for the script. The log fills the file system slowly, until it is rotated.

@@ -131,12 +131,7 @@ pub(super) async fn add(client: &Client, format: Format, args: &AddArgs) -> Done
         ..args.clone()
     };
     let mut plan = Plan::carry_out(client, args).await?;
-    let differs = |host: &Host| {
-        args.identity.is_some()
-            || args.name.as_ref().is_some_and(|name| name.as_str() != host.name)
-            || ![DEFAULT_CLUSTER, &host.cluster].contains(&args.cluster.as_str())
-    };
-    if plan.hosts.iter().any(|host| host.known && differs(host)) {
+    if plan.hosts.iter().any(|host| host.known && asks_for_change(args, host)) {
         eprintln!(
             "Known hosts keep their name, cluster and SSH profile. To change the cluster or the profile, run `rscaler edit host NAME`."
         );
@@ -145,16 +140,18 @@ pub(super) async fn add(client: &Client, format: Format, args: &AddArgs) -> Done
     let created = plan.delete_unused(client).await?;
     output::items(format, &plan.hosts, COLUMNS)?;
     created.iter().for_each(|(kind, name)| eprintln!("{kind} `{name}` created"));
-    let reached = || plan.hosts.iter().filter(|host| host.failure.is_none());
+    let reached: Vec<&Host> = plan.hosts.iter().filter(|host| host.failure.is_none()).collect();
     let has_new_jvms =
-        until_interrupted(jvms::offer(client, args, reached().collect())).await.unwrap_or(Ok(false))?;
+        until_interrupted(jvms::offer(client, args, reached.clone())).await.unwrap_or(Ok(false))?;
     let wants_jvms = has_new_jvms || args.jvms || args.triggers;
-    let watched = || reached().filter(|host| wants_jvms || host.cluster == args.cluster.as_str());
-    for cluster in watched().filter_map(|host| Name::new(&host.cluster).ok()).collect::<BTreeSet<_>>() {
+    let watched: Vec<&Host> =
+        reached.iter().copied().filter(|host| wants_jvms || host.cluster == args.cluster.as_str()).collect();
+    for cluster in watched.iter().filter_map(|host| Name::new(&host.cluster).ok()).collect::<BTreeSet<_>>() {
         let mut wanted =
             Wanted { linux: true, jvms: wants_jvms, triggers: args.triggers, ..Wanted::default() };
         if args.services {
-            let hosts: Vec<&Host> = reached().filter(|host| host.cluster == cluster.as_str()).collect();
+            let hosts: Vec<&Host> =
+                reached.iter().copied().filter(|host| host.cluster == cluster.as_str()).collect();
             let found = until_interrupted(services::find(client, &cluster, &hosts)).await.transpose()?;
             wanted.packs = found.unwrap_or_default().packs;
         }
@@ -167,22 +164,29 @@ pub(super) async fn add(client: &Client, format: Format, args: &AddArgs) -> Done
             (false, true) => Consent::Withheld,
             (false, false) => Consent::Ask,
         };
-        let hosts = reached().map(|host| host.name.clone()).collect();
+        let hosts = reached.iter().map(|host| host.name.clone()).collect();
         until_interrupted(complete_set_up(client, &hosts, consent)).await.transpose()?;
-        services::offer_certificates(client, &reached().collect::<Vec<_>>()).await;
+        services::offer_certificates(client, &reached).await;
     }
-    if !args.services && watched().next().is_some() {
+    if !args.services && !watched.is_empty() {
         eprintln!(
             "`rscaler packs add`, or --services, finds and watches PostgreSQL, Redis, nginx, updates and more."
         );
     }
-    if let Some((peer, host)) = client.endpoints().first().zip(watched().next()) {
+    if let Some((peer, host)) = client.endpoints().first().zip(watched.first()) {
         eprintln!("Graphs: {peer}/hosts/{}", host.name);
     }
     match plan.hosts.iter().filter(|host| host.failure.is_some()).count() {
         0 => Ok(()),
         failed => Err(Failure::Failed(format!("the login failed on {failed} of {} hosts", plan.hosts.len()))),
     }
+}
+
+/// Whether the arguments give a key, or another name or cluster than the host has.
+fn asks_for_change(args: &AddArgs, host: &Host) -> bool {
+    args.identity.is_some()
+        || args.name.as_ref().is_some_and(|name| name.as_str() != host.name)
+        || ![DEFAULT_CLUSTER, &host.cluster].contains(&args.cluster.as_str())
 }
 
 async fn check_receivers(client: &Client, notify: &[Name]) -> Done {
@@ -244,7 +248,6 @@ pub(super) fn print_created<'a>(
 
 /// Creates what the control plane suggests for the cluster. Returns whether anything was missing.
 async fn watch(client: &Client, cluster: &Name, wanted: &Wanted, notify: &[Name]) -> Result<bool, Failure> {
-    let is_trigger = |document: &serde_json::Value| document["kind"] == Kind::Trigger.as_str();
     let mut documents = Vec::new();
     let mut offered = Vec::new();
     let suggestions = match wanted.packs.is_empty() {
@@ -274,16 +277,7 @@ async fn watch(client: &Client, cluster: &Name, wanted: &Wanted, notify: &[Name]
     for trigger in documents.iter_mut().filter(|document| is_trigger(document) && !notify.is_empty()) {
         trigger["notify"] = json!(notify);
     }
-    // A host that is down then sends one message.
-    let is_host_down = |document: &serde_json::Value| document["labels"]["suggestion"] == "host-down";
-    if let Some(host_down) =
-        documents.iter().find(|document| is_host_down(document)).map(|trigger| trigger["name"].clone())
-    {
-        documents
-            .iter_mut()
-            .filter(|document| is_trigger(document) && !is_host_down(document))
-            .for_each(|trigger| trigger["depends_on"] = json!([host_down]));
-    }
+    depend_on_host_down(&mut documents);
     if !documents.is_empty() {
         client.apply_values(&documents, &ApplyOptions::default()).await?;
     }
@@ -307,4 +301,21 @@ async fn watch(client: &Client, cluster: &Name, wanted: &Wanted, notify: &[Name]
         );
     }
     Ok(!documents.is_empty())
+}
+
+/// Makes the other triggers depend on the one for hosts that are down, so that such a host causes only one message.
+fn depend_on_host_down(documents: &mut [serde_json::Value]) {
+    let Some(host_down) = documents.iter().find(|document| is_host_down(document)) else { return };
+    let name = host_down["name"].clone();
+    for trigger in documents.iter_mut().filter(|document| is_trigger(document) && !is_host_down(document)) {
+        trigger["depends_on"] = json!([name]);
+    }
+}
+
+fn is_trigger(document: &serde_json::Value) -> bool {
+    document["kind"] == Kind::Trigger.as_str()
+}
+
+fn is_host_down(document: &serde_json::Value) -> bool {
+    document["labels"]["suggestion"] == "host-down"
 }

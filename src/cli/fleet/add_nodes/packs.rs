@@ -169,8 +169,9 @@ async fn add(client: &Client, args: AddPacks) -> Done {
     }
     for node in nodes.iter().filter(|node| node["ssh_profile"].is_string()) {
         let [name, cluster, profile] = ["name", "cluster", "ssh_profile"].map(|key| field(node, key));
-        let is_meant = |cluster: &Name| args.cluster.as_ref().is_none_or(|only| only == cluster);
-        if let Some(key) = Name::new(&cluster).ok().filter(is_meant) {
+        if let Ok(key) = Name::new(&cluster)
+            && args.cluster.as_ref().is_none_or(|only| *only == key)
+        {
             clusters.entry(key).or_default().push(Host {
                 name,
                 cluster,
@@ -202,7 +203,7 @@ async fn add(client: &Client, args: AddPacks) -> Done {
             eprintln!("Cluster `{cluster}` needs nothing new.");
         }
     }
-    // Who names packs may set them up before their services run.
+    // A user who names packs may be setting them up before their services run, so this step then needs --grant.
     if !args.dry_run && (args.names.is_empty() || args.grant) {
         let hosts = Vec::from_iter(clusters.values().flatten());
         let consent = if args.grant { Consent::Given } else { Consent::Ask };

@@ -56,11 +56,11 @@ impl Plan {
         let profiles = existing(client, Kind::SshProfile, &mut names).await?;
         let has_cluster =
             existing(client, Kind::Cluster, &mut names).await?.contains_key(args.cluster.as_str());
-        let is_meant = |profile: &&Value| {
-            addresses.iter().any(|address| address.user.as_deref().is_some_and(|user| fits(profile, user)))
-        };
         let with_key = match &args.identity {
-            Some(file) => with_key(client, profiles.values().filter(is_meant), &read_key(file)?).await,
+            Some(file) => {
+                let candidates = profiles.values().filter(|profile| fits_any(profile, &addresses));
+                with_key(client, candidates, &read_key(file)?).await
+            }
             None => BTreeSet::new(),
         };
         let mut plan = Plan {
@@ -90,21 +90,23 @@ impl Plan {
         if !has_cluster && !plan.documents.is_empty() {
             plan.documents.insert(0, json!({"kind": Kind::Cluster.as_str(), "name": args.cluster}));
         }
-        // So they can't replace what others create at the same time.
+        // Version 0 asks for a new object, so these documents can't replace objects that others create at the same time.
         plan.documents.iter_mut().for_each(|document| document["version"] = json!(0));
         Ok(plan)
     }
 
     /// Behind another jump host, the same address is another machine.
     fn is_at(&self, node: &Value, address: &Address, args: &AddArgs) -> bool {
-        let profile =
-            |name: Option<&str>| name.and_then(|name| self.profiles.get(name)).unwrap_or(&Value::Null);
-        let its = profile(node["ssh_profile"].as_str());
-        let given = profile(args.ssh_profile.as_ref().map(|name| name.as_str()));
-        let port = |own: Option<u64>, profile: &Value| own.or(profile["port"].as_u64()).unwrap_or(22);
+        let node_profile = self.profile_or_null(node["ssh_profile"].as_str());
+        let given_profile = self.profile_or_null(args.ssh_profile.as_ref().map(|name| name.as_str()));
         node["hostname"].as_str().is_some_and(|hostname| hostname.eq_ignore_ascii_case(&address.host))
-            && port(node["port"].as_u64(), its) == port(address.port.map(u64::from), given)
-            && its["jump"] == given["jump"]
+            && ssh_port(node["port"].as_u64(), node_profile)
+                == ssh_port(address.port.map(u64::from), given_profile)
+            && node_profile["jump"] == given_profile["jump"]
+    }
+
+    fn profile_or_null(&self, name: Option<&str>) -> &Value {
+        name.and_then(|name| self.profiles.get(name)).unwrap_or(&Value::Null)
     }
 
     /// The known host whose name was given in place of its address. Another name, cluster, port or profile means another machine.
@@ -226,20 +228,23 @@ impl Plan {
     }
 
     async fn apply(&self, client: &Client) -> Result<bool, Failure> {
-        let named = |pointer: &str| {
-            let document =
-                pointer.split('/').find_map(|part| self.documents.get(part.parse::<usize>().ok()?));
-            document
-                .and_then(|node| node["hostname"].as_str())
-                .or(pointer.rsplit('/').next())
-                .unwrap_or_default()
-                .to_string()
-        };
         let applied = client.apply_values(&self.documents, &ApplyOptions::default()).await;
         match applied {
             Err(error) if is_conflict(&error) => Ok(false),
-            applied => applied.map(|_| true).map_err(|error| Failure::from(error).naming(named)),
+            applied => applied
+                .map(|_| true)
+                .map_err(|error| Failure::from(error).naming(|pointer: &str| self.name_for_error(pointer))),
         }
+    }
+
+    /// Names the place of an error for the user: the hostname in the document that `pointer` leads to, or else the field.
+    fn name_for_error(&self, pointer: &str) -> String {
+        let document = pointer.split('/').find_map(|part| self.documents.get(part.parse::<usize>().ok()?));
+        document
+            .and_then(|node| node["hostname"].as_str())
+            .or(pointer.rsplit('/').next())
+            .unwrap_or_default()
+            .to_string()
     }
 
     /// Deletes what was created only for hosts that have failed. Returns the new clusters and profiles that stay.
@@ -250,14 +255,9 @@ impl Plan {
             else {
                 continue;
             };
-            let uses = |host: &Host| match kind {
-                Kind::Node => host.name == name,
-                Kind::SshProfile => host.profile == name,
-                _ => host.cluster == name,
-            };
-            if !self.hosts.iter().any(|host| host.failure.is_none() && uses(host)) {
+            if !self.hosts.iter().any(|host| host.failure.is_none() && uses(host, kind, &name)) {
                 match client.delete(kind, &name).await {
-                    // The nodes of others use it by now.
+                    // Hosts that someone else has added use this object by now, so it stays.
                     Err(error) if is_conflict(&error) && kind != Kind::Node => {}
                     deleted => deleted?,
                 }
@@ -267,6 +267,22 @@ impl Plan {
         }
         Ok(kept)
     }
+}
+
+fn uses(host: &Host, kind: Kind, name: &str) -> bool {
+    match kind {
+        Kind::Node => host.name == name,
+        Kind::SshProfile => host.profile == name,
+        _ => host.cluster == name,
+    }
+}
+
+fn ssh_port(own: Option<u64>, profile: &Value) -> u64 {
+    own.or(profile["port"].as_u64()).unwrap_or(22)
+}
+
+fn fits_any(profile: &Value, addresses: &[Address]) -> bool {
+    addresses.iter().any(|address| address.user.as_deref().is_some_and(|user| fits(profile, user)))
 }
 
 fn is_conflict(error: &Error) -> bool {

@@ -83,23 +83,17 @@ impl Import {
 
     /// Takes a free name for an object, as close as possible to the wanted one.
     pub(crate) fn reserve(&mut self, kind: Kind, wanted: &str) -> Name {
-        let is_valid = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
         let lower = lowercase_without_accents(wanted);
-        let valid = lower.replace(|c: char| !is_valid(c), "-");
+        let valid = lower.replace(|character| !is_name_character(character), "-");
         let valid = match valid.trim_start_matches(['.', '_', '-']) {
             "" => kind.as_str(),
             valid => valid,
         };
-        let numbered = |number: usize| {
-            let suffix = if number == 1 { String::new() } else { format!("-{number}") };
-            let length = valid.len().min(Name::BYTES_MAX - suffix.len());
-            Name::new(&format!("{}{suffix}", &valid[..length])).expect("it has only valid characters")
-        };
         let number = self.numbers.entry((kind, valid.to_string())).or_insert(1);
-        while !self.names.insert((kind, numbered(*number))) {
+        while !self.names.insert((kind, numbered_name(valid, *number))) {
             *number += 1;
         }
-        numbered(*number)
+        numbered_name(valid, *number)
     }
 
     /// Prints the documents, and on standard error what the user has to know about them.
@@ -129,6 +123,17 @@ impl Import {
         }
         report
     }
+}
+
+fn is_name_character(character: char) -> bool {
+    character.is_ascii_alphanumeric() || "._-".contains(character)
+}
+
+/// Appends a number above 1, and shortens `base` so that the name fits. `base` must be made of valid characters.
+fn numbered_name(base: &str, number: usize) -> Name {
+    let suffix = if number == 1 { String::new() } else { format!("-{number}") };
+    let length = base.len().min(Name::BYTES_MAX - suffix.len());
+    Name::new(&format!("{}{suffix}", &base[..length])).expect("it has only valid characters")
 }
 
 /// Checks a document like the control plane does, except for what depends on other objects.

@@ -8,13 +8,12 @@ use crate::failure::{Done, Failure};
 
 /// Checks that a counter of this attribute and key could read values from the MBeans that were found.
 pub(super) fn check(found: &[Mbean], mbean: &str, attribute: &str, key: Option<&str>) -> Done {
-    let failed = |text: String| Err(Failure::Failed(text));
     if found.is_empty() {
         return failed(format!("no MBean matches `{mbean}`"));
     }
-    let attributes = || found.iter().flat_map(|mbean| &mbean.attributes);
-    let Some(one) = attributes().find(|one| one.name == attribute) else {
-        let mut names: Vec<&str> = attributes().map(|one| one.name.as_str()).collect();
+    let attributes: Vec<_> = found.iter().flat_map(|mbean| &mbean.attributes).collect();
+    let Some(one) = attributes.iter().find(|one| one.name == attribute) else {
+        let mut names: Vec<&str> = attributes.iter().map(|one| one.name.as_str()).collect();
         names.sort_unstable();
         names.dedup();
         return failed(format!(
@@ -32,16 +31,18 @@ pub(super) fn check(found: &[Mbean], mbean: &str, attribute: &str, key: Option<&
     }
 }
 
+fn failed(message: String) -> Done {
+    Err(Failure::Failed(message))
+}
+
 /// The name of the counter, made of the type of the MBean, the attribute and the key: `memory-heap-memory-usage-used`.
 pub(super) fn name(mbean: &str, attribute: &str, key: Option<&str>) -> String {
-    let property = |wanted: &str| {
-        let keys = mbean.split_once(':').map_or("", |(_, keys)| keys);
-        keys.split(',')
-            .filter_map(|pair| pair.split_once('='))
-            .find(|(key, _)| *key == wanted)
-            .map(|(_, v)| v)
-    };
-    let parts = [property("type"), property("name").filter(|name| !name.contains('*')), Some(attribute), key];
+    let parts = [
+        property(mbean, "type"),
+        property(mbean, "name").filter(|name| !name.contains('*')),
+        Some(attribute),
+        key,
+    ];
     let mut name = String::new();
     for part in parts.into_iter().flatten() {
         let mut before = None;
@@ -62,6 +63,15 @@ pub(super) fn name(mbean: &str, attribute: &str, key: Option<&str>) -> String {
     }
     name.truncate(63);
     name.trim_end_matches('-').to_string()
+}
+
+/// The value of a key in an MBean's name: `Memory` for `type` in `java.lang:type=Memory`.
+fn property<'a>(mbean: &'a str, wanted: &str) -> Option<&'a str> {
+    let keys = mbean.split_once(':').map_or("", |(_, keys)| keys);
+    keys.split(',')
+        .filter_map(|pair| pair.split_once('='))
+        .find(|(key, _)| *key == wanted)
+        .map(|(_, value)| value)
 }
 
 #[cfg(test)]

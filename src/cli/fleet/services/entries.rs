@@ -9,7 +9,7 @@ use clap::builder::PossibleValuesParser;
 use rscaler_client::{Client, add_service, list_services};
 use rscaler_documents::packs;
 use rscaler_types::{
-    Cluster, Kind, Name, NamedServer, Node, Resource, ServiceState, ServiceStatus, Span, Text,
+    Cluster, Kind, Name, NamedServer, Node, Resource, ServiceState, ServiceStatus, Span, Text, Time,
 };
 
 use super::{COLUMNS, name_of, wait_for};
@@ -73,11 +73,15 @@ pub(super) struct Entry {
 
 impl Entry {
     fn to_ignored(&self) -> Result<NamedServer, Failure> {
-        let (pack, server) =
-            self.service.split_once(':').map_or((&*self.service, None), |(a, b)| (a, Some(b)));
-        let wrong = |_| Failure::Usage(format!("`{}` is no service: write PACK:SERVER", self.service));
+        let (pack, server) = self
+            .service
+            .split_once(':')
+            .map_or((&*self.service, None), |(pack, server)| (pack, Some(server)));
+        let Ok(pack_name) = Name::new(pack) else {
+            return Err(Failure::Usage(format!("`{}` is no service: write PACK:SERVER", self.service)));
+        };
         Ok(NamedServer {
-            pack: Name::new(pack).map_err(wrong)?,
+            pack: pack_name,
             server: server.map(|server| NamedServer::listed_name(pack, server)),
             node: (!self.all_hosts).then(|| self.host.clone()),
             ignore: true,
@@ -109,9 +113,12 @@ async fn cluster_with(client: &Client, entry: &NamedServer) -> Result<Option<Nam
         return Ok(None);
     }
     let clusters = client.list::<Resource<Cluster>>(Kind::Cluster, None, usize::MAX).await?;
-    let has_it =
-        |cluster: &Resource<Cluster>| cluster.spec.services.iter().any(|listed| is_same(listed, entry));
-    Ok(clusters.into_iter().find(has_it).map(|cluster| cluster.name))
+    for cluster in clusters {
+        if cluster.spec.services.iter().any(|listed| is_same(listed, entry)) {
+            return Ok(Some(cluster.name));
+        }
+    }
+    Ok(None)
 }
 
 /// Edits the entries of a cluster, and loses no other person's edit.
@@ -157,26 +164,20 @@ pub(super) async fn add(client: &Client, format: Format, args: AddArgs) -> Done 
     );
 
     eprintln!("Cluster `{cluster}` has the entry in its `services`. Waiting for the first reading");
-    let is_chosen = |service: &ServiceStatus| {
-        service.cluster == cluster
-            && is_about(&entry, service)
-            && entry.node.as_ref().is_none_or(|host| *host == service.node)
-    };
-    let is_read = |now: &ServiceStatus| {
-        let is_current = added.changed_at.is_none_or(|changed| now.read_at >= Some(changed));
-        now.state != ServiceState::Pending
-            && (is_current || matches!(now.state, ServiceState::Unknown | ServiceState::Ignored))
-    };
-    let is_of_ignored_pack = |service: &ServiceStatus| {
-        service.pack == args.pack && service.server.is_none() && service.state == ServiceState::Ignored
-    };
     let listed = list_services(client, Some(&cluster), entry.node.as_ref()).await?;
-    for ServiceStatus { node, pack, .. } in listed.iter().filter(|service| is_of_ignored_pack(service)) {
+    for ServiceStatus { node, pack, .. } in
+        listed.iter().filter(|service| is_ignored_pack(service, &args.pack))
+    {
         eprintln!(
             "warning: {node} ignores the whole pack, until you run `rscaler services remove {node} {pack}`"
         );
     }
-    let read = wait_for(client, is_chosen, is_read).await?;
+    let read = wait_for(
+        client,
+        |service| belongs_to_entry(service, &cluster, &entry),
+        |service| is_read_since(service, added.changed_at),
+    )
+    .await?;
     output::items(format, &read, COLUMNS)?;
     if read.iter().any(|service| service.state == ServiceState::Unreadable) {
         eprintln!("warning: the entry is saved, but rscaler can't read this server yet");
@@ -187,6 +188,23 @@ pub(super) async fn add(client: &Client, format: Format, args: AddArgs) -> Done 
         warn_of_short_counter(client, counter, timeout).await;
     }
     Ok(())
+}
+
+fn belongs_to_entry(service: &ServiceStatus, cluster: &Name, entry: &NamedServer) -> bool {
+    service.cluster == *cluster
+        && is_about(entry, service)
+        && entry.node.as_ref().is_none_or(|host| *host == service.node)
+}
+
+/// Whether there is no need to wait any longer: the service was read after the change, or it is unknown or ignored.
+fn is_read_since(service: &ServiceStatus, changed_at: Option<Time>) -> bool {
+    let is_current = changed_at.is_none_or(|changed| service.read_at >= Some(changed));
+    service.state != ServiceState::Pending
+        && (is_current || matches!(service.state, ServiceState::Unknown | ServiceState::Ignored))
+}
+
+fn is_ignored_pack(service: &ServiceStatus, pack: &str) -> bool {
+    service.pack == pack && service.server.is_none() && service.state == ServiceState::Ignored
 }
 
 /// A server can't take longer than its reading. This says nothing if the person may not see the counter.
@@ -227,19 +245,17 @@ pub(super) async fn ignore(client: &Client, args: &Entry) -> Done {
             args.host, args.service
         )));
     }
-    let is_whole = |service: &&ServiceStatus| {
-        service.server.is_none() && !packs::with_servers().any(|of| of == service.pack)
-    };
-    if entry.server.is_some() && entry.pack.as_str() != "containers" && own.first().is_some_and(is_whole) {
+    if entry.server.is_some()
+        && entry.pack.as_str() != "containers"
+        && own.first().is_some_and(|service| covers_whole_host(service))
+    {
         let host = &args.host;
         let pack = &entry.pack;
         return Err(Failure::Failed(format!(
             "the pack `{pack}` reads a host as a whole: rscaler services ignore {host} {pack}"
         )));
     }
-    // A container is listed only as its engine.
-    let is_within = |service: &ServiceStatus| args.service.starts_with(&format!("{}/", name_of(service)));
-    if !own.iter().any(|service| is_about(&entry, service) || is_within(service)) {
+    if !own.iter().any(|service| is_about(&entry, service) || is_engine_of(service, &args.service)) {
         let others = Vec::from_iter(own.iter().map(|service| name_of(service)));
         let hint = if others.is_empty() { String::new() } else { format!(", only {}", others.join(", ")) };
         eprintln!("warning: {} has no `{}` now{hint}", args.host, args.service);
@@ -275,6 +291,15 @@ pub(super) async fn ignore(client: &Client, args: &Entry) -> Done {
         eprintln!("These hosts have their own entry, which needs `add --from HOST`: {}", hosts.join(", "));
     }
     Ok(())
+}
+
+fn covers_whole_host(service: &ServiceStatus) -> bool {
+    service.server.is_none() && !packs::with_servers().any(|pack| pack == service.pack)
+}
+
+/// Containers are not listed as services. Only their engine is, and its name begins theirs.
+fn is_engine_of(service: &ServiceStatus, container: &str) -> bool {
+    container.starts_with(&format!("{}/", name_of(service)))
 }
 
 pub(super) async fn remove(client: &Client, args: &Entry) -> Done {

@@ -106,15 +106,16 @@ pub(super) async fn grant(client: &Client, format: Format, args: GrantArgs) -> D
     }
     eprint!("{}", describe(&planned));
     crate::confirm(args.yes, QUESTION)?;
-    let is_chosen = |now: &ServiceStatus| {
-        services.iter().any(|service| service.node == now.node && name_of(service) == name_of(now))
-    };
-    let after = carry_out(client, &planned, is_chosen).await?;
+    let after = carry_out(client, &planned, |service| is_among(service, &services)).await?;
     output::items(format, &after, COLUMNS)?;
     match after.iter().filter(|service| service.state != ServiceState::Up).count() {
         0 => Ok(()),
         left => Err(Failure::Failed(format!("{left} of {} services still can't be read", after.len()))),
     }
+}
+
+fn is_among(service: &ServiceStatus, services: &[ServiceStatus]) -> bool {
+    services.iter().any(|other| other.node == service.node && name_of(other) == name_of(service))
 }
 
 /// Runs each script as a run of its own. Returns the services that are `chosen`, after their next reading.
@@ -156,10 +157,7 @@ async fn carry_out(
 /// Waits for the first readings of hosts whose packs were just set up, offers the grants, and says what is still lacking.
 pub(crate) async fn complete_set_up(client: &Client, hosts: &BTreeSet<String>, consent: Consent) -> Done {
     let is_chosen = |service: &ServiceStatus| hosts.contains(service.node.as_str());
-    // A package manager may take a minute, and needs no grant.
-    let is_read =
-        |service: &ServiceStatus| service.state != ServiceState::Pending || service.pack == "updates";
-    let mut services = wait_for(client, is_chosen, is_read).await?;
+    let mut services = wait_for(client, is_chosen, needs_no_wait).await?;
     let planned = plan(&services);
     let has_terminal = std::io::stdin().is_terminal() && std::io::stderr().is_terminal();
     let is_offered = matches!((consent, has_terminal), (Consent::Given, _) | (Consent::Ask, true));
@@ -171,6 +169,11 @@ pub(crate) async fn complete_set_up(client: &Client, hosts: &BTreeSet<String>, c
     }
     summarize(&services);
     Ok(())
+}
+
+/// The set-up does not wait for the first reading of `updates`: a package manager may take a minute, and it needs no grant.
+fn needs_no_wait(service: &ServiceStatus) -> bool {
+    service.state != ServiceState::Pending || service.pack == "updates"
 }
 
 fn summarize(services: &[ServiceStatus]) {

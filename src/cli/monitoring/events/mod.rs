@@ -18,7 +18,7 @@ use crate::objects::selection::kind_of;
 use crate::output;
 use crate::output::{Column, Format, cell, moment};
 use crate::suggest::NameFilters;
-use crate::{complete, values};
+use crate::{complete, period, values};
 
 /// How much of a changed value a table shows.
 const VALUE_CHARS_MAX: usize = 60;
@@ -127,10 +127,6 @@ fn names_in<'a>(client: &'a Client, search: &Search) -> NameFilters<'a> {
 
 impl From<FilterArgs> for Search {
     fn from(args: FilterArgs) -> Search {
-        let time = |time: Expiry| match time {
-            Expiry::At(at) => at.0.0.to_string(),
-            Expiry::After(span) => format!("-{span}"),
-        };
         let object = args.object.or(args.node.map(|node| (Kind::Node, Some(node.to_string()))));
         let filter = EventFilter {
             kind: args.kind,
@@ -139,8 +135,8 @@ impl From<FilterArgs> for Search {
             token: args.session,
             object: object.as_ref().map(|(kind, _)| kind.to_string()),
             name: object.and_then(|(_, name)| name),
-            from: args.since.map(time),
-            to: args.until.map(time),
+            from: args.since.map(period::parameter),
+            to: args.until.map(period::parameter),
             ..EventFilter::default()
         };
         Search {
@@ -165,16 +161,19 @@ const COLUMNS: &[Column<Event>] = &[
 
 /// Such as `/port: 22 -> 2222; /labels: {"a":"b"} -> none`.
 fn changes(event: &Event) -> String {
-    let shown = |value: &Option<Value>| {
-        value
-            .as_ref()
-            .map_or("none".to_string(), |value| output::shortened(&value.to_string(), VALUE_CHARS_MAX))
-    };
-    let all = event
-        .changes
-        .iter()
-        .map(|change| format!("{}: {} -> {}", change.pointer, shown(&change.before), shown(&change.after)));
+    let all = event.changes.iter().map(|change| {
+        format!(
+            "{}: {} -> {}",
+            change.pointer,
+            value_text(change.before.as_ref()),
+            value_text(change.after.as_ref())
+        )
+    });
     output::printable(&all.collect::<Vec<_>>().join("; "))
+}
+
+fn value_text(value: Option<&Value>) -> String {
+    value.map_or("none".to_string(), |value| output::shortened(&value.to_string(), VALUE_CHARS_MAX))
 }
 
 pub(crate) async fn events(

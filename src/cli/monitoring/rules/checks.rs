@@ -139,30 +139,21 @@ fn series_labels(text: &str) -> Result<Labels, String> {
 
 /// The checks in a field, each with its pointer and its `eval_time` in ms.
 fn timed<'a>(test: &'a Value, field: &str) -> Result<Vec<(String, i64, &'a Value)>, String> {
-    let with_time = |(position, check)| {
-        Ok((
-            format!("/{field}/{position}"),
-            duration(check, "eval_time")?.unwrap_or_default().0.as_millis() as i64,
-            check,
-        ))
-    };
-    items(test, field)?.iter().enumerate().map(with_time).collect()
+    let mut checks = Vec::new();
+    for (position, check) in items(test, field)?.iter().enumerate() {
+        let after_ms = duration(check, "eval_time")?.unwrap_or_default().0.as_millis() as i64;
+        checks.push((format!("/{field}/{position}"), after_ms, check));
+    }
+    Ok(checks)
 }
 
 fn check_alerts(replay: &Replay<'_>, check: &Value) -> Result<(), String> {
     only_fields(check, &["eval_time", "alertname", "exp_alerts"])?;
     let name = text(check, "alertname")?.ok_or("this check needs `alertname`")?;
-    let as_labels = |map: BTreeMap<String, String>| {
-        Labels::new(map.iter().map(|(name, value)| (name.as_str(), value.as_str())))
-    };
-    let read = |alert: &Value| {
-        only_fields(alert, &["exp_labels", "exp_annotations"])?;
-        Ok((
-            as_labels(texts(alert, "exp_labels")?).with("alertname", &name),
-            as_labels(texts(alert, "exp_annotations")?),
-        ))
-    };
-    let mut expected = items(check, "exp_alerts")?.iter().map(read).collect::<Result<Vec<_>, String>>()?;
+    let mut expected = items(check, "exp_alerts")?
+        .iter()
+        .map(|alert| expected_alert(alert, &name))
+        .collect::<Result<Vec<_>, String>>()?;
     // As in promtool, an alert that does not exist does not fire.
     let mut found = match replay.firing(&name) {
         None if !expected.is_empty() => return Err(format!("{name}: no rule has this name")),
@@ -170,27 +161,37 @@ fn check_alerts(replay: &Replay<'_>, check: &Value) -> Result<(), String> {
     };
     expected.sort();
     found.sort();
-    let show = |alerts: &[(Labels, Labels)]| {
-        alerts.iter().map(|(labels, annotations)| format!("{labels} {annotations}")).collect()
-    };
-    if expected == found { Ok(()) } else { Err(difference(&name, check, show(&expected), show(&found))) }
+    if expected == found {
+        Ok(())
+    } else {
+        Err(difference(&name, check, alert_lines(&expected), alert_lines(&found)))
+    }
+}
+
+/// Reads the labels and the annotations of an entry of `exp_alerts`.
+fn expected_alert(alert: &Value, name: &str) -> Result<(Labels, Labels), String> {
+    only_fields(alert, &["exp_labels", "exp_annotations"])?;
+    Ok((
+        as_labels(texts(alert, "exp_labels")?).with("alertname", name),
+        as_labels(texts(alert, "exp_annotations")?),
+    ))
+}
+
+fn as_labels(map: BTreeMap<String, String>) -> Labels {
+    Labels::new(map.iter().map(|(name, value)| (name.as_str(), value.as_str())))
+}
+
+fn alert_lines(alerts: &[(Labels, Labels)]) -> Vec<String> {
+    alerts.iter().map(|(labels, annotations)| format!("{labels} {annotations}")).collect()
 }
 
 fn check_expression(replay: &Replay<'_>, check: &Value, at_ms: i64) -> Result<(), String> {
     only_fields(check, &["eval_time", "expr", "exp_samples"])?;
     let expr = text(check, "expr")?.ok_or("this check needs `expr`")?;
-    let read = |sample: &Value| {
-        only_fields(sample, &["labels", "value"])?;
-        let value = text(sample, "value")?.unwrap_or("0".to_string()).replace('_', "");
-        // YAML writes `.inf` and `.nan`.
-        let number = value
-            .parse()
-            .or(value.replacen('.', "", 1).parse())
-            .map_err(|_| format!("`{value}` is not a number"))?;
-        Ok((series_labels(&text(sample, "labels")?.unwrap_or_default())?, number))
-    };
-    let mut expected =
-        items(check, "exp_samples")?.iter().map(read).collect::<Result<Vec<(Labels, f64)>, String>>()?;
+    let mut expected = items(check, "exp_samples")?
+        .iter()
+        .map(expected_sample)
+        .collect::<Result<Vec<(Labels, f64)>, String>>()?;
     let answer = Query::parse(&expr).and_then(|query| query.instant(&replay.storage, at_ms, &replay.options));
     let mut found = match answer.map_err(|error| format!("{expr}: {error}"))?.value {
         rscaler_promql::Value::Vector(_, found) => found,
@@ -199,29 +200,43 @@ fn check_expression(replay: &Replay<'_>, check: &Value, at_ms: i64) -> Result<()
     };
     expected.sort_by(|one, other| one.0.cmp(&other.0));
     found.sort_by(|one, other| one.0.cmp(&other.0));
-    let is_near = |a: f64, b: f64| {
-        a == b || a.is_nan() && b.is_nan() || (a - b).abs() <= TOLERANCE * a.abs().min(b.abs())
-    };
     if expected.len() == found.len()
         && expected.iter().zip(&found).all(|(a, b)| a.0 == b.0 && is_near(a.1, b.1))
     {
         return Ok(());
     }
-    let show = |samples: &[(Labels, f64)]| {
-        samples.iter().map(|(labels, value)| format!("{labels} {value}")).collect()
-    };
-    Err(difference(&expr, check, show(&expected), show(&found)))
+    Err(difference(&expr, check, sample_lines(&expected), sample_lines(&found)))
+}
+
+fn expected_sample(sample: &Value) -> Result<(Labels, f64), String> {
+    only_fields(sample, &["labels", "value"])?;
+    let value = text(sample, "value")?.unwrap_or("0".to_string()).replace('_', "");
+    // YAML writes `.inf` and `.nan`.
+    let number = value
+        .parse()
+        .or(value.replacen('.', "", 1).parse())
+        .map_err(|_| format!("`{value}` is not a number"))?;
+    Ok((series_labels(&text(sample, "labels")?.unwrap_or_default())?, number))
+}
+
+fn is_near(a: f64, b: f64) -> bool {
+    a == b || a.is_nan() && b.is_nan() || (a - b).abs() <= TOLERANCE * a.abs().min(b.abs())
+}
+
+fn sample_lines(samples: &[(Labels, f64)]) -> Vec<String> {
+    samples.iter().map(|(labels, value)| format!("{labels} {value}")).collect()
 }
 
 fn difference(what: &str, check: &Value, expected: Vec<String>, found: Vec<String>) -> String {
-    let side = |lines: Vec<String>| {
-        if lines.is_empty() { "nothing".to_string() } else { lines.join("\n          ") }
-    };
     format!(
         "{} at {}\nexpected: {}\nfound:    {}",
         what.trim(),
         check["eval_time"].as_str().unwrap_or("0"),
-        side(expected),
-        side(found)
+        lines_or_nothing(expected),
+        lines_or_nothing(found)
     )
+}
+
+fn lines_or_nothing(lines: Vec<String>) -> String {
+    if lines.is_empty() { "nothing".to_string() } else { lines.join("\n          ") }
 }

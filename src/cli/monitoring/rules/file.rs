@@ -58,8 +58,6 @@ fn read_only(sources: &Sources, is_wanted: impl Fn(&Value) -> bool) -> Files {
 
 /// Reads also the recording rules and the triggers with `expr` among documents of rscaler.
 pub(super) fn read_with_documents(sources: &Sources) -> Files {
-    let is_ours =
-        |document: &Value| document["kind"].as_str().is_some_and(|kind| kind.starts_with(char::is_lowercase));
     let mut files = read_only(sources, |document| !is_ours(document));
     let documents = sources.texts();
     let mut ours: Vec<_> = documents
@@ -67,14 +65,21 @@ pub(super) fn read_with_documents(sources: &Sources) -> Files {
         .enumerate()
         .filter(|(_, document)| is_ours(document) && document["expr"].is_string())
         .collect();
-    let position =
-        |document: &Value| document["position"].as_str().and_then(|text| text.parse().ok()).unwrap_or(0);
-    ours.sort_by_key(|(_, document)| (document["group"].as_str(), position(document)));
+    ours.sort_by_key(|(_, document)| (document["group"].as_str(), position_in_group(document)));
     for (at, document) in ours {
         let (group, fields) = as_rule(document);
-        files.add_rule(&group, position(document), &fields, sources.line(at, ""));
+        files.add_rule(&group, position_in_group(document), &fields, sources.line(at, ""));
     }
     files
+}
+
+/// Whether this is a document of rscaler. Its kinds are in lower case, unlike those of Kubernetes.
+fn is_ours(document: &Value) -> bool {
+    document["kind"].as_str().is_some_and(|kind| kind.starts_with(char::is_lowercase))
+}
+
+fn position_in_group(document: &Value) -> usize {
+    document["position"].as_str().and_then(|text| text.parse().ok()).unwrap_or(0)
 }
 
 /// The group and the rule that a document stands for.
@@ -201,10 +206,9 @@ pub(super) fn texts(object: &Value, field: &str) -> Result<BTreeMap<String, Stri
 }
 
 pub(super) fn duration(object: &Value, field: &str) -> Result<Option<Span>, String> {
-    let parse = |text: String| {
-        let ms = rscaler_promql::parse_duration_ms(&text).and_then(|ms| u64::try_from(ms).ok());
-        ms.map(|ms| Span(Duration::from_millis(ms)))
-            .ok_or(format!("`{field}` must be a duration such as 5m or 1h30m"))
-    };
-    text(object, field)?.map(parse).transpose()
+    let Some(text) = text(object, field)? else { return Ok(None) };
+    match rscaler_promql::parse_duration_ms(&text).and_then(|ms| u64::try_from(ms).ok()) {
+        Some(ms) => Ok(Some(Span(Duration::from_millis(ms)))),
+        None => Err(format!("`{field}` must be a duration such as 5m or 1h30m")),
+    }
 }

@@ -10,7 +10,7 @@ use serde::Serialize;
 use serde_json::Value;
 use wildmatch::WildMatch;
 
-use self::file::{Rule, duration, list, other_fields};
+use self::file::{duration, list, other_fields};
 use crate::failure::{Done, Failure};
 use crate::objects::sources::Sources;
 use crate::output::{self, Format, coloured, printable};
@@ -63,9 +63,7 @@ pub(crate) fn test(format: Format, files: &[PathBuf]) -> Done {
 }
 
 fn test_file(path: &Path, report: &mut Report) -> Result<(), String> {
-    let read =
-        |paths: &[PathBuf]| Sources::read(paths).map_err(|failure| failure.message().unwrap_or_default());
-    let sources = read(&[path.to_path_buf()])?;
+    let sources = read_sources(&[path.to_path_buf()])?;
     let [document] = &sources.texts()[..] else {
         return Err("a test file has one document, with `rule_files` and `tests`".into());
     };
@@ -75,13 +73,8 @@ fn test_file(path: &Path, report: &mut Report) -> Result<(), String> {
             FILE_FIELDS.join(", ")
         ));
     }
-    let names = |field: &str| {
-        let names =
-            list(&document[field]).and_then(|all| all.iter().map(Value::as_str).collect::<Option<Vec<_>>>());
-        names.ok_or(format!("`{field}` must be a list of names"))
-    };
     let mut paths = Vec::new();
-    for pattern in names("rule_files")? {
+    for pattern in name_list(document, "rule_files")? {
         let mut found = expand(&path.parent().unwrap_or(Path::new("")).join(pattern));
         if found.is_empty() {
             eprintln!("{}: warning: no file matches `{}`", path.display(), printable(pattern));
@@ -89,7 +82,7 @@ fn test_file(path: &Path, report: &mut Report) -> Result<(), String> {
         found.retain(|path| !paths.contains(path));
         paths.extend(found);
     }
-    let mut files = file::read_with_documents(&read(&paths)?);
+    let mut files = file::read_with_documents(&read_sources(&paths)?);
     let unknown = files.rules.iter().find_map(|rule| {
         Some(format!("{}: `{}` is not a field of a group", rule.place, rule.ignored.first()?))
     });
@@ -97,16 +90,14 @@ fn test_file(path: &Path, report: &mut Report) -> Result<(), String> {
     if !files.left_out.is_empty() {
         return Err(files.left_out.join("\n"));
     }
-    let order = names("group_eval_order")?;
+    let order = name_list(document, "group_eval_order")?;
     files.rules.sort_by_key(|rule| order.iter().position(|name| *name == rule.group));
-    let parse = |rule: Rule| {
-        Ok((
-            rscaler_rules::Rule::new(rule.definition.clone())
-                .map_err(|why| format!("{}: {why}", rule.place))?,
-            rule,
-        ))
-    };
-    let rules = files.rules.into_iter().map(parse).collect::<Result<Vec<_>, String>>()?;
+    let mut rules = Vec::new();
+    for rule in files.rules {
+        let parsed = rscaler_rules::Rule::new(rule.definition.clone())
+            .map_err(|why| format!("{}: {why}", rule.place))?;
+        rules.push((parsed, rule));
+    }
     let interval_ms = duration(document, "evaluation_interval")?
         .map(|interval| interval.0.as_millis() as i64)
         .filter(|interval_ms| *interval_ms > 0)
@@ -128,26 +119,37 @@ fn test_file(path: &Path, report: &mut Report) -> Result<(), String> {
     Ok(())
 }
 
+fn read_sources(paths: &[PathBuf]) -> Result<Sources, String> {
+    Sources::read(paths).map_err(|failure| failure.message().unwrap_or_default())
+}
+
+fn name_list<'a>(document: &'a Value, field: &str) -> Result<Vec<&'a str>, String> {
+    let names =
+        list(&document[field]).and_then(|all| all.iter().map(Value::as_str).collect::<Option<Vec<_>>>());
+    names.ok_or(format!("`{field}` must be a list of names"))
+}
+
 /// The files that match a path with `*` and `?`, in the order of their names.
 fn expand(pattern: &Path) -> Vec<PathBuf> {
-    let step = |found: Vec<PathBuf>, part: Component<'_>| {
-        let Some(wild) =
-            part.as_os_str().to_str().filter(|text| text.contains(['*', '?'])).map(WildMatch::new)
-        else {
-            return found.into_iter().map(|path| path.join(part)).collect();
-        };
-        let entries = found.iter().flat_map(|dir| {
-            let entries = std::fs::read_dir(Path::new(".").join(dir)).into_iter().flatten().flatten();
-            entries
-                .filter(|entry| wild.matches(&entry.file_name().to_string_lossy()))
-                .map(|entry| dir.join(entry.file_name()))
-        });
-        entries.collect()
-    };
-    let mut found: Vec<PathBuf> = pattern.components().fold(vec![PathBuf::new()], step);
+    let mut found: Vec<PathBuf> = pattern.components().fold(vec![PathBuf::new()], expand_component);
     found.retain(|path| path.is_file());
     found.sort();
     found
+}
+
+/// Appends `part` to each path. If it has wildcards, each entry of the directory that matches is appended instead.
+fn expand_component(found: Vec<PathBuf>, part: Component<'_>) -> Vec<PathBuf> {
+    let Some(wild) = part.as_os_str().to_str().filter(|text| text.contains(['*', '?'])).map(WildMatch::new)
+    else {
+        return found.into_iter().map(|path| path.join(part)).collect();
+    };
+    let entries = found.iter().flat_map(|dir| {
+        let entries = std::fs::read_dir(Path::new(".").join(dir)).into_iter().flatten().flatten();
+        entries
+            .filter(|entry| wild.matches(&entry.file_name().to_string_lossy()))
+            .map(|entry| dir.join(entry.file_name()))
+    });
+    entries.collect()
 }
 
 #[cfg(test)]

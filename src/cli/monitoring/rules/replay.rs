@@ -84,17 +84,17 @@ impl<'a> Replay<'a> {
             .zip(&self.alerts)
             .filter(|((rule, _), _)| rule.definition().is_alert && rule.definition().name == name)
         {
-            let show = |(labels, alert): (&Labels, &Active)| {
-                let annotations = rule.annotations(&self.context(alert.at_ms), &alert.series);
-                (
-                    labels.clone(),
-                    Labels::new(annotations.iter().map(|(name, text)| (name.as_str(), text.as_str()))),
-                )
-            };
-            all.get_or_insert_with(Vec::new)
-                .extend(alerts.iter().filter(|(_, alert)| alert.phase.is_active()).map(show));
+            let firing = all.get_or_insert_with(Vec::new);
+            for (labels, alert) in alerts.iter().filter(|(_, alert)| alert.phase.is_active()) {
+                firing.push((labels.clone(), self.annotations(rule, alert)));
+            }
         }
         all
+    }
+
+    fn annotations(&self, rule: &Rule, alert: &Active) -> Labels {
+        let annotations = rule.annotations(&self.context(alert.at_ms), &alert.series);
+        Labels::new(annotations.iter().map(|(name, text)| (name.as_str(), text.as_str())))
     }
 }
 
@@ -119,9 +119,12 @@ fn advance(
         );
         alert.phase != Phase::Ok
     });
-    let state = |alert: &Active| if alert.phase.is_active() { "firing" } else { "pending" };
     alerts
         .iter()
-        .map(|(labels, alert)| (labels.with(NAME, "ALERTS").with("alertstate", state(alert)), 1.0))
+        .map(|(labels, alert)| (labels.with(NAME, "ALERTS").with("alertstate", alert_state(alert)), 1.0))
         .collect()
+}
+
+fn alert_state(alert: &Active) -> &'static str {
+    if alert.phase.is_active() { "firing" } else { "pending" }
 }

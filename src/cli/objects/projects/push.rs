@@ -131,11 +131,8 @@ fn chosen(args: &PushArgs) -> io::Result<Vec<Entry>> {
 /// Sends pieces. On a terminal, one line shows how far that has come; elsewhere there is a line for each quarter.
 pub(crate) async fn send(client: &Client, project: &str, pieces: Vec<Bytes>) -> Done {
     let all: u64 = pieces.iter().map(|piece| piece.len() as u64).sum();
-    let send_one = |piece: Bytes| async move {
-        let bytes = piece.len() as u64;
-        client.add_project_piece(project, piece).await.map(|()| bytes)
-    };
-    let mut sending = stream::iter(pieces).map(send_one).buffer_unordered(AT_ONCE);
+    let mut sending =
+        stream::iter(pieces).map(|piece| send_piece(client, project, piece)).buffer_unordered(AT_ONCE);
     let mut sent = 0;
     let is_terminal = io::stderr().is_terminal();
     while let Some(bytes) = sending.next().await {
@@ -149,4 +146,10 @@ pub(crate) async fn send(client: &Client, project: &str, pieces: Vec<Bytes>) -> 
         }
     }
     Ok(())
+}
+
+/// Returns the size of the piece.
+async fn send_piece(client: &Client, project: &str, piece: Bytes) -> Result<u64, rscaler_client::Error> {
+    let bytes = piece.len() as u64;
+    client.add_project_piece(project, piece).await.map(|()| bytes)
 }

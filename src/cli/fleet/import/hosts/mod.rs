@@ -99,9 +99,10 @@ fn keep_part(import: &mut Import, part: Option<u32>) -> Done {
     let parts = import.documents.len().div_ceil(PART_DOCUMENTS);
     match part {
         Some(part) => {
-            let documents = import.documents.chunks(PART_DOCUMENTS).nth(part as usize - 1);
-            let missing = || Failure::Usage(format!("there is no part {part}: the last one is {parts}"));
-            import.documents = documents.ok_or_else(missing)?.to_vec();
+            let Some(documents) = import.documents.chunks(PART_DOCUMENTS).nth(part as usize - 1) else {
+                return Err(Failure::Usage(format!("there is no part {part}: the last one is {parts}")));
+            };
+            import.documents = documents.to_vec();
         }
         None if parts > 1 => import.differences.push(format!(
             "one `rscaler apply` takes {PART_DOCUMENTS} documents, and these are {}: import and apply them in turn with \

@@ -77,7 +77,6 @@ impl Converter<'_> {
             ));
         }
         let clusters: BTreeSet<&str> = args.clusters.iter().map(Name::as_str).collect();
-        let unless_zero = |time: Span| Some(time).filter(|span| !span.0.is_zero());
         let mut fields = json!({
             "labels": labels(rule)?,
             "expr": definition.expr,
@@ -95,7 +94,7 @@ impl Converter<'_> {
                 "annotations": Some(&definition.annotations).filter(|annotations| !annotations.is_empty()),
                 "notify": Some(&args.notify).filter(|channels| !channels.is_empty()),
                 "group_wait": args.group_wait,
-                // Prometheus tells of every change.
+                // Prometheus reports every change, so flapping is not detected.
                 "flapping": 0,
             }),
             _ => json!({"type": "record", "metric": definition.name, "timeout": "30s"}),
@@ -109,6 +108,10 @@ impl Converter<'_> {
         }
         Ok(notes)
     }
+}
+
+fn unless_zero(span: Span) -> Option<Span> {
+    (!span.0.is_zero()).then_some(span)
 }
 
 /// A rule without one of its labels would be routed elsewhere, so that is an error.

@@ -33,50 +33,40 @@ impl<'a> Names<'a> {
 
     /// The objects that an earlier release has made of these rules for these clusters, and that keep their names to themselves.
     pub(super) fn superseded(&self, rules: &[Rule], clusters: &[Name]) -> Vec<(Kind, Vec<&str>)> {
-        let is_covered =
-            |cluster: &Value| clusters.is_empty() || clusters.iter().any(|name| cluster == name.as_str());
-        let is_old = |object: &Value| match object["clusters"].as_array() {
-            Some(all) => object["type"] == "query" && all.iter().all(is_covered),
-            None => is_covered(&object["cluster"]),
-        };
-        let of_kind = |kind: Kind| {
-            let old = self
-                .existing
-                .iter()
-                .filter(|(key, object)| key.0 == kind && is_old(object) && !self.given.contains(*key));
+        let mut superseded = Vec::new();
+        for kind in [Kind::Trigger, Kind::Counter] {
+            let old = self.existing.iter().filter(|(key, object)| {
+                key.0 == kind && is_of_earlier_import(object, clusters) && !self.given.contains(*key)
+            });
             let ours = old.filter(|(_, object)| rules.iter().any(|rule| is_made_of(object, rule)));
-            (kind, ours.map(|((_, name), _)| name.as_str()).collect::<Vec<_>>())
-        };
-        [Kind::Trigger, Kind::Counter]
-            .map(of_kind)
-            .into_iter()
-            .filter(|(_, names)| !names.is_empty())
-            .collect()
+            let names: Vec<&str> = ours.map(|((_, name), _)| name.as_str()).collect();
+            if !names.is_empty() {
+                superseded.push((kind, names));
+            }
+        }
+        superseded
     }
 
     /// `host-down-page.web`. The flag is false if another object has the usual name.
     pub(super) fn take(&mut self, kind: Kind, rule: &Rule) -> Result<(Name, bool), String> {
         let wanted =
             words(rule).join("-") + &self.cluster.map(|cluster| format!(".{cluster}")).unwrap_or_default();
-        let key = |number: usize| {
-            (kind, fitted(if number == 1 { wanted.clone() } else { format!("{wanted}-{number}") }))
-        };
         // A rule keeps its name even if others of the same name now come before it.
-        let namesakes =
+        let same_name_count =
             self.existing.values().filter(|object| *rule_name(object) == *rule.definition.name).count();
-        let is_own = |key: &(Kind, String)| {
-            self.existing.get(key).is_some_and(|object| is_made_of(object, rule)) && !self.given.contains(key)
-        };
-        let own = (1..=namesakes * NUMBERS_TRIED).map(key).find(is_own);
+        let own = (1..=same_name_count * NUMBERS_TRIED)
+            .map(|number| numbered_key(kind, &wanted, number))
+            .find(|key| self.can_reuse(key, rule));
         let mut is_usual = true;
         let name = own.unwrap_or_else(|| {
             let number = self.numbers.entry((kind, wanted.clone())).or_default();
             loop {
                 *number += 1;
-                let is_taken = self.existing.contains_key(&key(*number));
+                let key = numbered_key(kind, &wanted, *number);
+                let is_taken = self.existing.contains_key(&key);
                 is_usual &= !is_taken;
-                if !is_taken && !self.given.contains(&key(*number)) {
-                    return key(*number);
+                if !is_taken && !self.given.contains(&key) {
+                    return key;
                 }
             }
         });
@@ -84,10 +74,32 @@ impl<'a> Names<'a> {
         Ok((Name::new(&name.1).map_err(|error| error.to_string())?, is_usual))
     }
 
+    /// Whether the object with this key was made from the rule, and no other rule has taken its name.
+    fn can_reuse(&self, key: &(Kind, String), rule: &Rule) -> bool {
+        self.existing.get(key).is_some_and(|object| is_made_of(object, rule)) && !self.given.contains(key)
+    }
+
     /// The expression of the object that has this name now.
     pub(super) fn replaced(&self, kind: Kind, name: &Name) -> Option<&str> {
         self.existing.get(&(kind, name.to_string()))?["expr"].as_str()
     }
+}
+
+fn numbered_key(kind: Kind, wanted: &str, number: usize) -> (Kind, String) {
+    (kind, fitted(if number == 1 { wanted.to_string() } else { format!("{wanted}-{number}") }))
+}
+
+/// Whether the object has the form that an earlier release imported, and is only for these clusters.
+fn is_of_earlier_import(object: &Value, clusters: &[Name]) -> bool {
+    match object["clusters"].as_array() {
+        Some(all) => object["type"] == "query" && all.iter().all(|cluster| is_among(cluster, clusters)),
+        None => is_among(&object["cluster"], clusters),
+    }
+}
+
+/// An empty list stands for all clusters.
+fn is_among(cluster: &Value, clusters: &[Name]) -> bool {
+    clusters.is_empty() || clusters.iter().any(|name| cluster == name.as_str())
 }
 
 fn rule_name(object: &Value) -> &Value {

@@ -26,9 +26,6 @@ pub(super) async fn unmatched(client: &Client, rules: &[Rule]) -> Vec<String> {
         .iter()
         .flat_map(|rule| rscaler_rules::named_jobs(&rule.definition.expr))
         .map(|(metric, _)| metric);
-    let is_plain = |metric: &str| {
-        metric.chars().all(|character| character.is_ascii_alphanumeric() || "_:".contains(character))
-    };
     let metrics: BTreeSet<String> = named
         .filter(|metric| is_plain(metric) && metric != "ALERTS" && !recorded.contains(metric.as_str()))
         .collect();
@@ -46,15 +43,9 @@ pub(super) async fn unmatched(client: &Client, rules: &[Rule]) -> Vec<String> {
                     .map(|(metric, _)| metric),
             );
         }
-        let reads = |rule: &&Rule| {
-            rscaler_rules::named_jobs(&rule.definition.expr)
-                .iter()
-                .any(|(metric, _)| renamed.contains(metric))
-        };
         let misled: BTreeSet<String> = rules
             .iter()
-            .filter(|rule| names_label(rule, label))
-            .filter(reads)
+            .filter(|rule| names_label(rule, label) && reads_any(rule, &renamed))
             .map(|rule| rule.definition.name.clone())
             .collect();
         lines.extend((!misled.is_empty()).then(|| {
@@ -62,6 +53,14 @@ pub(super) async fn unmatched(client: &Client, rules: &[Rule]) -> Vec<String> {
         }));
     }
     [report(rules, &jobs), lines].concat()
+}
+
+fn is_plain(metric: &str) -> bool {
+    metric.chars().all(|character| character.is_ascii_alphanumeric() || "_:".contains(character))
+}
+
+fn reads_any(rule: &Rule, metrics: &BTreeSet<String>) -> bool {
+    rscaler_rules::named_jobs(&rule.definition.expr).iter().any(|(metric, _)| metrics.contains(metric))
 }
 
 async fn jobs_of(client: &Client, metrics: &[String]) -> Jobs {
@@ -80,10 +79,11 @@ async fn jobs_of(client: &Client, metrics: &[String]) -> Jobs {
 async fn stored(client: &Client, metrics: &[String], more: &str) -> Option<Vec<(String, String)>> {
     let query = format!("count by ({NAME}, job) ({{{NAME}=~'{}'{more}}})", metrics.join("|"));
     let PromqlResult::Vector(found) = client.promql(&query, None).await.ok()?.data else { return None };
-    let names = |mut labels: BTreeMap<String, String>| {
-        (labels.remove(NAME).unwrap_or_default(), labels.remove("job").unwrap_or_default())
-    };
-    Some(found.into_iter().map(|sample| names(sample.metric)).collect())
+    Some(found.into_iter().map(|sample| metric_and_job(sample.metric)).collect())
+}
+
+fn metric_and_job(mut labels: BTreeMap<String, String>) -> (String, String) {
+    (labels.remove(NAME).unwrap_or_default(), labels.remove("job").unwrap_or_default())
 }
 
 fn names_label(Rule { definition, .. }: &Rule, label: &str) -> bool {
@@ -96,7 +96,7 @@ fn names_label(Rule { definition, .. }: &Rule, label: &str) -> bool {
 
 fn report(rules: &[Rule], jobs: &Jobs) -> Vec<String> {
     let mut missing = BTreeSet::new();
-    let mut blind = BTreeSet::new();
+    let mut rules_without_series = BTreeSet::new();
     // For each job that the rules ask for in vain: how often each other job has the metric.
     let mut others = BTreeMap::<String, BTreeMap<&str, usize>>::new();
     for rule in rules {
@@ -104,7 +104,7 @@ fn report(rules: &[Rule], jobs: &Jobs) -> Vec<String> {
             let Some(known) = jobs.get(&metric) else { continue };
             if known.is_empty() {
                 missing.insert(metric);
-                blind.insert(rule.definition.name.clone());
+                rules_without_series.insert(rule.definition.name.clone());
             } else if let Some(matcher) =
                 matcher.filter(|matcher| !known.iter().any(|job| matcher.matches(job)))
             {
@@ -117,24 +117,24 @@ fn report(rules: &[Rule], jobs: &Jobs) -> Vec<String> {
             }
         }
     }
-    let offer = |(asked, counts): (String, BTreeMap<&str, usize>)| match counts
-        .into_iter()
-        .max_by_key(|(_, count)| *count)
-    {
+    let lacking = (!missing.is_empty()).then(|| {
+        format!(
+            "{} metrics have no series now ({}), and these rules read them: {}",
+            missing.len(),
+            some_of(&missing),
+            some_of(&rules_without_series)
+        )
+    });
+    others.into_iter().map(|(asked, counts)| job_advice(&asked, counts)).chain(lacking).collect()
+}
+
+fn job_advice(asked: &str, counts: BTreeMap<&str, usize>) -> String {
+    match counts.into_iter().max_by_key(|(_, count)| *count) {
         Some((job, _)) => format!(
             "the rules ask for the job `{asked}`, but here these metrics have the job `{job}`: import again with --job {asked}={job}"
         ),
         None => format!(
             "no series has the job `{asked}`: if its counter has another name, import again with --job {asked}=NAME"
         ),
-    };
-    let lacking = (!missing.is_empty()).then(|| {
-        format!(
-            "{} metrics have no series now ({}), and these rules read them: {}",
-            missing.len(),
-            some_of(&missing),
-            some_of(&blind)
-        )
-    });
-    others.into_iter().map(offer).chain(lacking).collect()
+    }
 }

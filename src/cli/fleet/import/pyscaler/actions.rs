@@ -75,21 +75,22 @@ pub(super) fn convert(
 
 fn email_fields(email: &Email, mail: &Mail<'_>) -> Value {
     let to: Vec<&str> = email.address.split([',', ';']).map(str::trim).filter(|to| !to.is_empty()).collect();
-    // These are templates here, and were plain text in PyScaler.
-    let plain = |text: &str| {
-        let is_template = ["{{", "{%", "{#"].iter().any(|start| text.contains(start));
-        let text = if is_template { text.replace('{', "{{ '{' }}") } else { text.to_string() };
-        Some(text).filter(|text| !text.trim().is_empty())
-    };
     json!({
         "type": "email",
         "host": mail.host.unwrap_or("localhost"),
         "security": mail.host.is_none().then_some("none"),
         "from": mail.from,
         "to": to,
-        "subject": plain(&email.title),
-        "body": plain(&email.content),
+        "subject": as_template(&email.title),
+        "body": as_template(&email.content),
     })
+}
+
+/// Escapes a subject or a body, which is plain text in PyScaler but a template here. Returns `None` if it is blank.
+fn as_template(text: &str) -> Option<String> {
+    let is_template = ["{{", "{%", "{#"].iter().any(|start| text.contains(start));
+    let text = if is_template { text.replace('{', "{{ '{' }}") } else { text.to_string() };
+    Some(text).filter(|text| !text.trim().is_empty())
 }
 
 /// The fields that depend on the type of the action. An error says why it is left out.

@@ -52,8 +52,12 @@ fn ssh_profiles(fixture: &Fixture, import: &mut Import) -> Names {
     let mut keys: BTreeMap<&str, Name> = BTreeMap::new();
     each(&fixture.ssh_profiles, |_, profile| {
         let path = profile.keyfile.as_str();
-        let mut secret = || keys.entry(path).or_insert_with(|| private_key(path, import)).clone();
-        let key = (!path.is_empty()).then(|| json!({"secret": secret()}));
+        let key = if path.is_empty() {
+            None
+        } else {
+            let secret = keys.entry(path).or_insert_with(|| private_key(path, import));
+            Some(json!({"secret": secret}))
+        };
         let fields = json!({"user": profile.user, "key": key, "host_key": "accept-new"});
         import.add::<rscaler_types::SshProfile>(&profile.name, fields)
     })
@@ -68,11 +72,10 @@ fn private_key(path: &str, import: &mut Import) -> Name {
 }
 
 fn jvm_profiles(fixture: &Fixture, import: &mut Import) -> Names {
-    let given = |text: &str| Some(text.to_string()).filter(|text| !text.trim().is_empty());
     each(&fixture.jvm_profiles, |_, profile| {
-        let user = given(&profile.user);
+        let user = unless_blank(&profile.user);
         // PyScaler only uses the password if there is a user.
-        let password = user.as_ref().and_then(|_| given(&profile.password));
+        let password = user.as_ref().and_then(|_| unless_blank(&profile.password));
         let has_password = password.is_some();
         let fields = json!({"port": profile.port.0, "user": user, "password": password});
         let name = import.add::<rscaler_types::JvmProfile>(&profile.name, fields)?;
@@ -82,18 +85,17 @@ fn jvm_profiles(fixture: &Fixture, import: &mut Import) -> Names {
 }
 
 fn ec2_profiles(fixture: &Fixture, import: &mut Import) -> Names {
-    let given = |text: &str| Some(text.to_string()).filter(|text| !text.trim().is_empty());
     let names = each(&fixture.ec2_profiles, |_, profile| {
         let groups = profile.security_groups.split([',', ' ']).filter(|group| !group.is_empty());
         let (ids, others): (Vec<&str>, Vec<&str>) = groups.partition(|group| group.starts_with("sg-"));
         let fields = json!({
             "region": profile.region,
-            "image_id": given(&profile.image_id),
-            "instance_type": given(&profile.instance_type),
-            "key_name": given(&profile.key_name),
+            "image_id": unless_blank(&profile.image_id),
+            "instance_type": unless_blank(&profile.instance_type),
+            "key_name": unless_blank(&profile.key_name),
             "security_groups": (!ids.is_empty()).then_some(ids),
-            "user_data": given(&profile.user_data),
-            "load_balancers": given(&profile.load_balancer).into_iter().collect::<Vec<_>>(),
+            "user_data": unless_blank(&profile.user_data),
+            "load_balancers": unless_blank(&profile.load_balancer).into_iter().collect::<Vec<_>>(),
         });
         let name = import.add::<rscaler_types::Ec2Profile>(&profile.name, fields)?;
         if !others.is_empty() {
@@ -110,6 +112,10 @@ fn ec2_profiles(fixture: &Fixture, import: &mut Import) -> Names {
         );
     }
     names
+}
+
+fn unless_blank(text: &str) -> Option<String> {
+    Some(text.to_string()).filter(|text| !text.trim().is_empty())
 }
 
 fn nodes(
