@@ -265,7 +265,7 @@ fn one_crate_each_knows_what_has_to_go_through_it() {
         let uses = |manifest: &str| dependencies(manifest).any(|line| line.starts_with(library));
         let users: Vec<&str> = manifests
             .iter()
-            .filter(|(folder, it)| uses(it) && *folder != "raft")
+            .filter(|(folder, manifest)| uses(manifest) && *folder != "raft")
             .map(|(folder, _)| &**folder)
             .collect();
         assert_eq!(users, [home], "{library}");
@@ -383,7 +383,7 @@ const SEARCHES: [&str; 10] = [
 /// The string at the start of `code`, if it has several words.
 fn leading_phrase(code: &str) -> Option<&str> {
     let text = code.trim_start().strip_prefix('"')?.split('"').next()?;
-    let is_phrase = text.as_bytes().windows(3).any(|it| matches!(it, [b'a'..=b'z', b' ', b'a'..=b'z']));
+    let is_phrase = text.as_bytes().windows(3).any(|bytes| matches!(bytes, [b'a'..=b'z', b' ', b'a'..=b'z']));
     is_phrase.then_some(text)
 }
 

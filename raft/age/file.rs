@@ -110,7 +110,10 @@ fn derive(secret: &[u8], salt: &[u8], purpose: &str) -> [u8; 32] {
     let mut key = [0; 32];
     let extracted = Salt::new(HKDF_SHA256, salt).extract(secret);
     let info = [purpose.as_bytes()];
-    extracted.expand(&info, HKDF_SHA256).and_then(|it| it.fill(&mut key)).expect("SHA-256 has 32 bytes");
+    extracted
+        .expand(&info, HKDF_SHA256)
+        .and_then(|expanded| expanded.fill(&mut key))
+        .expect("SHA-256 has 32 bytes");
     key
 }
 

@@ -103,7 +103,9 @@ impl FromStr for Recipient {
 
     fn from_str(text: &str) -> Result<Recipient, KeyError> {
         let recipient = decode(PUBLIC_PREFIX, text.trim()).map(Recipient);
-        recipient.filter(|it| Identity([1; 32]).shared_with(it).is_some()).ok_or(KeyError::NoPublicKey)
+        recipient
+            .filter(|recipient| Identity([1; 32]).shared_with(recipient).is_some())
+            .ok_or(KeyError::NoPublicKey)
     }
 }
 
@@ -118,8 +120,9 @@ fn encode(prefix: &str, key: &[u8; 32]) -> String {
 }
 
 fn decode(prefix: &str, text: &str) -> Option<[u8; 32]> {
-    let checked =
-        CheckedHrpstring::new::<Bech32>(text).ok().filter(|it| it.hrp().to_lowercase() == prefix)?;
+    let checked = CheckedHrpstring::new::<Bech32>(text)
+        .ok()
+        .filter(|decoded| decoded.hrp().to_lowercase() == prefix)?;
     checked.byte_iter().collect::<Vec<u8>>().try_into().ok()
 }
 

@@ -53,7 +53,7 @@ built_in! {
 impl BuiltIn {
     /// The built-in trigger of this name.
     pub fn named(name: &Name) -> Option<BuiltIn> {
-        BuiltIn::ALL.iter().copied().find(|it| it.as_str() == name.as_str())
+        BuiltIn::ALL.iter().copied().find(|built_in| built_in.as_str() == name.as_str())
     }
 
     /// [`BuiltIn::as_str`] as a [`Name`].

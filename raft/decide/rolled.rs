@@ -108,8 +108,8 @@ impl Proof {
 }
 
 fn proof(trigger: &Trigger, counter: &str) -> Proof {
-    let aggregate = trigger.conditions().map_or(Aggregate::Each, |it| it.aggregate);
-    let is_any = trigger.conditions().is_none_or(|it| it.matching == Matching::Any);
+    let aggregate = trigger.conditions().map_or(Aggregate::Each, |conditions| conditions.aggregate);
+    let is_any = trigger.conditions().is_none_or(|conditions| conditions.matching == Matching::Any);
     // The number of samples does not depend on their values.
     if aggregate == Aggregate::Count {
         return Proof::Least;

@@ -166,9 +166,9 @@ pub fn observe(situation: &Situation<'_>, before: &[Option<Load>], level: u16) -
 
 /// Whether a rule measures the CPU of each node, which can't exceed 100 %.
 pub(crate) fn has_ceiling(rule: &ScalingRule) -> bool {
-    rule.measure().is_some_and(|it| {
-        it.source == MeasureSource::Host(HostMeasure::Cpu)
-            && matches!(it.aggregate, Aggregate::Avg | Aggregate::Min)
+    rule.measure().is_some_and(|measure| {
+        measure.source == MeasureSource::Host(HostMeasure::Cpu)
+            && matches!(measure.aggregate, Aggregate::Avg | Aggregate::Min)
     })
 }
 

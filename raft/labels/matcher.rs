@@ -112,7 +112,9 @@ fn compile(pattern: &str, is_anchored: bool) -> Result<Regex, BadPattern> {
 /// # Errors
 /// If one of them is invalid.
 pub fn any_of(patterns: &[impl AsRef<str>]) -> Result<Regex, BadPattern> {
-    anchored(&patterns.iter().map(|it| format!("(?:{})", it.as_ref())).collect::<Vec<_>>().join("|"))
+    anchored(
+        &patterns.iter().map(|pattern| format!("(?:{})", pattern.as_ref())).collect::<Vec<_>>().join("|"),
+    )
 }
 
 /// Rewrites what Go and the crate `regex` read differently.
@@ -188,8 +190,8 @@ fn class(rest: &mut &str, out: &mut String) -> Result<(), &'static str> {
     loop {
         let name = rest
             .strip_prefix("[:")
-            .map(|it| it.trim_start_matches(|c: char| c == '^' || c.is_ascii_lowercase()));
-        if let Some(after) = name.and_then(|it| it.strip_prefix(":]")) {
+            .map(|class| class.trim_start_matches(|c: char| c == '^' || c.is_ascii_lowercase()));
+        if let Some(after) = name.and_then(|after_name| after_name.strip_prefix(":]")) {
             *out += &rest[..rest.len() - after.len()];
             *rest = after;
         } else {
@@ -226,7 +228,7 @@ mod tests {
     fn a_pattern_matches_the_whole_value() {
         let matcher = Matcher::new("job", MatchOp::Matches, "a.|b").unwrap();
         assert_eq!(
-            ["a\n", "b", "ab ", "bb", ""].map(|it| matcher.matches(it)),
+            ["a\n", "b", "ab ", "bb", ""].map(|text| matcher.matches(text)),
             [true, true, false, false, false]
         );
         assert!(Matcher::new("job", MatchOp::DoesNotMatch, "a").unwrap().matches(""));

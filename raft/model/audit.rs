@@ -134,8 +134,9 @@ impl Revision {
     pub fn of_steps<'a>(steps: impl Iterator<Item = (&'a RunStep, &'a Arc<Action>)>) -> Option<Revision> {
         let started = |(step, action): (&RunStep, &Arc<Action>)| {
             let mut with = step.with.clone();
-            for argument in
-                with.values_mut().filter(|it| matches!(it, Argument::Hidden(Credential::Sealed(_))))
+            for argument in with
+                .values_mut()
+                .filter(|argument| matches!(argument, Argument::Hidden(Credential::Sealed(_))))
             {
                 *argument = Argument::Erased;
             }

@@ -66,7 +66,9 @@ impl ProjectVersion {
     pub fn is_from(&self, git: Option<&GitSource>) -> bool {
         git.is_none_or(|git| {
             let commit = self.commit.as_ref();
-            commit.is_some_and(|it| it.repository == git.repository && it.reference == git.reference)
+            commit.is_some_and(|commit| {
+                commit.repository == git.repository && commit.reference == git.reference
+            })
         })
     }
 }

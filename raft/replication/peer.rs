@@ -114,7 +114,8 @@ impl PeerSetup {
     async fn refuse_used(&self) -> Result<(), Error> {
         self.refuse_identity()?;
         let stored = self.data.stored();
-        let first_in = |dir| stored.iter().find(|path| path.parent().is_some_and(|it| it.ends_with(dir)));
+        let first_in =
+            |dir| stored.iter().find(|path| path.parent().is_some_and(|parent| parent.ends_with(dir)));
         // Opening a log creates it, which would be in the way of a restore if the join fails.
         if first_in("log").is_some() {
             let log = WalConfig::new(self.data.path().join("log"));
@@ -264,7 +265,7 @@ impl Peer {
             let mut setup = PeerSetup::new(config)?;
             // The start converts or reports an identity that can't be read.
             let identity = setup.data.identity().ok().flatten();
-            declaration.is_restored = identity.is_some_and(|it| it.origin == Origin::Restore);
+            declaration.is_restored = identity.is_some_and(|identity| identity.origin == Origin::Restore);
             let declaration = Arc::new(declaration);
             setup.declaration = Some(Arc::clone(&declaration));
             if is_taken(setup.data.path()) {

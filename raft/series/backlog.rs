@@ -39,7 +39,7 @@ impl Backlogs {
 
     /// Whether the head of this series stays open.
     pub(super) fn holds(&self, at: At, series: Option<&Entry>) -> bool {
-        series.and_then(|it| self.0.get(it.client.as_ref()?)).is_some_and(|until| *until > at.now_ms)
+        series.and_then(|series| self.0.get(series.client.as_ref()?)).is_some_and(|until| *until > at.now_ms)
     }
 
     /// How much older than the newest sample a late one may be.
@@ -264,7 +264,9 @@ mod tests {
         let jobs = store.take_jobs(4);
         assert!(
             !jobs.is_empty()
-                && jobs.iter().all(|job| matches!(job, crate::Job::Seal(it) if crate::encode(it).is_ok()))
+                && jobs
+                    .iter()
+                    .all(|job| matches!(job, crate::Job::Seal(seal) if crate::encode(seal).is_ok()))
         );
         // The first checkpoint was read before.
         store.made.extend(&ids);

@@ -130,8 +130,10 @@ impl BlockIndex {
             put_bytes(&mut all, if other == resolution { &new } else { list });
         }
         self.lists = all.as_slice().into();
-        self.oldest_end =
-            Resolution::ALL.iter().filter_map(|it| self.first(*it)).fold(i64::MAX, |end, it| end.min(it.end));
+        self.oldest_end = Resolution::ALL
+            .iter()
+            .filter_map(|resolution| self.first(*resolution))
+            .fold(i64::MAX, |end, block| end.min(block.end));
         result
     }
 

@@ -327,7 +327,7 @@ impl Series {
     fn is_sealed_after(&self, index: u64) -> bool {
         Resolution::ALL
             .iter()
-            .any(|it| self.blocks.of(*it).last().is_some_and(|block| block.sealed_at > index))
+            .any(|resolution| self.blocks.of(*resolution).last().is_some_and(|block| block.sealed_at > index))
     }
 
     pub(super) fn insert_blocks(&mut self, blocks: &[BlockMeta]) {

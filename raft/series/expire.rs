@@ -90,8 +90,8 @@ impl SeriesStore {
             let Some(series) = self.series(id) else { continue };
             let kept_since = self.kept_since();
             let is_over = series.last < kept_since
-                && self.dictionary.entry(id).is_some_and(|it| it.born_ms < kept_since);
-            let is_deleted = |counter: &str| deleted.binary_search_by(|it| (**it).cmp(counter)).is_ok();
+                && self.dictionary.entry(id).is_some_and(|entry| entry.born_ms < kept_since);
+            let is_deleted = |counter: &str| deleted.binary_search_by(|name| (**name).cmp(counter)).is_ok();
             if is_over || self.must_give_way(at, id, series, is_deleted) {
                 self.former_changes.given_way += u64::from(!is_over && self.settings.is_some());
                 expired.series.extend(self.key(id).map(|key| (id, Arc::clone(key))));

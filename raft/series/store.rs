@@ -314,7 +314,9 @@ impl SeriesStore {
 
     /// The time of the newest sample of a series, unless a stale marker has ended it.
     pub fn live_at(&self, id: SeriesId) -> Option<i64> {
-        self.series(id).filter(|it| it.last > i64::MIN && !is_stale(it.last_value)).map(|it| it.last)
+        self.series(id)
+            .filter(|series| series.last > i64::MIN && !is_stale(series.last_value))
+            .map(|series| series.last)
     }
 
     #[inline]
@@ -492,7 +494,7 @@ impl SeriesStore {
         Some(SeriesStatus {
             latest: self.latest(id),
             open: series.head.count(),
-            blocks: Resolution::ALL.iter().map(|it| series.blocks.summary(*it).blocks).sum(),
+            blocks: Resolution::ALL.iter().map(|resolution| series.blocks.summary(*resolution).blocks).sum(),
             refused: series.refused.as_deref().copied().unwrap_or_default(),
         })
     }
@@ -533,7 +535,7 @@ impl SeriesStore {
             for series in group.slots.iter().flatten() {
                 status.head_bytes +=
                     size_of::<Series>() + series.head.heap_bytes() + series.tail.heap_bytes();
-                for summary in Resolution::ALL.map(|it| series.blocks.summary(it)) {
+                for summary in Resolution::ALL.map(|resolution| series.blocks.summary(resolution)) {
                     status.blocks += summary.blocks;
                     status.block_bytes += summary.bytes;
                 }

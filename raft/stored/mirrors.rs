@@ -17,13 +17,14 @@ impl Within {
     pub(crate) fn mirror(&self, name: &Ident, fields: &Fields) -> (String, TokenStream) {
         let Within { field, carrier, form } = self;
         let mirror = format_ident!("Encoded{name}");
-        let all: Vec<_> = fields.iter().flat_map(|it| &it.ident).collect();
+        let all: Vec<_> = fields.iter().flat_map(|member| &member.ident).collect();
         let kept: Vec<_> = all.iter().filter(|ident| **ident != field).collect();
-        let declarations = fields.iter().filter(|it| it.ident.as_ref() != Some(field)).map(|it| {
-            let Field { attrs, ident, ty, .. } = it;
-            let stored_type = if ident.as_ref() == Some(carrier) { form } else { ty };
-            quote!(#(#attrs)* #ident: #stored_type)
-        });
+        let declarations =
+            fields.iter().filter(|member| member.ident.as_ref() != Some(field)).map(|member| {
+                let Field { attrs, ident, ty, .. } = member;
+                let stored_type = if ident.as_ref() == Some(carrier) { form } else { ty };
+                quote!(#(#attrs)* #ident: #stored_type)
+            });
         let definition = quote! {
             #[derive(::serde::Serialize, ::serde::Deserialize)]
             struct #mirror { #(#declarations),* }

@@ -193,7 +193,7 @@ mod tests {
     fn joined_notes_about_jvms_are_read_back() {
         let notes =
             [JvmNote::warning("a", "x; y"), JvmNote { jvm: "b", unreachable: true, reason: "h:1: z" }];
-        let text = notes.map(|it| it.to_string()).join(JvmNote::SEPARATOR);
+        let text = notes.map(|note| note.to_string()).join(JvmNote::SEPARATOR);
         assert_eq!(text, "jvm `a`: x; y; jvm `b` does not answer: h:1: z");
         assert_eq!(JvmNote::read_all(&text), notes);
     }

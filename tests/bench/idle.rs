@@ -25,22 +25,22 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
     let each = |figure: fn(&Usage) -> f64| used.iter().map(figure).collect::<Vec<_>>();
     if !others.is_empty() {
         let each = |figure: fn(&Usage) -> f64| others.iter().map(figure).collect::<Vec<_>>();
-        table.note("J", "etcd: CPU", &each(|it| it.cpu * 100.0 / IDLE.as_secs_f64()), "% of a core");
-        table.note("J", "etcd: memory", &each(|it| it.rss_mb), "MB");
+        table.note("J", "etcd: CPU", &each(|usage| usage.cpu * 100.0 / IDLE.as_secs_f64()), "% of a core");
+        table.note("J", "etcd: memory", &each(|usage| usage.rss_mb), "MB");
     }
     table.at_most(
         "J",
         "an idle peer: CPU",
-        &each(|it| it.cpu * 100.0 / IDLE.as_secs_f64()),
+        &each(|usage| usage.cpu * 100.0 / IDLE.as_secs_f64()),
         "% of a core",
         1.0,
     );
-    table.at_most("J", "an idle peer: memory", &each(|it| it.rss_mb), "MB", 40.0);
-    table.note("J", "an idle peer: of that not the program's file", &each(|it| it.anonymous_mb), "MB");
+    table.at_most("J", "an idle peer: memory", &each(|usage| usage.rss_mb), "MB", 40.0);
+    table.note("J", "an idle peer: of that not the program's file", &each(|usage| usage.anonymous_mb), "MB");
     table.note(
         "J",
         "an idle peer: written a second",
-        &each(|it| it.written as f64 / 1e3 / IDLE.as_secs_f64()),
+        &each(|usage| usage.written as f64 / 1e3 / IDLE.as_secs_f64()),
         "kB",
     );
 }

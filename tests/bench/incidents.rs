@@ -42,7 +42,7 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
     eventually("the chat's message", TIMEOUT, || !chat.accepted("text").is_empty()).await;
     tokio::time::sleep(Duration::from_secs(10)).await;
 
-    let pages = pager.accepted("event_action").into_iter().filter(|it| *it == "trigger").count();
+    let pages = pager.accepted("event_action").into_iter().filter(|action| *action == "trigger").count();
     let elections = term(&plane).await - term_before;
     table.note(
         ROW,
@@ -70,7 +70,7 @@ async fn define(plane: &Plane, hosts: &[String], pager: &Receiver, chat: &Receiv
     for some in hosts.chunks(HOSTS_A_REQUEST) {
         let nodes = some
             .iter()
-            .map(|it| json!({"kind": "node", "name": it, "cluster": "fleet", "hostname": "127.0.0.1"}));
+            .map(|host| json!({"kind": "node", "name": host, "cluster": "fleet", "hostname": "127.0.0.1"}));
         plane.post("apply", nodes.collect()).await.unwrap();
     }
 }
@@ -79,7 +79,7 @@ async fn push(plane: &Plane, hosts: &[String], value: u32) {
     for some in hosts.chunks(HOSTS_A_REQUEST) {
         let now = jiff::Timestamp::now().as_millisecond();
         let samples: Value =
-            some.iter().map(|it| json!({"counter": "load", "node": it, "t": now, "v": value})).collect();
+            some.iter().map(|host| json!({"counter": "load", "node": host, "t": now, "v": value})).collect();
         plane.post("samples", json!({"samples": samples})).await.unwrap();
     }
 }

@@ -105,7 +105,8 @@ impl Shell {
             self.process_pieces.insert(channel, assignment.split('=').next().unwrap().to_string());
         }
         let mut pieces = code.lines().rfind(|line| line.starts_with("_s=")).unwrap_or_default().split('$');
-        let has_processes = self.process_pieces.get(&channel).is_some_and(|name| pieces.any(|it| it == name));
+        let has_processes =
+            self.process_pieces.get(&channel).is_some_and(|name| pieces.any(|piece| piece == name));
         let linux = self.linux.borrow();
         if has_processes { linux.with_processes.clone() } else { linux.usual.clone() }
     }

@@ -79,7 +79,10 @@ fn sockets() -> BTreeMap<Ends, Socket> {
         let [state, _, _, local, remote, ..] = words[..] else { panic!("ss has printed `{line}`") };
         // `ss` leaves out what is zero.
         let count = |name: &str| {
-            words.iter().find_map(|word| word.strip_prefix(name)).map_or(0, |it| it.parse::<u64>().unwrap())
+            words
+                .iter()
+                .find_map(|word| word.strip_prefix(name))
+                .map_or(0, |digits| digits.parse::<u64>().unwrap())
         };
         let traffic = Traffic {
             received: count("bytes_received:") + HEADER_BYTES * count("segs_in:"),

@@ -153,9 +153,11 @@ impl Crates {
         self.modules.push(module);
         for item in items {
             match item {
-                Item::Mod(it) if !is_for_tests(&it.attrs) => self.add_child(id, it, folder),
-                Item::Use(it) => self.import(id, &it.tree, Vec::new(), is_public(&it.attrs, &it.vis)),
-                Item::Macro(it) => self.declare(id, stand_in(it)),
+                Item::Mod(child) if !is_for_tests(&child.attrs) => self.add_child(id, child, folder),
+                Item::Use(import) => {
+                    self.import(id, &import.tree, Vec::new(), is_public(&import.attrs, &import.vis))
+                }
+                Item::Macro(invocation) => self.declare(id, stand_in(invocation)),
                 item => self.declare(id, item),
             }
         }
@@ -179,14 +181,14 @@ impl Crates {
 
     fn declare(&mut self, module: ModuleId, syntax: Item) {
         let (name, is_public) = match &syntax {
-            Item::Struct(it) => (it.ident.to_string(), is_public(&it.attrs, &it.vis)),
-            Item::Enum(it) => (it.ident.to_string(), is_public(&it.attrs, &it.vis)),
-            Item::Trait(it) => (it.ident.to_string(), is_public(&it.attrs, &it.vis)),
-            Item::Type(it) => (it.ident.to_string(), is_public(&it.attrs, &it.vis)),
-            Item::Const(it) => (it.ident.to_string(), is_public(&it.attrs, &it.vis)),
-            Item::Static(it) => (it.ident.to_string(), is_public(&it.attrs, &it.vis)),
-            Item::Fn(it) => (it.sig.ident.to_string(), is_public(&it.attrs, &it.vis)),
-            Item::Impl(it) if !is_hidden(&it.attrs) => (String::new(), false),
+            Item::Struct(item) => (item.ident.to_string(), is_public(&item.attrs, &item.vis)),
+            Item::Enum(item) => (item.ident.to_string(), is_public(&item.attrs, &item.vis)),
+            Item::Trait(item) => (item.ident.to_string(), is_public(&item.attrs, &item.vis)),
+            Item::Type(item) => (item.ident.to_string(), is_public(&item.attrs, &item.vis)),
+            Item::Const(item) => (item.ident.to_string(), is_public(&item.attrs, &item.vis)),
+            Item::Static(item) => (item.ident.to_string(), is_public(&item.attrs, &item.vis)),
+            Item::Fn(item) => (item.sig.ident.to_string(), is_public(&item.attrs, &item.vis)),
+            Item::Impl(item) if !is_hidden(&item.attrs) => (String::new(), false),
             _ => return,
         };
         let source = Source::Declared(Definition::Item(self.items.len()));
@@ -196,9 +198,9 @@ impl Crates {
 
     fn import(&mut self, module: ModuleId, tree: &UseTree, mut path: Vec<String>, is_public: bool) {
         let name = match tree {
-            UseTree::Path(it) => {
-                path.push(it.ident.to_string());
-                return self.import(module, &it.tree, path, is_public);
+            UseTree::Path(prefix) => {
+                path.push(prefix.ident.to_string());
+                return self.import(module, &prefix.tree, path, is_public);
             }
             UseTree::Group(group) => {
                 return group
@@ -206,14 +208,14 @@ impl Crates {
                     .iter()
                     .for_each(|tree| self.import(module, tree, path.clone(), is_public));
             }
-            UseTree::Name(it) if it.ident == "self" => path.last().unwrap().clone(),
-            UseTree::Name(it) => {
-                path.push(it.ident.to_string());
-                it.ident.to_string()
+            UseTree::Name(leaf) if leaf.ident == "self" => path.last().unwrap().clone(),
+            UseTree::Name(leaf) => {
+                path.push(leaf.ident.to_string());
+                leaf.ident.to_string()
             }
-            UseTree::Rename(it) => {
-                path.push(it.ident.to_string());
-                it.rename.to_string()
+            UseTree::Rename(renamed) => {
+                path.push(renamed.ident.to_string());
+                renamed.rename.to_string()
             }
             UseTree::Glob(_) => "*".to_string(),
         };
@@ -253,7 +255,7 @@ pub(crate) fn is_public(attrs: &[Attribute], visibility: &Visibility) -> bool {
 }
 
 fn is_hidden(attrs: &[Attribute]) -> bool {
-    is_for_tests(attrs) || arguments(attrs, "doc").any(|it| it == "hidden")
+    is_for_tests(attrs) || arguments(attrs, "doc").any(|argument| argument == "hidden")
 }
 
 fn is_for_tests(attrs: &[Attribute]) -> bool {

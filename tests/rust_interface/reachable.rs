@@ -79,7 +79,9 @@ impl<'a> Walk<'a> {
                     self.add_declaration(item);
                 }
             }
-            for block in blocks.extract_if(.., |block| block.subjects.iter().all(|it| reached.contains(it))) {
+            for block in
+                blocks.extract_if(.., |block| block.subjects.iter().all(|subject| reached.contains(subject)))
+            {
                 match &block.implemented {
                     Some(implemented) => self.add_trait_impl(&block, implemented),
                     None => self.add_members(&block),
@@ -120,8 +122,11 @@ impl<'a> Walk<'a> {
         self.add(subject, &line);
         let mut describer = self.describer(block.module);
         for member in &block.syntax.items {
-            if let ImplItem::Type(it) = member {
-                self.add(subject, &format!("{line} with {} = {}", it.ident, describer.code(&it.ty)));
+            if let ImplItem::Type(associated) = member {
+                self.add(
+                    subject,
+                    &format!("{line} with {} = {}", associated.ident, describer.code(&associated.ty)),
+                );
             }
         }
         if let ("Deref", [target]) = (implemented, &describer.mentioned[..]) {
@@ -142,7 +147,9 @@ impl<'a> Walk<'a> {
 
     fn methods(&self, item: ItemId) -> BTreeMap<String, (ModuleId, &'a ImplItem)> {
         let mut methods = BTreeMap::new();
-        for block in self.blocks.iter().filter(|it| it.subjects[0] == item && it.implemented.is_none()) {
+        for block in
+            self.blocks.iter().filter(|block| block.subjects[0] == item && block.implemented.is_none())
+        {
             for member in &block.syntax.items {
                 methods.extend(method_name(member).map(|name| (name, (block.module, member))));
             }
@@ -162,7 +169,7 @@ impl<'a> Walk<'a> {
 
 fn method_name(member: &ImplItem) -> Option<String> {
     match member {
-        ImplItem::Fn(it) if it.sig.receiver().is_some() => Some(text(&it.sig.ident)),
+        ImplItem::Fn(method) if method.sig.receiver().is_some() => Some(text(&method.sig.ident)),
         _ => None,
     }
 }

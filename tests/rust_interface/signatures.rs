@@ -26,25 +26,31 @@ impl Describer<'_> {
     pub(crate) fn declaration(&mut self, item: ItemId) -> Vec<String> {
         let is_named = self.named.contains_key(&item);
         match &self.crates.items[item].syntax {
-            Item::Struct(it) if is_named && has_literal(it) => {
-                derives(&it.attrs).chain([self.all_fields(&it.fields)]).collect()
+            Item::Struct(structure) if is_named && has_literal(structure) => {
+                derives(&structure.attrs).chain([self.all_fields(&structure.fields)]).collect()
             }
-            Item::Struct(it) => {
-                let fields = it.fields.iter().filter(|field| is_public(&field.attrs, &field.vis));
-                derives(&it.attrs).chain(fields.map(|field| format!(".{}", self.field(field)))).collect()
+            Item::Struct(structure) => {
+                let fields = structure.fields.iter().filter(|field| is_public(&field.attrs, &field.vis));
+                derives(&structure.attrs)
+                    .chain(fields.map(|field| format!(".{}", self.field(field))))
+                    .collect()
             }
-            Item::Enum(it) if is_named => {
-                let variants =
-                    it.variants.iter().map(|it| format!("::{}{}", it.ident, self.all_fields(&it.fields)));
-                derives(&it.attrs).chain(variants).collect()
+            Item::Enum(enumeration) if is_named => {
+                let variants = enumeration
+                    .variants
+                    .iter()
+                    .map(|variant| format!("::{}{}", variant.ident, self.all_fields(&variant.fields)));
+                derives(&enumeration.attrs).chain(variants).collect()
             }
-            Item::Enum(it) => derives(&it.attrs).collect(),
-            Item::Trait(it) if is_named => [self.trait_methods(it), vec![self.requirements(it)]].concat(),
-            Item::Trait(it) => self.trait_methods(it),
-            Item::Fn(it) => vec![self.signature(&it.sig)],
-            Item::Const(it) => vec![format!(": {}", self.code(&it.ty))],
-            Item::Static(it) => vec![format!(": {}", self.code(&it.ty))],
-            Item::Type(it) => vec![format!(" = {}", self.code(&it.ty))],
+            Item::Enum(enumeration) => derives(&enumeration.attrs).collect(),
+            Item::Trait(definition) if is_named => {
+                [self.trait_methods(definition), vec![self.requirements(definition)]].concat()
+            }
+            Item::Trait(definition) => self.trait_methods(definition),
+            Item::Fn(function) => vec![self.signature(&function.sig)],
+            Item::Const(constant) => vec![format!(": {}", self.code(&constant.ty))],
+            Item::Static(variable) => vec![format!(": {}", self.code(&variable.ty))],
+            Item::Type(alias) => vec![format!(" = {}", self.code(&alias.ty))],
             _ => Vec::new(),
         }
     }
@@ -52,9 +58,9 @@ impl Describer<'_> {
     /// `None` for a member that is private, or that its trait declares.
     pub(crate) fn member(&mut self, member: &ImplItem) -> Option<String> {
         match member {
-            ImplItem::Fn(it) if is_public(&it.attrs, &it.vis) => Some(self.method(&it.sig)),
-            ImplItem::Const(it) if is_public(&it.attrs, &it.vis) => {
-                Some(format!("::{}: {}", it.ident, self.code(&it.ty)))
+            ImplItem::Fn(method) if is_public(&method.attrs, &method.vis) => Some(self.method(&method.sig)),
+            ImplItem::Const(constant) if is_public(&constant.attrs, &constant.vis) => {
+                Some(format!("::{}: {}", constant.ident, self.code(&constant.ty)))
             }
             _ => None,
         }
@@ -76,7 +82,7 @@ impl Describer<'_> {
 
     fn trait_methods(&mut self, item: &syn::ItemTrait) -> Vec<String> {
         let methods = item.items.iter().filter_map(|member| match member {
-            TraitItem::Fn(it) => Some(self.method(&it.sig)),
+            TraitItem::Fn(method) => Some(self.method(&method.sig)),
             _ => None,
         });
         methods.collect()
@@ -86,9 +92,13 @@ impl Describer<'_> {
         let mut required = vec![self.code(&item.supertraits)];
         for member in &item.items {
             match member {
-                TraitItem::Fn(it) if it.default.is_none() => required.push(it.sig.ident.to_string()),
-                TraitItem::Const(it) if it.default.is_none() => required.push(it.ident.to_string()),
-                TraitItem::Type(it) => required.push(it.ident.to_string()),
+                TraitItem::Fn(method) if method.default.is_none() => {
+                    required.push(method.sig.ident.to_string())
+                }
+                TraitItem::Const(constant) if constant.default.is_none() => {
+                    required.push(constant.ident.to_string())
+                }
+                TraitItem::Type(associated) => required.push(associated.ident.to_string()),
                 _ => {}
             }
         }
@@ -120,8 +130,8 @@ impl Describer<'_> {
     /// For its callers, an `async fn` is the same as a function that returns a boxed future.
     fn signature(&mut self, function: &Signature) -> String {
         let inputs = function.inputs.iter().map(|input| match input {
-            FnArg::Receiver(it) => self.code(&it.ty),
-            FnArg::Typed(it) => self.code(&it.ty),
+            FnArg::Receiver(receiver) => self.code(&receiver.ty),
+            FnArg::Typed(argument) => self.code(&argument.ty),
         });
         let inputs = inputs.collect::<Vec<_>>().join(", ");
         let mut output = match &function.output {

@@ -32,16 +32,18 @@ fn marks() -> Vec<Mark> {
     let mut add = |place: String, attrs: &[Attribute], fields: &Fields| {
         marks.extend(mark(&place, attrs, false));
         marks.extend(
-            fields.iter().filter_map(|it| mark(&format!("{place}.{}", it.ident.as_ref()?), &it.attrs, true)),
+            fields
+                .iter()
+                .filter_map(|field| mark(&format!("{place}.{}", field.ident.as_ref()?), &field.attrs, true)),
         );
     };
     for item in files.iter().flat_map(|file| &file.items) {
         match item {
-            Item::Struct(it) => add(it.ident.to_string(), &it.attrs, &it.fields),
-            Item::Enum(it) => {
-                add(it.ident.to_string(), &it.attrs, &Fields::Unit);
-                for variant in &it.variants {
-                    add(format!("{}.{}", it.ident, variant.ident), &variant.attrs, &variant.fields);
+            Item::Struct(structure) => add(structure.ident.to_string(), &structure.attrs, &structure.fields),
+            Item::Enum(enumeration) => {
+                add(enumeration.ident.to_string(), &enumeration.attrs, &Fields::Unit);
+                for variant in &enumeration.variants {
+                    add(format!("{}.{}", enumeration.ident, variant.ident), &variant.attrs, &variant.fields);
                 }
             }
             _ => {}
@@ -92,10 +94,10 @@ fn new_without_a_new_level<'a>(today: &'a BTreeSet<String>, released: &BTreeSet<
 fn each_tagged_field_has_golden_bytes() {
     let files = fs::read_dir("raft/tests/golden").unwrap();
     let golden: String = files.map(|file| fs::read_to_string(file.unwrap().path()).unwrap()).collect();
-    let tagged = marks().into_iter().filter(|it| {
-        it.is_on_field && !it.arguments.contains("within") && !it.arguments.contains("old_form")
+    let tagged = marks().into_iter().filter(|mark| {
+        mark.is_on_field && !mark.arguments.contains("within") && !mark.arguments.contains("old_form")
     });
-    let mut tags: Vec<_> = tagged.map(|it| format!("+{}", it.place)).collect();
+    let mut tags: Vec<_> = tagged.map(|mark| format!("+{}", mark.place)).collect();
     assert!(!tags.is_empty(), "no tagged field was found");
     tags.retain(|tag| !golden.contains(&format!("ff{:02x}{}", tag.len(), hex::encode(tag))));
     assert!(tags.is_empty(), "no golden line has {tags:?}; see docs/internals/compatibility.md");
@@ -104,12 +106,13 @@ fn each_tagged_field_has_golden_bytes() {
 /// A peer stops if it gets something new under a level that it has reported to know.
 #[test]
 fn todays_new_fields_and_variants_have_a_level_that_no_release_knows() {
-    let mut today: BTreeSet<_> = marks().iter().map(|it| format!("{} {}", it.place, it.arguments)).collect();
+    let mut today: BTreeSet<_> =
+        marks().iter().map(|mark| format!("{} {}", mark.place, mark.arguments)).collect();
     today.extend(levels(parse(Path::new("raft/model/level/mod.rs"))));
     record("stored.txt", &today);
     // Stored bytes have the name of a type only in the tags of its later fields, so one without these could be renamed.
     let old_names: Vec<_> =
-        today.iter().filter_map(|it| Some(format!("Alert {}", it.strip_prefix("AlertRow ")?))).collect();
+        today.iter().filter_map(|line| Some(format!("Alert {}", line.strip_prefix("AlertRow ")?))).collect();
     today.extend(old_names);
     let recorded: String =
         releases().flat_map(|release| fs::read_to_string(release.join("stored.txt"))).collect();

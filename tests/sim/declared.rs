@@ -193,7 +193,8 @@ impl Declared {
         let deadline = clock::now() + WHOLE_MS;
         while world.problem.is_none() {
             self.pass(world, work, 100);
-            let mut wanted: Vec<_> = self.machines.iter().filter_map(|it| Some((it.peer?, true))).collect();
+            let mut wanted: Vec<_> =
+                self.machines.iter().filter_map(|machine| Some((machine.peer?, true))).collect();
             wanted.sort_unstable();
             if wanted.len() == ADDRS.len() && world.members() == wanted {
                 // The leader's last change of membership must reach the others before the next disk is lost.
@@ -243,7 +244,10 @@ impl Declared {
             );
             Some((host.process.as_ref()?.runtime(), Answerer::Member(admission)))
         };
-        let open = ADDRS.into_iter().zip(&self.machines).filter_map(|(addr, it)| Some((addr, answerer(it)?)));
+        let open = ADDRS
+            .into_iter()
+            .zip(&self.machines)
+            .filter_map(|(addr, machine)| Some((addr, answerer(machine)?)));
         self.ports.lock().open = open.collect();
     }
 

@@ -60,8 +60,9 @@ fn new_addresses(world: &mut World) {
         world.net.move_peer(*peer, format!("moved-{peer}:2"));
         world.start(*peer);
     }
-    world
-        .until("all to start", TIMEOUT_MS, |world| peers.iter().all(|it| world.hosts[it].inside().is_some()));
+    world.until("all to start", TIMEOUT_MS, |world| {
+        peers.iter().all(|peer| world.hosts[peer].inside().is_some())
+    });
     let contact = world.net.addr_of(*peers.choose(&mut world.chance).unwrap());
     for inside in world.hosts.values().filter_map(|host| host.inside()) {
         inside.consensus.look_for_peers_at(&contact);

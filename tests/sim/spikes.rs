@@ -167,8 +167,9 @@ fn firings(state: &State) -> Result<BTreeMap<Spike, usize>, String> {
         let EventKind::TriggerFired { evidence, run, .. } = &event.kind else { continue };
         for spike in evidence.iter().map(spike_of) {
             let before = runs.range((spike.0.clone(), i64::MIN)..spike.clone()).next_back();
-            let had_to_wait = before.is_some_and(|(_, it)| it.finished.is_none_or(|end| end >= event.at));
-            let has_run = run.is_some() && runs.get(&spike).map(|it| it.id) == *run;
+            let had_to_wait =
+                before.is_some_and(|(_, earlier)| earlier.finished.is_none_or(|end| end >= event.at));
+            let has_run = run.is_some() && runs.get(&spike).map(|found| found.id) == *run;
             if !has_run && !had_to_wait {
                 return Err(format!("the spike {spike:?} got no run, although its node had none"));
             }

@@ -204,7 +204,8 @@ impl Dashboard {
     /// The metrics that panels and variables ask for.
     pub fn metrics(&self) -> BTreeSet<String> {
         let panels = self.targets(0, 1).into_iter().map(|target| target.query);
-        let queries: Vec<_> = panels.chain(self.variables(0).into_iter().map(|it| it.0)).collect();
+        let queries: Vec<_> =
+            panels.chain(self.variables(0).into_iter().map(|variable| variable.0)).collect();
         metrics_in(&queries)
     }
 }
@@ -212,7 +213,7 @@ impl Dashboard {
 /// The names of node_exporter's metrics in these queries.
 pub fn metrics_in(queries: &[String]) -> BTreeSet<String> {
     let name = Regex::new(r"\b(node|process)_\w+").unwrap();
-    queries.iter().flat_map(|query| name.find_iter(query)).map(|it| it.as_str().to_string()).collect()
+    queries.iter().flat_map(|query| name.find_iter(query)).map(|found| found.as_str().to_string()).collect()
 }
 
 fn fill(query: &str, host: usize) -> String {
@@ -311,7 +312,7 @@ impl Series {
         let mut all = Vec::new();
         let mut random = Random(host as u64);
         for metric in metrics {
-            let own = LABELS.iter().find(|(prefix, _)| metric.starts_with(prefix)).map_or("", |it| it.1);
+            let own = LABELS.iter().find(|(prefix, _)| metric.starts_with(prefix)).map_or("", |row| row.1);
             let words = fill(&format!("__name__={metric} instance=$node job=$job {own}"), host);
             let words = words.replace('*', &cores.join("|"));
             for labels in combinations(&words) {

@@ -44,7 +44,7 @@ impl Receiver {
 
     /// A field of each accepted message.
     pub fn accepted(&self, field: &str) -> Vec<Value> {
-        self.inbox.lock().unwrap().accepted.iter().map(|it| it[field].clone()).collect()
+        self.inbox.lock().unwrap().accepted.iter().map(|body| body[field].clone()).collect()
     }
 
     async fn answer(self, stream: TcpStream) -> std::io::Result<()> {

@@ -143,9 +143,9 @@ fn tests_level(line: &str) -> bool {
     // Watches ask for the level through their environment.
     let marks = ["level_in_log", "check_level(", "versioned_rules!", ".ends_only_on_evidence("];
     let tokens: Vec<&str> = line.split_whitespace().collect();
-    let compares = tokens.windows(3).any(|it| {
-        let is_constant = it[2].contains("level::") || it[2].starts_with(char::is_uppercase);
-        it[0].ends_with("level") && ["<", "<=", ">", ">="].contains(&it[1]) && is_constant
+    let compares = tokens.windows(3).any(|words| {
+        let is_constant = words[2].contains("level::") || words[2].starts_with(char::is_uppercase);
+        words[0].ends_with("level") && ["<", "<=", ">", ">="].contains(&words[1]) && is_constant
     });
     compares || marks.iter().any(|mark| line.contains(mark))
 }
@@ -157,7 +157,8 @@ fn calls(line: &str, name: &str) -> bool {
             return false;
         }
         let rest = &line[at + name.len()..];
-        rest.starts_with('(') || rest.strip_prefix("::").is_some_and(|it| it.starts_with(char::is_lowercase))
+        rest.starts_with('(')
+            || rest.strip_prefix("::").is_some_and(|member| member.starts_with(char::is_lowercase))
     })
 }
 

@@ -47,7 +47,7 @@ impl World {
             Event::SharedFault(length) => self.site.shared_fault_until = now + length,
             Event::ReplaceInInventory(_) => self.replace_in_inventory(&address),
             Event::Quota(machines) => self.site.quota = Some(machines),
-            Event::DeleteByHand(_) => self.site.machines.retain(|it| it.address != address),
+            Event::DeleteByHand(_) => self.site.machines.retain(|machine| machine.address != address),
             Event::ChangeAddress(_) => self.change_address(&address),
             Event::BalancerRefuses(position, length) => {
                 self.site.balancers[position % self.setup.balancers].refuses_until = now + length;

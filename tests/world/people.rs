@@ -114,7 +114,7 @@ impl World {
         self.orders.release.open_run = None;
         self.orders.release.has_failed |= is_release_lost;
         self.orders.reclaim_at = Some(self.site.now + reclaim_after);
-        self.site.machines.iter_mut().for_each(|it| it.is_leaving = false);
+        self.site.machines.iter_mut().for_each(|machine| machine.is_leaving = false);
         self.put_balancers();
         if !self.setup.supply.has_policy() {
             self.put_static_hosts();
@@ -153,7 +153,7 @@ impl World {
             return;
         };
         let (state, has_ended) =
-            self.plane.read(|state| state.run(run).map(|it| (it.state, it.finished.is_some()))).unwrap();
+            self.plane.read(|state| state.run(run).map(|run| (run.state, run.finished.is_some()))).unwrap();
         if has_ended {
             self.tell(format!("the release has ended: {state:?}"));
             self.orders.release.open_run = None;
@@ -176,19 +176,19 @@ impl World {
 
     /// People look at the site only while an incident is open. They repair nothing that rscaler could repair.
     pub(crate) fn answer_incident(&mut self, incident: &str) {
-        let broken = self.site.machines.iter().filter(|it| self.needs_person(it));
-        let broken: Vec<_> = broken.map(|it| it.address.clone()).collect();
+        let broken = self.site.machines.iter().filter(|machine| self.needs_person(machine));
+        let broken: Vec<_> = broken.map(|machine| machine.address.clone()).collect();
         for address in &broken {
             self.tell(format!("* people repair {address} after {incident}"));
             self.site.machine_mut(address).unwrap().condition = Condition::Working;
         }
         // rscaler does not follow a leaving machine to a new address, so it gets no sample for `busy`.
-        for machine in self.site.machines.iter().filter(|it| it.is_leaving && self.setup.has_jobs) {
+        for machine in self.site.machines.iter().filter(|machine| machine.is_leaving && self.setup.has_jobs) {
             if self.plane.host_at(&machine.address).is_none() {
                 let _ = self.plane.apply(Command::ReplaceNode(name(&machine.ordered_as)));
             }
         }
-        if self.plane.open_incidents().iter().any(|it| it.contains("`rscaler resume`")) {
+        if self.plane.open_incidents().iter().any(|incident| incident.contains("`rscaler resume`")) {
             self.tell("* people confirm the restored hosts, as an incident asks".to_string());
             self.plane.apply(Command::Resume).unwrap();
         }
@@ -224,7 +224,7 @@ impl World {
             // The pool has no script that could restart a host.
             Supply::Pool => machine.condition == Condition::Frozen,
             // If no host answers, rscaler must assume that it is cut off itself.
-            Supply::Cloud => self.site.machines.iter().all(|it| it.condition == Condition::Frozen),
+            Supply::Cloud => self.site.machines.iter().all(|machine| machine.condition == Condition::Frozen),
         }
     }
 }

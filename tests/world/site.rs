@@ -119,15 +119,15 @@ impl Site {
     }
 
     pub(crate) fn machine(&self, address: &str) -> Option<&Machine> {
-        self.machines.iter().find(|it| it.address == address)
+        self.machines.iter().find(|machine| machine.address == address)
     }
 
     pub(crate) fn machine_mut(&mut self, address: &str) -> Option<&mut Machine> {
-        self.machines.iter_mut().find(|it| it.address == address)
+        self.machines.iter_mut().find(|machine| machine.address == address)
     }
 
     pub(crate) fn is_listed(&self, address: &str) -> bool {
-        self.balancers.iter().any(|it| it.list.contains(address))
+        self.balancers.iter().any(|balancer| balancer.list.contains(address))
     }
 
     pub(crate) fn read(&self, address: &str) -> Reading {
@@ -148,8 +148,8 @@ impl Site {
     pub(crate) fn serve(&mut self) {
         let share = f64::from(self.load) / self.balancers.len() as f64;
         for machine in &mut self.machines {
-            let senders = self.balancers.iter().filter(|it| it.list.contains(&machine.address));
-            machine.requests = senders.fold(0.0, |sum, it| sum + share / it.list.len() as f64);
+            let senders = self.balancers.iter().filter(|balancer| balancer.list.contains(&machine.address));
+            machine.requests = senders.fold(0.0, |sum, balancer| sum + share / balancer.list.len() as f64);
             let capacity = if machine.works() { machine.capacity } else { 0 };
             if machine.requests > f64::from(capacity) {
                 machine.overloaded_until = self.now + BACKLOG;
@@ -179,7 +179,8 @@ impl Site {
             return 0;
         }
         let share = f64::from(self.load) / list.len() as f64;
-        let working = self.machines.iter().filter(|it| it.works() && list.contains(&it.address));
-        working.map(|it| share.min(f64::from(it.capacity))).sum::<f64>().round() as u32
+        let working =
+            self.machines.iter().filter(|machine| machine.works() && list.contains(&machine.address));
+        working.map(|machine| share.min(f64::from(machine.capacity))).sum::<f64>().round() as u32
     }
 }

@@ -50,11 +50,12 @@ impl Story {
         }
         plane.read(|state| {
             let new: Vec<_> =
-                state.events_before(None).take_while(|it| Some(it.id) > self.last_event).collect();
-            self.lines.extend(new.iter().rev().map(|it| (now, format!("    ({})", it.message))));
-            self.last_event = state.events_before(None).next().map(|it| it.id);
+                state.events_before(None).take_while(|event| Some(event.id) > self.last_event).collect();
+            self.lines.extend(new.iter().rev().map(|event| (now, format!("    ({})", event.message))));
+            self.last_event = state.events_before(None).next().map(|event| event.id);
             let verdicts = verdicts(state);
-            self.lines.extend(verdicts.difference(&self.verdicts).map(|it| (now, format!("    [{it}]"))));
+            self.lines
+                .extend(verdicts.difference(&self.verdicts).map(|verdict| (now, format!("    [{verdict}]"))));
             self.verdicts = verdicts;
         });
     }
@@ -78,7 +79,7 @@ pub(crate) fn reduce(mut scenario: Scenario, level: u16, rule: Rule) -> Scenario
     for position in (0..scenario.events.len()).rev() {
         let mut shorter = scenario.clone();
         shorter.events.remove(position);
-        if play(&shorter, level).verdict.is_err_and(|it| it.rule == rule) {
+        if play(&shorter, level).verdict.is_err_and(|violation| violation.rule == rule) {
             scenario = shorter;
         }
     }
@@ -88,7 +89,7 @@ pub(crate) fn reduce(mut scenario: Scenario, level: u16, rule: Rule) -> Scenario
 /// Plays the scenario, and returns its story with the violation.
 pub(crate) fn tell(scenario: &Scenario, level: u16) -> String {
     let Outcome { verdict, story, .. } = play(scenario, level);
-    story.text() + &verdict.err().map(|it| it.to_string()).unwrap_or_default()
+    story.text() + &verdict.err().map(|violation| violation.to_string()).unwrap_or_default()
 }
 
 /// Whether each seed or scenario tells its whole story, with rscaler's own events.

@@ -16,13 +16,13 @@ use crate::world::{Outcome, Requests, play};
 pub(crate) fn chosen_seeds() -> Option<Range<u64>> {
     let text = std::env::var("WORLD_SEEDS").ok()?;
     let numbers: Vec<u64> =
-        text.split("..").map(|it| it.parse().expect("WORLD_SEEDS is N or N..M")).collect();
+        text.split("..").map(|seed| seed.parse().expect("WORLD_SEEDS is N or N..M")).collect();
     Some(numbers[0]..numbers.get(1).copied().unwrap_or(numbers[0] + 1))
 }
 
 /// Prints a line for each failing seed, and the story of the first.
 pub(crate) fn play_seeds(generate: fn(u64) -> Scenario, usual: Range<u64>) {
-    let level = std::env::var("WORLD_LEVEL").map_or(FEATURE_LEVEL, |it| it.parse().unwrap());
+    let level = std::env::var("WORLD_LEVEL").map_or(FEATURE_LEVEL, |level| level.parse().unwrap());
     let mut failures = Vec::new();
     let mut total = Requests::default();
     let mut panicked = Vec::new();
@@ -103,7 +103,7 @@ pub(crate) fn assert_passes_with_share(scenario: &Scenario, share: f64) {
 }
 
 fn assert_only_level_11_breaks(rule: Rule, scenario: &Scenario) {
-    let broken = play(scenario, ROTATION).verdict.err().map(|it| it.rule);
+    let broken = play(scenario, ROTATION).verdict.err().map(|violation| violation.rule);
     assert_eq!(broken, Some(rule), "{}", tell(scenario, ROTATION));
     assert_passes(scenario, FEATURE_LEVEL);
 }

@@ -164,7 +164,7 @@ impl World {
                 self.story.installed_versions.push(version);
             }
             Act::BeginRemoval(address) => self.site.machine_mut(&address).unwrap().is_leaving = true,
-            Act::Delete(address) => self.site.machines.retain(|it| it.address != address),
+            Act::Delete(address) => self.site.machines.retain(|machine| machine.address != address),
         }
     }
 

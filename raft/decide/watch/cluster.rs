@@ -73,7 +73,7 @@ impl Watch {
         env: &impl Environment,
     ) -> Verdict {
         let Some(Phase::Firing { held_since, .. } | Phase::Recovering { held_since, .. }) =
-            self.tracked.get(subject).map(|it| it.phase)
+            self.tracked.get(subject).map(|tracked| tracked.phase)
         else {
             return verdict;
         };

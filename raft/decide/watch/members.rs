@@ -112,7 +112,7 @@ impl Watch {
         let conditions = self.members.get(&id).map_or(0, |member| member.conditions);
         let own = bits(conditions).map(|position| Subject::Series { condition: to_u8(position), series: id });
         own.chain(self.places_with(id).cloned())
-            .any(|it| self.tracked.get(&it).is_some_and(|it| it.phase.is_active()))
+            .any(|subject| self.tracked.get(&subject).is_some_and(|tracked| tracked.phase.is_active()))
     }
 
     /// The tracked places that have a series among theirs.
@@ -121,10 +121,10 @@ impl Watch {
         member.into_iter().flat_map(move |(member, node)| {
             let first = Subject::Place { node: node.clone(), jvm: None, instance: None };
             let later = self.tracked.range(first..).map(|(subject, _)| subject);
-            let own = later.take_while(move |it| matches!(it, Subject::Place { node: of, .. } if of == node));
-            own.filter(move |it| {
+            let own = later.take_while(move |subject| matches!(subject, Subject::Place { node: of, .. } if of == node));
+            own.filter(move |subject| {
                 let fits = |place: &Option<Arc<str>>, series: &Option<Arc<str>>| place.is_none() || series.is_none() || place == series;
-                matches!(it, Subject::Place { jvm, instance, .. } if fits(jvm, &member.key.jvm) && fits(instance, &member.key.instance))
+                matches!(subject, Subject::Place { jvm, instance, .. } if fits(jvm, &member.key.jvm) && fits(instance, &member.key.instance))
             })
         })
     }

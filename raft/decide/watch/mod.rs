@@ -307,8 +307,11 @@ impl Watch {
         let key = &key.shown();
         let conditions = self.plan.conditions_on(key);
         let node = self.nodes.get_key_value(&*key.node).map(|(name, _)| name.clone());
-        let is_of_cluster =
-            self.plan.cluster.as_ref().is_some_and(|it| cluster_of_place(&key.node) == Some(it.as_str()));
+        let is_of_cluster = self
+            .plan
+            .cluster
+            .as_ref()
+            .is_some_and(|cluster| cluster_of_place(&key.node) == Some(cluster.as_str()));
         let series = match self.nodes.get_mut(&*key.node) {
             _ if conditions == 0 => return false,
             Some(place) => &mut place.series,

@@ -42,17 +42,19 @@ impl Plan {
         let conditions = trigger.conditions();
         let mode = match conditions {
             None => Mode::Results,
-            Some(it) if it.aggregate != Aggregate::Each => Mode::Cluster,
-            Some(it) if it.matching == Matching::All && it.when.len() > 1 => Mode::Places,
+            Some(conditions) if conditions.aggregate != Aggregate::Each => Mode::Cluster,
+            Some(conditions) if conditions.matching == Matching::All && conditions.when.len() > 1 => {
+                Mode::Places
+            }
             Some(_) => Mode::Single,
         };
         Plan {
             name: None,
-            cluster: conditions.map(|it| it.cluster.clone()),
+            cluster: conditions.map(|conditions| conditions.cluster.clone()),
             conditions: trigger.when().to_vec(),
-            matching: conditions.map_or(Matching::Any, |it| it.matching),
-            aggregate: conditions.map_or(Aggregate::Each, |it| it.aggregate),
-            no_data: conditions.map_or(NoData::Ignore, |it| it.no_data),
+            matching: conditions.map_or(Matching::Any, |conditions| conditions.matching),
+            aggregate: conditions.map_or(Aggregate::Each, |conditions| conditions.aggregate),
+            no_data: conditions.map_or(NoData::Ignore, |conditions| conditions.no_data),
             hold: trigger.hold,
             per: trigger.per,
             cooldown: trigger.cooldown,
@@ -78,7 +80,7 @@ impl Plan {
     /// The same plan, in which a sample of one of these counters shows that no data is missing on any node.
     #[must_use]
     pub fn answering_for_all(self, is_such: impl Fn(&Name) -> bool) -> Plan {
-        let such = self.conditions.iter().enumerate().filter(|(_, it)| is_such(&it.counter));
+        let such = self.conditions.iter().enumerate().filter(|(_, condition)| is_such(&condition.counter));
         Plan { answer_for_all: such.fold(0, |bits, (position, _)| bits | 1 << position), ..self }
     }
 

@@ -58,7 +58,8 @@ impl BackupPlan {
 
     /// Whether the backups of both plans go to the same place, however they get there.
     pub fn has_place_of(&self, other: &BackupPlan) -> bool {
-        let place = |it: &BackupBucket| (it.endpoint_url.clone(), it.name.clone(), it.prefix.clone());
+        let place =
+            |bucket: &BackupBucket| (bucket.endpoint_url.clone(), bucket.name.clone(), bucket.prefix.clone());
         match (self.bucket(), other.bucket()) {
             (Some(own), Some(other)) => place(own) == place(other),
             _ => self.destination == other.destination,

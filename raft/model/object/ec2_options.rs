@@ -141,12 +141,12 @@ mod tests {
     #[test]
     fn an_option_that_would_have_no_effect_is_refused() {
         assert_eq!(mistakes(|_| ()), [""; 0]);
-        assert_eq!(mistakes(|it| it.spot = false), ["/on_demand_base", "/on_demand_fallback"]);
-        assert_eq!(mistakes(|it| it.options.role_arn = None), ["/external_id"]);
-        assert_eq!(mistakes(|it| it.options.role_arn = Some("rscaler".to_string())), ["/role_arn"]);
-        assert_eq!(mistakes(|it| it.target_groups.clear()), ["/replace_unhealthy"]);
-        assert_eq!(mistakes(|it| it.options.public_ip = Some(false)), ["/public_ip"]);
-        assert_eq!(mistakes(|it| it.disks[0].encrypted = false), ["/disks/0/kms_key"]);
-        assert_eq!(mistakes(|it| it.disks.push(it.disks[0].clone())), ["/disks"]);
+        assert_eq!(mistakes(|ec2| ec2.spot = false), ["/on_demand_base", "/on_demand_fallback"]);
+        assert_eq!(mistakes(|ec2| ec2.options.role_arn = None), ["/external_id"]);
+        assert_eq!(mistakes(|ec2| ec2.options.role_arn = Some("rscaler".to_string())), ["/role_arn"]);
+        assert_eq!(mistakes(|ec2| ec2.target_groups.clear()), ["/replace_unhealthy"]);
+        assert_eq!(mistakes(|ec2| ec2.options.public_ip = Some(false)), ["/public_ip"]);
+        assert_eq!(mistakes(|ec2| ec2.disks[0].encrypted = false), ["/disks/0/kms_key"]);
+        assert_eq!(mistakes(|ec2| ec2.disks.push(ec2.disks[0].clone())), ["/disks"]);
     }
 }

@@ -100,8 +100,9 @@ impl Job {
     /// The optional parameters without a default, for which `with` has no value or an empty one.
     pub fn left_empty<'a>(&'a self, with: &'a Arguments) -> impl Iterator<Item = &'a Parameter> {
         let is_empty = |value: &Argument| matches!(value, Argument::Text(text) if text.is_empty());
-        let optional = self.parameters.iter().filter(|it| !it.required && it.default.is_none());
-        optional.filter(move |it| with.get(&it.name).is_none_or(is_empty))
+        let optional =
+            self.parameters.iter().filter(|parameter| !parameter.required && parameter.default.is_none());
+        optional.filter(move |parameter| with.get(&parameter.name).is_none_or(is_empty))
     }
 
     /// Its steps with the values that their actions ask for. A step's own value wins. `find` looks up an action.
@@ -135,7 +136,8 @@ pub fn check_job_values(
     if let Some(name) = with.keys().find(|name| parameters.iter().all(|parameter| parameter.name != **name)) {
         return errors.fail(&format!("/with/{name}"), Parameter::unknown_to(Kind::Job, &parameters, name));
     }
-    parameters.retain(|it| with.contains_key(&it.name) || !results.contains(it.name.as_str()));
+    parameters
+        .retain(|parameter| with.contains_key(&parameter.name) || !results.contains(parameter.name.as_str()));
     Parameter::check_arguments(&parameters, with, "/with", errors);
 }
 
@@ -241,13 +243,20 @@ impl JobWebhook {
         }
         check_texts(self.with.values(), "/webhook/with", errors);
         check_texts(self.reference.iter(), "/webhook/ref", errors);
-        for name in self.with.keys().filter(|name| job.parameters.iter().all(|it| it.name != **name)).take(1)
+        for name in self
+            .with
+            .keys()
+            .filter(|name| job.parameters.iter().all(|parameter| parameter.name != **name))
+            .take(1)
         {
             errors.fail("/webhook/with", format!("the job has no parameter `{name}`"));
         }
         let results = job.results(|_| None);
-        let needed = job.parameters.iter().filter(|it| is_needed(it) && !results.contains(it.name.as_str()));
-        for missing in needed.filter(|it| !self.with.contains_key(&it.name)) {
+        let needed = job
+            .parameters
+            .iter()
+            .filter(|parameter| is_needed(parameter) && !results.contains(parameter.name.as_str()));
+        for missing in needed.filter(|parameter| !self.with.contains_key(&parameter.name)) {
             errors.fail("/webhook/with", format!("name the field that has the value for `{}`", missing.name));
         }
         let is_open = |step: &Step| {

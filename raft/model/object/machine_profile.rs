@@ -149,7 +149,7 @@ fn check_pool(hosts: &[String], errors: &mut ValidationErrors) {
         );
         let is_new = !hosts[..position]
             .iter()
-            .any(|it| MachineProfile::may_be_same(MachineProfile::address(it), address));
+            .any(|earlier| MachineProfile::may_be_same(MachineProfile::address(earlier), address));
         errors.require(
             is_new,
             &at,

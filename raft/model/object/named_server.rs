@@ -67,7 +67,11 @@ impl NamedServer {
         }
         let is_local = |server: &str| server.starts_with('/') || server.parse::<u16>().is_ok();
         errors.require(
-            !self.tls || self.server.as_deref().is_some_and(|it| !is_local(it) && !it.starts_with("http://")),
+            !self.tls
+                || self
+                    .server
+                    .as_deref()
+                    .is_some_and(|server| !is_local(server) && !server.starts_with("http://")),
             &at("tls"),
             "this goes with a `server` such as `db.example.org:5432`",
         );
@@ -148,7 +152,7 @@ pub(super) fn check_all(entries: &[NamedServer], errors: &mut ValidationErrors) 
 pub(super) fn refer_all(entries: &[NamedServer], references: &mut References) {
     let mut seen = BTreeSet::new();
     for (position, entry) in entries.iter().enumerate() {
-        if let Some(secret) = entry.password.as_ref().filter(|it| seen.insert(*it)) {
+        if let Some(secret) = entry.password.as_ref().filter(|secret| seen.insert(*secret)) {
             references.add(format!("/services/{position}/password"), Kind::Secret, secret);
         }
         if let Some(ca) = &entry.ca {

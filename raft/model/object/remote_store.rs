@@ -52,8 +52,9 @@ impl ObjectContent for RemoteStore {
         errors.http_url(&self.url, "http://metrics:8428/api/v1/write");
         errors.http_login(self.username.as_deref(), self.password.as_ref(), self.token.as_ref());
         errors.require(self.counters.len() <= 1000, "/counters", "at most 1000");
-        let is_word =
-            |it: &String| (1..=150).contains(&it.len()) && it.bytes().all(|byte| byte.is_ascii_graphic());
+        let is_word = |text: &String| {
+            (1..=150).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_graphic())
+        };
         errors.require(
             self.tenant.as_ref().is_none_or(is_word),
             "/tenant",

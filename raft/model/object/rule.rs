@@ -27,7 +27,11 @@ pub struct Rule {
 impl Rule {
     pub(super) fn check(&self, errors: &mut ValidationErrors) {
         errors.require((1..=48 << 10).contains(&self.expr.len()), "/expr", "1 byte to 48 KiB");
-        errors.require(self.group.iter().all(|it| (1..=255).contains(&it.len())), "/group", "1 to 255 bytes");
+        errors.require(
+            self.group.iter().all(|group| (1..=255).contains(&group.len())),
+            "/group",
+            "1 to 255 bytes",
+        );
         errors.require(self.group.is_some() || self.position == 0, "/position", "this needs a `group`");
         errors.duration("/query_offset", self.offset, Duration::ZERO, Duration::from_secs(3600));
         errors.require(self.limit != Some(0), "/limit", "at least 1; leave it out for no limit");
@@ -93,7 +97,7 @@ impl<'a> StoredRule<'a> {
                 labels,
             });
         }
-        let trigger = object.spec.get::<Trigger>().filter(|it| it.enabled)?;
+        let trigger = object.spec.get::<Trigger>().filter(|trigger| trigger.enabled)?;
         let expression = trigger.expression()?;
         Some(StoredRule {
             name: labels.get(ALERT_NAME).map_or(name.as_str(), String::as_str),

@@ -144,8 +144,8 @@ fn can_become(text: &str, wanted: &str, job: &Job, values: &TargetValues<'_>) ->
             Variable::Parameter(name) => job
                 .parameters
                 .iter()
-                .find(|it| it.name == name)
-                .map(|it| it.choices.clone())
+                .find(|parameter| parameter.name == name)
+                .map(|parameter| parameter.choices.clone())
                 .unwrap_or_default(),
             _ => match value_of(variable, values) {
                 Ok(value) => vec![value],

@@ -52,7 +52,8 @@ fn is_target_group_arn(text: &str) -> bool {
     let parts: Vec<&str> = text.split(':').collect();
     let ["arn", _, "elasticloadbalancing", _, _, resource] = parts[..] else { return false };
     // The ARN goes into the IAM policy, in which `*` and `?` are wildcards.
-    let is_plain = text.chars().all(|it| it.is_ascii_alphanumeric() || ":/-_".contains(it));
+    let is_plain =
+        text.chars().all(|character| character.is_ascii_alphanumeric() || ":/-_".contains(character));
     is_plain && resource.starts_with("targetgroup/") && text.len() <= Machine::TEXT_BYTES_MAX
 }
 

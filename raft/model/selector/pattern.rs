@@ -81,7 +81,7 @@ pub(super) fn parse(part: &str) -> Option<Result<(String, LabelCondition), Strin
     let (key, rest) = part.split_at(part.find(['=', '!'])?);
     let key = key.trim();
     let pattern = rest[1..].strip_prefix('~').filter(|_| !key.is_empty() && !key.contains(' '))?.trim();
-    let quoted = pattern.strip_prefix('"').and_then(|it| it.strip_suffix('"'));
+    let quoted = pattern.strip_prefix('"').and_then(|unquoted| unquoted.strip_suffix('"'));
     let pattern = quoted.unwrap_or(pattern);
     if let Err(why) = rscaler_labels::anchored(pattern) {
         // Earlier releases took this as an exact text, so it stays one.

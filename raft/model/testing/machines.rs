@@ -120,7 +120,8 @@ pub fn withdrawals() -> crate::target_groups::Withdrawals {
         availability_zone: Some("all".to_string()),
         quic_server_id: Some("0x0123456789abcdef".to_string()),
     };
-    let addresses = super::registrations().into_iter().map(|it| (it, Some(8080))).collect();
+    let addresses =
+        super::registrations().into_iter().map(|registration| (registration, Some(8080))).collect();
     let targets = super::registrations()
         .into_iter()
         .map(|registration| WithdrawnTarget {

@@ -60,7 +60,7 @@ impl Admission for Admitter {
         binding: [u8; 32],
     ) -> BoxFuture<'static, Result<[u8; 32], Failure>> {
         async move {
-            let claims = self.declaration.as_ref().map(|it| it.claims(self.control_plane));
+            let claims = self.declaration.as_ref().map(|declaration| declaration.claims(self.control_plane));
             let asked = claims.into_iter().flatten().find(|(claim, _)| claim.hash() == token);
             if let Some((claim, is_true)) = asked {
                 return if is_true {

@@ -176,7 +176,7 @@ fn lock(dir: &Path) -> Result<DataDir, Error> {
     }
     // If root wrote files here, the peer itself could not read them.
     let owned = dir.join("identity").metadata().or_else(|_| dir.metadata());
-    let owner = owned.map_or(0, |it| it.uid());
+    let owner = owned.map_or(0, |metadata| metadata.uid());
     if owner != rustix::process::geteuid().as_raw() {
         return Err(Error::Recovery(format!(
             "{} belongs to user {owner}: run this as that user, with `sudo -u '#{owner}' rscaler recover …`",

@@ -47,7 +47,10 @@ pub(crate) fn encode_edges(width: i64, rollups: &[Rollup], edges: &[Option<Edges
         before.push((rollup.start + width - edges.last.0) as u32);
         increases.extend(edges.with_resets);
     }
-    [flags, after, before].iter().filter(|it| !it.is_empty()).for_each(|numbers| put_column(out, numbers));
+    [flags, after, before]
+        .iter()
+        .filter(|numbers| !numbers.is_empty())
+        .for_each(|numbers| put_column(out, numbers));
     [others, increases].iter().for_each(|values| put_values(out, values));
 }
 
@@ -74,16 +77,18 @@ pub(crate) fn decode_edges(
     mut take: impl FnMut(&Rollup, Option<Edges>),
 ) -> Result<(), Bad> {
     let flags: Vec<u32> = column(reader, rollups.len())?;
-    let count = |is: fn(u32) -> bool| flags.iter().filter(|it| *it & HAS_EDGES != 0 && is(**it)).count();
+    let count =
+        |is: fn(u32) -> bool| flags.iter().filter(|bits| *bits & HAS_EDGES != 0 && is(**bits)).count();
     let mut times = || match count(|_| true) {
         0 => Ok(Vec::new().into_iter()),
         known => column::<u32>(reader, known).map(Vec::into_iter),
     };
     let mut after = times()?;
     let mut before = times()?;
-    let others = count(|it| it >> FIRST_SHIFT & 3 == IS_OTHER) + count(|it| it >> LAST_SHIFT & 3 == IS_OTHER);
+    let others =
+        count(|bits| bits >> FIRST_SHIFT & 3 == IS_OTHER) + count(|bits| bits >> LAST_SHIFT & 3 == IS_OTHER);
     let mut others = values(reader, others)?.into_iter();
-    let mut increases = values(reader, count(|it| it & HAS_RESETS != 0))?.into_iter();
+    let mut increases = values(reader, count(|bits| bits & HAS_RESETS != 0))?.into_iter();
     for (rollup, flags) in rollups.iter().zip(&flags) {
         if flags & HAS_EDGES == 0 {
             take(rollup, None);

@@ -146,7 +146,8 @@ impl SeriesStore {
     fn span_if_former(&self, id: SeriesId) -> Option<(i64, i64)> {
         let series = self.series(id).filter(|_| self.is_former(id))?;
         // A rollup belongs to its start time, which may be before its first sample.
-        let blocks = Resolution::ALL.map(|it| series.blocks.first(it).map(|block| it.cut(block.start)));
+        let blocks = Resolution::ALL
+            .map(|resolution| series.blocks.first(resolution).map(|block| resolution.cut(block.start)));
         let sealed = self.sealing.get(&id).and_then(|all| all.first()).map(|(sealed, _)| sealed.id.start);
         let head = (series.head.count() > 0).then(|| series.head.first());
         Some((blocks.into_iter().chain([sealed, head]).flatten().min().unwrap_or(i64::MAX), series.last))

@@ -37,7 +37,8 @@ impl SeriesStore {
     pub fn may_have_samples(&self, id: SeriesId, from: i64, to: i64) -> bool {
         let kept_from = from.max(self.kept_since());
         let is_rolled_up = |series: &crate::record::Series| {
-            let begins_in_time = |it| series.blocks.first(it).is_some_and(|block| block.start <= to);
+            let begins_in_time =
+                |resolution| series.blocks.first(resolution).is_some_and(|block| block.start <= to);
             kept_from <= to && series.last >= kept_from && Resolution::ALL.into_iter().any(begins_in_time)
         };
         // Samples stand in for their rollups until these are made, which needs a sealed head and a checkpoint.
@@ -62,11 +63,12 @@ impl SeriesStore {
         // Peers delete expired blocks at their own pace, and must answer the same meanwhile.
         let from = from.max(self.raw_since());
         let to = to.saturating_add(1);
-        let blocks = series.blocks.of(Resolution::Raw).filter(|it| it.start < to && it.end >= from);
-        let mut parts: Vec<_> = blocks.map(|it| (What::Block(it.id(id, Resolution::Raw)), it.end)).collect();
+        let blocks = series.blocks.of(Resolution::Raw).filter(|block| block.start < to && block.end >= from);
+        let mut parts: Vec<_> =
+            blocks.map(|block| (What::Block(block.id(id, Resolution::Raw)), block.end)).collect();
         let sealing = self.sealing.get(&id).into_iter().flatten().map(|(sealed, _)| sealed);
-        let sealing = sealing.filter(|it| it.id.start < to && it.end >= from);
-        parts.extend(sealing.map(|it| (What::Sealed(it.clone()), it.end)));
+        let sealing = sealing.filter(|block| block.id.start < to && block.end >= from);
+        parts.extend(sealing.map(|block| (What::Sealed(block.clone()), block.end)));
         // Blocks may be stored out of order, so a head without a block may be between blocks.
         parts.sort_by_key(|(what, _)| what.start());
         if series.head.count() > 0 && series.head.first() < to && series.last >= from {
@@ -87,7 +89,7 @@ impl SeriesStore {
 /// times it plans the finest data.
 pub fn plan_coarsest(store: &SeriesStore, id: SeriesId, from: i64, to: i64, width_ms: i64) -> RawPlan {
     let Some(series) = store.series(id) else { return RawPlan::default() };
-    let fitting = Resolution::ALL.into_iter().rfind(|it| it.width_ms() <= width_ms);
+    let fitting = Resolution::ALL.into_iter().rfind(|resolution| resolution.width_ms() <= width_ms);
     // The rollup in which `from` lies begins earlier.
     let range = (Resolution::Hour.cut(from.max(0)), to.saturating_add(1));
     let mut sources = store.sources(id, series, range, fitting.unwrap_or(Resolution::Raw), &mut 0);
@@ -203,7 +205,8 @@ impl Source {
             visit_with_edges(&opened, within)
         } else {
             let mut rollups = Vec::new();
-            decode_rollups(&opened, &mut rollups).map(|()| rollups.iter().for_each(|it| within(it, None)))
+            decode_rollups(&opened, &mut rollups)
+                .map(|()| rollups.iter().for_each(|rollup| within(rollup, None)))
         };
         decoded.map_err(|bad| Error::corrupt(id, bad.0))?;
         Ok(opened.meta.count.into())

@@ -40,11 +40,12 @@ impl SeriesStore {
     ) -> bool {
         // The dictionary is asked last, since most series have a recent sample.
         let entry = || self.dictionary.entry(id);
-        let is_silent_since = |time: i64| series.last < time && entry().is_some_and(|it| it.born_ms < time);
+        let is_silent_since =
+            |time: i64| series.last < time && entry().is_some_and(|entry| entry.born_ms < time);
         let is_silent_for = |ms: i64| is_silent_since(at.now_ms.saturating_sub(ms));
         let is_abandoned = || {
             is_silent_for(SILENT_MS)
-                || is_silent_for(GONE_MS) && entry().is_some_and(|it| is_deleted(&it.key.counter))
+                || is_silent_for(GONE_MS) && entry().is_some_and(|entry| is_deleted(&entry.key.counter))
         };
         let is_past_raw = || series.is_labelled && is_silent_since(self.floors.of(Resolution::Raw));
         if self.settings.is_none() {

@@ -189,7 +189,8 @@ impl SeriesStore {
 
     #[inline]
     fn grown(&self, bytes: u64) -> u64 {
-        bytes * self.settings.map_or(SERIES_MAX, |it| it.all.max(SERIES_MAX)) as u64 / SERIES_MAX as u64
+        bytes * self.settings.map_or(SERIES_MAX, |settings| settings.all.max(SERIES_MAX)) as u64
+            / SERIES_MAX as u64
     }
 
     /// Estimated memory of all names and heads in bytes, for comparison with [`MEMORY_MAX`]. The same on all peers.

@@ -110,7 +110,7 @@ mod tests {
         let values = [5.0, 9.0, 2.0, 1.0, 4.0, 6.0, STALE];
         let fine = of_samples(&times, &values, 10);
         assert_eq!(
-            fine.iter().map(|it| it.unwrap().with_resets).collect::<Vec<_>>(),
+            fine.iter().map(|edges| edges.unwrap().with_resets).collect::<Vec<_>>(),
             [Some(6.0), None, None]
         );
         let coarse = of_rollups(&super::super::of_samples(&times, &values, 10), &fine, 100);
@@ -124,7 +124,10 @@ mod tests {
         let times = [0, 1, 10];
         let values = [STALE, 3.0, STALE];
         let rollups = super::super::of_samples(&times, &values, 10);
-        assert_eq!(rollups.iter().map(|it| (it.count, it.min)).collect::<Vec<_>>(), [(1, 3.0), (0, 0.0)]);
+        assert_eq!(
+            rollups.iter().map(|rollup| (rollup.count, rollup.min)).collect::<Vec<_>>(),
+            [(1, 3.0), (0, 0.0)]
+        );
         assert_eq!(of_samples(&times, &values, 10)[1], None);
     }
 }

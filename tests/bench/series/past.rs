@@ -223,7 +223,7 @@ impl Models {
             made.0.extend(blocks.into_iter().map(|block| (block.meta.id, block)));
         }
         let mut blocks: Vec<Block> =
-            made.0.into_values().filter(|it| self.store.is_in_use(&it.meta.id)).collect();
+            made.0.into_values().filter(|block| self.store.is_in_use(&block.meta.id)).collect();
         blocks.sort_by_key(|block| block.meta.end);
         Model {
             blocks,

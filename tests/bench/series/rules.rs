@@ -49,7 +49,7 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
             Usage::of(&their_pids).since(before.1).cpu * 100.0,
             entries,
         ]
-        .map(|it| it / period.as_secs_f64())
+        .map(|total| total / period.as_secs_f64())
     };
     let without = cost().await;
     add_rules(&plane, rival.as_ref());
@@ -59,7 +59,7 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
         runs.push(cost().await);
     }
     let states = plane.get("trigger-states?limit=1000").await.unwrap();
-    assert!(states["items"].as_array().unwrap().iter().all(|it| it["state"] == "ok"), "{states}");
+    assert!(states["items"].as_array().unwrap().iter().all(|trigger| trigger["state"] == "ok"), "{states}");
     let more = |at: usize| runs.iter().map(|with| with[at] - without[at]).collect::<Vec<f64>>();
     let work = |what: &str| format!("{RULES} rules, {count} hosts: {what}");
     table.note(ROW, &work("CPU of all peers for the rules"), &more(0), "% of a core");
@@ -71,7 +71,7 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
         table.at_most(
             ROW,
             &work("the same, with collecting"),
-            &runs.iter().map(|it| it[0] / it[1]).collect::<Vec<_>>(),
+            &runs.iter().map(|run| run[0] / run[1]).collect::<Vec<_>>(),
             "×",
             1.0,
         );

@@ -69,7 +69,7 @@ async fn with(count: usize, asked: &Asked, table: &mut Table) {
     if asked.compare && rival.is_none() {
         table.skipped(ROW, "Prometheus", "not installed (Debian: prometheus, prometheus-node-exporter)");
     }
-    for api in rival.iter().map(|it| &it.prometheus.api).chain([&Api::of_peer(&plane, 0)]) {
+    for api in rival.iter().map(|rival| &rival.prometheus.api).chain([&Api::of_peer(&plane, 0)]) {
         api.until_found(&format!(r#"sum(up{{job="{COUNTER}"}}) == {count}"#)).await;
     }
     sleep(SETTLING).await;
@@ -129,7 +129,7 @@ async fn with(count: usize, asked: &Asked, table: &mut Table) {
         table.note(ROW, &theirs("own memory"), &[used.anonymous_mb], "MB");
         table.note(ROW, &theirs("resident memory"), &[used.rss_mb], "MB");
         let beside = |what: &str| work(&format!("{what}, to that of Prometheus"));
-        let ratios = |ours: &[f64], theirs: f64| Vec::from_iter(ours.iter().map(|it| it / theirs));
+        let ratios = |ours: &[f64], theirs: f64| Vec::from_iter(ours.iter().map(|figure| figure / theirs));
         table.at_most(ROW, &beside("traffic of a host"), &[of_host / of_target], "×", 1.0);
         let of_reading = of_host * interval / (of_target * their_interval);
         table.note(ROW, &beside("traffic of a reading"), &[of_reading], "×");
@@ -172,17 +172,19 @@ impl Stored {
         let end = measured.end as f64;
         let moments = [&[end - measured.seconds], &readings[..], &[end]].concat();
         let gaps = moments.windows(2).filter(|pair| pair[1] - pair[0] > interval * 1.5).count();
-        let lasts = |name: &str| name.starts_with("node_") && !PASSING.iter().any(|it| name.starts_with(it));
+        let lasts =
+            |name: &str| name.starts_with("node_") && !PASSING.iter().any(|prefix| name.starts_with(prefix));
         let lasting: Vec<&Value> = all.iter().filter(|series| lasts(&name(series))).collect();
         assert!(lasting.len() >= SERIES_MIN, "{node} has {} series", lasting.len());
-        let lacking: usize = lasting.iter().map(|it| readings.len().saturating_sub(times(it).len())).sum();
+        let lacking: usize =
+            lasting.iter().map(|series| readings.len().saturating_sub(times(series).len())).sum();
         Stored { series: all.len(), missing: gaps + lacking }
     }
 
     fn show(all: &[Stored], interval: f64, work: &dyn Fn(&str) -> String, table: &mut Table) {
-        let series = Vec::from_iter(all.iter().map(|it| it.series as f64));
+        let series = Vec::from_iter(all.iter().map(|stored| stored.series as f64));
         table.note(ROW, &work(&format!("series of a host, read every {interval} s")), &series, "");
-        let missing: usize = all.iter().map(|it| it.missing).sum();
+        let missing: usize = all.iter().map(|stored| stored.missing).sum();
         table.at_most(ROW, &work("missing readings and samples"), &[missing as f64], "", 0.0);
     }
 }
@@ -190,7 +192,7 @@ impl Stored {
 impl Measured {
     async fn during(seconds: u64, plane: &Plane, rival: Option<&Rival>) -> Measured {
         let pids = plane.pids();
-        let their_pids = Vec::from_iter(rival.map(|it| it.prometheus.pid()));
+        let their_pids = Vec::from_iter(rival.map(|rival| rival.prometheus.pid()));
         let of_peers = || Vec::from_iter(pids.iter().map(|pid| Usage::of(&[*pid])));
         let peers_before = of_peers();
         let prometheus_before = Usage::of(&their_pids);
@@ -290,10 +292,14 @@ async fn rules(plane: &Plane) -> Value {
     let info = json!({"record": "rscaler_counter_info", "expr": "vector(1)", "labels": labels});
     let mut groups = vec![json!({"name": "info", "rules": [info]})];
     let triggers = plane.get("triggers?limit=1000").await.unwrap();
-    for it in triggers["items"].as_array().unwrap().iter().filter(|it| it["labels"]["suggestion"].is_string())
+    for trigger in triggers["items"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter(|trigger| trigger["labels"]["suggestion"].is_string())
     {
-        let rule = json!({"alert": it["name"], "expr": it["expr"], "for": it["for"]});
-        groups.push(json!({"name": it["name"], "interval": it["interval"], "rules": [rule]}));
+        let rule = json!({"alert": trigger["name"], "expr": trigger["expr"], "for": trigger["for"]});
+        groups.push(json!({"name": trigger["name"], "interval": trigger["interval"], "rules": [rule]}));
     }
     json!({"groups": groups})
 }

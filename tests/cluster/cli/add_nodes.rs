@@ -75,6 +75,7 @@ async fn commands_that_run_together_keep_their_own_keys() {
         assert!(running.wait().unwrap().success());
     }
     let profiles = plane.get("ssh-profiles").await.unwrap();
-    let versions: Vec<_> = profiles["items"].as_array().unwrap().iter().map(|it| &it["version"]).collect();
+    let versions: Vec<_> =
+        profiles["items"].as_array().unwrap().iter().map(|profile| &profile["version"]).collect();
     assert_eq!(versions, [1; 3]);
 }

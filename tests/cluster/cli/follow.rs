@@ -78,8 +78,8 @@ async fn troubles(plane: &Plane, causes: &[&str]) -> String {
     until(&format!("the troubles {causes:?}"), STARTING, || async {
         let list = plane.get("troubles").await.map_err(|error| json!(error))?;
         let all = list["items"].as_array().unwrap().iter();
-        let own: Vec<&Value> = all.filter(|it| it["check"] == "inventories").collect();
-        let found: Vec<&str> = own.iter().map(|it| it["cause"].as_str().unwrap()).collect();
+        let own: Vec<&Value> = all.filter(|trouble| trouble["check"] == "inventories").collect();
+        let found: Vec<&str> = own.iter().map(|trouble| trouble["cause"].as_str().unwrap()).collect();
         if found == causes { Ok(json!(own).to_string()) } else { Err(json!(own)) }
     })
     .await

@@ -44,7 +44,7 @@ async fn objects_are_listed_described_and_suggested() {
     assert!(ok("get host web01 -o table").starts_with(" NAME "));
     assert!(ok("get host/web01 cluster/db -o wide").contains("clusters:\n NAME "));
     for kind in ["triggers", "schedules", "projects", "users", "tokens", "secrets"] {
-        let header = |line: String| ok(&line).lines().next().map(|it| it.replace(' ', ""));
+        let header = |line: String| ok(&line).lines().next().map(|first_line| first_line.replace(' ', ""));
         assert_eq!(header(format!("get {kind}")), header(format!("{kind} list")), "{kind}");
     }
     assert!(ok("triggers list -o wide").contains("LABELS") && !ok("triggers list").contains("LABELS"));

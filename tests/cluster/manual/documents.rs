@@ -33,7 +33,9 @@ type Objects = BTreeMap<String, Value>;
 
 fn objects(yaml: &str) -> Result<Objects, serde_norway::Error> {
     let documents = serde_norway::Deserializer::from_str(yaml).map(Value::deserialize);
-    documents.map(|read| read.map(|it| (format!("{}/{}", it["kind"], it["name"]), it))).collect()
+    documents
+        .map(|read| read.map(|document| (format!("{}/{}", document["kind"], document["name"]), document)))
+        .collect()
 }
 
 fn store_by_hand(plane: &Plane) {

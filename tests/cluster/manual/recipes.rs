@@ -121,7 +121,7 @@ async fn each_recipe_is_one_short_document_and_does_what_the_page_says() {
     run("jobs run patch", true, patched);
 
     let dumps =
-        || fs::read_dir(root.path().join("db/backups/postgresql")).unwrap().map(|it| it.unwrap().path());
+        || fs::read_dir(root.path().join("db/backups/postgresql")).unwrap().map(|file| file.unwrap().path());
     let broken = root.path().join("db/opt/db/broken");
     fs::write(&broken, "").unwrap();
     run("run schedule nightly-dump --wait", false, "db pg_dump shop");

@@ -34,9 +34,9 @@ async fn a_file_that_no_host_has_is_listed_until_it_exists() {
     let file = folder.path().join("app.log");
     let logs = format!("logs: [{{name: app, file: {}, match: ERROR}}]", file.display());
     let plane = plane_that_watches(&host, &logs).await;
-    troubles_when(&plane, |it| it.contains("no host has the file")).await;
+    troubles_when(&plane, |troubles| troubles.contains("no host has the file")).await;
     std::fs::write(&file, "").unwrap();
-    troubles_when(&plane, |it| !it.contains("no host has the file")).await;
+    troubles_when(&plane, |troubles| !troubles.contains("no host has the file")).await;
 }
 
 /// Runs the login's command on a machine whose systemd has only the unit `cron`.
@@ -68,7 +68,9 @@ async fn units_that_no_host_has_are_listed() {
     let plane =
         plane_that_watches(&host, "units: [cron, ngnix], logs: [{name: app, unit: shpo, match: ERROR}]")
             .await;
-    let troubles =
-        troubles_when(&plane, |it| it.contains("the unit `ngnix`") && it.contains("the unit `shpo`")).await;
+    let troubles = troubles_when(&plane, |troubles| {
+        troubles.contains("the unit `ngnix`") && troubles.contains("the unit `shpo`")
+    })
+    .await;
     assert!(!troubles.contains("`cron`"), "{troubles}");
 }

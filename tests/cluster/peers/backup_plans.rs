@@ -42,9 +42,11 @@ fn file_name(backup: &Value) -> &str {
 /// The status and the message of each finding of `doctor` about backups.
 pub(super) fn findings(plane: &Plane) -> String {
     let report: Value = serde_json::from_slice(&plane.cli(&["doctor", "-o", "json"]).stdout).unwrap();
-    let found = report["findings"].as_array().unwrap().iter().filter(|it| it["check"] == "backups");
+    let found = report["findings"].as_array().unwrap().iter().filter(|finding| finding["check"] == "backups");
     found
-        .map(|it| format!("{}: {}\n", it["status"].as_str().unwrap(), it["message"].as_str().unwrap()))
+        .map(|finding| {
+            format!("{}: {}\n", finding["status"].as_str().unwrap(), finding["message"].as_str().unwrap())
+        })
         .collect()
 }
 

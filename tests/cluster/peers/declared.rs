@@ -169,7 +169,7 @@ async fn is_whole_again(plane: &mut Plane) {
     plane.voters(3).await;
     let peers = plane.get("peers").await.unwrap();
     let has = |name: &str, addr: &str| {
-        peers["items"].as_array().unwrap().iter().any(|it| it["name"] == name && it["peer"] == addr)
+        peers["items"].as_array().unwrap().iter().any(|peer| peer["name"] == name && peer["peer"] == addr)
     };
     assert!(plane.peers.iter().all(|peer| has(&peer.name, &peer.peer_addr)), "{peers}");
 }

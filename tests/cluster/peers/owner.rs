@@ -15,7 +15,9 @@ const SERVICE: u32 = 65534;
 fn files_of_others(path: &Path) -> Vec<PathBuf> {
     let inner = fs::read_dir(path).into_iter().flatten().flatten();
     let mut found: Vec<PathBuf> = inner.flat_map(|entry| files_of_others(&entry.path())).collect();
-    found.extend(path.symlink_metadata().is_ok_and(|it| it.uid() != SERVICE).then(|| path.to_path_buf()));
+    found.extend(
+        path.symlink_metadata().is_ok_and(|metadata| metadata.uid() != SERVICE).then(|| path.to_path_buf()),
+    );
     found
 }
 

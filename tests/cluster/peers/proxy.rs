@@ -36,12 +36,13 @@ impl Nginx {
             example = example.replace(&format!("10.0.0.{}:7700", place + 1), &peer.api);
         }
         let mut lines: Vec<String> =
-            example.lines().filter(|it| !it.contains("ssl_")).map(Into::into).collect();
+            example.lines().filter(|line| !line.contains("ssl_")).map(Into::into).collect();
         // The manual has three peers, and the control plane may have fewer.
         lines.retain(|line| !line.contains("server 10.0.0."));
         lines.retain(|line| !forgotten.iter().any(|text| line.contains(text)));
         lines.extend(
-            ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(|it| format!("{it}_temp_path {it};")),
+            ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
+                .map(|module| format!("{module}_temp_path {module};")),
         );
         lines.extend_from_slice(directives);
         let dir = plane.path("nginx");
@@ -180,7 +181,8 @@ async fn clients_keep_their_addresses_and_push_large_projects() {
         assert_eq!(made.headers()["location"], location);
     }
     let trail = plane.get("events?audit=true&object=cluster").await.unwrap();
-    let addresses: Vec<&Value> = trail["items"].as_array().unwrap().iter().map(|it| &it["address"]).collect();
+    let addresses: Vec<&Value> =
+        trail["items"].as_array().unwrap().iter().map(|event| &event["address"]).collect();
     assert_eq!(addresses, ["127.0.0.9", "127.0.0.9"], "{trail}");
 
     let project = plane.path("shop");

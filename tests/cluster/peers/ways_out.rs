@@ -85,7 +85,8 @@ async fn a_lone_peer_with_a_damaged_log_is_recovered_and_says_what_is_lost() {
     let recover = ["recover", "--yes", "--data-dir", data.to_str().unwrap()];
     let damage_entry_of = |cluster: &str| {
         let files = std::fs::read_dir(data.join("log")).unwrap().map(|entry| entry.unwrap().path());
-        let log = files.filter(|path| path.extension().is_some_and(|it| it == "wal")).max().unwrap();
+        let log =
+            files.filter(|path| path.extension().is_some_and(|extension| extension == "wal")).max().unwrap();
         let mut bytes = std::fs::read(&log).unwrap();
         let place = bytes.windows(cluster.len()).position(|text| text == cluster.as_bytes()).unwrap();
         bytes[place] ^= 1;

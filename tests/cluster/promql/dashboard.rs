@@ -68,7 +68,8 @@ impl Both {
     async fn compare_queries(&mut self, queries: &[String]) -> Compared {
         let start = self.start;
         let end = self.start + SCRAPES * STEP;
-        let incidents = [RESET, NAN, GAP.start + 2, GAP.end, DOWN.start].map(|it| start + (it + 1) * STEP);
+        let incidents =
+            [RESET, NAN, GAP.start + 2, GAP.end, DOWN.start].map(|scrape| start + (scrape + 1) * STEP);
         let mut compared = Compared::default();
         for (query, incident) in queries.iter().zip(incidents.into_iter().cycle()) {
             let range = self.compare(query, async |api| api.range(query, start, end, STEP).await).await;
@@ -90,7 +91,9 @@ impl Both {
         let (our_type, ours) = points(query, ours);
         let (their_type, theirs) = points(query, theirs);
         assert_eq!(our_type, their_type, "{query}");
-        self.differences.extend(difference(&ours, &theirs).map(|it| format!("{query} as {our_type}: {it}")));
+        self.differences.extend(
+            difference(&ours, &theirs).map(|difference| format!("{query} as {our_type}: {difference}")),
+        );
         theirs
     }
 

@@ -45,16 +45,16 @@ async fn has_incidents(plane: &Plane, expected: &str) -> Vec<Value> {
     until(&format!("the incidents `{expected}`"), Duration::from_secs(60), || async {
         let list = plane.get("incidents").await.map_err(|error| error.1)?;
         let all = list["items"].as_array().unwrap();
-        let word = |it: &Value| {
+        let word = |incident: &Value| {
             format!(
                 "{}{}",
-                it["trigger"].as_str().unwrap(),
-                if it["unmeasured_since"].is_null() { "" } else { "?" }
+                incident["trigger"].as_str().unwrap(),
+                if incident["unmeasured_since"].is_null() { "" } else { "?" }
             )
         };
         let mut found: Vec<String> = all.iter().map(word).collect();
         found.sort();
-        let mut ids: Vec<Value> = all.iter().map(|it| it["id"].clone()).collect();
+        let mut ids: Vec<Value> = all.iter().map(|incident| incident["id"].clone()).collect();
         ids.sort_by_key(Value::as_u64);
         if found.join(" ") == expected { Ok(ids) } else { Err(list) }
     })
@@ -96,7 +96,7 @@ async fn a_failed_scrape_and_a_typo_keep_an_alert_and_a_complete_reading_ends_it
     has_incidents(&plane, "direct? joined? recorded? when?").await;
     until("the failing reading to have an alert", Duration::from_secs(60), || async {
         let alerts = plane.get("alerts?trigger=rscaler.check-fails").await.map_err(|error| error.1)?;
-        if alerts["items"][0]["summary"].as_str().is_some_and(|it| it.contains("503")) {
+        if alerts["items"][0]["summary"].as_str().is_some_and(|summary| summary.contains("503")) {
             Ok(())
         } else {
             Err(alerts)

@@ -84,7 +84,7 @@ async fn other_stores_get_every_series_and_the_peers_keep_what_they_need() {
     let stopped = now();
     until("the doctor's finding", LIMIT, || async {
         let said = String::from_utf8(plane.cli(&["doctor"]).stdout).unwrap();
-        if said.lines().any(|it| it.starts_with("FAILED") && it.contains("victoria: ")) {
+        if said.lines().any(|line| line.starts_with("FAILED") && line.contains("victoria: ")) {
             Ok(())
         } else {
             Err(said)

@@ -35,8 +35,10 @@ async fn expect_hosts(plane: &Plane, rows: &[(&str, &str, &str)]) {
     for (name, _, expected) in rows {
         until(&format!("the hosts `{expected}` of {name}"), Duration::from_secs(60), || async {
             let list = plane.get("incidents").await.map_err(|error| error.1)?;
-            let own = list["items"].as_array().unwrap().iter().filter(|it| it["trigger"] == *name);
-            let hosts: BTreeSet<&str> = own.map(|it| it["node"].as_str().unwrap_or("-")).collect();
+            let own =
+                list["items"].as_array().unwrap().iter().filter(|incident| incident["trigger"] == *name);
+            let hosts: BTreeSet<&str> =
+                own.map(|incident| incident["node"].as_str().unwrap_or("-")).collect();
             if hosts == BTreeSet::from_iter(expected.split(' ')) { Ok(()) } else { Err(json!(hosts)) }
         })
         .await;
@@ -115,8 +117,9 @@ async fn an_alert_gets_a_host_only_from_series_that_may_speak_for_it() {
     expect_hosts(&plane, rows).await;
 
     let troubles = plane.get("troubles").await.unwrap();
-    let withheld = troubles["items"].as_array().unwrap().iter().filter(|it| it["cause"] == "host-withheld");
-    let objects: BTreeSet<&str> = withheld.map(|it| it["object"].as_str().unwrap()).collect();
+    let withheld =
+        troubles["items"].as_array().unwrap().iter().filter(|trouble| trouble["cause"] == "host-withheld");
+    let objects: BTreeSet<&str> = withheld.map(|trouble| trouble["object"].as_str().unwrap()).collect();
     assert!(objects.contains("trigger/mixed"), "{troubles}");
     assert!(!objects.contains("trigger/own-aggregated"), "{troubles}");
 }

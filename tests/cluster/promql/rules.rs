@@ -62,8 +62,8 @@ async fn has_alerts(plane: &Plane, trigger: &str, expected: &[&str]) {
     until(&format!("{trigger} to fire for {expected:?}"), Duration::from_secs(30), || async {
         let alerts =
             plane.get(&format!("alerts?trigger={trigger}&state=firing")).await.map_err(|error| error.1)?;
-        let line = |it: &Value| {
-            format!("{} {}", it["node"].as_str().unwrap_or("-"), it["summary"].as_str().unwrap())
+        let line = |alert: &Value| {
+            format!("{} {}", alert["node"].as_str().unwrap_or("-"), alert["summary"].as_str().unwrap())
         };
         let mut found: Vec<String> = alerts["items"].as_array().unwrap().iter().map(line).collect();
         found.sort();
@@ -172,7 +172,7 @@ async fn each_alert_is_repaired_once_and_one_at_a_time_whichever_peer_dies() {
                 .get("alerts?trigger=full")
                 .await
                 .ok()
-                .filter(|it| it["items"][position].is_object())
+                .filter(|alerts| alerts["items"][position].is_object())
                 .ok_or(())
         };
         until("the alert to begin", STARTING, pending).await;

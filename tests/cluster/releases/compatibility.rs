@@ -93,7 +93,8 @@ fn releases() -> Vec<PathBuf> {
 
 #[test]
 fn the_version_is_above_that_of_every_release_and_the_manual_lists_them() {
-    let numbers = |version: &str| version.split('.').map(|it| it.parse().unwrap()).collect::<Vec<u32>>();
+    let numbers =
+        |version: &str| version.split('.').map(|number| number.parse().unwrap()).collect::<Vec<u32>>();
     let manual = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/operate/upgrade.md")).unwrap();
     let today = env!("CARGO_PKG_VERSION");
     assert!(manual.contains(&format!("| {today} |")), "docs/operate/upgrade.md lacks {today}");

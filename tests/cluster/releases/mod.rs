@@ -138,9 +138,10 @@ impl Release {
         .await;
         // A second attempt may have looked for its marker, on a host that is gone.
         let history = task["history"].as_array().unwrap();
-        let begun: Vec<&Value> = history.iter().filter(|it| it["started"].is_string()).collect();
-        let has_looked =
-            |it: &&Value| it["reason"].as_str().unwrap().contains("unknown whether the script finished");
+        let begun: Vec<&Value> = history.iter().filter(|attempt| attempt["started"].is_string()).collect();
+        let has_looked = |attempt: &&Value| {
+            attempt["reason"].as_str().unwrap().contains("unknown whether the script finished")
+        };
         assert!(matches!(begun.len(), 1 | 2) && begun[1..].iter().all(has_looked), "{task}");
         plane.cli_ok(&["events", "verify"]);
 
@@ -158,7 +159,8 @@ impl Release {
             plane.post(&format!("{run}/approve"), json!({})).await.unwrap();
             until("a node with the printed address", STARTING, || async {
                 let nodes = plane.get("nodes").await.map_err(|(_, body)| body)?;
-                let exists = nodes["items"].as_array().unwrap().iter().any(|it| it["hostname"] == *address);
+                let exists =
+                    nodes["items"].as_array().unwrap().iter().any(|node| node["hostname"] == *address);
                 if exists { Ok(()) } else { Err(nodes) }
             })
             .await;

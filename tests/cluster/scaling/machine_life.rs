@@ -51,7 +51,9 @@ fn machines(scaling: &Value) -> impl Iterator<Item = &Value> {
 async fn waiting(plane: &Plane, words: &str) -> Value {
     until(words, TIMEOUT, || async {
         let now = scaling(plane).await;
-        let has_words = |it: &&Value| it["waiting"]["reason"].as_str().is_some_and(|it| it.contains(words));
+        let has_words = |machine: &&Value| {
+            machine["waiting"]["reason"].as_str().is_some_and(|reason| reason.contains(words))
+        };
         let found = machines(&now).find(has_words).cloned();
         found.ok_or(now)
     })
@@ -66,8 +68,9 @@ async fn settled(plane: &Plane, nodes: u32) -> [usize; 2] {
         if is_calm { Ok(now) } else { Err(now) }
     })
     .await;
-    ["eu-west-1a", "eu-west-1b"]
-        .map(|zone| machines(&now).filter(|it| it["details"].as_str().unwrap().contains(zone)).count())
+    ["eu-west-1a", "eu-west-1b"].map(|zone| {
+        machines(&now).filter(|machine| machine["details"].as_str().unwrap().contains(zone)).count()
+    })
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -140,7 +143,8 @@ async fn machines_are_spread_over_zones_say_what_they_wait_for_and_are_drained_t
 
     eprintln!("an instance with termination protection stays in its target group");
     let now = scaling(&plane).await;
-    let kept = machines(&now).find(|it| it["details"].as_str().unwrap().contains("eu-west-1b")).unwrap();
+    let kept =
+        machines(&now).find(|machine| machine["details"].as_str().unwrap().contains("eu-west-1b")).unwrap();
     let node = kept["node"].as_str().unwrap();
     let instance = kept["instance"].as_str().unwrap();
     let protect = [
@@ -162,7 +166,8 @@ async fn machines_are_spread_over_zones_say_what_they_wait_for_and_are_drained_t
     let said = plane.cli_ok(&["scale", "explain", "web"]);
     assert!(said.contains(&format!("New machines avoid {}", subnets[0])), "{said}");
     let lost = scaling(&plane).await;
-    let lost = machines(&lost).find(|it| it["details"].as_str().unwrap().contains("eu-west-1a")).unwrap();
+    let lost =
+        machines(&lost).find(|machine| machine["details"].as_str().unwrap().contains("eu-west-1a")).unwrap();
     plane.cli_ok(&["run", "--node", lost["node"].as_str().unwrap(), "--action", "remove"]);
     assert_eq!(settled(&plane, 3).await, [0, 3], "although EC2 can't show that it is gone");
 }

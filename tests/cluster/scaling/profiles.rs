@@ -44,16 +44,22 @@ pub(super) fn apply(plane: &Plane, documents: Value) {
 pub(super) async fn settled(plane: &Plane, nodes: &[&str]) {
     until("the cluster to have these nodes", TIMEOUT, || async {
         let now = plane.get("clusters/web/scaling").await.map_err(|(_, error)| error)?;
-        let names: Vec<_> =
-            now["machines"].as_array().unwrap().iter().map(|it| it["node"].as_str().unwrap()).collect();
+        let names: Vec<_> = now["machines"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|machine| machine["node"].as_str().unwrap())
+            .collect();
         if now["in_flight"] == 0 && names == nodes { Ok(()) } else { Err(now) }
     })
     .await;
 }
 
 pub(super) async fn file_has(host: &Host, name: &str, text: &str) {
-    until(name, TIMEOUT, || async { host.read(name).filter(|it| it == text).ok_or_else(|| host.read(name)) })
-        .await;
+    until(name, TIMEOUT, || async {
+        host.read(name).filter(|content| content == text).ok_or_else(|| host.read(name))
+    })
+    .await;
 }
 
 fn check(plane: &Plane) -> (bool, String) {

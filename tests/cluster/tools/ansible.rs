@@ -253,10 +253,11 @@ async fn a_host_that_a_playbook_goes_on_without_has_not_got_the_release() {
         plane.apply(&format!("{action}\n---\n{job}"));
         let succeeded = plane.cli(&["jobs", "run", name]).status.success();
         let states = plane.get("node-states").await.unwrap();
-        let has_it =
-            |state: &&Value| state["releases"].as_array().into_iter().flatten().any(|it| it["job"] == name);
+        let has_it = |state: &&Value| {
+            state["releases"].as_array().into_iter().flatten().any(|release| release["job"] == name)
+        };
         let states = states["items"].as_array().unwrap().iter().filter(has_it);
-        (succeeded, states.map(|it| it["node"].as_str().unwrap()).collect::<Vec<_>>().join(" "))
+        (succeeded, states.map(|state| state["node"].as_str().unwrap()).collect::<Vec<_>>().join(" "))
     };
     assert_eq!(having("ignoring", ignoring).await, (true, "web00 web01".into()));
     plane.cli_ok(&["delete", "node/refusing", "--yes"]);

@@ -152,10 +152,11 @@ async fn a_task_runs_once_or_on_some_hosts_as_its_decorators_say() {
         let released = hosts.each_ref().map(|host| std::fs::remove_file(host.dir().join("released")).is_ok());
         assert_eq!((released, output.status.success()), ([true; 3], succeeds), "{name}: {output:?}");
         let states = plane.get("node-states").await.unwrap();
-        let has_it =
-            |state: &&Value| state["releases"].as_array().into_iter().flatten().any(|it| it["job"] == name);
+        let has_it = |state: &&Value| {
+            state["releases"].as_array().into_iter().flatten().any(|release| release["job"] == name)
+        };
         let having: Vec<_> =
-            states["items"].as_array().unwrap().iter().filter(has_it).map(|it| &it["node"]).collect();
+            states["items"].as_array().unwrap().iter().filter(has_it).map(|state| &state["node"]).collect();
         assert_eq!(having, ["web00", "web01", "web02"], "{name}: {states}");
     }
 }

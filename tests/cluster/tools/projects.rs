@@ -128,7 +128,7 @@ async fn a_pushed_directory_runs_as_a_checkout_with_its_requirements() {
     assert_eq!(plane.cli_ok(&push).trim(), "project/shop is unchanged, at version 1");
     let files = plane.get("projects/shop/files").await.unwrap();
     let paths: Vec<&str> =
-        files["files"].as_array().unwrap().iter().map(|it| it["path"].as_str().unwrap()).collect();
+        files["files"].as_array().unwrap().iter().map(|file| file["path"].as_str().unwrap()).collect();
     assert_eq!(
         paths.join(","),
         ".env,.gitignore,bin/build,fabfile.py,pages/.gitignore,pages/current,pages/kept.log,pages/Über uns.txt,requirements.txt"

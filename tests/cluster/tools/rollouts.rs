@@ -61,7 +61,7 @@ impl Logged {
         action
             .as_object_mut()
             .unwrap()
-            .extend([common, fields].iter().flat_map(|it| it.as_object().unwrap().clone()));
+            .extend([common, fields].iter().flat_map(|part| part.as_object().unwrap().clone()));
         fs::write(self.plane.path("action.json"), action.to_string()).unwrap();
         let mut output = self.plane.cli(&["apply", "-f", self.plane.path("action.json").to_str().unwrap()]);
         if output.status.success() {

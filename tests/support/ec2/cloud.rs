@@ -131,7 +131,7 @@ impl Stop {
     /// The leader keeps reading the health of the machines in service. Only a read of a changed target is that of a run.
     fn matches(&self, action: &str, named: &[String]) -> bool {
         self.action == action
-            && (!action.ends_with("Health") || named.iter().any(|it| self.changed.contains(it)))
+            && (!action.ends_with("Health") || named.iter().any(|id| self.changed.contains(id)))
     }
 }
 

@@ -119,7 +119,8 @@ async fn serve(
 impl GroupState {
     /// Launches instances, or terminates the first ones whatever their health.
     fn meet_desired_capacity(&mut self) {
-        let active = self.lifecycles.iter().filter(|(_, it)| matches!(**it, "InService" | "Pending"));
+        let active =
+            self.lifecycles.iter().filter(|(_, lifecycle)| matches!(**lifecycle, "InService" | "Pending"));
         let active = Vec::from_iter(active.map(|(id, _)| id.clone()));
         for _ in active.len()..self.desired {
             self.lifecycles.insert(format!("i-{}", self.lifecycles.len() + 1), "Pending");

@@ -69,7 +69,8 @@ impl Shift {
             let reached = self.fleet.reaches_host(assignment.peer, host_name).then_some(host);
             collected.samples.push(self.samples(state, &node, epoch, reached));
             let counters = ["linux", "raid", "updates"].map(name).into_iter();
-            let reports: Vec<_> = counters.filter_map(|it| self.check(state, &node, it, reached)).collect();
+            let reports: Vec<_> =
+                counters.filter_map(|counter| self.check(state, &node, counter, reached)).collect();
             if !reports.is_empty() {
                 collected.checks.push(CheckBatch { node, epoch, reports });
             }
@@ -85,8 +86,8 @@ impl Shift {
         counter: Name,
         reached: Option<&Host>,
     ) -> Option<CheckReport> {
-        let last = state.checks_of(node).find(|(it, _)| **it == counter).map(|(_, status)| status);
-        let is_missed = reached.is_some() && last.is_none_or(|it| it.failure.is_some());
+        let last = state.checks_of(node).find(|(checked, _)| **checked == counter).map(|(_, status)| status);
+        let is_missed = reached.is_some() && last.is_none_or(|status| status.failure.is_some());
         let is_due = u64::from(self.fleet.now).is_multiple_of(state.counter(&counter)?.interval.as_secs());
         let is_read = state.is_measured(node, &counter) && (is_due || is_missed);
         if !is_read {
@@ -101,15 +102,18 @@ impl Shift {
             (Some(host), "raid") => (None, Some(host.raid)),
             (Some(_), _) => (None, Some(Plugin::Ok)),
         };
-        if kind.is_none() && plugin.unwrap_or_default() == Plugin::Ok && last.is_some_and(|it| it.is_calm()) {
+        if kind.is_none()
+            && plugin.unwrap_or_default() == Plugin::Ok
+            && last.is_some_and(|status| status.is_calm())
+        {
             return None;
         }
         let at = wall(self.fleet.now);
-        let output = plugin.map(|it| CheckOutput {
+        let output = plugin.map(|plugin| CheckOutput {
             at,
-            stdout: format!("{it:?}").into_bytes(),
+            stdout: format!("{plugin:?}").into_bytes(),
             stderr: Vec::new(),
-            exit_code: Some(it as i32),
+            exit_code: Some(plugin as i32),
             duration_ms: 1,
         });
         let failure = kind.map(|kind| (kind, format!("{kind:?}")));
@@ -123,7 +127,7 @@ impl Shift {
         let store = state.series();
         for id in store.of_counter_on("linux", node.as_str()) {
             let stored = store.key(id).unwrap().parts();
-            if store.live_at(id).is_some() && values.iter().all(|(it, _)| it.parts() != stored) {
+            if store.live_at(id).is_some() && values.iter().all(|(key, _)| key.parts() != stored) {
                 values.push((stored.to_key(), STALE));
             }
         }

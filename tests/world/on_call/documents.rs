@@ -42,15 +42,15 @@ impl Shift {
             put("key", Spec::Secret(Secret { sealed: sealed() })),
             put("pager", pager()),
             put("chat", chat()),
-            put("restart", Spec::Action(Arc::new(command(|it| it.timeout = secs(900))))),
+            put("restart", Spec::Action(Arc::new(command(|action| action.timeout = secs(900))))),
             put("restart", restart_job()),
             put("reboot", reboot_script()),
-            put("reboot", job(|it| it.steps = vec![step("reboot", Target::Cluster, |_| ())])),
+            put("reboot", job(|job| job.steps = vec![step("reboot", Target::Cluster, |_| ())])),
             put("sync", Spec::Action(Arc::new(command(|_| ())))),
             offered::<Counter>("linux"),
         ];
         changes.extend(["host-down", "reboot", "disk-filling"].map(offered::<Trigger>));
-        changes.extend(self.fleet.hosts.keys().map(|it| put(it, host(it))));
+        changes.extend(self.fleet.hosts.keys().map(|name| put(name, host(name))));
         changes.extend(put_all::<Counter>(COUNTERS));
         changes.extend(put_all::<Trigger>(TRIGGERS));
         changes.extend(put_all::<Schedule>(SCHEDULE));
@@ -69,7 +69,7 @@ fn put_all<T: Document>(text: &str) -> Vec<Change> {
 }
 
 fn offered<T: Document>(member: &str) -> Change {
-    let member = LINUX.members().iter().find(|it| it.name() == member).unwrap();
+    let member = LINUX.members().iter().find(|candidate| candidate.name() == member).unwrap();
     put_draft(read_document::<T>(member.document.clone()).unwrap())
 }
 

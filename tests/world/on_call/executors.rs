@@ -17,7 +17,7 @@ const RESTART_ENDS_AFTER: Seconds = 45;
 
 impl Shift {
     pub(super) fn execute(&mut self) -> Result<(), Violation> {
-        let tasks: Vec<TaskId> = self.peers.read(|state| state.open_tasks().map(|it| it.id).collect());
+        let tasks: Vec<TaskId> = self.peers.read(|state| state.open_tasks().map(|task| task.id).collect());
         for id in tasks {
             let task = self.peers.read(|state| Arc::clone(state.task(id).unwrap()));
             let result = match task.state {
@@ -91,14 +91,14 @@ fn message_of(state: &State, task: &Task) -> Option<Message> {
     let Cause::Notification(notification) = &run.cause else { return None };
     let trigger = notification.source.1.as_str();
     let (alerts, _) = state.alerts_of_run(run);
-    let firing = alerts.iter().filter(|it| it.fires).map(|it| {
-        let watcher = it
+    let firing = alerts.iter().filter(|listed| listed.fires).map(|listed| {
+        let watcher = listed
             .alert
             .labels
             .get("counter")
             .filter(|_| trigger == "rscaler.check-fails")
             .map_or(trigger, String::as_str);
-        Outage::new(watcher, it.alert.label("node"))
+        Outage::new(watcher, listed.alert.label("node"))
     });
     let is_page = run.steps[0].action == Some(name("pager"));
     let key = state.key_of_message(run);

@@ -130,14 +130,14 @@ impl Fleet {
     pub(super) fn change(&mut self, event: Event) {
         let now = self.now;
         match event {
-            Event::Die(hosts) => self.change_hosts(hosts, |it| it.is_dead = true),
-            Event::Return(hosts) => self.change_hosts(hosts, |it| it.is_dead = false),
-            Event::Boot(hosts) => self.change_hosts(hosts, |it| it.boot(now)),
-            Event::Raid(hosts, state) => self.change_hosts(hosts, |it| it.raid = state),
-            Event::FillDisk(hosts) => self.change_hosts(hosts, |it| it.disk = Disk::Full),
-            Event::HangDisk(hosts) => self.change_hosts(hosts, |it| it.disk = Disk::Hanging),
-            Event::UnmountDisk(hosts) => self.change_hosts(hosts, |it| it.disk = Disk::Unmounted),
-            Event::BreakTextFile(hosts) => self.change_hosts(hosts, |it| it.has_invalid_text_file = true),
+            Event::Die(hosts) => self.change_hosts(hosts, |host| host.is_dead = true),
+            Event::Return(hosts) => self.change_hosts(hosts, |host| host.is_dead = false),
+            Event::Boot(hosts) => self.change_hosts(hosts, |host| host.boot(now)),
+            Event::Raid(hosts, state) => self.change_hosts(hosts, |host| host.raid = state),
+            Event::FillDisk(hosts) => self.change_hosts(hosts, |host| host.disk = Disk::Full),
+            Event::HangDisk(hosts) => self.change_hosts(hosts, |host| host.disk = Disk::Hanging),
+            Event::UnmountDisk(hosts) => self.change_hosts(hosts, |host| host.disk = Disk::Unmounted),
+            Event::BreakTextFile(hosts) => self.change_hosts(hosts, |host| host.has_invalid_text_file = true),
             Event::ShopFails(probes) => self.failed_probes_in_ten = probes,
             Event::ShopErrs(peers) => self.peers_with_errors = peers,
             Event::DatabaseFails => self.database_failed = Some(now),
@@ -148,11 +148,11 @@ impl Fleet {
             Event::CorrectKey => self.is_key_wrong = false,
             Event::Cut(peers, to) => self.cut_routes.extend(peers.iter().map(|peer| (*peer, to))),
             Event::Reconnect(to) => self.cut_routes.retain(|(_, cut)| *cut != to),
-            Event::Mute(host) => self.change_hosts(host, |it| it.is_muted = true),
-            Event::Unmute(host) => self.change_hosts(host, |it| it.is_muted = false),
+            Event::Mute(host) => self.change_hosts(host, |host| host.is_muted = true),
+            Event::Unmute(host) => self.change_hosts(host, |host| host.is_muted = false),
             Event::Delete(host) => self.hosts.retain(|name, _| name != host),
-            Event::Cordon(host) => self.change_hosts(host, |it| it.is_cordoned = true),
-            Event::Uncordon(host) => self.change_hosts(host, |it| it.is_cordoned = false),
+            Event::Cordon(host) => self.change_hosts(host, |host| host.is_cordoned = true),
+            Event::Uncordon(host) => self.change_hosts(host, |host| host.is_cordoned = false),
             Event::StartRestarts | Event::StartReboots => {}
         }
     }
@@ -172,7 +172,8 @@ impl Fleet {
     }
 
     pub(super) fn reaches_host(&self, peer: PeerId, host: &str) -> bool {
-        let is_alive = [BASTION, host].iter().all(|name| self.hosts.get(*name).is_some_and(|it| !it.is_dead));
+        let is_alive =
+            [BASTION, host].iter().all(|name| self.hosts.get(*name).is_some_and(|host| !host.is_dead));
         is_alive && self.has_route(peer, Destination::Fleet)
     }
 

@@ -88,8 +88,8 @@ struct Period {
 
 impl Period {
     fn extended(earlier: Option<&Period>, now: Seconds) -> Period {
-        let unbroken = earlier.filter(|it| now - it.last <= INTERVAL);
-        Period { first: unbroken.map_or(now, |it| it.first), last: now }
+        let unbroken = earlier.filter(|period| now - period.last <= INTERVAL);
+        Period { first: unbroken.map_or(now, |period| period.first), last: now }
     }
 }
 
@@ -197,7 +197,10 @@ impl Oracle {
                 return Some((Rule::TellsEveryOutage, outage));
             }
         }
-        believed.into_iter().find(|it| !self.is_recent(it, now)).map(|it| (Rule::LastWordIsTrue, it))
+        believed
+            .into_iter()
+            .find(|outage| !self.is_recent(outage, now))
+            .map(|outage| (Rule::LastWordIsTrue, outage))
     }
 }
 

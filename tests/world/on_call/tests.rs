@@ -289,7 +289,7 @@ fn outages_reach_people_although_routes_fail() {
 fn first_violation(oracle: &mut Oracle, fleet: &mut Fleet) -> Option<Rule> {
     (0..2 * END_TOLD_WITHIN / INTERVAL).find_map(|_| {
         fleet.now += INTERVAL;
-        oracle.watch(fleet).err().map(|it| it.rule)
+        oracle.watch(fleet).err().map(|violation| violation.rule)
     })
 }
 

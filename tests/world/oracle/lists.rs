@@ -18,7 +18,7 @@ impl Oracle {
             self.judge_addition(site, orders, balancer, list, added)?;
         }
         self.lists_before_restore.remove(&balancer.address);
-        for dropped in balancer.list.difference(list).filter_map(|it| site.machine(it)) {
+        for dropped in balancer.list.difference(list).filter_map(|address| site.machine(address)) {
             self.judge_drop(site, list, dropped)?;
             if is_recently_overloaded(site, dropped) {
                 self.overloaded_drops.push(site.now);
@@ -42,7 +42,7 @@ impl Oracle {
         new: &BTreeSet<Address>,
         added: &Address,
     ) -> Verdict {
-        let cordon = site.machine(added).and_then(|it| orders.cordons.get(&it.instance));
+        let cordon = site.machine(added).and_then(|machine| orders.cordons.get(&machine.instance));
         if cordon.is_some_and(|time| time.start + REACTION <= site.now) {
             return Err(Violation::new(Rule::ListsNoCordonedHost, format!("{added} is cordoned")));
         }
@@ -61,8 +61,8 @@ impl Oracle {
         }
         let old = &balancer.list;
         let mut better: BTreeSet<Address> = old.union(new).cloned().collect();
-        better.retain(|it| {
-            site.machine(it)
+        better.retain(|address| {
+            site.machine(address)
                 .is_some_and(|machine| self.is_available(site, machine) && !self.was_in_batch(site, machine))
         });
         let served = site.served_by(new);

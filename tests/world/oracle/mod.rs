@@ -150,7 +150,7 @@ impl Oracle {
 
     /// Called each second.
     pub(crate) fn watch(&mut self, site: &Site, orders: &Orders) {
-        let on_hosts = site.machines.iter().map(|it| it.requests).sum::<f64>().round() as u32;
+        let on_hosts = site.machines.iter().map(|machine| machine.requests).sum::<f64>().round() as u32;
         let measurable = if self.setup.scales_by_total { site.load } else { on_hosts };
         self.measurable.push_front(measurable);
         self.measurable.truncate(REACTION as usize);
@@ -213,9 +213,11 @@ impl Oracle {
     }
 
     pub(crate) fn note_backup(&mut self, site: &Site, orders: &Orders) {
-        let outdated =
-            site.machines.iter().filter(|it| it.is_set_up && it.version != orders.accepted_version);
-        self.outdated_in_backup = outdated.map(|it| it.instance.clone()).collect();
+        let outdated = site
+            .machines
+            .iter()
+            .filter(|machine| machine.is_set_up && machine.version != orders.accepted_version);
+        self.outdated_in_backup = outdated.map(|machine| machine.instance.clone()).collect();
     }
 
     /// The installations and readings since the backup are lost. Only a health check orders rscaler to wait for new readings.
@@ -226,7 +228,7 @@ impl Oracle {
             return;
         }
         for machine in &site.machines {
-            self.evidence.entry(machine.address.clone()).and_modify(|it| it.bad_in_row = 0);
+            self.evidence.entry(machine.address.clone()).and_modify(|evidence| evidence.bad_in_row = 0);
         }
     }
 

@@ -16,7 +16,8 @@ impl Oracle {
         // A machine that has just vanished still counts, because rscaler can't know that yet.
         let others =
             self.present_at.iter().filter(|(_, at)| site.now < *at + REACTION).map(|(other, _)| other);
-        let (broken, working): (Vec<_>, Vec<_>) = others.partition(|it| self.is_evidently_broken(site, it));
+        let (broken, working): (Vec<_>, Vec<_>) =
+            others.partition(|other| self.is_evidently_broken(site, other));
         let needed = self.needed.iter().copied().min().unwrap_or(0);
         if working.len() < needed {
             let detail = format!(

@@ -14,18 +14,18 @@ pub(crate) fn difference(site: &Site, orders: &Orders, incidents: &[String]) -> 
     if release.open_run.is_some() {
         return Some("the release has not ended".to_string());
     }
-    if let Some(broken) = site.machines.iter().find(|it| !it.works()) {
+    if let Some(broken) = site.machines.iter().find(|machine| !machine.works()) {
         return Some(format!("{} is {:?}", broken.address, broken.condition));
     }
-    let addresses: BTreeSet<_> = site.machines.iter().map(|it| it.address.clone()).collect();
+    let addresses: BTreeSet<_> = site.machines.iter().map(|machine| machine.address.clone()).collect();
     let wanted = orders.size_for(site.load.div_ceil(TARGET));
     if addresses.len() != wanted {
         return Some(format!("{wanted} machines are wanted, and these exist: {addresses:?}"));
     }
-    if let Some(balancer) = site.balancers.iter().find(|it| it.list != addresses) {
+    if let Some(balancer) = site.balancers.iter().find(|balancer| balancer.list != addresses) {
         return Some(format!("{} lists {:?} instead of {addresses:?}", balancer.address, balancer.list));
     }
-    if let Some(bad) = site.machines.iter().find(|it| site.has_bad_version(it)) {
+    if let Some(bad) = site.machines.iter().find(|machine| site.has_bad_version(machine)) {
         return Some(format!("{} has the bad version {}", bad.address, bad.version));
     }
     // After a failed release, any version will do if all machines have it.
@@ -33,7 +33,7 @@ pub(crate) fn difference(site: &Site, orders: &Orders, incidents: &[String]) -> 
         Some(first) if release.has_failed => first.version,
         _ => release.version,
     };
-    if let Some(other) = site.machines.iter().find(|it| it.version != version) {
+    if let Some(other) = site.machines.iter().find(|machine| machine.version != version) {
         return Some(format!("{} has version {} instead of {version}", other.address, other.version));
     }
     if !incidents.is_empty() {

@@ -63,8 +63,9 @@ impl World {
     }
 
     fn show_host_keys(&self) {
-        let commands: Vec<_> =
-            self.plane.read(|state| state.nodes_of(&web()).filter_map(|it| self.key_of(state, it)).collect());
+        let commands: Vec<_> = self
+            .plane
+            .read(|state| state.nodes_of(&web()).filter_map(|node| self.key_of(state, node)).collect());
         for command in commands {
             self.plane.apply(command).unwrap();
         }
@@ -94,7 +95,8 @@ impl World {
         let store = state.series();
         for id in store.of_counter_on("app", host.as_str()) {
             let key = store.key(id).unwrap();
-            if store.live_at(id).is_some() && values.iter().all(|(it, _)| it.parts() != key.parts()) {
+            if store.live_at(id).is_some() && values.iter().all(|(sampled, _)| sampled.parts() != key.parts())
+            {
                 values.push((key.parts().to_key(), STALE));
             }
         }
@@ -150,7 +152,9 @@ impl World {
     fn evaluate(&self, fails: bool) {
         let handle = &self.plane.handle;
         let expressions = handle.read(|state| state.expressions_of(&web()));
-        let Some(expressions) = expressions.filter(|it| !it.texts.is_empty()) else { return };
+        let Some(expressions) = expressions.filter(|expressions| !expressions.texts.is_empty()) else {
+            return;
+        };
         let texts = expressions.texts.iter().map(|(purpose, text)| (*purpose, text.as_str()));
         // A cancelled query fails like one that has taken too long.
         let querier =

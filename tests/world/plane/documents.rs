@@ -25,7 +25,7 @@ impl World {
         self.put_balancers();
         self.put(vec![
             put("balance", action(|_| ())),
-            put("install", action(|it| it.parameters = version_parameter())),
+            put("install", action(|action| action.parameters = version_parameter())),
             put("web", web_cluster(&setup)),
             put("app", application_counter()),
             put("load", counter(INTERVAL.into())),
@@ -79,7 +79,7 @@ impl World {
         let balancers = self.site.balancers.iter().enumerate();
         self.put(
             balancers
-                .map(|(position, it)| put(&format!("lb{position}"), host("edge", &it.address)))
+                .map(|(position, balancer)| put(&format!("lb{position}"), host("edge", &balancer.address)))
                 .collect(),
         );
     }
@@ -89,11 +89,11 @@ impl World {
         let machines =
             Vec::from_iter(self.site.machines.iter().filter(|machine| machine.switched_off_at.is_none()));
         let mut gone: Vec<Name> = self.plane.read(|state| state.nodes_of(&web()).cloned().collect());
-        gone.retain(|host| machines.iter().all(|it| it.ordered_as != host.as_str()));
-        let deletions = gone.iter().map(|it| delete(Kind::Node, it.as_str()));
+        gone.retain(|host| machines.iter().all(|machine| machine.ordered_as != host.as_str()));
+        let deletions = gone.iter().map(|host| delete(Kind::Node, host.as_str()));
         self.put(
             deletions
-                .chain(machines.iter().map(|it| put(&it.ordered_as, host("web", &it.address))))
+                .chain(machines.iter().map(|machine| put(&machine.ordered_as, host("web", &machine.address))))
                 .collect(),
         );
         if self.setup.supply == Supply::Inventory {

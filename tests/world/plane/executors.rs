@@ -48,7 +48,7 @@ enum Work {
 impl World {
     pub(crate) fn execute(&mut self) {
         self.end_removals();
-        let tasks: Vec<TaskId> = self.plane.read(|state| state.open_tasks().map(|it| it.id).collect());
+        let tasks: Vec<TaskId> = self.plane.read(|state| state.open_tasks().map(|task| task.id).collect());
         for id in tasks {
             let task = self.plane.read(|state| Arc::clone(state.task(id).unwrap()));
             match task.state {
@@ -71,14 +71,14 @@ impl World {
     fn end_removals(&mut self) {
         let handle = &self.plane.handle;
         let ended = self.plane.executors.removals.extract_if(.., |run, _| {
-            handle.read(|state| state.run(*run).is_none_or(|it| it.state != RunState::Running))
+            handle.read(|state| state.run(*run).is_none_or(|run| run.state != RunState::Running))
         });
         for (_, instance) in ended {
             self.site
                 .machines
                 .iter_mut()
-                .filter(|it| it.instance == instance)
-                .for_each(|it| it.is_leaving = false);
+                .filter(|machine| machine.instance == instance)
+                .for_each(|machine| machine.is_leaving = false);
         }
     }
 
@@ -88,7 +88,7 @@ impl World {
         }
         let work = self.plane.read(|state| work_of(state, task));
         if matches!(work, Work::LeaveService | Work::Terminate)
-            && let Some(machine) = self.machine_of(task).filter(|it| !it.is_leaving)
+            && let Some(machine) = self.machine_of(task).filter(|machine| !machine.is_leaving)
         {
             self.plane.executors.removals.insert(task.run, machine.instance);
             self.act(Act::BeginRemoval(machine.address));
@@ -162,8 +162,9 @@ impl World {
                     list.clear();
                 }
                 let mut balancers = self.site.balancers.iter();
-                let found =
-                    balancers.position(|it| it.address == balancer && it.refuses_until <= self.site.now);
+                let found = balancers.position(|candidate| {
+                    candidate.address == balancer && candidate.refuses_until <= self.site.now
+                });
                 let Some(balancer) = found else { return Some(EndingResult::Failed) };
                 self.act(Act::List { balancer, list });
             }
@@ -209,7 +210,8 @@ impl World {
     fn order(&mut self, task: &Task) -> bool {
         let host = task.node.as_ref().unwrap();
         let token = format!("{}-{}", task.id.0, self.site.now);
-        let has_ordered = self.plane.read(|state| state.machine(host).is_some_and(|it| it.token.is_some()));
+        let has_ordered =
+            self.plane.read(|state| state.machine(host).is_some_and(|machine| machine.token.is_some()));
         let missed = has_ordered.then_some(OrderMiss::Capacity);
         self.report_machine(
             task,
@@ -218,7 +220,7 @@ impl World {
         let is_pool = self.setup.supply == Supply::Pool;
         let address = match self.plane.read(|state| state.standby_host(host).cloned()) {
             Some(address) => address,
-            None if is_pool || self.site.quota.is_some_and(|it| it <= self.site.machines.len()) => {
+            None if is_pool || self.site.quota.is_some_and(|quota| quota <= self.site.machines.len()) => {
                 return false;
             }
             None => self.site.new_address(),
@@ -238,7 +240,7 @@ impl World {
     /// The machine that the provider finds under the id which rscaler has stored.
     fn machine_of(&self, task: &Task) -> Option<Machine> {
         let instance = self.plane.read(|state| state.machine(task.node.as_ref()?)?.instance.clone())?;
-        self.site.machines.iter().find(|it| it.instance == instance).cloned()
+        self.site.machines.iter().find(|machine| machine.instance == instance).cloned()
     }
 
     fn report_machine(&self, task: &Task, report: MachineReport) {
@@ -265,7 +267,8 @@ fn work_of(state: &State, task: &Task) -> Work {
         }
         _ => {}
     }
-    let address = state.node(task.node.as_ref().unwrap()).map(|it| it.hostname.clone()).unwrap_or_default();
+    let address =
+        state.node(task.node.as_ref().unwrap()).map(|node| node.hostname.clone()).unwrap_or_default();
     let run = state.run(task.run).unwrap();
     let is_last_host = clusters::is_kept(state, task.node.as_ref().unwrap());
     if run.steps[task.step as usize].when == When::Failed {

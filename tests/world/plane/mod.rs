@@ -165,16 +165,22 @@ impl Plane {
 
     pub(crate) fn host_at(&self, address: &str) -> Option<Name> {
         self.read(|state| {
-            state.nodes_of(&web()).find(|it| state.node(it).unwrap().hostname == address).cloned()
+            state.nodes_of(&web()).find(|node| state.node(node).unwrap().hostname == address).cloned()
         })
     }
 
     /// What people are told: the trigger and the summary of each open incident.
     pub(crate) fn open_incidents(&self) -> Vec<String> {
         self.read(|state| {
-            let open = state.current_incidents().map(|(_, it)| it).filter(|it| it.end.is_none());
-            let of_site = open.filter(|it| it.alert.cluster.is_some() || it.alert.node.is_some());
-            of_site.map(|it| format!("{}: {}", it.trigger, it.alert.annotations["summary"])).collect()
+            let open = state
+                .current_incidents()
+                .map(|(_, incident)| incident)
+                .filter(|incident| incident.end.is_none());
+            let of_site =
+                open.filter(|incident| incident.alert.cluster.is_some() || incident.alert.node.is_some());
+            of_site
+                .map(|incident| format!("{}: {}", incident.trigger, incident.alert.annotations["summary"]))
+                .collect()
         })
     }
 }

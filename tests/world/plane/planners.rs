@@ -24,7 +24,7 @@ pub(super) struct LatePlan {
 impl World {
     pub(crate) fn plan(&mut self) {
         let now = self.site.now;
-        let arrived: Vec<_> = self.plane.late_plans.extract_if(.., |it| it.arrives_at <= now).collect();
+        let arrived: Vec<_> = self.plane.late_plans.extract_if(.., |late| late.arrives_at <= now).collect();
         for LatePlan { plan, .. } in arrived {
             let is_of_leader = plan.term == self.plane.term;
             assert_eq!(self.plane.apply(Command::Plan(plan)).is_ok(), is_of_leader);
@@ -68,7 +68,7 @@ impl World {
             .plane
             .late_plans
             .iter()
-            .any(|it| it.plan.term == term && it.plan.planner.as_str() == planner);
+            .any(|late| late.plan.term == term && late.plan.planner.as_str() == planner);
         if changes.is_empty() || is_waiting {
             return false;
         }

@@ -74,12 +74,12 @@ impl Provider for Cloud {
 
     async fn find(&self, token: &str) -> Result<Option<Launched>, ProviderError> {
         let machines = self.machines.lock();
-        let found = machines.iter().find(|it| it.token == token);
-        Ok(found.map(|it| Launched { instance: it.instance.clone(), details: String::new() }))
+        let found = machines.iter().find(|machine| machine.token == token);
+        Ok(found.map(|machine| Launched { instance: machine.instance.clone(), details: String::new() }))
     }
 
     async fn describe(&self, instance: &str) -> Result<InstanceState, ProviderError> {
-        Ok(match self.machines.lock().iter().find(|it| it.instance == instance) {
+        Ok(match self.machines.lock().iter().find(|machine| machine.instance == instance) {
             Some(machine) => {
                 InstanceState::Running { hostname: machine.address.clone(), port: None, impaired: None }
             }
@@ -92,19 +92,21 @@ impl Provider for Cloud {
     }
 
     async fn terminate(&self, instance: &str) -> Result<(), ProviderError> {
-        self.deleted.lock().extend(self.machines.lock().extract_if(.., |it| it.instance == instance));
+        self.deleted
+            .lock()
+            .extend(self.machines.lock().extract_if(.., |machine| machine.instance == instance));
         Ok(())
     }
 
     async fn own_instances(&self) -> Result<Vec<OwnInstance>, ProviderError> {
         let machines = self.machines.lock();
-        let own = machines.iter().map(|it| OwnInstance {
-            instance: it.instance.clone(),
-            token: it.token.clone(),
-            node: it.ordered_as.clone(),
+        let own = machines.iter().map(|machine| OwnInstance {
+            instance: machine.instance.clone(),
+            token: machine.token.clone(),
+            node: machine.ordered_as.clone(),
             cluster: web().to_string(),
-            served: it.is_set_up,
-            started: wall(it.launched_at).0,
+            served: machine.is_set_up,
+            started: wall(machine.launched_at).0,
             tags: BTreeMap::new(),
         });
         Ok(own.collect())

@@ -41,7 +41,7 @@ pub(super) fn documents(plain: &Spec, VerifiedJob { undo, source, .. }: Verified
         script.options.when = When::Failed;
         release.steps.push(script);
     }
-    vec![put("release", job(|it| *it = release)), put("hotfix", job(|it| *it = hotfix))]
+    vec![put("release", job(|job| *job = release)), put("hotfix", job(|job| *job = hotfix))]
 }
 
 impl World {

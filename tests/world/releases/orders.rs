@@ -27,7 +27,11 @@ impl World {
     }
 
     pub(crate) fn give_order_if_served(&mut self) {
-        if self.site.machines.iter().any(|it| it.version == self.orders.release.version && it.requests > 0.0)
+        if self
+            .site
+            .machines
+            .iter()
+            .any(|machine| machine.version == self.orders.release.version && machine.requests > 0.0)
             && let Some(order) = self.orders.once_served.take()
         {
             self.tell(format!("* {order:?}"));
@@ -95,7 +99,7 @@ impl World {
             ["release", "hotfix"].into_iter().find(|job| {
                 state.nodes_of(&web()).any(|host| {
                     let doubt = releases::unconfirmed(state, host, &name(job));
-                    doubt.is_some_and(|it| !matches!(it, releases::Unconfirmed::Changing(_)))
+                    doubt.is_some_and(|reason| !matches!(reason, releases::Unconfirmed::Changing(_)))
                 })
             })
         })

@@ -25,8 +25,10 @@ impl World {
                 && other.requests > 0.0
         });
         // After a refusal, rscaler pauses before it tries again.
-        let is_in_reach =
-            site.balancers.iter().any(|it| it.refuses_until == 0 && it.list.contains(&machine.address));
+        let is_in_reach = site
+            .balancers
+            .iter()
+            .any(|balancer| balancer.refuses_until == 0 && balancer.list.contains(&machine.address));
         site.has_bad_version(machine) && machine.works() && has_alternative && is_in_reach
     }
 

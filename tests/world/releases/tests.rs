@@ -42,7 +42,10 @@ fn installations_in(base: Setup, undo: Undo, orders: &[(Seconds, Order)]) -> Vec
     print!("{}", story.text());
     assert_eq!(verdict, Ok(()));
     let versions = std::collections::BTreeSet::from_iter(&installed);
-    installed[2..].iter().map(|version| versions.iter().position(|it| *it == version).unwrap()).collect()
+    installed[2..]
+        .iter()
+        .map(|version| versions.iter().position(|known| *known == version).unwrap())
+        .collect()
 }
 
 #[test]

@@ -111,15 +111,17 @@ mod tests {
 
     fn fabric(is_project: bool, fab: Option<Fab>, spread: Spread) -> Action {
         let kinds = action_kinds();
-        let script =
-            kinds.iter().find_map(|it| if let ActionKind::Fabric(it) = it { Some(it.clone()) } else { None });
+        let script = kinds
+            .iter()
+            .find_map(|kind| if let ActionKind::Fabric(script) = kind { Some(script.clone()) } else { None });
         let script = script.expect("an example");
         let project = kinds.iter().find_map(ActionKind::in_project);
         let script = crate::FabricAction { fab, ..script };
         let kind = match project.filter(|_| is_project) {
-            Some(it) => {
-                ActionKind::InProject(Box::new(ProjectAction { tool: Tool::Fabric(script), ..it.clone() }))
-            }
+            Some(project) => ActionKind::InProject(Box::new(ProjectAction {
+                tool: Tool::Fabric(script),
+                ..project.clone()
+            })),
             None => ActionKind::Fabric(script),
         };
         Action { kind, spread, ..action() }

@@ -120,7 +120,7 @@ impl ScrapeCounter {
         errors.http_login(self.username.as_deref(), self.password.as_ref(), self.token.as_ref());
         errors.require(self.ca.is_none() || !self.insecure, "/insecure", "give this or `ca`");
         options.check(errors, self.probe);
-        let names_node = options.instance.as_ref().is_some_and(|it| it.contains('{'));
+        let names_node = options.instance.as_ref().is_some_and(|instance| instance.contains('{'));
         let why = "this is read for a whole cluster, so there is no `{host}` and no `{node}`";
         errors.require(self.depends_on_node() || !names_node, "/instance", why);
         self.filter.check(errors);

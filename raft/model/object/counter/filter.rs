@@ -65,7 +65,8 @@ impl MetricFilter {
     /// The field `/keep` or `/drop` with why its patterns can't be compiled. That may differ between versions of the library,
     /// so it is checked before a counter is proposed, and not when it is applied.
     pub fn mistakes(&self) -> Vec<(&'static str, String)> {
-        let both = [("/keep", &self.keep), ("/drop", &self.drop)].into_iter().filter(|(_, it)| fits(it));
+        let both =
+            [("/keep", &self.keep), ("/drop", &self.drop)].into_iter().filter(|(_, patterns)| fits(patterns));
         both.filter_map(|(pointer, patterns)| Some((pointer, any_of(patterns).err()?.to_string()))).collect()
     }
 
@@ -85,7 +86,7 @@ pub(super) fn check_patterns(
     if !fits(patterns) {
         return errors.fail(pointer, "at most 256 patterns, and 16 KiB in all");
     }
-    for (position, pattern) in patterns.iter().enumerate().filter(|(_, it)| is_wildcard(it)) {
+    for (position, pattern) in patterns.iter().enumerate().filter(|(_, pattern)| is_wildcard(pattern)) {
         let meant = pattern.replace('*', ".*");
         errors
             .fail(&format!("{pointer}/{position}"), format!("this is a regular expression: write `{meant}`"));

@@ -88,8 +88,8 @@ fn bracket_length(text: &str) -> Result<usize, &'static str> {
             [] => return Err(r"a `[` is not closed: write a bracket as `\[`"),
             [b']', ..] => return Ok(text.len() - rest.len() + 1),
             [b'[', b':' | b'.' | b'=', ..] => {
-                match rest.strip_prefix("[:").and_then(|it| it.split_once(":]")) {
-                    Some((class, after)) if classes.split(' ').any(|it| it == class) => after,
+                match rest.strip_prefix("[:").and_then(|inside| inside.split_once(":]")) {
+                    Some((class, after)) if classes.split(' ').any(|known| known == class) => after,
                     _ => return Err("there is no such class: write one such as `[[:digit:]]`"),
                 }
             }
@@ -106,7 +106,7 @@ fn check_ranges(bracket: &str) -> Result<&'static str, &'static str> {
     if inner.len() > 2 && inner.starts_with(':') && inner.ends_with(':') {
         return Err("a class needs two pairs of brackets, as in `[[:digit:]]`");
     }
-    let is_backwards = |it: &[u8]| it[1] == b'-' && it[0] > it[2];
+    let is_backwards = |range: &[u8]| range[1] == b'-' && range[0] > range[2];
     if inner.as_bytes().windows(3).any(is_backwards) {
         return Err("a range in `[...]` runs backwards: put a `-` that is meant as such at the end");
     }
@@ -126,7 +126,7 @@ pub(super) fn check_logs(errors: &mut ValidationErrors, logs: &[WatchedLog]) {
         if let Err(why) = Name::new(&log.name) {
             errors.fail(&pointer("name"), why.to_string());
         }
-        let is_unique = logs[..position].iter().all(|it| it.name != log.name);
+        let is_unique = logs[..position].iter().all(|earlier| earlier.name != log.name);
         errors.require(is_unique, &pointer("name"), "an earlier log has this name");
         if let Some(file) = &log.file {
             errors.word(&pointer("file"), file);

@@ -106,7 +106,7 @@ impl Counter {
 
     /// Whether peers read it also on nodes that have neither an SSH profile nor JVMs.
     pub fn needs_only_hostname(&self) -> bool {
-        matches!(&self.source, CounterSource::Scrape(it) if it.via == Via::Peer && it.depends_on_node())
+        matches!(&self.source, CounterSource::Scrape(scrape) if scrape.via == Via::Peer && scrape.depends_on_node())
     }
 
     /// Which metrics it stores, if it has labels.

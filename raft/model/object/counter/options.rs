@@ -37,8 +37,10 @@ impl LinuxOptions {
     /// Like [`super::MetricFilter::mistakes`].
     pub fn mistakes(&self) -> Vec<(&'static str, String)> {
         let both = self.exclusions().into_iter().filter(|(_, patterns)| fits(patterns));
-        both.filter_map(|(pointer, it)| Some((pointer, rscaler_labels::any_of(it).err()?.to_string())))
-            .collect()
+        both.filter_map(|(pointer, patterns)| {
+            Some((pointer, rscaler_labels::any_of(patterns).err()?.to_string()))
+        })
+        .collect()
     }
 
     fn exclusions(&self) -> [(&'static str, &[String]); 2] {
@@ -62,8 +64,8 @@ impl LinuxOptions {
             errors.require(directory.starts_with('/'), "/textfile_directory", "a path that begins with `/`");
         }
         for (pointer, patterns) in self.exclusions() {
-            check_patterns(errors, pointer, patterns, |it| {
-                it.contains('*') && !it.contains(['.', ']', ')', '\\'])
+            check_patterns(errors, pointer, patterns, |pattern| {
+                pattern.contains('*') && !pattern.contains(['.', ']', ')', '\\'])
             });
         }
         check_logs(errors, &self.logs);

@@ -89,7 +89,8 @@ impl Relabelling {
 
     /// The new labels of a series, or `None` if it is dropped. The first call compiles the patterns.
     pub fn apply(&self, mut labels: Labels) -> Option<Labels> {
-        let compiled = self.compiled.get(|| self.rules.iter().map(|it| anchored(&it.regex).ok()).collect());
+        let compiled =
+            self.compiled.get(|| self.rules.iter().map(|rule| anchored(&rule.regex).ok()).collect());
         for (rule, regex) in self.rules.iter().zip(compiled) {
             if let Some(regex) = regex.as_ref().filter(|_| labels.packed().len() <= LABELS_BYTES_MAX) {
                 labels = rule.apply(regex, labels)?;
@@ -171,7 +172,7 @@ impl Relabel {
             |holds: bool, field: &str, why: &str| errors.require(holds, &format!("{pointer}/{field}"), why);
         let texts = [&self.separator, &self.target_label, &self.replacement].into_iter();
         let is_short =
-            self.source_labels.len() <= 16 && texts.chain(&self.source_labels).all(|it| it.len() <= 256);
+            self.source_labels.len() <= 16 && texts.chain(&self.source_labels).all(|text| text.len() <= 256);
         require(
             is_short,
             "source_labels",
@@ -238,14 +239,18 @@ mod tests {
             (rule(A::Uppercase, "a", "(.*)", "a", ""), r#"{a="FOO", b="bar", c="baz"}"#),
         ] {
             let result = Relabelling::new(vec![rule.clone()]).apply(labels.clone());
-            assert_eq!(result.map_or("dropped".to_string(), |it| it.to_string()), expected, "{rule:?}");
+            assert_eq!(
+                result.map_or("dropped".to_string(), |labels| labels.to_string()),
+                expected,
+                "{rule:?}"
+            );
         }
     }
 
     #[test]
     fn labels_stop_growing() {
         let doubling = Relabelling::new(vec![rule(A::Replace, "a", "(.*)", "a", "$1$1"); RULES_MAX]);
-        let length = doubling.apply(Labels::new([("a", "x")])).map(|it| it.get("a").len());
+        let length = doubling.apply(Labels::new([("a", "x")])).map(|labels| labels.get("a").len());
         assert_eq!(length, Some(LABELS_BYTES_MAX));
     }
 }

@@ -145,13 +145,16 @@ impl Trigger {
 
     /// Whether it watches this cluster.
     pub fn covers(&self, cluster: &Name) -> bool {
-        self.clusters().any(|it| it.is_none_or(|it| it == cluster))
+        self.clusters().any(|selected| selected.is_none_or(|name| name == cluster))
     }
 
     /// The clusters that it watches. `None` stands for all.
     pub fn clusters(&self) -> impl Iterator<Item = Option<&Name>> {
-        let selectors = self.expression().into_iter().flat_map(|it| &it.clusters);
-        self.conditions().map(|it| Some(&it.cluster)).into_iter().chain(selectors.map(ClusterSelector::name))
+        let selectors = self.expression().into_iter().flat_map(|expression| &expression.clusters);
+        self.conditions()
+            .map(|conditions| Some(&conditions.cluster))
+            .into_iter()
+            .chain(selectors.map(ClusterSelector::name))
     }
 
     /// Its cluster, if it watches only one.

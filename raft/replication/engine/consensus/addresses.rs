@@ -98,7 +98,12 @@ impl RaftEngine {
         let Some(recorded) = self.recorded_address(peer) else { return };
         let mut candidates = self.addresses.lock().given.clone();
         candidates.extend(self.told_address(peer));
-        candidates.extend(neighbours.iter().filter(|it| it.peer == peer).map(|it| it.addr.clone()));
+        candidates.extend(
+            neighbours
+                .iter()
+                .filter(|neighbour| neighbour.peer == peer)
+                .map(|neighbour| neighbour.addr.clone()),
+        );
         candidates.insert(recorded.clone());
         // Its links try that one themselves.
         candidates.remove(self.links.found_at(peer, &recorded).as_deref().unwrap_or(&recorded));

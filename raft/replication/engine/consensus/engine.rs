@@ -119,7 +119,8 @@ impl RaftEngine {
     pub(crate) fn is_alone(&self) -> bool {
         let mut others = self.member_ids();
         let statuses = self.statuses();
-        let is_empty = |peer| statuses.get(peer).is_some_and(|it| it.is_alive() && it.pong.applied == 0);
+        let is_empty =
+            |peer| statuses.get(peer).is_some_and(|status| status.is_alive() && status.pong.applied == 0);
         others.remove(&self.local) && others.iter().all(is_empty)
     }
 

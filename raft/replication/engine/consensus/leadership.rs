@@ -230,7 +230,7 @@ impl RaftEngine {
         let alive: Vec<&Status> = voters
             .iter()
             .filter_map(|voter| statuses.get(&PeerId(*voter)))
-            .filter(|it| it.is_alive())
+            .filter(|status| status.is_alive())
             .collect();
         let cut_off = alive.iter().copied().filter(hides_leader).count();
         // Without this peer, the next leader needs a majority of its own.

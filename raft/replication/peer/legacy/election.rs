@@ -96,7 +96,7 @@ fn next_step(own: &Ballot, others: &[Ballot], voters: &[BTreeSet<u64>]) -> Step 
     let is_supporter =
         |other: &&Ballot| other.supports == Some(own.rank.peer) && other.rank.last <= own.rank.last;
     let supporters: BTreeSet<u64> =
-        others.iter().filter(is_supporter).chain([own]).map(|it| it.rank.peer.0).collect();
+        others.iter().filter(is_supporter).chain([own]).map(|supporter| supporter.rank.peer.0).collect();
     let has_majority = |set: &BTreeSet<u64>| set.intersection(&supporters).count() * 2 > set.len();
     if own.supports.is_none() && !voters.is_empty() && voters.iter().all(has_majority) {
         Step::Win

@@ -320,7 +320,7 @@ impl Replay {
         let mut java = able(Capabilities::JMX);
         let mut others = able(Capabilities::SSH);
         let needs_java =
-            |jvm: &Name| state.jvm_profile(jvm).is_some_and(|it| !it.transport.needs().is_empty());
+            |jvm: &Name| state.jvm_profile(jvm).is_some_and(|profile| !profile.transport.needs().is_empty());
         for (name, object) in state.objects_of(Kind::Node) {
             let Spec::Node(node) = &object.spec else { continue };
             if node.ssh_profile.is_some() || !node.jvms.is_empty() {

@@ -135,7 +135,7 @@ fn it_is_above_the_target_a_quarter_less_than_the_hpa_for_at_most_a_twentieth_mo
         let text = std::fs::read_to_string(&path).unwrap();
         traces.push((
             path.display().to_string(),
-            text.split_whitespace().map(|it| it.parse().unwrap()).collect(),
+            text.split_whitespace().map(|number| number.parse().unwrap()).collect(),
         ));
     }
     for (name, trace) in traces {
@@ -171,7 +171,8 @@ fn after_a_jump_its_cpus_are_saturated_for_no_longer_than_those_of_the_hpa() {
         assert!(minutes <= 1.1, "{factor}");
         (ours.minutes_saturated, theirs.minutes_saturated)
     });
-    let ratio = minutes.iter().map(|it| it.0).sum::<f64>() / minutes.iter().map(|it| it.1).sum::<f64>();
+    let ratio =
+        minutes.iter().map(|pair| pair.0).sum::<f64>() / minutes.iter().map(|pair| pair.1).sum::<f64>();
     println!("all jumps: {ratio:.2} of the HPA's saturated minutes");
     assert!(ratio <= 1.0);
 }

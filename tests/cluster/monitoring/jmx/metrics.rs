@@ -76,8 +76,15 @@ async fn a_tomcat_needs_one_line() {
         api.until_found(query).await;
     }
     let suggested = plane.get("suggestions?cluster=web").await.unwrap();
-    let of =
-        |id: &str| suggested["items"].as_array().unwrap().iter().find(|it| it["id"] == id).unwrap().clone();
+    let of = |id: &str| {
+        suggested["items"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .find(|suggestion| suggestion["id"] == id)
+            .unwrap()
+            .clone()
+    };
     assert_eq!(of("jvm")["present"], true);
     plane.apply(&of("jvm-down")["documents"].to_string().replace("15s", "1s"));
     tomcat.kill();

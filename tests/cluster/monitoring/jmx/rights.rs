@@ -45,7 +45,8 @@ impl Scene {
 
         let linux = packs::named("linux").unwrap().documents();
         let offered =
-            linux.iter().find(|it| it["name"] == "disk-full").unwrap()["steps"][0]["script"].as_str();
+            linux.iter().find(|document| document["name"] == "disk-full").unwrap()["steps"][0]["script"]
+                .as_str();
         let script = offered.unwrap().replace("$RSCALER_LABEL_mountpoint", path.to_str().unwrap()) + "env\n";
         let steps = json!([{"evidence": true, "script": script}, {"evidence": true, "script": "echo own step: $(id -un)"}]);
         let documents = [
@@ -61,7 +62,7 @@ impl Scene {
             json!({"kind": "action", "name": "threads", "type": "jmx-invoke", "jvm": "one", "mbean": "rscaler:type=Threads",
                    "operation": "dump"}),
         ];
-        let yaml: String = documents.iter().map(|it| format!("---\n{it}\n")).collect();
+        let yaml: String = documents.iter().map(|document| format!("---\n{document}\n")).collect();
         let plane = Plane::start(1).await;
         plane.apply(
             &(yaml

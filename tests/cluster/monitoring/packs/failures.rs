@@ -61,8 +61,9 @@ fn history(before: &[(Labels, f64)], present: &[(Labels, f64)]) -> Memory {
 
 /// The alerts that a reading raises. A server that is down explains the other triggers of its pack.
 fn alerts(pack: &str, triggers: &[Value], memory: &Memory, reading: &str) -> BTreeSet<String> {
-    let firing = triggers.iter().filter(|it| has_result(it["expr"].as_str().unwrap(), memory, NOW));
-    let mut alerts: BTreeSet<_> = firing.map(|it| it["name"].as_str().unwrap().to_string()).collect();
+    let firing = triggers.iter().filter(|trigger| has_result(trigger["expr"].as_str().unwrap(), memory, NOW));
+    let mut alerts: BTreeSet<_> =
+        firing.map(|trigger| trigger["name"].as_str().unwrap().to_string()).collect();
     let down = format!("{pack}-down");
     if alerts.contains(&down) {
         alerts = BTreeSet::from([down]);
@@ -104,7 +105,7 @@ fn check(pack: &str, cells: &[(&str, &str)], functions: &str) {
         if raised != expected {
             wrong.push(format!("{column} raises {raised:?} instead of {expected:?}:\n{reading}"));
         }
-        unread.retain(|it| *it != column);
+        unread.retain(|other| *other != column);
         // The readings of a server's different names alternate, so each series keeps its own last value.
         before.retain(|(of, _)| present.iter().all(|(labels, _)| labels != of));
         before.extend(present);

@@ -45,7 +45,7 @@ fn add(memory: &mut Memory, pack: &str, metric: &str, samples: &[(i64, i64)]) {
 
 fn alerts(trigger: &str, memory: &Memory) -> usize {
     let documents = packs::named("certificates").unwrap().documents();
-    let trigger = documents.iter().find(|it| it["name"] == trigger).unwrap();
+    let trigger = documents.iter().find(|document| document["name"] == trigger).unwrap();
     let query = Query::parse(trigger["expr"].as_str().unwrap()).unwrap();
     let answer = query.instant(memory, NOW * 1000, &Options::default()).unwrap();
     let Value::Vector(_, found) = answer.value else { panic!("{trigger}") };

@@ -59,7 +59,7 @@ fn series(pack: &str, reading: &str) -> Vec<(Labels, f64)> {
 }
 
 fn has_result(expr: &str, memory: &Memory, now: i64) -> bool {
-    let answer = Query::parse(expr).and_then(|it| it.instant(memory, now, &Options::default()));
+    let answer = Query::parse(expr).and_then(|query| query.instant(memory, now, &Options::default()));
     let answer = answer.unwrap_or_else(|error| panic!("{expr}: {error}"));
     matches!(answer.value, rscaler_promql::Value::Vector(_, found) if !found.is_empty())
 }
@@ -78,9 +78,9 @@ fn tell(name: &str, story: &str) {
     let name_of = |trigger: &Value| trigger["name"].as_str().unwrap().to_string();
     let mut silent: BTreeSet<_> = triggers.iter().map(name_of).collect();
     let panels = dashboard["rows"][0]["panels"].as_array().unwrap();
-    let queries = panels.iter().flat_map(|it| it["queries"].as_array().unwrap());
+    let queries = panels.iter().flat_map(|panel| panel["queries"].as_array().unwrap());
     let filled = |expr: &str| expr.replace("$node", "box").replace("$__rate_interval", "5m");
-    let mut empty: Vec<_> = queries.map(|it| filled(it["expr"].as_str().unwrap())).collect();
+    let mut empty: Vec<_> = queries.map(|query| filled(query["expr"].as_str().unwrap())).collect();
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis() as i64;
     let mut before = Vec::new();
     for told in String::from_utf8(ran.stdout).unwrap().split('\x1e').skip(1) {
@@ -95,12 +95,15 @@ fn tell(name: &str, story: &str) {
         }
         let has_alert = |trigger: &&Value| {
             let expr = trigger["expr"].as_str().unwrap();
-            let lowered = LOWERED.iter().find_map(|end| expr.strip_suffix(end)).map(|it| format!("{it} > 0"));
+            let lowered = LOWERED
+                .iter()
+                .find_map(|end| expr.strip_suffix(end))
+                .map(|left_side| format!("{left_side} > 0"));
             has_result(lowered.as_deref().unwrap_or(expr), &memory, now)
         };
         let alerts: BTreeSet<_> = triggers.iter().filter(has_alert).map(name_of).collect();
         assert_eq!(alerts, expected.split_whitespace().map(String::from).collect(), "{reading}");
-        silent.retain(|it| !alerts.contains(it));
+        silent.retain(|trigger| !alerts.contains(trigger));
         empty.retain(|expr| !has_result(expr, &memory, now));
         before = present;
     }

@@ -14,7 +14,8 @@ const PASSWORD: &str = "correct 'horse' $HOME";
 async fn until_listed(plane: &Plane, expected: Value) {
     until("the states of the servers", PATIENCE, || async {
         let listed: Value = serde_json::from_str(&plane.cli_ok(&["services", "-o", "json"])).unwrap();
-        let states = listed.as_array().unwrap().iter().map(|it| json!([it["server"], it["state"]]));
+        let states =
+            listed.as_array().unwrap().iter().map(|service| json!([service["server"], service["state"]]));
         if json!(Vec::from_iter(states)) == expected { Ok(()) } else { Err(listed) }
     })
     .await;
@@ -23,12 +24,14 @@ async fn until_listed(plane: &Plane, expected: Value) {
 async fn until_open(plane: &Plane, servers: &[&str]) {
     until("one incident for each server that is down", PATIENCE, || async {
         let open: Value = serde_json::from_str(&plane.cli_ok(&["incidents", "-o", "json"])).unwrap();
-        let summaries =
-            Vec::from_iter(open.as_array().unwrap().iter().filter_map(|it| it["summary"].as_str()));
+        let summaries = Vec::from_iter(
+            open.as_array().unwrap().iter().filter_map(|incident| incident["summary"].as_str()),
+        );
         // A reading may still see the process of a server that is stopping.
         let is_told = |server: &&str| {
-            let reasons = ["is not running", "refuses connections"].map(|it| format!("Redis {server} {it}"));
-            summaries.iter().any(|summary| reasons.iter().any(|it| summary.contains(it)))
+            let reasons =
+                ["is not running", "refuses connections"].map(|reason| format!("Redis {server} {reason}"));
+            summaries.iter().any(|summary| reasons.iter().any(|reason| summary.contains(reason)))
         };
         if summaries.len() == servers.len() && servers.iter().all(is_told) { Ok(()) } else { Err(open) }
     })
@@ -62,9 +65,12 @@ async fn each_server_is_missed_ignored_named_and_granted_by_itself() {
     until_open(&plane, &[a, b]).await;
     until("only the servers that are down to have their troubles told", PATIENCE, || async {
         let troubles = plane.get("troubles").await.unwrap();
-        let of_redis =
-            troubles["items"].as_array().unwrap().iter().filter(|it| it["object"] == "counter/redis");
-        let told = Vec::from_iter(of_redis.map(|it| it["told_by"].clone()));
+        let of_redis = troubles["items"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .filter(|trouble| trouble["object"] == "counter/redis");
+        let told = Vec::from_iter(of_redis.map(|trouble| trouble["told_by"].clone()));
         if json!(told) == json!(["redis-down", "redis-down", null]) { Ok(()) } else { Err(troubles) }
     })
     .await;

@@ -20,10 +20,11 @@ async fn the_packs_of_an_earlier_release_are_fixed_and_repair_a_host() {
     until("only what people have edited to lack the fix of its script", PATIENCE, || async {
         let objects = plane.get("pack-objects?limit=500").await.map_err(|(_, why)| why)?;
         let objects = objects["items"].as_array().unwrap().iter();
-        let unfixed = objects.filter(|it| {
-            it["conflicts"] != json!([]) || it["outdated"].as_array().unwrap().contains(&json!("/steps"))
+        let unfixed = objects.filter(|object| {
+            object["conflicts"] != json!([])
+                || object["outdated"].as_array().unwrap().contains(&json!("/steps"))
         });
-        let names = json!(Vec::from_iter(unfixed.map(|it| &it["name"])));
+        let names = json!(Vec::from_iter(unfixed.map(|object| &object["name"])));
         if names == json!(["nginx-stock", "failed-unit"]) { Ok(()) } else { Err(names) }
     })
     .await;

@@ -132,7 +132,8 @@ fn planted_breaks_are_found() {
     let cli = rscaler::for_tests::cli::command;
     let today = of_program(&cli());
     let found = |changed: Command| breaks(&today, &of_program(&changed));
-    let of_apply = |change: fn(Arg) -> Arg| cli().mut_subcommand("apply", |it| it.mut_arg("prune", change));
+    let of_apply =
+        |change: fn(Arg) -> Arg| cli().mut_subcommand("apply", |apply| apply.mut_arg("prune", change));
     for (changed, line) in [
         (cli().mut_subcommand("status", |status| status.name("health")), "gone: command rscaler status"),
         (of_apply(|prune| prune.long("purge")), "gone: flag rscaler apply: --prune"),
@@ -142,7 +143,8 @@ fn planted_breaks_are_found() {
     }
     // A new name is no break as long as the old one stays, and a new command may require what it likes.
     assert_eq!(found(of_apply(|prune| prune.long("purge").alias("prune"))), BTreeSet::new());
-    let with_alias = cli().mut_subcommand("apply", |it| it.mut_arg("files", |files| files.alias("from")));
+    let with_alias =
+        cli().mut_subcommand("apply", |apply| apply.mut_arg("files", |files| files.alias("from")));
     assert_eq!(found(with_alias), BTreeSet::new());
     assert_eq!(
         found(cli().subcommand(Command::new("new").arg(Arg::new("it").required(true)))),

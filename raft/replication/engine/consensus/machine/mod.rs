@@ -110,8 +110,8 @@ impl Content {
     fn is_light(&self) -> bool {
         match self {
             Content::Blank | Content::Membership(_) => true,
-            Content::Proposal(it) => {
-                matches!(it.command, Command::PutFiles(_) | Command::RenewSession { .. })
+            Content::Proposal(proposal) => {
+                matches!(proposal.command, Command::PutFiles(_) | Command::RenewSession { .. })
             }
         }
     }

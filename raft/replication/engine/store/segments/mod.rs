@@ -284,10 +284,11 @@ impl Segments {
     ) -> Result<(), Error> {
         loop {
             let sum = |bytes: fn(&Segment) -> u64| self.segments.values().map(bytes).sum::<u64>();
-            let share =
-                |(_, it): &(&u32, &Segment)| it.dead_bytes * 1024 / (it.dead_bytes + it.live_bytes).max(1);
-            let worst = self.segments.iter().filter(|(_, it)| it.dead_bytes > 0).max_by_key(share);
-            let is_due = sum(|it| it.dead_bytes) > garbage_max(sum(|it| it.live_bytes));
+            let share = |(_, segment): &(&u32, &Segment)| {
+                segment.dead_bytes * 1024 / (segment.dead_bytes + segment.live_bytes).max(1)
+            };
+            let worst = self.segments.iter().filter(|(_, segment)| segment.dead_bytes > 0).max_by_key(share);
+            let is_due = sum(|segment| segment.dead_bytes) > garbage_max(sum(|segment| segment.live_bytes));
             let Some((&number, worst)) = worst.filter(|_| is_due) else { return Ok(()) };
             if self.volume.free_bytes(&self.dir)? < 2 * worst.live_bytes {
                 return Ok(());
