@@ -113,7 +113,9 @@ fn tests_of_one_name_have_the_same_mark() {
         for pair in lines.windows(2) {
             let is_marked = pair[0].starts_with(IGNORE);
             let is_plain = pair[0].starts_with("#[test") || pair[0].starts_with("#[tokio::test");
-            if let Some(name) = function_name(pair[1]).filter(|_| is_marked || is_plain) {
+            if (is_marked || is_plain)
+                && let Some(name) = function_name(pair[1])
+            {
                 marks.entry(name).or_default().insert(if is_marked { pair[0] } else { "no mark" });
             }
         }

@@ -305,7 +305,7 @@ impl Verdict {
         // If there is only one rule, its condition has held for a while already. Others may have objected until now.
         let steps = self.holding.iter().zip(&policy.rules).filter(|(_, rule)| removes(rule));
         let is_alone = policy.rules.iter().filter(|rule| rule.measure().is_some()).count() == 1;
-        let since = steps.filter_map(|(since, _)| *since).min().filter(|_| is_alone).unwrap_or(now);
+        let since = if is_alone { steps.filter_map(|(since, _)| *since).min().unwrap_or(now) } else { now };
         let changed = row.grown.max(row.shrunk).unwrap_or(Timestamp(i64::MIN));
         let (since, most) = match row.low {
             Some((since, most)) => (since.min(now), most.max(to)),

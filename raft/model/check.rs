@@ -51,7 +51,10 @@ impl CheckStatus {
         let is_read = self.failure.as_ref().is_none_or(|(kind, _)| kind.has_samples());
         let is_plugin =
             matches!(&counter.source, CounterSource::Ssh(script) if script.parse == Parse::Nagios);
-        let output = self.output.as_ref().filter(|_| is_read && is_plugin)?;
+        if !is_read || !is_plugin {
+            return None;
+        }
+        let output = self.output.as_ref()?;
         let state = match output.exit_code? {
             1 => "warning",
             2 => "critical",

@@ -184,7 +184,9 @@ impl Named {
     /// Counts one more, and keeps the name of its node if there is room.
     pub fn add(&mut self, node: Option<&Name>) {
         self.count += 1;
-        self.nodes.extend(node.filter(|_| self.nodes.len() < Named::NODES_MAX).cloned());
+        if self.nodes.len() < Named::NODES_MAX {
+            self.nodes.extend(node.cloned());
+        }
     }
 
     /// ` on web01`, ` on 7 hosts`, or nothing for a whole cluster.

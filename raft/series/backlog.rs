@@ -88,7 +88,10 @@ impl SeriesStore {
     /// the front: the others are for [`SeriesStore::push`], which knows why to refuse them.
     pub fn push_late(&mut self, at: At, id: SeriesId, late: impl Iterator<Item = (i64, f64)>) -> usize {
         let is_held = self.has_room_for_backlogs() && self.backlogs.holds(at, self.dictionary.entry(id));
-        let Some(series) = self.series(id).filter(|_| is_held) else { return 0 };
+        if !is_held {
+            return 0;
+        }
+        let Some(series) = self.series(id) else { return 0 };
         let head = &series.head;
         let usual = series.seals_at(id, &self.rules).0;
         let room = ((usual + SAMPLES_MAX - 1).saturating_sub(head.count()) as usize)

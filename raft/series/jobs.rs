@@ -248,7 +248,7 @@ impl MergeJob {
             digest: fold(hash),
             bytes: 0,
         };
-        let coarser = self.resolution.coarser().filter(|_| self.rolls_up);
+        let coarser = if self.rolls_up { self.resolution.coarser() } else { None };
         let mut blocks = Vec::new();
         // The coarser block comes first. If the peer crashes when only this one is stored, its inputs count as rolled up,
         // and no data is missing.

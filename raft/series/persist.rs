@@ -164,7 +164,10 @@ impl Group {
         let afresh = self.rows.len() + turn >= ROWS_MAX || told as usize > 2 * live + live * turn / 4 + 4096;
         let mut log = Log::default();
         let mut part = Vec::new();
-        for slot in self.gone.drain(..).filter(|_| !afresh) {
+        if afresh {
+            self.gone.clear();
+        }
+        for slot in self.gone.drain(..) {
             log.add(&[slot, GONE]);
         }
         for (slot, series) in (0u8..).zip(&mut self.slots) {

@@ -119,9 +119,11 @@ impl Watch {
     /// Deletes the passing alarms that have recovered long ago. Returns when the next one is due.
     pub(super) fn forget_passed_alarms(&mut self, wall: Timestamp) -> Timestamp {
         let mut next = Timestamp(i64::MAX);
+        if !self.has_passing_alarms() {
+            return next;
+        }
         let mut passed = Vec::new();
-        let alarms = self.alarms.iter().filter(|_| self.has_passing_alarms());
-        for (unit, alarm) in alarms.filter(|(unit, _)| !self.active.contains_key(*unit)) {
+        for (unit, alarm) in self.alarms.iter().filter(|(unit, _)| !self.active.contains_key(*unit)) {
             let due = self.kept_until(alarm.fired.unwrap_or_default());
             if due <= wall && passed.len() < SUBJECTS_AT_ONCE_MAX {
                 passed.push(unit.clone());

@@ -567,7 +567,9 @@ impl Watch {
                 self.active.remove(&unit);
             }
         }
-        if let Some(node) = self.node_of(subject).filter(|_| self.plan.per == Per::Series).cloned() {
+        if self.plan.per == Per::Series
+            && let Some(node) = self.node_of(subject).cloned()
+        {
             self.changed.recovered.insert(unit.clone(), node);
         }
         self.recover(&unit, at, out);

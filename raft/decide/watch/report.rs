@@ -47,8 +47,8 @@ impl Watch {
         let mut more_nodes = BTreeMap::new();
         for subject in subjects.drain(max.min(total)..) {
             let standing = Standing::new(self.phase(&subject), data(&subject));
-            if let Some(node) =
-                self.node_of(&subject).filter(|_| !matches!(standing, Standing::Ok | Standing::Waiting))
+            if !matches!(standing, Standing::Ok | Standing::Waiting)
+                && let Some(node) = self.node_of(&subject)
             {
                 more_nodes.entry(node.clone()).or_insert(standing);
             }

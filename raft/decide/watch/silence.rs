@@ -128,14 +128,15 @@ impl Watch {
         if at + after <= env.wall() {
             return;
         }
-        let node = node.filter(|_| self.plan.mode != Mode::Cluster);
+        let is_for_one_node = node.is_some() && self.plan.mode != Mode::Cluster;
         for condition in bits(conditions).map(to_u8) {
             let silence =
                 |condition, node: Option<&Name>| Subject::Silence { condition, node: node.cloned() };
             // A sample of the whole cluster counts for every node.
-            let ended = match node.filter(|_| !self.plan.answers_for_all(condition.into())) {
-                Some(_) => self.tracked.range(silence(condition, node)..=silence(condition, node)),
-                None => self.tracked.range(silence(condition, None)..silence(condition + 1, None)),
+            let ended = if is_for_one_node && !self.plan.answers_for_all(condition.into()) {
+                self.tracked.range(silence(condition, node)..=silence(condition, node))
+            } else {
+                self.tracked.range(silence(condition, None)..silence(condition + 1, None))
             };
             for subject in ended.map(|(subject, _)| subject.clone()).collect::<Vec<_>>() {
                 self.silence_due = self.silence_due.min(at + after);
@@ -164,7 +165,10 @@ impl Watch {
         };
         let mut found = BTreeMap::new();
         let mut note = |subjects: &mut dyn Iterator<Item = Subject>, data: Data| {
-            for subject in subjects.filter(|_| data != Data::Known) {
+            if data == Data::Known {
+                return;
+            }
+            for subject in subjects {
                 let known = found.entry(subject).or_insert(data);
                 *known = data.max(*known);
             }
@@ -211,8 +215,9 @@ impl Watch {
                     note(&mut std::iter::once(silence(Some(node))), data(position, None, since));
                 }
                 // While one of its nodes has data, the series of a cluster may rest.
-                let of_cluster = self.series_among(position, &self.of_cluster);
-                note(&mut of_cluster.filter(|_| self.plan.mode == Mode::Single), data(position, at, begin));
+                if self.plan.mode == Mode::Single {
+                    note(&mut self.series_among(position, &self.of_cluster), data(position, at, begin));
+                }
                 if at.is_none() && !unheard[position].iter().any(is_read) {
                     note(&mut std::iter::once(silence(None)), data(position, None, begin));
                 }

@@ -62,7 +62,9 @@ pub fn in_condition(condition: &str) -> String {
             continue;
         }
         let mut matchers = "";
-        if let Some(end) = find_in_code(after, '}').filter(|_| after.starts_with('{')) {
+        if after.starts_with('{')
+            && let Some(end) = find_in_code(after, '}')
+        {
             matchers = after[1..end].trim().trim_end_matches(',');
             rest = &after[end + 1..];
         }

@@ -124,7 +124,9 @@ impl JobChoices {
 
     /// The action with these choices. `None` if they don't change it.
     pub fn applied_to(&self, action: &Action) -> Option<Action> {
-        self.first_for_playbooks().filter(|_| action.kind.is_playbook())?;
+        if self.first_for_playbooks().is_none() || !action.kind.is_playbook() {
+            return None;
+        }
         let mut action = action.clone();
         let playbook = action.kind.playbook_mut()?;
         playbook.check |= self.check;

@@ -250,7 +250,10 @@ impl Keyring {
     /// peer also knows the present key until it has been replaced, so callers must check [`crate::KeyInUse`] in the
     /// state as well.
     pub fn verify_mac(&self, purpose: Purpose, key_id: u32, message: &[u8], mac: &[u8]) -> bool {
-        let Some(key) = self.keys.get(&key_id).filter(|_| key_id >= self.current) else { return false };
+        if key_id < self.current {
+            return false;
+        }
+        let Some(key) = self.keys.get(&key_id) else { return false };
         hmac::verify(&mac_key(key, purpose), message, mac).is_ok()
     }
 

@@ -80,7 +80,10 @@ pub(super) fn parts(text: &str) -> impl Iterator<Item = &str> {
 pub(super) fn parse(part: &str) -> Option<Result<(String, LabelCondition), String>> {
     let (key, rest) = part.split_at(part.find(['=', '!'])?);
     let key = key.trim();
-    let pattern = rest[1..].strip_prefix('~').filter(|_| !key.is_empty() && !key.contains(' '))?.trim();
+    if key.is_empty() || key.contains(' ') {
+        return None;
+    }
+    let pattern = rest[1..].strip_prefix('~')?.trim();
     let quoted = pattern.strip_prefix('"').and_then(|unquoted| unquoted.strip_suffix('"'));
     let pattern = quoted.unwrap_or(pattern);
     if let Err(why) = rscaler_labels::anchored(pattern) {
@@ -114,7 +117,7 @@ mod tests {
     use crate::level::{FIRST, INCIDENTS};
 
     fn chooses(selector: &str, severity: &str) -> bool {
-        let labels = Some(("severity".to_string(), severity.to_string())).filter(|_| !severity.is_empty());
+        let labels = (!severity.is_empty()).then(|| ("severity".to_string(), severity.to_string()));
         selector.parse::<LabelSelector>().unwrap().matches(&labels.into_iter().collect())
     }
 

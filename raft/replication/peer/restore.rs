@@ -69,9 +69,11 @@ pub async fn restore_as(
         return Err(Error::left_over(path));
     }
     let restored = Box::pin(restore_into(&setup, old, source, is_paused, recovery_key)).await;
-    for path in setup.data.stored().iter().filter(|_| restored.is_err()) {
-        // If this fails, the next attempt says that files are left.
-        let _ = std::fs::remove_file(path).or_else(|_| std::fs::remove_dir_all(path));
+    if restored.is_err() {
+        for path in &setup.data.stored() {
+            // If this fails, the next attempt says that files are left.
+            let _ = std::fs::remove_file(path).or_else(|_| std::fs::remove_dir_all(path));
+        }
     }
     restored
 }
@@ -102,7 +104,8 @@ async fn restore_into(
     let keys = *state.keys();
     let held =
         old.digest(keys.current).filter(|held| keys.current_digest.is_none_or(|digest| digest == *held));
-    let keyring = old.using(keys.current).filter(|_| held.is_some()).ok_or_else(|| {
+    let keyring = if held.is_some() { old.using(keys.current) } else { None };
+    let keyring = keyring.ok_or_else(|| {
         Error::Recovery(format!(
             "the keyring lacks key {}, with which secrets in the backup are sealed: use a newer copy of the keyring",
             keys.current

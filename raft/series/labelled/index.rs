@@ -20,7 +20,10 @@ pub struct Target {
 impl Target {
     /// `None` if the series has no labels, or was set aside.
     fn of(key: &SeriesKey) -> Option<(Target, &Arc<str>)> {
-        let text = key.jvm.clone().filter(|_| key.is_labelled() && !key.is_set_aside())?;
+        if !key.is_labelled() || key.is_set_aside() {
+            return None;
+        }
+        let text = key.jvm.clone()?;
         let target = Target { place: Arc::clone(&key.node), counter: Arc::clone(&key.counter), text };
         Some((target, key.instance.as_ref()?))
     }

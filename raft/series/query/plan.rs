@@ -102,11 +102,15 @@ impl SeriesStore {
                 Some((first, last)) => steps.min(((last.min(to) - first.max(from)) / step + 2) as u64),
                 None => steps,
             };
-            let rows = ids.iter().filter(|_| query.across.is_none());
+            let points_of_rows = if query.across.is_none() {
+                ids.iter().map(steps_of).fold(0, u64::saturating_add)
+            } else {
+                0
+            };
             limit(
                 "the number of points in an answer",
                 limits.points as u64,
-                rows.map(steps_of).fold(0, u64::saturating_add).max(steps),
+                points_of_rows.max(steps),
                 "ask for a longer step, a shorter range or fewer series",
             )?;
         }
@@ -144,7 +148,10 @@ impl SeriesStore {
 
     /// For the series of a former node, the times of its first and its last stored value.
     fn span_if_former(&self, id: SeriesId) -> Option<(i64, i64)> {
-        let series = self.series(id).filter(|_| self.is_former(id))?;
+        if !self.is_former(id) {
+            return None;
+        }
+        let series = self.series(id)?;
         // A rollup belongs to its start time, which may be before its first sample.
         let blocks = Resolution::ALL
             .map(|resolution| series.blocks.first(resolution).map(|block| resolution.cut(block.start)));
@@ -292,9 +299,10 @@ enum After {
 
 /// The coarsest resolution of which each rollup is within one step of the query.
 fn fitting(query: &Query) -> Resolution {
-    let Some(step) = query.step.filter(|_| !matches!(query.agg, Agg::Last | Agg::Rate)) else {
+    if matches!(query.agg, Agg::Last | Agg::Rate) {
         return Resolution::Raw;
-    };
+    }
+    let Some(step) = query.step else { return Resolution::Raw };
     let mut coarsest_first = Resolution::ALL.into_iter().rev();
     coarsest_first.find(|resolution| step % resolution.width_ms() == 0).unwrap_or(Resolution::Raw)
 }

@@ -59,7 +59,7 @@ async fn fails(plane: &Plane, node: &str, counter: &str, code: &str) -> String {
     until(&format!("{counter} of {node} to fail as {code}"), TIMEOUT, || async {
         let check = check(plane, node, counter).await;
         let detail = check["failure"]["detail"].as_str().map(str::to_string);
-        detail.filter(|_| check["failure"]["code"] == code).ok_or(check)
+        if check["failure"]["code"] == code { detail.ok_or(check) } else { Err(check) }
     })
     .await
 }

@@ -297,7 +297,10 @@ async fn a_peer_that_stands_still_is_replaced_and_does_no_harm_when_it_goes_on()
             let tasks = tasks_of(&plane, asked, run).await?;
             let runs = tasks.iter().filter(|task| task["state"] == "running").count() == 3;
             let there = tasks.iter().find(|task| task["peer"] == json!(id)).cloned();
-            there.filter(|_| runs).ok_or(json!(tasks))
+            match there {
+                Some(task) if runs => Ok(task),
+                _ => Err(json!(tasks)),
+            }
         })
         .await;
         until("the scripts to have begun", STARTING, || async {

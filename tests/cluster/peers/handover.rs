@@ -64,7 +64,8 @@ async fn run_there(plane: &Plane, action: &str, peer: u64) -> Value {
         let tasks = plane.get(&format!("tasks?run={run}")).await.map_err(|(_, body)| body)?;
         let all = tasks["items"].as_array().unwrap();
         let there = all.iter().find(|task| task["peer"] == json!(peer)).cloned();
-        there.filter(|_| all.iter().all(|task| task["state"] == "running")).ok_or(tasks)
+        let are_all_running = all.iter().all(|task| task["state"] == "running");
+        if are_all_running { there.ok_or(tasks) } else { Err(tasks) }
     })
     .await
 }

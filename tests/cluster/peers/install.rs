@@ -90,7 +90,9 @@ impl Machine {
     fn kill(&self) {
         let pid =
             fs::read_to_string(self.path("pid")).ok().and_then(|pid| Pid::from_raw(pid.trim().parse().ok()?));
-        if let Some(pid) = pid.filter(|_| !self.path("ended").exists()) {
+        if let Some(pid) = pid
+            && !self.path("ended").exists()
+        {
             let _ = kill_process(pid, Signal::KILL);
         }
     }

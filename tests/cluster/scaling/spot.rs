@@ -43,7 +43,8 @@ async fn a_spot_instance_is_drained_and_replaced_when_its_notice_comes() {
     let instance = until("a machine to be in service", TIMEOUT, || async {
         let now = scaling().await;
         let instance = now["machines"][0]["instance"].as_str().map(String::from);
-        instance.filter(|_| now["actual"] == 1 && now["coming"] == 0).ok_or(now)
+        let is_in_service = now["actual"] == 1 && now["coming"] == 0;
+        if is_in_service { instance.ok_or(now) } else { Err(now) }
     })
     .await;
     assert_eq!(targets().await, [FIRST]);

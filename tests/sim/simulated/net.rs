@@ -288,7 +288,9 @@ impl Inner {
             Parcel::Frame(frame) if frame.kind != Ok(Kind::Propose) => Some(frame.clone()),
             _ => None,
         };
-        if let Some(frame) = copy.filter(|_| self.chance.random_bool(weather.twice)) {
+        if let Some(frame) = copy
+            && self.chance.random_bool(weather.twice)
+        {
             let later = weather.delay_ms + self.chance.random_range(0..50 + weather.jitter_ms);
             self.post_in(later, to, Parcel::Frame(frame));
         }

@@ -425,8 +425,11 @@ impl Api {
     }
 
     async fn launches_in_dead_zone(&self, asked: &Parameters) -> bool {
-        let zone = self.state().faults.dead_zone.filter(|_| asked["Action"] == "RunInstances");
-        let (Some(zone), Some(subnet)) = (zone, listed(asked, "", "SubnetId").pop()) else { return false };
+        let Some(zone) = self.state().faults.dead_zone else { return false };
+        if asked["Action"] != "RunInstances" {
+            return false;
+        }
+        let Some(subnet) = listed(asked, "", "SubnetId").pop() else { return false };
         let subnet = self.moto.call("ec2", &[("Action", "DescribeSubnets"), ("SubnetId.1", &subnet)]).await;
         values(&subnet, "availabilityZone") == [zone]
     }
@@ -439,7 +442,8 @@ impl Api {
             "<status><code>{CODE}</code><message>Spot Instance is marked for termination.</message></status>"
         );
         let item = |id: &String| format!("<item><instanceId>{id}</instanceId>{status}</item>");
-        let items: String = self.state().faults.interrupted.iter().filter(|_| is_asked).map(item).collect();
+        let items: String =
+            if is_asked { self.state().faults.interrupted.iter().map(item).collect() } else { String::new() };
         let name = "DescribeSpotInstanceRequestsResponse";
         (
             StatusCode::OK,

@@ -30,7 +30,9 @@ impl Shift {
             };
             if let Some(result) = result {
                 let Progress::Finished(mut ending) = finished(result) else { panic!("it ends a task") };
-                if let Some(host) = self.unreached_host(&task).filter(|_| result == EndingResult::Failed) {
+                if let Some(host) = self.unreached_host(&task)
+                    && result == EndingResult::Failed
+                {
                     (ending.exit_code, ending.failure) = (None, Some(TaskFailure::Unreachable(vec![host])));
                 }
                 self.report(&task, Progress::Finished(ending));
@@ -92,12 +94,10 @@ fn message_of(state: &State, task: &Task) -> Option<Message> {
     let trigger = notification.source.1.as_str();
     let (alerts, _) = state.alerts_of_run(run);
     let firing = alerts.iter().filter(|listed| listed.fires).map(|listed| {
-        let watcher = listed
-            .alert
-            .labels
-            .get("counter")
-            .filter(|_| trigger == "rscaler.check-fails")
-            .map_or(trigger, String::as_str);
+        let watcher = match listed.alert.labels.get("counter") {
+            Some(counter) if trigger == "rscaler.check-fails" => counter.as_str(),
+            _ => trigger,
+        };
         Outage::new(watcher, listed.alert.label("node"))
     });
     let is_page = run.steps[0].action == Some(name("pager"));

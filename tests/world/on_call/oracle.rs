@@ -131,7 +131,9 @@ impl Oracle {
         let is_muted =
             |outage: &&Outage| self.outages[*outage].0 == Urgency::Muted && !belief.contains(outage);
         // A message about other hosts may mention a muted one.
-        if let Some(outage) = firing.first().filter(|_| firing.iter().all(|outage| is_muted(&outage))) {
+        if let Some(outage) = firing.first()
+            && firing.iter().all(|outage| is_muted(&outage))
+        {
             return Err(Violation { rule: Rule::MuteHolds, at: now, receiver, outage: outage.clone() });
         }
         if receiver == Destination::Pager && belief.is_empty() && !firing.is_empty() {

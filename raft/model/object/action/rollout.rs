@@ -117,12 +117,12 @@ mod tests {
         let script = script.expect("an example");
         let project = kinds.iter().find_map(ActionKind::in_project);
         let script = crate::FabricAction { fab, ..script };
-        let kind = match project.filter(|_| is_project) {
-            Some(project) => ActionKind::InProject(Box::new(ProjectAction {
+        let kind = match project {
+            Some(project) if is_project => ActionKind::InProject(Box::new(ProjectAction {
                 tool: Tool::Fabric(script),
                 ..project.clone()
             })),
-            None => ActionKind::Fabric(script),
+            _ => ActionKind::Fabric(script),
         };
         Action { kind, spread, ..action() }
     }

@@ -110,9 +110,9 @@ impl ScrapeCounter {
 
     pub(super) fn check(&self, errors: &mut ValidationErrors) {
         let options = self.options();
-        let is_url = match self.url.strip_prefix("tcp://").filter(|_| options.is_tcp) {
-            Some(address) => self.check_tcp(address, errors),
-            None => errors.http_url(&self.url, "http://{host}:9100/metrics"),
+        let is_url = match self.url.strip_prefix("tcp://") {
+            Some(address) if options.is_tcp => self.check_tcp(address, errors),
+            _ => errors.http_url(&self.url, "http://{host}:9100/metrics"),
         };
         if is_url && self.url.replace(ScrapeCounter::HOST, "").contains(['{', '}']) {
             errors.fail("/url", "only `{host}` is replaced: write other braces as `%7B` and `%7D`");

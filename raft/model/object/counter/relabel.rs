@@ -92,7 +92,9 @@ impl Relabelling {
         let compiled =
             self.compiled.get(|| self.rules.iter().map(|rule| anchored(&rule.regex).ok()).collect());
         for (rule, regex) in self.rules.iter().zip(compiled) {
-            if let Some(regex) = regex.as_ref().filter(|_| labels.packed().len() <= LABELS_BYTES_MAX) {
+            if let Some(regex) = regex
+                && labels.packed().len() <= LABELS_BYTES_MAX
+            {
                 labels = rule.apply(regex, labels)?;
             }
         }

@@ -160,7 +160,8 @@ impl Trigger {
     /// Its cluster, if it watches only one.
     pub fn only_cluster(&self) -> Option<&Name> {
         let mut clusters = self.clusters();
-        clusters.next().flatten().filter(|_| clusters.next().is_none())
+        let first = clusters.next().flatten()?;
+        clusters.next().is_none().then_some(first)
     }
 
     fn check_fields(&self, needs_steps_or_receivers: bool, errors: &mut ValidationErrors) {

@@ -57,8 +57,11 @@ impl RaftEngine {
         all.extend(payloads);
         let no_room = self.refuses_to_commit().map(Proposed::Refused);
         let refusal = |payload: &Payload| {
-            let no_room = no_room.clone().filter(|_| !self.may_use_reserve(payload));
-            no_room.or_else(|| self.refuse_too_new(payload))
+            if no_room.is_some() && !self.may_use_reserve(payload) {
+                no_room.clone()
+            } else {
+                self.refuse_too_new(payload)
+            }
         };
         let refused = all.iter().map(refusal).collect();
         let is_alone = answers.is_empty();

@@ -175,7 +175,10 @@ pub(super) fn files_of<'a>(name: &Name, spec: &'a Spec) -> impl Iterator<Item = 
 }
 
 fn file_of(sealed: &Sealed) -> Option<Name> {
-    Name::new(std::str::from_utf8(&sealed.ciphertext).ok().filter(|_| sealed.key_id == FROM_FILE)?).ok()
+    if sealed.key_id != FROM_FILE {
+        return None;
+    }
+    Name::new(std::str::from_utf8(&sealed.ciphertext).ok()?).ok()
 }
 
 fn token_mark(hash: &[u8; 32]) -> String {

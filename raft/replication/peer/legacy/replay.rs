@@ -100,14 +100,16 @@ impl Replay {
             Ok(Reply::Files(puts)) => puts.into_iter().filter_map(Result::err).collect(),
             outcome => Vec::from_iter(outcome.err()),
         };
-        for rejection in rejections.into_iter().filter(|_| is_client) {
-            // That release had fewer limits, so it may have accepted this.
-            if let RejectionKind::TooMany | RejectionKind::TooLarge | RejectionKind::Later { .. } =
-                rejection.kind
-            {
-                return Err(unrepeatable(index, rejection));
+        if is_client {
+            for rejection in rejections {
+                // That release had fewer limits, so it may have accepted this.
+                if let RejectionKind::TooMany | RejectionKind::TooLarge | RejectionKind::Later { .. } =
+                    rejection.kind
+                {
+                    return Err(unrepeatable(index, rejection));
+                }
+                warn!(index, %rejection, "a request in the log stays refused");
             }
-            warn!(index, %rejection, "a request in the log stays refused");
         }
         self.state.settle_import();
         if moves_nodes {

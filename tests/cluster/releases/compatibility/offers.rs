@@ -87,7 +87,9 @@ pub(super) async fn of_metrics(plane: &Plane) -> BTreeSet<String> {
     for line in response.text().await.unwrap().lines() {
         if let Some(name_and_type) = line.strip_prefix("# TYPE ") {
             lines.insert(format!("metric {name_and_type}"));
-        } else if let Some((name, labels)) = line.split_once('{').filter(|_| !line.starts_with('#')) {
+        } else if !line.starts_with('#')
+            && let Some((name, labels)) = line.split_once('{')
+        {
             lines.extend(label.captures_iter(labels).map(|found| format!("label {name}: {}", &found[1])));
         }
     }

@@ -160,7 +160,9 @@ impl<'a> Comparison<'a> {
         for pointer in of_tuple.chain(["/items", "/additionalProperties"].map(String::from)) {
             let member = |schema: &'a Value| schema.pointer(&pointer).filter(|member| member.is_object());
             let now: Vec<&Value> = new.iter().copied().filter_map(member).collect();
-            if let Some(before) = member(old).filter(|_| !now.is_empty()) {
+            if let Some(before) = member(old)
+                && !now.is_empty()
+            {
                 self.schema(flow, &format!("{place}[]"), before, &now);
             }
         }

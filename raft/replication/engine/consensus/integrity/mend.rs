@@ -30,7 +30,7 @@ pub(crate) async fn run(consensus: Arc<RaftEngine>) {
         checked.retain(|_, at| at.elapsed() < CHECK_EVERY);
         // Nobody else can make a backup then, and each damaged segment would fail one. So all segments are read.
         let is_alone = consensus.is_alone();
-        let segment = blocks.segment_of(&found).filter(|_| !is_alone);
+        let segment = if is_alone { None } else { blocks.segment_of(&found) };
         if (is_alone || segment.is_some()) && !checked.contains_key(&segment) {
             checked.insert(segment, Instant::now());
             damaged.extend(blocks.damaged_in(segment).await);

@@ -289,7 +289,10 @@ impl Segments {
             };
             let worst = self.segments.iter().filter(|(_, segment)| segment.dead_bytes > 0).max_by_key(share);
             let is_due = sum(|segment| segment.dead_bytes) > garbage_max(sum(|segment| segment.live_bytes));
-            let Some((&number, worst)) = worst.filter(|_| is_due) else { return Ok(()) };
+            if !is_due {
+                return Ok(());
+            }
+            let Some((&number, worst)) = worst else { return Ok(()) };
             if self.volume.free_bytes(&self.dir)? < 2 * worst.live_bytes {
                 return Ok(());
             }

@@ -280,11 +280,15 @@ mod tests {
             ] {
                 let at = at.index(bytes.len());
                 bytes[at] ^= 1 << bit;
-                for error in [
-                    LogId::decode(&bytes[..]).err().filter(|_| bytes.len() >= 20),
-                    Vote::decode(&bytes[..]).err().filter(|_| bytes.len() >= 28),
-                    Record::decode(&bytes[..]).err(),
-                ].into_iter().flatten() {
+                let mut errors = Vec::new();
+                if bytes.len() >= 20 {
+                    errors.extend(LogId::decode(&bytes[..]).err());
+                }
+                if bytes.len() >= 28 {
+                    errors.extend(Vote::decode(&bytes[..]).err());
+                }
+                errors.extend(Record::decode(&bytes[..]).err());
+                for error in errors {
                     prop_assert_eq!(error.kind(), io::ErrorKind::InvalidData);
                 }
             }
