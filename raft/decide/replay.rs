@@ -60,18 +60,13 @@ pub(super) fn present_stays<'a>(
     let mut all: BTreeMap<Name, Timestamp> =
         keys.filter_map(|key| Some((Name::new(&key.node).ok()?, from))).collect();
     all.extend(nodes.iter().cloned());
-    let stay = |(node, joined): (Name, Timestamp)| Stay {
-        place: node.to_string(),
-        joined,
-        left: None,
-        unmeasured: unmeasured
-            .iter()
-            .filter(|(_, on)| *on == node)
-            .map(|(counter, _)| counter.clone())
-            .collect(),
-        node,
-    };
-    all.into_iter().map(stay).collect()
+    all.into_iter().map(|(node, joined)| present_stay(node, joined, unmeasured)).collect()
+}
+
+fn present_stay(node: Name, joined: Timestamp, unmeasured: &BTreeSet<(Name, Name)>) -> Stay {
+    let unmeasured =
+        unmeasured.iter().filter(|(_, on)| *on == node).map(|(counter, _)| counter.clone()).collect();
+    Stay { place: node.to_string(), joined, left: None, unmeasured, node }
 }
 
 /// Evaluates `trigger` with the samples of `series`, which must be series of the cluster's nodes. Samples outside

@@ -145,23 +145,25 @@ pub fn decide(situation: &Situation<'_>) -> Verdict {
 
 /// The loads of the targets after the readings of this situation, by the positions of their rules.
 pub fn observe(situation: &Situation<'_>, before: &[Option<Load>], level: u16) -> Vec<Option<Load>> {
+    (0..situation.policy.rules.len())
+        .map(|at| observe_rule(situation, at, before.get(at).copied().flatten(), level))
+        .collect()
+}
+
+/// The load of the rule at the position `at` after its reading. Without a reading, the load stays `known`.
+fn observe_rule(situation: &Situation<'_>, at: usize, known: Option<Load>, level: u16) -> Option<Load> {
     let Situation { policy, now, is_changing, serving, sharing, .. } = *situation;
-    let next = |at: usize| {
-        let known = before.get(at).copied().flatten();
-        let is_saturated = level >= level::ROTATION && is_saturated(situation, at);
-        let (nodes, factor) =
-            if is_saturated { (serving + sharing, SATURATED_FACTOR) } else { (serving, 1.0) };
-        let Some(value) = load_of(situation, at, nodes.max(1)) else { return known };
-        let reading = LoadReading {
-            value: value * factor,
-            // Nodes that warm up take a part of the load, and their samples don't count yet.
-            is_partial: is_changing,
-            is_saturated,
-            sampled: situation.sampled.get(at).copied().flatten(),
-        };
-        Some(known.map_or(Load::new(value, now), |known| known.after(reading, now, policy)))
+    let is_saturated = level >= level::ROTATION && is_saturated(situation, at);
+    let (nodes, factor) = if is_saturated { (serving + sharing, SATURATED_FACTOR) } else { (serving, 1.0) };
+    let Some(value) = load_of(situation, at, nodes.max(1)) else { return known };
+    let reading = LoadReading {
+        value: value * factor,
+        // Nodes that warm up take a part of the load, and their samples don't count yet.
+        is_partial: is_changing,
+        is_saturated,
+        sampled: situation.sampled.get(at).copied().flatten(),
     };
-    (0..policy.rules.len()).map(next).collect()
+    Some(known.map_or(Load::new(value, now), |known| known.after(reading, now, policy)))
 }
 
 /// Whether a rule measures the CPU of each node, which can't exceed 100 %.
@@ -187,20 +189,22 @@ pub fn decide_with(situation: &Situation<'_>, loads: &[Option<Load>], level: u16
     let is_careful = level >= level::SCALING;
     // Without nodes, a reading is one of the whole cluster. It must not count for nothing.
     let serving = situation.serving.max(is_careful.into());
-    let of_rule = |at: usize| match load_of(situation, at, serving) {
-        // An empty queue needs no room for its noise, which never quite decays.
-        Some(value) if value == 0.0 && level >= level::ROTATION => Want::Nodes(0),
-        Some(value) => Want::Nodes(for_target(situation, value, loads.get(at).copied().flatten())),
-        None => want(situation, at, holding[at]),
-    };
-    let mut wants: Vec<Want> = (0..policy.rules.len()).map(of_rule).collect();
+    let mut wants = Vec::with_capacity(policy.rules.len());
+    for (at, since) in holding.iter().enumerate() {
+        wants.push(match load_of(situation, at, serving) {
+            // An empty queue needs no room for its noise, which never quite decays.
+            Some(value) if value == 0.0 && level >= level::ROTATION => Want::Nodes(0),
+            Some(value) => Want::Nodes(for_target(situation, value, loads.get(at).copied().flatten())),
+            None => want(situation, at, *since),
+        });
+    }
     if is_careful {
         restrain_steps(situation, &mut wants, level);
     }
     let targets =
         policy.rules.iter().zip(&wants).filter(|(rule, _)| matches!(rule, ScalingRule::Target { .. }));
     let needed = targets.filter_map(|(_, want)| want.nodes()).max();
-    let blind = wants.iter().position(|want| *want == Want::NoData);
+    let without_data = wants.iter().position(|want| *want == Want::NoData);
     let mut verdict =
         Verdict { desired: row.desired, reason: None, held: None, wants, holding, low: None, needed };
     let (min, max) = bounds(policy, row);
@@ -211,7 +215,7 @@ pub fn decide_with(situation: &Situation<'_>, loads: &[Option<Load>], level: u16
     let wanted = verdict.wants.iter().enumerate().filter_map(|(at, want)| Some((want.nodes()?, at)));
     // Of rules that want the same, the first is named.
     let Some((most, rule)) = wanted.max_by_key(|(nodes, at)| (*nodes, usize::MAX - at)) else {
-        verdict.held = blind.map(Held::NoData);
+        verdict.held = without_data.map(Held::NoData);
         return verdict;
     };
     if most > row.desired {
@@ -219,8 +223,8 @@ pub fn decide_with(situation: &Situation<'_>, loads: &[Option<Load>], level: u16
         let at_once = if is_limited { row.desired.saturating_add(row.desired.max(GROWTH_MIN)) } else { max };
         verdict.grow(most.min(max).min(at_once), rule, max, situation);
     } else if most < row.desired {
-        if let Some(blind) = blind {
-            verdict.held = Some(Held::NoData(blind));
+        if let Some(at) = without_data {
+            verdict.held = Some(Held::NoData(at));
         } else if row.desired == min {
             verdict.held = Some(Held::Min(min));
         } else if situation.removable == 0 {
@@ -332,17 +336,22 @@ fn restrain_steps(situation: &Situation<'_>, wants: &mut [Want], level: u16) {
         rules.iter().zip(&*wants).filter(|(_, want)| want.nodes().is_some_and(|nodes| nodes < desired));
     let calm: Vec<&ScalingRule> = calm.map(|(rule, _)| rule).collect();
     for (rule, want) in rules.iter().zip(wants).filter(|(rule, _)| matches!(rule, ScalingRule::Step { .. })) {
-        let is_met = || {
-            let own = rule.as_seen_at(level);
-            calm.iter().any(|other| removes(other) && other.as_seen_at(level).measure() == own.measure())
-        };
-        let objects = removes(rule) && *want == Want::Nothing && !calm.is_empty() && !is_met();
+        let objects = removes(rule)
+            && *want == Want::Nothing
+            && !calm.is_empty()
+            && !any_removes_on_measure_of(&calm, rule, level);
         let waits =
             situation.serving < desired && !is_overdue && want.nodes().is_some_and(|nodes| nodes > desired);
         if objects || waits {
             *want = Want::Nodes(desired);
         }
     }
+}
+
+/// Whether one of `others` is a step that removes nodes, and has the same measure as `rule`.
+fn any_removes_on_measure_of(others: &[&ScalingRule], rule: &ScalingRule, level: u16) -> bool {
+    let own = rule.as_seen_at(level);
+    others.iter().any(|other| removes(other) && other.as_seen_at(level).measure() == own.measure())
 }
 
 fn removes(rule: &ScalingRule) -> bool {
@@ -354,14 +363,16 @@ fn removes(rule: &ScalingRule) -> bool {
 
 /// Since when the condition of each step holds.
 fn holding(situation: &Situation<'_>) -> Vec<Option<Timestamp>> {
-    let Situation { policy, row, now, readings, .. } = situation;
-    let since = |(at, rule): (usize, &ScalingRule)| {
-        let ScalingRule::Step { op, threshold, .. } = rule else { return None };
-        let value = readings.get(at).copied().flatten()?;
-        let before = row.holding.get(at).copied().flatten();
-        op.holds(value, *threshold).then(|| before.map_or(*now, |before| before.min(*now)))
-    };
-    policy.rules.iter().enumerate().map(since).collect()
+    situation.policy.rules.iter().enumerate().map(|(at, rule)| holds_since(situation, at, rule)).collect()
+}
+
+/// `None` if the rule at the position `at` is not a step, or if its condition does not hold.
+fn holds_since(situation: &Situation<'_>, at: usize, rule: &ScalingRule) -> Option<Timestamp> {
+    let Situation { row, now, readings, .. } = situation;
+    let ScalingRule::Step { op, threshold, .. } = rule else { return None };
+    let value = readings.get(at).copied().flatten()?;
+    let before = row.holding.get(at).copied().flatten();
+    op.holds(value, *threshold).then(|| before.map_or(*now, |before| before.min(*now)))
 }
 
 /// The last value of the target at this position, in nodes that it would keep at their target. `None` for other rules.
@@ -434,22 +445,42 @@ fn needed(load: f64, desired: u32, tolerance: Tolerance) -> u32 {
 
 /// A rule in a few words.
 fn title(rule: &ScalingRule) -> String {
-    let of =
-        |measure: &ScalingMeasure| format!("{} of {}", measure.aggregate.as_str(), measure.source.title());
     match rule {
-        ScalingRule::Target { measure, value } => format!("{} near {value}", of(measure)),
+        ScalingRule::Target { measure, value } => format!("{} near {value}", measure_title(measure)),
         ScalingRule::Step { measure, op, threshold, .. } => {
-            format!("{} {} {threshold}", of(measure), op.as_str())
+            format!("{} {} {threshold}", measure_title(measure), op.as_str())
         }
         ScalingRule::Schedule { .. } => "schedule".to_string(),
         ScalingRule::Forecast { .. } => "forecast".to_string(),
     }
 }
 
+fn measure_title(measure: &ScalingMeasure) -> String {
+    format!("{} of {}", measure.aggregate.as_str(), measure.source.title())
+}
+
 /// Why the number changes, in words.
 fn explain(situation: &Situation<'_>, reason: Reason) -> String {
     let Situation { policy, row, readings, .. } = situation;
-    let rule = |at: usize| match (policy.rules.get(at), readings.get(at).copied().flatten()) {
+    match reason {
+        Reason::Rule(at) => explain_rule(situation, at),
+        Reason::Calm => {
+            let with_reading =
+                (0..policy.rules.len()).filter(|at| readings.get(*at).copied().flatten().is_some());
+            let explanations: Vec<String> = with_reading.map(|at| explain_rule(situation, at)).collect();
+            format!("fewer were enough for {}: {}", seconds(policy.cooldown_in), explanations.join("; "))
+        }
+        Reason::Bounds => {
+            let (min, max) = bounds(policy, row);
+            format!("the limits are {min} to {max} nodes")
+        }
+    }
+}
+
+/// How the reading of the rule at the position `at` compares with that rule, in words.
+fn explain_rule(situation: &Situation<'_>, at: usize) -> String {
+    let Situation { policy, readings, .. } = situation;
+    match (policy.rules.get(at), readings.get(at).copied().flatten()) {
         (Some(ScalingRule::Target { measure, value }), Some(reading)) => {
             let of = measure.aggregate.as_str();
             format!(
@@ -483,18 +514,6 @@ fn explain(situation: &Situation<'_>, reason: Reason) -> String {
             "more were needed at this time of earlier weeks".to_string()
         }
         _ => "a rule wants it".to_string(),
-    };
-    match reason {
-        Reason::Rule(at) => rule(at),
-        Reason::Calm => {
-            let told = (0..policy.rules.len()).filter(|at| readings.get(*at).copied().flatten().is_some());
-            let told: Vec<String> = told.map(rule).collect();
-            format!("fewer were enough for {}: {}", seconds(policy.cooldown_in), told.join("; "))
-        }
-        Reason::Bounds => {
-            let (min, max) = bounds(policy, row);
-            format!("the limits are {min} to {max} nodes")
-        }
     }
 }
 

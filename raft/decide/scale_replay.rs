@@ -99,15 +99,13 @@ impl Simulation {
         }
         now.due.iter().for_each(|rule| self.apply_schedule(*rule, now.at));
         self.new.retain(|serves| *serves + self.policy.warm_up > now.at);
-        let count = |nodes: usize| u32::try_from(nodes).unwrap_or(u32::MAX);
-        let in_service = self.row.desired - count(self.new.iter().filter(|serves| **serves > now.at).count());
-        let warm = self.row.desired - count(self.new.len());
+        let in_service = self.row.desired - self.count_new(|serves| serves > now.at);
+        let warm = self.row.desired - u32::try_from(self.new.len()).unwrap_or(u32::MAX);
         let share = f64::from(now.nodes.max(1)) / f64::from(in_service.max(1));
         let readings = self.policy.rules.iter().zip(&now.readings).map(|(rule, reading)| {
             let is_for_each = !matches!(rule.measure()?.aggregate, Aggregate::Sum | Aggregate::Count);
             reading.map(|value| if is_for_each { value * share } else { value })
         });
-        let is_sharing = |serves: &&Timestamp| **serves + self.policy.warm_up / 4 <= now.at;
         let mut situation = Situation {
             policy: &self.policy,
             row: &self.row,
@@ -117,7 +115,7 @@ impl Simulation {
             removable: self.row.desired,
             readings: readings.collect(),
             sampled: Vec::new(),
-            sharing: count(self.new.iter().filter(is_sharing).count()),
+            sharing: self.count_new(|serves| serves + self.policy.warm_up / 4 <= now.at),
         };
         let loads =
             (0..now.readings.len()).filter_map(|at| scale::load_of(&situation, at, in_service.max(1)));
@@ -142,6 +140,12 @@ impl Simulation {
         }
         verdict.remember(&mut self.row, now.at);
         self.row.desired
+    }
+
+    /// Counts the new nodes that meet a condition. The condition gets the time at which a node enters service.
+    fn count_new(&self, condition: impl Fn(Timestamp) -> bool) -> u32 {
+        let count = self.new.iter().filter(|serves| condition(**serves)).count();
+        u32::try_from(count).unwrap_or(u32::MAX)
     }
 
     /// What has happened. [`Replayed::nodes`] is empty: each step has returned its number.

@@ -44,28 +44,23 @@ fn moves_beside(
         return nodes.iter().filter(|(_, has)| has.is_some()).map(|(name, _)| (name.clone(), None)).collect();
     }
     let mut loads: BTreeMap<PeerId, Vec<&Name>> = peers.iter().map(|peer| (*peer, Vec::new())).collect();
-    let mut homeless = Vec::new();
+    let mut unassigned = Vec::new();
     for (name, has) in nodes {
         match has.and_then(|peer| loads.get_mut(&peer)) {
             Some(load) => load.push(name),
-            None => homeless.push(name),
+            None => unassigned.push(name),
         }
     }
     let mut moves = BTreeMap::new();
-    let weight = |peer: &PeerId, load: &Vec<&Name>| load.len() + beside.get(peer).copied().unwrap_or(0);
-    let lightest = |loads: &BTreeMap<PeerId, Vec<&Name>>| {
-        let least = loads.iter().map(|(peer, load)| (weight(peer, load), *peer)).min();
-        least.map(|(weight, peer)| (peer, weight)).unwrap_or_default()
-    };
-    for name in homeless {
-        let (peer, _) = lightest(&loads);
+    for name in unassigned {
+        let (peer, _) = lightest(&loads, beside);
         loads.entry(peer).or_default().push(name);
         moves.insert(name.clone(), Some(peer));
     }
     loop {
-        let (light, least) = lightest(&loads);
+        let (light, least) = lightest(&loads, beside);
         let movable = loads.iter().filter(|(_, load)| !load.is_empty());
-        let heavy = movable.map(|(peer, load)| (weight(peer, load), std::cmp::Reverse(*peer))).max();
+        let heavy = movable.map(|(peer, load)| (weight(*peer, load, beside), std::cmp::Reverse(*peer))).max();
         let Some((most, std::cmp::Reverse(heavy))) = heavy else { break };
         if most <= least + 1 {
             break;
@@ -75,6 +70,17 @@ fn moves_beside(
         moves.insert(name.clone(), Some(light));
     }
     moves.into_iter().collect()
+}
+
+/// The peer that has the fewest nodes, and how many it has.
+fn lightest(loads: &BTreeMap<PeerId, Vec<&Name>>, beside: &BTreeMap<PeerId, usize>) -> (PeerId, usize) {
+    let least = loads.iter().map(|(peer, load)| (weight(*peer, load, beside), *peer)).min();
+    least.map(|(weight, peer)| (peer, weight)).unwrap_or_default()
+}
+
+/// How many nodes a peer has, in this group and in the other groups together.
+fn weight(peer: PeerId, load: &[&Name], beside: &BTreeMap<PeerId, usize>) -> usize {
+    load.len() + beside.get(&peer).copied().unwrap_or(0)
 }
 
 #[cfg(test)]

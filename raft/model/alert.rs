@@ -87,16 +87,19 @@ impl Alert {
 
     /// The labels that tell it from other alerts of its node, such as `device=sda, mountpoint=/var`.
     pub fn own_labels(&self) -> String {
+        let own = self.labels.iter().filter(|(name, value)| self.is_own_label(name, value));
+        let pairs: Vec<_> = own.map(|(name, value)| format!("{name}={value}")).collect();
+        pairs.join(", ")
+    }
+
+    fn is_own_label(&self, name: &str, value: &str) -> bool {
         let node = self.node.as_ref().map(Name::as_str);
-        let is_own = |(name, value): &(&String, &String)| match name.as_str() {
+        match name {
             ALERT_NAME | "severity" | "suggestion" => false,
-            "node" | "instance" => Some(value.as_str()) != node,
+            "node" | "instance" => Some(value) != node,
             "cluster" | "job" => node.is_none(),
             _ => true,
-        };
-        let pairs: Vec<_> =
-            self.labels.iter().filter(is_own).map(|(name, value)| format!("{name}={value}")).collect();
-        pairs.join(", ")
+        }
     }
 
     /// One line for people: its summary, or else its value and labels.

@@ -132,26 +132,32 @@ impl Revision {
 
     /// `None` if the steps are too large.
     pub fn of_steps<'a>(steps: impl Iterator<Item = (&'a RunStep, &'a Arc<Action>)>) -> Option<Revision> {
-        let started = |(step, action): (&RunStep, &Arc<Action>)| {
-            let mut with = step.with.clone();
-            for argument in with
-                .values_mut()
-                .filter(|argument| matches!(argument, Argument::Hidden(Credential::Sealed(_))))
-            {
-                *argument = Argument::Erased;
-            }
-            StartedStep { inline: step.action.is_none().then(|| Arc::clone(action)), with }
-        };
-        let steps: Vec<StartedStep> = steps.filter(|(step, _)| !step.is_inner).map(started).collect();
+        let steps: Vec<StartedStep> = steps
+            .filter(|(step, _)| !step.is_inner)
+            .map(|(step, action)| started_step(step, action))
+            .collect();
         (rscaler_codec::size_plain(&steps) <= Self::OBJECT_BYTES_MAX).then_some(Revision::Steps(steps))
     }
 
     /// `None` if the object is too large.
     pub fn of_object(before: Option<&Arc<Object>>, after: Option<&Arc<Object>>) -> Option<Revision> {
-        let kept = (before.map(|object| masked(object, None)), after.map(|object| masked(object, before)));
-        let fits = |object: &Option<Arc<Object>>| rscaler_codec::size_plain(object) <= Self::OBJECT_BYTES_MAX;
-        (fits(&kept.0) && fits(&kept.1)).then_some(Revision::Object(kept.0, kept.1))
+        let masked_before = before.map(|object| masked(object, None));
+        let masked_after = after.map(|object| masked(object, before));
+        let fits = rscaler_codec::size_plain(&masked_before) <= Self::OBJECT_BYTES_MAX
+            && rscaler_codec::size_plain(&masked_after) <= Self::OBJECT_BYTES_MAX;
+        fits.then_some(Revision::Object(masked_before, masked_after))
     }
+}
+
+/// The record of a step for the audit trail. Its sealed arguments are erased.
+fn started_step(step: &RunStep, action: &Arc<Action>) -> StartedStep {
+    let mut with = step.with.clone();
+    for argument in with.values_mut() {
+        if matches!(argument, Argument::Hidden(Credential::Sealed(_))) {
+            *argument = Argument::Erased;
+        }
+    }
+    StartedStep { inline: step.action.is_none().then(|| Arc::clone(action)), with }
 }
 
 /// An object without anything secret or large. A sealed value becomes an empty one, or one of a single byte if it differs

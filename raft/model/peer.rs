@@ -110,10 +110,8 @@ impl Capabilities {
 
     /// Whether `text` is a label: `NAME=VALUE`, with letters, digits, `.`, `_` and `-`.
     pub fn is_label(text: &str) -> bool {
-        let is_word = |word: &str| {
-            !word.is_empty() && word.bytes().all(|b| b.is_ascii_alphanumeric() || b"._-".contains(&b))
-        };
-        text.len() <= 128 && text.split_once('=').is_some_and(|(name, value)| is_word(name) && is_word(value))
+        text.len() <= 128
+            && text.split_once('=').is_some_and(|(name, value)| is_label_part(name) && is_label_part(value))
     }
 
     /// Whether it has this capability.
@@ -125,6 +123,10 @@ impl Capabilities {
     pub fn count(&self, needs: &Needs) -> usize {
         needs.intersection(&self.work).count()
     }
+}
+
+fn is_label_part(part: &str) -> bool {
+    !part.is_empty() && part.bytes().all(|b| b.is_ascii_alphanumeric() || b"._-".contains(&b))
 }
 
 /// A peer's session. A live peer renews it all the time. Nodes and tasks are assigned to sessions; when one ends, other

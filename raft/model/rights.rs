@@ -126,16 +126,20 @@ impl Grant {
 
     /// Whether it holds in this place.
     pub fn covers(&self, place: &Place<'_>) -> bool {
-        let has = |(key, condition): &(String, LabelCondition)| match condition {
-            // `jobs` has it, too.
+        let covers_cluster = self.clusters.is_empty()
+            || self.clusters.iter().any(|cluster| place.cluster == Some(cluster.as_str()));
+        covers_cluster
+            && self.labels.0.iter().all(|(key, condition)| self.is_condition_met(key, condition, place))
+            && (self.jobs.is_empty() || place.job.is_some_and(|job| self.jobs.contains(job)))
+    }
+
+    fn is_condition_met(&self, key: &str, condition: &LabelCondition, place: &Place<'_>) -> bool {
+        match condition {
+            // The field `jobs` holds this condition too, and `covers` checks it there.
             LabelCondition::Is(_) if key == crate::old_forms::LabelsAndJobs::JOB => !self.jobs.is_empty(),
             LabelCondition::Is(value) => place.labels.contains(&(key, value)),
             _ => false,
-        };
-        let is_named = |cluster: &Name| place.cluster == Some(cluster.as_str());
-        (self.clusters.is_empty() || self.clusters.iter().any(is_named))
-            && self.labels.0.iter().all(has)
-            && (self.jobs.is_empty() || place.job.is_some_and(|job| self.jobs.contains(job)))
+        }
     }
 
     /// Whether it names clusters, labels or jobs.

@@ -112,15 +112,18 @@ impl ValidationErrors {
     /// Checks the object name of an MBean, or a pattern for one, as far as that is possible without Java: a domain, and keys
     /// with values.
     pub fn object_name(&mut self, pointer: &str, name: &str) {
-        let is_pair =
-            |pair: &str| pair == "*" || pair.split_once('=').is_some_and(|(key, _)| !key.is_empty());
         let fits = name.len() <= WORD_BYTES_MAX
             && !name.contains(char::is_control)
-            && name
-                .split_once(':')
-                .is_some_and(|(_, keys)| !keys.is_empty() && keys.split(',').next().is_some_and(is_pair));
+            && name.split_once(':').is_some_and(|(_, keys)| {
+                !keys.is_empty() && keys.split(',').next().is_some_and(is_key_property)
+            });
         self.require(fits, pointer, "an object name such as `java.lang:type=Memory`");
     }
+}
+
+/// Whether a part of an MBean's object name is `KEY=VALUE` or the wildcard `*`.
+fn is_key_property(part: &str) -> bool {
+    part == "*" || part.split_once('=').is_some_and(|(key, _)| !key.is_empty())
 }
 
 /// A bound as text, such as `10m`, in the largest unit in which it is a whole number.

@@ -65,8 +65,10 @@ impl PeerClocks {
 
     /// Updates the agreed offset, if the clocks of a majority of `voters` agree at `now`.
     pub fn agree(&mut self, voters: &[PeerId], now: Elapsed) {
-        let counts = |clock: &&PeerClock| is_heard(clock, now) && clock.counts_from <= now;
-        let clocks = voters.iter().filter_map(|peer| self.peers.get(peer)).filter(counts);
+        let clocks = voters
+            .iter()
+            .filter_map(|peer| self.peers.get(peer))
+            .filter(|clock| is_heard(clock, now) && clock.counts_from <= now);
         if let Some(agreed) = majority(clocks.map(|clock| clock.offset).collect(), voters.len()) {
             self.agreed = Some(agreed);
         }

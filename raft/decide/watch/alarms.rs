@@ -177,20 +177,21 @@ impl Watch {
     fn due_again(&self, unit: &AlarmKey, env: &impl Environment) -> Timestamp {
         let never = Timestamp(i64::MAX);
         let Some(alarm) = self.alarms.get(unit) else { return never };
-        // After a cooldown, an alarm is raised when the next sample comes. But missing data and results have no samples.
-        let is_silent = || {
-            self.active.get(unit).is_some_and(|active| {
-                matches!(active.last(), Some(Subject::Silence { .. } | Subject::Result { .. }))
-            })
-        };
         match &alarm.held {
             None => never,
-            Some(Held::Cooldown) if is_silent() => {
+            // After a cooldown, an alarm is raised when the next sample comes. But missing data and results have no samples.
+            Some(Held::Cooldown) if self.fires_without_samples(unit) => {
                 let ready = alarm.fired.map_or(Timestamp(i64::MIN), |fired| fired + self.plan.cooldown);
                 ready.min(env.windows_change())
             }
             Some(_) => env.windows_change(),
         }
+    }
+
+    /// Whether an alarm is active because of missing data or of a result.
+    fn fires_without_samples(&self, unit: &AlarmKey) -> bool {
+        let last = self.active.get(unit).and_then(|active| active.last());
+        matches!(last, Some(Subject::Silence { .. } | Subject::Result { .. }))
     }
 
     fn look_again(&mut self, unit: &AlarmKey, env: &impl Environment, out: &mut Vec<TriggerEvent>) {
@@ -252,11 +253,7 @@ impl Watch {
     }
 
     fn release_steps(&mut self, unit: &AlarmKey, env: &impl Environment, out: &mut Vec<TriggerEvent>) {
-        let window = |subject: &Subject| {
-            let node = self.node_of(subject);
-            env.silences_steps(self.plan.name.as_ref(), self.plan.cluster.as_ref(), node, subject)
-        };
-        let free = self.firing(unit).find(|subject| window(subject).is_none()).cloned();
+        let free = self.firing(unit).find(|subject| self.window_of_steps(subject, env).is_none()).cloned();
         if let Some(subject) = free {
             let node = self.node_of(&subject).cloned();
             let evidence = self.evidence_of(&[subject], env);
@@ -266,12 +263,19 @@ impl Watch {
             return;
         }
         // Another window may have followed the first.
-        let held = self.firing(unit).find_map(window).map(Held::Maintenance);
+        let held =
+            self.firing(unit).find_map(|subject| self.window_of_steps(subject, env)).map(Held::Maintenance);
         if let Some(held) = held
             && self.alarms.get(unit).is_some_and(|alarm| alarm.held.as_ref() != Some(&held))
         {
             self.set_held(unit, held);
         }
+    }
+
+    /// The maintenance window that holds back the steps for a subject.
+    fn window_of_steps(&self, subject: &Subject, env: &impl Environment) -> Option<Name> {
+        let node = self.node_of(subject);
+        env.silences_steps(self.plan.name.as_ref(), self.plan.cluster.as_ref(), node, subject)
     }
 
     /// The node and the evidence of the first subject of an alarm that fires, and whose node `is_wanted`.
@@ -286,10 +290,11 @@ impl Watch {
     }
 
     fn firing(&self, unit: &AlarmKey) -> impl Iterator<Item = &Subject> {
-        let is_firing = |subject: &&Subject| {
-            self.tracked.get(*subject).is_some_and(|tracked| matches!(tracked.phase, Phase::Firing { .. }))
-        };
-        self.active.get(unit).into_iter().flatten().filter(is_firing)
+        self.active.get(unit).into_iter().flatten().filter(|subject| self.is_in_firing_phase(subject))
+    }
+
+    fn is_in_firing_phase(&self, subject: &Subject) -> bool {
+        self.tracked.get(subject).is_some_and(|tracked| matches!(tracked.phase, Phase::Firing { .. }))
     }
 
     /// Records the run that a firing has started, or why there is none.

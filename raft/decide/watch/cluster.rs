@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::{Environment, Member, Mode, Sample, Subject, TriggerEvent, Watch, bits, hold, to_u8};
 use crate::threshold;
 use crate::threshold::{Measure, Verdict};
-use rscaler_model::{Aggregate, Matching, Phase, Timestamp};
+use rscaler_model::{Aggregate, Matching, Phase, SeriesId, Timestamp};
 
 /// Adds up the samples of one condition over the cluster.
 #[derive(Clone, Copy)]
@@ -64,7 +64,8 @@ impl Watch {
         }
     }
 
-    /// A value of the cluster shows no recovery while it lacks a series that it had during the firing. `count` is about that very lack.
+    /// Turns `Clear` into `NoData` while a series that took part in the firing has no samples, because the value of the
+    /// other series does not prove a recovery. This does not apply to `count`, which measures how many series there are.
     fn on_evidence(
         &self,
         subject: &Subject,
@@ -77,19 +78,31 @@ impl Watch {
         else {
             return verdict;
         };
-        let lacks_series = |position: usize| {
-            let interval = self.plan.intervals[position];
-            let is_lacking = |last: Sample| {
-                hold::is_fresh(last.at, held_since, interval)
-                    && !hold::is_fresh(last.at, self.row.clock, interval)
-            };
-            let mut read = self.members.iter().filter(|(_, member)| member.conditions & (1 << position) != 0);
-            read.any(|(id, member)| member.latest.is_some_and(is_lacking) && env.awaits_evidence(*id))
-        };
         let is_unproven = verdict == Verdict::Clear
             && self.plan.aggregate != Aggregate::Count
-            && positions.any(lacks_series);
+            && positions.any(|position| self.lacks_series(position, held_since, env));
         if is_unproven { Verdict::NoData } else { verdict }
+    }
+
+    /// Whether a series of a condition has had fresh samples since `held_since` and has none now, although more
+    /// are expected.
+    fn lacks_series(&self, position: usize, held_since: Timestamp, env: &impl Environment) -> bool {
+        let interval = self.plan.intervals[position];
+        self.sampled_during_firing(position, held_since)
+            .any(|(id, at)| !hold::is_fresh(at, self.row.clock, interval) && env.awaits_evidence(id))
+    }
+
+    /// The series of a condition that have had fresh samples since `held_since`, each with the time of its newest sample.
+    fn sampled_during_firing(
+        &self,
+        position: usize,
+        held_since: Timestamp,
+    ) -> impl Iterator<Item = (SeriesId, Timestamp)> {
+        self.members
+            .iter()
+            .filter(move |(_, member)| member.is_read_by(position))
+            .filter_map(|(id, member)| Some((*id, member.sampled_at()?)))
+            .filter(move |(_, at)| hold::is_fresh(*at, held_since, self.plan.intervals[position]))
     }
 
     /// Whether a condition of a firing has none of the series left that it has had since: they were removed, or have ended.
@@ -102,13 +115,10 @@ impl Watch {
         let (Phase::Firing { held_since, .. } | Phase::Recovering { held_since, .. }) = phase else {
             return false;
         };
-        let has_any = |position: usize| {
-            let has_counted =
-                |last: Sample| hold::is_fresh(last.at, held_since, self.plan.intervals[position]);
-            let mut read = self.members.iter().filter(|(_, member)| member.conditions & (1 << position) != 0);
-            read.any(|(id, member)| member.latest.is_some_and(has_counted) && env.awaits_evidence(*id))
+        let has_series = |position| {
+            self.sampled_during_firing(position, held_since).any(|(id, _)| env.awaits_evidence(id))
         };
-        self.plan.aggregate != Aggregate::Count && !self.positions(condition).all(has_any)
+        self.plan.aggregate != Aggregate::Count && !self.positions(condition).all(has_series)
     }
 
     /// The value of each condition at the time of the cluster's clock. Goes over the series once, in their order.

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeSet;
 use std::ops::Bound;
-use std::sync::Arc;
 
 use super::{Member, Mode, Subject, Timestamp, Touched, TriggerEvent, Watch, WatchedNode, bits, to_u8};
 use crate::hold;
@@ -121,10 +120,12 @@ impl Watch {
         member.into_iter().flat_map(move |(member, node)| {
             let first = Subject::Place { node: node.clone(), jvm: None, instance: None };
             let later = self.tracked.range(first..).map(|(subject, _)| subject);
-            let own = later.take_while(move |subject| matches!(subject, Subject::Place { node: of, .. } if of == node));
+            let own = later
+                .take_while(move |subject| matches!(subject, Subject::Place { node: of, .. } if of == node));
             own.filter(move |subject| {
-                let fits = |place: &Option<Arc<str>>, series: &Option<Arc<str>>| place.is_none() || series.is_none() || place == series;
-                matches!(subject, Subject::Place { jvm, instance, .. } if fits(jvm, &member.key.jvm) && fits(instance, &member.key.instance))
+                let Subject::Place { jvm, instance, .. } = subject else { return false };
+                is_compatible(jvm.as_deref(), member.key.jvm.as_deref())
+                    && is_compatible(instance.as_deref(), member.key.instance.as_deref())
             })
         })
     }
@@ -139,17 +140,18 @@ impl Watch {
         let conditions = member.conditions;
         self.members.insert(new, Member { latest: None, ..member });
         for position in bits(conditions) {
-            let subject = |series| Subject::Series { condition: to_u8(position), series };
-            if self.changed.subjects.remove(&subject(old)) {
-                self.changed.subjects.insert(subject(new));
+            let old_subject = Subject::Series { condition: to_u8(position), series: old };
+            let new_subject = Subject::Series { condition: to_u8(position), series: new };
+            if self.changed.subjects.remove(&old_subject) {
+                self.changed.subjects.insert(new_subject.clone());
             }
-            let Some(tracked) = self.tracked.remove(&subject(old)) else { continue };
-            if let Some(active) = self.active.get_mut(&self.unit_of(&subject(new)))
-                && active.remove(&subject(old))
+            let Some(tracked) = self.tracked.remove(&old_subject) else { continue };
+            if let Some(active) = self.active.get_mut(&self.unit_of(&new_subject))
+                && active.remove(&old_subject)
             {
-                active.insert(subject(new));
+                active.insert(new_subject.clone());
             }
-            self.tracked.insert(subject(new), tracked);
+            self.tracked.insert(new_subject, tracked);
         }
         self.newest_is_known = false;
         self.check_soon();
@@ -192,4 +194,9 @@ impl Watch {
         }
         self.newest
     }
+}
+
+/// Whether a place and a series agree on the JVM, or on the instance. If either has none, they agree.
+fn is_compatible(of_place: Option<&str>, of_series: Option<&str>) -> bool {
+    of_place.is_none() || of_series.is_none() || of_place == of_series
 }

@@ -210,6 +210,18 @@ struct Member {
     latest: Option<Sample>,
 }
 
+impl Member {
+    /// Whether the condition at this position reads the series.
+    fn is_read_by(&self, position: usize) -> bool {
+        self.conditions & (1 << position) != 0
+    }
+
+    /// When its newest sample was measured.
+    fn sampled_at(&self) -> Option<Timestamp> {
+        self.latest.map(|sample| sample.at)
+    }
+}
+
 /// A node of the cluster.
 #[derive(Default)]
 struct WatchedNode {
@@ -375,16 +387,16 @@ impl Watch {
     }
 
     fn belongs(&self, subject: &Subject) -> bool {
-        let reads = |condition: u8| usize::from(condition) < self.plan.conditions.len();
+        let exists = |condition: u8| usize::from(condition) < self.plan.conditions.len();
         match (subject, self.plan.mode) {
             (Subject::Series { condition, series }, Mode::Single) => {
                 self.members.get(series).is_some_and(|m| m.conditions & (1 << condition) != 0)
             }
             (Subject::Place { node, .. }, Mode::Places) => self.nodes.contains_key(node),
-            (Subject::Cluster { condition }, Mode::Cluster) => condition.is_none_or(reads),
+            (Subject::Cluster { condition }, Mode::Cluster) => condition.is_none_or(exists),
             (Subject::Result { .. }, mode) => mode == Mode::Results,
             (Subject::Silence { condition, node }, mode) => {
-                reads(*condition)
+                exists(*condition)
                     && match node {
                         Some(node) => mode != Mode::Cluster && self.nodes.contains_key(node),
                         None => mode == Mode::Cluster,

@@ -106,13 +106,15 @@ fn places(spots: &[BTreeMap<Spot, (SeriesId, Sample)>]) -> Vec<Spot> {
         jvms.extend(jvm.clone());
         instances.extend(instance.clone());
     }
-    let or_none = |some: BTreeSet<Arc<str>>| -> Vec<Option<Arc<str>>> {
-        if some.is_empty() { vec![None] } else { some.into_iter().map(Some).collect() }
-    };
-    let jvms = or_none(jvms);
-    let instances = or_none(instances);
+    let jvms = each_or_none(jvms);
+    let instances = each_or_none(instances);
     let all = jvms.iter().flat_map(|jvm| instances.iter().map(|instance| (jvm.clone(), instance.clone())));
     all.take(PLACES_MAX).collect()
+}
+
+/// Each of the names, or a single `None` if there are no names.
+fn each_or_none(names: BTreeSet<Arc<str>>) -> Vec<Option<Arc<str>>> {
+    if names.is_empty() { vec![None] } else { names.into_iter().map(Some).collect() }
 }
 
 /// The series of a condition at a place. If there is none with exactly this JVM and instance, takes one that has no
@@ -122,13 +124,7 @@ fn pick(
     jvm: Option<&Arc<str>>,
     instance: Option<&Arc<str>>,
 ) -> Option<(SeriesId, Sample)> {
-    let jvm = jvm.cloned();
-    let instance = instance.cloned();
-    let spot = |jvm: &Option<Arc<str>>, instance: &Option<Arc<str>>| {
-        spots.get(&(jvm.clone(), instance.clone())).copied()
-    };
-    spot(&jvm, &instance)
-        .or_else(|| spot(&jvm, &None))
-        .or_else(|| spot(&None, &instance))
-        .or_else(|| spot(&None, &None))
+    [(jvm, instance), (jvm, None), (None, instance), (None, None)]
+        .into_iter()
+        .find_map(|(jvm, instance)| spots.get(&(jvm.cloned(), instance.cloned())).copied())
 }

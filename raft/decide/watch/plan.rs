@@ -94,11 +94,17 @@ impl Plan {
 
     /// The conditions that read a series, as bits.
     pub(super) fn conditions_on(&self, key: &SeriesKey) -> u16 {
-        let reads = |(position, condition): (usize, &Condition)| {
-            let hit = condition.counter.as_str() == &*key.counter
-                && condition.instance.as_ref().is_none_or(|i| key.instance.as_deref() == Some(i));
-            if hit { 1 << position } else { 0 }
-        };
-        self.conditions.iter().enumerate().map(reads).fold(0, |mask, bit| mask | bit)
+        let mut mask = 0;
+        for (position, condition) in self.conditions.iter().enumerate() {
+            if reads(condition, key) {
+                mask |= 1 << position;
+            }
+        }
+        mask
     }
+}
+
+fn reads(condition: &Condition, key: &SeriesKey) -> bool {
+    condition.counter.as_str() == &*key.counter
+        && condition.instance.as_ref().is_none_or(|instance| key.instance.as_deref() == Some(instance))
 }

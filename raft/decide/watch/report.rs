@@ -17,8 +17,8 @@ impl Watch {
 
     /// The state of the trigger now, with only those subjects that are not ok.
     pub fn summary(&self, env: &impl Environment) -> TriggerReport {
-        let is_ok = |subject: &&Subject| matches!(self.phase(subject), Phase::Ok);
-        let subjects = self.tracked.keys().filter(|subject| !is_ok(subject)).cloned();
+        let subjects =
+            self.tracked.keys().filter(|subject| !matches!(self.phase(subject), Phase::Ok)).cloned();
         self.report_of(subjects.collect(), TriggerReport::SUMMARY_SUBJECTS_MAX, env)
     }
 

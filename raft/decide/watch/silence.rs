@@ -4,30 +4,32 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::{
-    Environment, Mode, Phase, SUBJECTS_AT_ONCE_MAX, SeriesKey, Subject, SubjectState, TriggerEvent, Watch,
-    bits, hold, to_u8,
+    Environment, Member, Mode, Phase, SUBJECTS_AT_ONCE_MAX, SeriesKey, Subject, SubjectState, TriggerEvent,
+    Watch, bits, hold, to_u8,
 };
 use rscaler_model::{Aggregate, Data, Name, NoData, SeriesId, Timestamp};
 
 impl Watch {
     /// When the newest sample of a condition was measured on a node, or on the whole cluster if no node is given.
     pub(super) fn last_heard(&self, condition: usize, node: Option<&Name>) -> Option<Timestamp> {
-        let reads = |conditions: u16| conditions & (1 << condition) != 0;
-        let heard = |member: &super::Member| {
-            if reads(member.conditions) { member.latest.map(|sample| sample.at) } else { None }
-        };
         match node {
-            None => self.members.values().filter_map(heard).max(),
+            None => newest_sample(self.members.values(), condition),
             Some(node) => {
-                self.members_of(self.nodes.get(node)?).filter_map(|(_, member)| heard(member)).max()
+                let members = self.members_of(self.nodes.get(node)?).map(|(_, member)| member);
+                newest_sample(members, condition)
             }
         }
     }
 
     /// For each condition, the time of the newest sample that stands for all nodes.
     fn heard_for_all(&self) -> Vec<Option<Timestamp>> {
-        let heard = |position| self.plan.answers_for_all(position).then(|| self.last_heard(position, None));
-        (0..self.plan.conditions.len()).map(|position| heard(position).flatten()).collect()
+        let mut newest = vec![None; self.plan.conditions.len()];
+        for (position, at) in newest.iter_mut().enumerate() {
+            if self.plan.answers_for_all(position) {
+                *at = self.last_heard(position, None);
+            }
+        }
+        newest
     }
 
     /// Since when a condition has no data: the time of its newest sample, or since when it could have had one.
@@ -102,15 +104,9 @@ impl Watch {
         }
         let positions = 0..self.plan.conditions.len();
         match self.plan.mode {
-            Mode::Cluster => {
-                positions.map(|p| Subject::Silence { condition: to_u8(p), node: None }).collect()
-            }
+            Mode::Cluster => positions.map(|position| silence(to_u8(position), None)).collect(),
             _ => positions
-                .flat_map(|p| {
-                    let silence =
-                        move |node: &Name| Subject::Silence { condition: to_u8(p), node: Some(node.clone()) };
-                    self.nodes.keys().map(silence)
-                })
+                .flat_map(|position| self.nodes.keys().map(move |node| silence(to_u8(position), Some(node))))
                 .collect(),
         }
     }
@@ -130,8 +126,6 @@ impl Watch {
         }
         let is_for_one_node = node.is_some() && self.plan.mode != Mode::Cluster;
         for condition in bits(conditions).map(to_u8) {
-            let silence =
-                |condition, node: Option<&Name>| Subject::Silence { condition, node: node.cloned() };
             // A sample of the whole cluster counts for every node.
             let ended = if is_for_one_node && !self.plan.answers_for_all(condition.into()) {
                 self.tracked.range(silence(condition, node)..=silence(condition, node))
@@ -155,29 +149,12 @@ impl Watch {
         // No samples can be expected from before this time. After a pause of the control plane, the first new samples are
         // awaited, whatever came before.
         let begin = self.row.from.max(env.resumed());
-        let data = |position: usize, heard: Option<Timestamp>, begin: Timestamp| {
-            let is_fresh = |since| hold::is_fresh(since, wall, self.plan.intervals[position]);
-            match heard {
-                Some(at) if is_fresh(at) => Data::Known,
-                _ if is_fresh(begin) => Data::Awaited,
-                _ => Data::Missing,
-            }
-        };
         let mut found = BTreeMap::new();
-        let mut note = |subjects: &mut dyn Iterator<Item = Subject>, data: Data| {
-            if data == Data::Known {
-                return;
-            }
-            for subject in subjects {
-                let known = found.entry(subject).or_insert(data);
-                *known = data.max(*known);
-            }
-        };
         let of_all = self.heard_for_all();
         let mut newest = vec![None; conditions.len()];
         for member in self.of_cluster.iter().filter_map(|id| self.members.get(id)) {
             for position in bits(member.conditions) {
-                newest[position] = newest[position].max(member.latest.map(|sample| sample.at));
+                newest[position] = newest[position].max(member.sampled_at());
             }
         }
         let mut unheard: Vec<BTreeSet<&Name>> = vec![BTreeSet::new(); conditions.len()];
@@ -185,7 +162,7 @@ impl Watch {
             let mut heard = vec![None; conditions.len()];
             for (_, member) in self.members_of(place) {
                 for position in bits(member.conditions) {
-                    heard[position] = heard[position].max(Some(member.latest.map(|sample| sample.at)));
+                    heard[position] = heard[position].max(Some(member.sampled_at()));
                 }
             }
             for (position, heard) in heard.into_iter().enumerate() {
@@ -194,10 +171,10 @@ impl Watch {
                     continue;
                 };
                 newest[position] = at.max(newest[position]);
-                let data = data(position, at.max(of_all[position]), begin);
+                let data = self.data_of(position, at.max(of_all[position]), begin, wall);
                 match self.plan.mode {
-                    Mode::Single => note(&mut self.series_among(position, &place.series), data),
-                    Mode::Places => note(&mut self.places_of(node).into_iter(), data),
+                    Mode::Single => record_gap(&mut found, self.series_among(position, &place.series), data),
+                    Mode::Places => record_gap(&mut found, self.places_of(node), data),
                     Mode::Cluster | Mode::Results => {}
                 }
             }
@@ -205,37 +182,58 @@ impl Watch {
         for (position, at) in newest.into_iter().enumerate() {
             let counter = &conditions[position].counter;
             if self.plan.mode != Mode::Cluster {
-                let silence = |node: Option<&Name>| Subject::Silence {
-                    condition: to_u8(position),
-                    node: node.cloned(),
-                };
                 let is_read = |node: &&Name| env.is_read(counter, node);
                 for node in unheard[position].iter().copied().filter(is_read) {
                     let since = self.nodes.get(node).map_or(begin, |place| place.since.min(wall).max(begin));
-                    note(&mut std::iter::once(silence(Some(node))), data(position, None, since));
+                    let data = self.data_of(position, None, since, wall);
+                    record_gap(&mut found, [silence(to_u8(position), Some(node))], data);
                 }
                 // While one of its nodes has data, the series of a cluster may rest.
                 if self.plan.mode == Mode::Single {
-                    note(&mut self.series_among(position, &self.of_cluster), data(position, at, begin));
+                    let data = self.data_of(position, at, begin, wall);
+                    record_gap(&mut found, self.series_among(position, &self.of_cluster), data);
                 }
                 if at.is_none() && !unheard[position].iter().any(is_read) {
-                    note(&mut std::iter::once(silence(None)), data(position, None, begin));
+                    let data = self.data_of(position, None, begin, wall);
+                    record_gap(&mut found, [silence(to_u8(position), None)], data);
                 }
             } else if self.plan.aggregate != Aggregate::Count {
-                let reads = |subject: &Subject| match subject {
-                    Subject::Cluster { condition } => self.positions(*condition).contains(&position),
-                    _ => false,
-                };
-                note(&mut self.over_cluster().into_iter().filter(reads), data(position, at, begin));
+                let subjects = self
+                    .over_cluster()
+                    .into_iter()
+                    .filter(|subject| self.is_cluster_subject_of(subject, position));
+                record_gap(&mut found, subjects, self.data_of(position, at, begin, wall));
             }
         }
         found
     }
 
+    /// Whether a condition has data at the time `wall`. `sampled_at` is the time of its newest sample, and `begin` is the
+    /// time from which samples can be expected.
+    fn data_of(
+        &self,
+        position: usize,
+        sampled_at: Option<Timestamp>,
+        begin: Timestamp,
+        wall: Timestamp,
+    ) -> Data {
+        let interval = self.plan.intervals[position];
+        match sampled_at {
+            Some(at) if hold::is_fresh(at, wall, interval) => Data::Known,
+            _ if hold::is_fresh(begin, wall, interval) => Data::Awaited,
+            _ => Data::Missing,
+        }
+    }
+
+    /// Whether a subject stands for the whole cluster, and depends on the condition at this position.
+    fn is_cluster_subject_of(&self, subject: &Subject, position: usize) -> bool {
+        matches!(subject, Subject::Cluster { condition } if self.positions(*condition).contains(&position))
+    }
+
     fn series_among(&self, position: usize, series: &BTreeSet<SeriesId>) -> impl Iterator<Item = Subject> {
         let read = series
             .iter()
-            .filter(move |id| self.members.get(id).is_some_and(|m| m.conditions & (1 << position) != 0));
+            .filter(move |id| self.members.get(id).is_some_and(|member| member.is_read_by(position)));
         read.map(move |id| Subject::Series { condition: to_u8(position), series: *id })
     }
 
@@ -248,5 +246,25 @@ impl Watch {
             jvm: None,
             instance: condition.instance.as_deref().map(Arc::from),
         }
+    }
+}
+
+/// The time of the newest sample among the series that the condition at this position reads.
+fn newest_sample<'a>(members: impl Iterator<Item = &'a Member>, position: usize) -> Option<Timestamp> {
+    members.filter(|member| member.is_read_by(position)).filter_map(Member::sampled_at).max()
+}
+
+fn silence(condition: u8, node: Option<&Name>) -> Subject {
+    Subject::Silence { condition, node: node.cloned() }
+}
+
+/// Records that these subjects lack data, unless `data` is `Known`. A subject that is recorded twice keeps the worse state.
+fn record_gap(found: &mut BTreeMap<Subject, Data>, subjects: impl IntoIterator<Item = Subject>, data: Data) {
+    if data == Data::Known {
+        return;
+    }
+    for subject in subjects {
+        let recorded = found.entry(subject).or_insert(data);
+        *recorded = data.max(*recorded);
     }
 }

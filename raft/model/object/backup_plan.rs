@@ -58,10 +58,10 @@ impl BackupPlan {
 
     /// Whether the backups of both plans go to the same place, however they get there.
     pub fn has_place_of(&self, other: &BackupPlan) -> bool {
-        let place =
-            |bucket: &BackupBucket| (bucket.endpoint_url.clone(), bucket.name.clone(), bucket.prefix.clone());
         match (self.bucket(), other.bucket()) {
-            (Some(own), Some(other)) => place(own) == place(other),
+            (Some(own), Some(other)) => {
+                own.endpoint_url == other.endpoint_url && own.name == other.name && own.prefix == other.prefix
+            }
             _ => self.destination == other.destination,
         }
     }
@@ -112,9 +112,6 @@ impl ObjectContent for BackupPlan {
 
 impl BackupBucket {
     fn check(&self, errors: &mut ValidationErrors) {
-        let has_only = |text: &str, others: &str| {
-            text.chars().all(|character| character.is_ascii_alphanumeric() || others.contains(character))
-        };
         errors.require(
             (3..=255).contains(&self.name.len()) && has_only(&self.name, ".-_"),
             "/bucket",
@@ -126,8 +123,7 @@ impl BackupBucket {
             "a region such as `eu-west-1`",
         );
         // A URL can't carry the folders `.` and `..`, nor an empty one.
-        let is_folder = |part: &str| !matches!(part, "" | "." | "..");
-        let has_folders = self.prefix.rsplit('/').skip(1).all(is_folder);
+        let has_folders = self.prefix.rsplit('/').skip(1).all(|folder| !matches!(folder, "" | "." | ".."));
         errors.require(
             self.prefix.len() <= 512 && has_only(&self.prefix, "./-_=") && has_folders,
             "/prefix",
@@ -143,4 +139,9 @@ impl BackupBucket {
             );
         }
     }
+}
+
+/// Whether a text has only ASCII letters, digits, and characters of `others`.
+fn has_only(text: &str, others: &str) -> bool {
+    text.chars().all(|character| character.is_ascii_alphanumeric() || others.contains(character))
 }

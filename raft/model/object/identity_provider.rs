@@ -61,10 +61,8 @@ impl ObjectContent for IdentityProvider {
         for (pointer, text) in texts {
             errors.require((1..=255).contains(&text.len()), pointer, "give 1 to 255 bytes");
         }
-        let is_scope =
-            |scope: &String| !scope.is_empty() && scope.bytes().all(|byte| byte.is_ascii_graphic());
         errors.require(
-            self.scopes.iter().all(is_scope),
+            self.scopes.iter().all(|scope| is_scope(scope)),
             "/scopes",
             "give a list of words, such as [email, groups]",
         );
@@ -74,4 +72,8 @@ impl ObjectContent for IdentityProvider {
             "say which group here each of up to 256 groups of the provider becomes, such as {\"Platform Team\": ops}",
         );
     }
+}
+
+fn is_scope(scope: &str) -> bool {
+    !scope.is_empty() && scope.bytes().all(|byte| byte.is_ascii_graphic())
 }

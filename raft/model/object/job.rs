@@ -85,11 +85,10 @@ impl Job {
 
     /// The values of its parameters for a start that gives `with`.
     pub fn values(&self, with: &Arguments) -> Arguments {
-        let value = |parameter: &Parameter| {
-            let default = || parameter.default.clone().map(Argument::Text);
-            Some((parameter.name.clone(), with.get(&parameter.name).cloned().or_else(default)?))
-        };
-        self.parameters.iter().filter_map(value).collect()
+        self.parameters
+            .iter()
+            .filter_map(|parameter| Some((parameter.name.clone(), value_or_default(parameter, with)?)))
+            .collect()
     }
 
     /// The variables that its steps fill with their results. `find` looks up an action.
@@ -99,10 +98,9 @@ impl Job {
 
     /// The optional parameters without a default, for which `with` has no value or an empty one.
     pub fn left_empty<'a>(&'a self, with: &'a Arguments) -> impl Iterator<Item = &'a Parameter> {
-        let is_empty = |value: &Argument| matches!(value, Argument::Text(text) if text.is_empty());
         let optional =
             self.parameters.iter().filter(|parameter| !parameter.required && parameter.default.is_none());
-        optional.filter(move |parameter| with.get(&parameter.name).is_none_or(is_empty))
+        optional.filter(move |parameter| with.get(&parameter.name).is_none_or(is_empty_text))
     }
 
     /// Its steps with the values that their actions ask for. A step's own value wins. `find` looks up an action.
@@ -123,6 +121,15 @@ impl Job {
     pub fn credentials_mut(&mut self) -> Vec<&mut Option<Credential>> {
         self.webhook.iter_mut().map(|webhook| &mut webhook.secret).collect()
     }
+}
+
+/// The value that `with` gives to a parameter, or else its default.
+fn value_or_default(parameter: &Parameter, with: &Arguments) -> Option<Argument> {
+    with.get(&parameter.name).cloned().or_else(|| parameter.default.clone().map(Argument::Text))
+}
+
+fn is_empty_text(argument: &Argument) -> bool {
+    matches!(argument, Argument::Text(text) if text.is_empty())
 }
 
 /// Adds what is wrong with the values that a start gives. A parameter that is among the `results` needs none.
@@ -196,11 +203,9 @@ pub fn check_job(job: &Job, is_needed: &dyn Fn(&Parameter) -> bool, errors: &mut
         }
     }
     Parameter::check_all(&job.parameters, is_free_variable, errors);
-    let is_for_members = |step: &Step| {
-        step.target == Target::Cluster || matches!(step.target, Target::Selected(_)) && job.cluster.is_some()
-    };
+    let has_step_for_members = job.steps.iter().any(|step| is_for_members(step, job));
     let detail = "a new host would get nothing: give a step the target `cluster`";
-    errors.require(!job.is_release || job.steps.iter().any(is_for_members), "/release", detail);
+    errors.require(!job.is_release || has_step_for_members, "/release", detail);
     let detail = "of two releases at once, the older one could end last: write `queue` or `skip`";
     errors.require(!job.is_release || job.overlap != Overlap::Allow, "/overlap", detail);
     errors.require(job.is_release || !job.pins_files, "/pin_files", "this is for a job with `release: true`");
@@ -212,6 +217,11 @@ pub fn check_job(job: &Job, is_needed: &dyn Fn(&Parameter) -> bool, errors: &mut
     if let Some(webhook) = &job.webhook {
         webhook.check(job, is_needed, errors);
     }
+}
+
+/// Whether a step runs on hosts of the job's cluster, so that it can also run on a new host.
+fn is_for_members(step: &Step, job: &Job) -> bool {
+    step.target == Target::Cluster || matches!(step.target, Target::Selected(_)) && job.cluster.is_some()
 }
 
 fn check_release_options(job: &Job, errors: &mut ValidationErrors) {
@@ -259,15 +269,17 @@ impl JobWebhook {
         for missing in needed.filter(|parameter| !self.with.contains_key(&parameter.name)) {
             errors.fail("/webhook/with", format!("name the field that has the value for `{}`", missing.name));
         }
-        let is_open = |step: &Step| {
-            step.target.needs_run_node() || target_template::needs_cluster(step) && job.cluster.is_none()
-        };
-        if let Some(position) = job.steps.iter().position(is_open) {
+        if let Some(position) = job.steps.iter().position(|step| needs_target_from_start(step, job)) {
             let detail =
                 "a webhook names no host and no cluster: give the job a `cluster`, or name the hosts here";
             errors.fail(&format!("/steps/{position}/target"), detail);
         }
     }
+}
+
+/// Whether a step needs a host or a cluster that the start of the run must name.
+fn needs_target_from_start(step: &Step, job: &Job) -> bool {
+    step.target.needs_run_node() || target_template::needs_cluster(step) && job.cluster.is_none()
 }
 
 fn check_texts<'a>(texts: impl Iterator<Item = &'a String>, pointer: &str, errors: &mut ValidationErrors) {

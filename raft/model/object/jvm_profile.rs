@@ -88,10 +88,8 @@ impl JvmProfile {
     }
 
     fn check_without_jmx(&self, errors: &mut ValidationErrors) {
-        let fits =
-            |text: &String| (1..=PROCESS_BYTES_MAX).contains(&text.len()) && !text.contains(char::is_control);
         errors.require(
-            self.process.as_ref().is_some_and(fits),
+            self.process.as_deref().is_some_and(|process| is_short_line(process, PROCESS_BYTES_MAX)),
             "/process",
             "give the JVM's unit, main class or JAR in at most 255 bytes, such as `tomcat10.service` or `shop-*.jar`",
         );
@@ -180,8 +178,8 @@ impl ObjectContent for JvmProfile {
             if self.user.is_some() { "/password" } else { "/user" },
             "user and password go together",
         );
-        let fits = |user: &String| !user.is_empty() && user.len() <= 255 && !user.contains(char::is_control);
-        errors.require(self.user.as_ref().is_none_or(fits), "/user", "a name of 1 to 255 bytes");
+        let is_user = self.user.as_deref().is_none_or(|user| is_short_line(user, 255));
+        errors.require(is_user, "/user", "a name of 1 to 255 bytes");
         errors.require(
             self.tls || self.trust_store.is_none(),
             "/trust_store",
@@ -203,13 +201,18 @@ impl ObjectContent for JvmProfile {
     }
 }
 
+/// Whether a text has 1 to `bytes_max` bytes, and no control characters.
+fn is_short_line(text: &str, bytes_max: usize) -> bool {
+    (1..=bytes_max).contains(&text.len()) && !text.contains(char::is_control)
+}
+
 /// Whether a certificate can have this as a DNS name. An IP address is not one.
 fn is_dns_name(name: &str) -> bool {
-    let is_label = |label: &str| {
-        (1..=63).contains(&label.len())
-            && label.bytes().all(|b| b.is_ascii_alphanumeric() || b"-_".contains(&b))
-    };
-    name.len() <= 253 && name.split('.').all(is_label) && name.parse::<std::net::IpAddr>().is_err()
+    name.len() <= 253 && name.split('.').all(is_dns_label) && name.parse::<std::net::IpAddr>().is_err()
+}
+
+fn is_dns_label(label: &str) -> bool {
+    (1..=63).contains(&label.len()) && label.bytes().all(|b| b.is_ascii_alphanumeric() || b"-_".contains(&b))
 }
 
 fn is_http(url: &str, tls: bool) -> bool {

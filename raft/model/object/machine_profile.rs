@@ -126,14 +126,16 @@ impl ObjectContent for MachineProfile {
             Supply::Pool { hosts, .. } => check_pool(hosts, errors),
             Supply::Scripts { zones, types, .. } => {
                 for (pointer, names) in [("/zones", zones), ("/types", types)] {
-                    let is_word =
-                        |name: &String| (1..=100).contains(&name.len()) && !name.contains([',', '\0']);
-                    let fit = names.len() <= PARTS_MAX && names.iter().all(is_word);
+                    let fit = names.len() <= PARTS_MAX && names.iter().all(|name| is_zone_or_type(name));
                     errors.require(fit, pointer, "a list of at most 64 names, each without commas");
                 }
             }
         }
     }
+}
+
+fn is_zone_or_type(name: &str) -> bool {
+    (1..=100).contains(&name.len()) && !name.contains([',', '\0'])
 }
 
 fn check_pool(hosts: &[String], errors: &mut ValidationErrors) {

@@ -209,10 +209,14 @@ impl Kind {
 
     /// Finds a kind by any of its names. Case, plural and separators don't matter: `Node`, `nodes`, `SSHProfile`.
     pub fn meant_by(word: &str) -> Option<Kind> {
-        let plain = |name: &str| name.replace(['-', '_', ' '], "").to_lowercase();
-        let meant = plain(word);
-        Kind::ALL.into_iter().find(|kind| kind.info().names.iter().any(|name| plain(name) == meant))
+        let meant = normalized(word);
+        Kind::ALL.into_iter().find(|kind| kind.info().names.iter().any(|name| normalized(name) == meant))
     }
+}
+
+/// A name in lower case and without separators.
+fn normalized(name: &str) -> String {
+    name.replace(['-', '_', ' '], "").to_lowercase()
 }
 
 impl fmt::Display for Kind {

@@ -65,13 +65,8 @@ impl NamedServer {
                 "give an address such as `db.example.org:5432`, or a server that `rscaler services` lists",
             ),
         }
-        let is_local = |server: &str| server.starts_with('/') || server.parse::<u16>().is_ok();
         errors.require(
-            !self.tls
-                || self
-                    .server
-                    .as_deref()
-                    .is_some_and(|server| !is_local(server) && !server.starts_with("http://")),
+            !self.tls || self.server.as_deref().is_some_and(can_use_tls),
             &at("tls"),
             "this goes with a `server` such as `db.example.org:5432`",
         );
@@ -113,6 +108,12 @@ impl NamedServer {
             errors.require(fits, &at("owner"), "give the name of a user of the host");
         }
     }
+}
+
+/// Whether `tls: true` can go with this server. It can't with a path, a port without a host, or an `http://` address.
+fn can_use_tls(server: &str) -> bool {
+    let is_local = server.starts_with('/') || server.parse::<u16>().is_ok();
+    !is_local && !server.starts_with("http://")
 }
 
 /// Scripts get the name as one word, and hand it to clients.

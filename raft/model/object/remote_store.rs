@@ -52,14 +52,15 @@ impl ObjectContent for RemoteStore {
         errors.http_url(&self.url, "http://metrics:8428/api/v1/write");
         errors.http_login(self.username.as_deref(), self.password.as_ref(), self.token.as_ref());
         errors.require(self.counters.len() <= 1000, "/counters", "at most 1000");
-        let is_word = |text: &String| {
-            (1..=150).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_graphic())
-        };
         errors.require(
-            self.tenant.as_ref().is_none_or(is_word),
+            self.tenant.as_deref().is_none_or(is_tenant),
             "/tenant",
             "1 to 150 characters of ASCII, without spaces",
         );
         self.keep.check(errors);
     }
+}
+
+fn is_tenant(text: &str) -> bool {
+    (1..=150).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_graphic())
 }

@@ -101,10 +101,8 @@ impl JobChoices {
     pub fn validate(&self, errors: &mut ValidationErrors) {
         let is_reference = self.reference.as_deref().is_none_or(GitSource::is_reference);
         errors.require(is_reference, "/ref", "a branch, a tag or a whole commit hash, such as `main`");
-        let is_tag =
-            |tag: &String| (1..=TAG_BYTES_MAX).contains(&tag.len()) && !tag.contains(char::is_control);
         for (tags, pointer) in [(&self.tags, "/tags"), (&self.skip_tags, "/skip_tags")] {
-            let fit = tags.len() <= TAGS_MAX && tags.iter().all(is_tag);
+            let fit = tags.len() <= TAGS_MAX && tags.iter().all(|tag| is_tag(tag));
             errors.require(fit, pointer, "at most 100 tags, such as `config`");
         }
         if self.narrows() {
@@ -141,4 +139,8 @@ impl JobChoices {
     pub fn skips(&self, action: &Action) -> bool {
         self.check && !action.kind.is_playbook()
     }
+}
+
+fn is_tag(tag: &str) -> bool {
+    (1..=TAG_BYTES_MAX).contains(&tag.len()) && !tag.contains(char::is_control)
 }

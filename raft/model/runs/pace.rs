@@ -82,24 +82,23 @@ impl Pace {
     /// # Errors
     /// The position of a step that has no clear place, and why.
     pub fn parts(steps: &[(&Step, &Action)]) -> Result<Vec<StepPart>, (usize, &'static str)> {
-        let is_work =
-            |(step, action): &(&Step, &Action)| needs_node(action) && step.options.when.is_forward();
-        let hosts = hosts_of(steps.iter().filter(|pair| is_work(pair)).map(|(step, _)| *step))?;
-        let is_on_hosts =
-            |(step, action): &(&Step, &Action)| needs_node(action) && is_in_batches(step, hosts);
-        let is_rolling = |pair: &(&Step, &Action)| is_work(pair) && is_on_hosts(pair);
+        let work = steps.iter().filter(|(step, action)| is_work(step, action));
+        let hosts = hosts_of(work.map(|(step, _)| *step))?;
+        let is_rolling =
+            |(step, action): &(&Step, &Action)| is_work(step, action) && is_in_batches(step, hosts);
         let first = steps.iter().position(is_rolling).unwrap_or(0);
         let last = steps.iter().rposition(is_rolling).unwrap_or(0);
         let mut parts: Vec<StepPart> = Vec::new();
-        for (position, pair @ (step, action)) in steps.iter().enumerate() {
+        for (position, (step, action)) in steps.iter().enumerate() {
+            let is_on_hosts = needs_node(action) && is_in_batches(step, hosts);
             let is_between = (first..=last).contains(&position);
             let follows_batch = parts.last().is_some_and(|part| *part != StepPart::Once);
             parts.push(match &action.kind {
                 kind if kind.changes_nodes() => {
                     return Err((position, "a job with `batch` adds and removes no hosts: do that in another job"));
                 }
-                _ if is_on_hosts(pair) && step.options.is_full_rollback => StepPart::FullRollback,
-                _ if is_on_hosts(pair) => StepPart::Batch,
+                _ if is_on_hosts && step.options.is_full_rollback => StepPart::FullRollback,
+                _ if is_on_hosts => StepPart::Batch,
                 _ if step.options.is_full_rollback => {
                     return Err((position, "`hosts: changed` is for a step on the hosts of the batches"));
                 }
@@ -110,7 +109,7 @@ impl Pace {
                     }
                     StepPart::Once
                 }
-                _ if is_between && is_work(pair) => {
+                _ if is_between && is_work(step, action) => {
                     return Err((
                         position,
                         "a step with a target of its own runs once: put it before or after the steps of the batches",
@@ -123,6 +122,11 @@ impl Pace {
         }
         Ok(parts)
     }
+}
+
+/// Whether a step runs on hosts while the run goes forward.
+fn is_work(step: &Step, action: &Action) -> bool {
+    needs_node(action) && step.options.when.is_forward()
 }
 
 fn needs_node(action: &Action) -> bool {

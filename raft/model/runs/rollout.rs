@@ -55,12 +55,14 @@ impl Rollout {
     /// Whether the batch with this number has the canaries. Hosts that were left out have proved nothing, and neither have
     /// those whose failure was not counted.
     pub fn is_canary(&self, batch: u32) -> bool {
-        let has_gone_first = |host: &RolloutHost| {
-            (1..batch).contains(&host.batch)
-                && host.state != HostState::LeftOut
-                && (!host.has_failed || self.failures > 0)
-        };
-        self.pace.canary > 0 && !self.hosts.values().any(has_gone_first)
+        self.pace.canary > 0 && !self.hosts.values().any(|host| self.has_gone_first(host, batch))
+    }
+
+    /// Whether a host of a batch before `batch` counts as a canary.
+    fn has_gone_first(&self, host: &RolloutHost, batch: u32) -> bool {
+        (1..batch).contains(&host.batch)
+            && host.state != HostState::LeftOut
+            && (!host.has_failed || self.failures > 0)
     }
 
     /// The hosts of the present batch that still exist.

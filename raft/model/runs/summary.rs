@@ -90,10 +90,13 @@ fn word(value: &Value) -> Cow<'_, str> {
 
 /// Whether a line does not help to tell what a script does: it is blank, a comment, or sets options of the shell.
 fn is_preamble(line: &str) -> bool {
-    let is_option = |byte: u8| byte.is_ascii_alphanumeric() || byte == b' ' || byte == b'-';
-    line.is_empty()
-        || line.starts_with('#')
-        || line.strip_prefix("set -").is_some_and(|options| options.bytes().all(is_option))
+    line.is_empty() || line.starts_with('#') || sets_shell_options(line)
+}
+
+/// Whether a line is only a `set` with options, such as `set -eu`.
+fn sets_shell_options(line: &str) -> bool {
+    let Some(options) = line.strip_prefix("set -") else { return false };
+    options.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b' ' || byte == b'-')
 }
 
 /// Whether a character could hide or reorder the text around it.

@@ -91,10 +91,13 @@ impl Load {
             noise: self.noise + weight(NOISE_UNITS) * (error.abs() - self.noise),
             outliers,
         };
-        // To wait a quarter of the time that a new node needs anyway costs little.
-        let is_due =
-            |since: &Timestamp| now.since(*since) >= policy.warm_up / 4 || is_saturated && now > *since;
-        let Some(since) = outliers.map(|(since, _)| since).filter(is_due) else { return smoothed };
+        let Some((since, _)) = outliers else { return smoothed };
+        // Outliers must last for a quarter of the warm-up, unless the nodes are saturated. This wait costs little,
+        // because a new node needs the whole warm-up anyway.
+        let is_due = now.since(since) >= policy.warm_up / 4 || is_saturated && now > since;
+        if !is_due {
+            return smoothed;
+        }
         // One odd sample holds until the next one comes.
         let is_single = is_above && sampled.is_some_and(|sampled| sampled <= since + CLOCK_LAG);
         if is_single && now.since(since) < UNIT_MAX && !policy.warm_up.is_zero() {

@@ -267,11 +267,10 @@ impl Keyring {
     /// keeps the hash of the key that it was made with.
     pub fn token_hashes(&self, text: &str) -> Vec<TokenHash> {
         let hash = sha256(&[text.as_bytes()]);
-        let with = |(key_id, key): (&u32, &SecretBytes)| {
-            let mac = mac_with(key, Purpose::Token, &hash);
-            TokenHash { key_id: *key_id, mac }
-        };
-        self.keys.iter().rev().map(with).collect()
+        let newest_first = self.keys.iter().rev();
+        newest_first
+            .map(|(&key_id, key)| TokenHash { key_id, mac: mac_with(key, Purpose::Token, &hash) })
+            .collect()
     }
 
     /// Seals the password hash of the user `name`.

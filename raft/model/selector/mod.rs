@@ -148,11 +148,7 @@ impl NodeSelector {
     pub fn name_filter(&self) -> impl Fn(&Name) -> bool + use<> {
         let included: Vec<WildMatch> = self.included().map(WildMatch::new).collect();
         let excluded: Vec<WildMatch> = self.excluded().map(WildMatch::new).collect();
-        move |name| {
-            let is_among =
-                |patterns: &[WildMatch]| patterns.iter().any(|pattern| pattern.matches(name.as_str()));
-            (included.is_empty() || is_among(&included)) && !is_among(&excluded)
-        }
+        move |name| (included.is_empty() || matches_any(&included, name)) && !matches_any(&excluded, name)
     }
 
     /// Adds what is wrong with the selector at `pointer`.
@@ -165,19 +161,24 @@ impl NodeSelector {
             pointer,
             "give `cluster`, `nodes` or `labels`; `*` as a node stands for all",
         );
-        let is_pattern = |name: &String| {
-            let name = name.strip_prefix('!').unwrap_or(name);
-            let is_allowed = |b: u8| b.is_ascii_lowercase() || b.is_ascii_digit() || b"._-*?".contains(&b);
-            (1..=PART_BYTES_MAX).contains(&name.len()) && name.bytes().all(is_allowed)
-        };
         errors.require(
-            names.len() <= PARTS_MAX && names.iter().all(is_pattern),
+            names.len() <= PARTS_MAX && names.iter().all(|name| is_name_pattern(name)),
             &format!("{pointer}/nodes"),
             "give up to 32 names of nodes; they may contain `*` and `?`",
         );
         let fits = labels.0.len() <= PARTS_MAX && labels.to_string().len() <= PARTS_MAX * PART_BYTES_MAX;
         errors.require(fits, &format!("{pointer}/labels"), "give up to 32 short conditions");
     }
+}
+
+fn matches_any(patterns: &[WildMatch], name: &Name) -> bool {
+    patterns.iter().any(|pattern| pattern.matches(name.as_str()))
+}
+
+fn is_name_pattern(text: &str) -> bool {
+    let pattern = text.strip_prefix('!').unwrap_or(text);
+    (1..=PART_BYTES_MAX).contains(&pattern.len())
+        && pattern.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b"._-*?".contains(&b))
 }
 
 impl fmt::Display for NodeSelector {

@@ -96,10 +96,8 @@ impl ActionContent for AnsibleAction {
             );
         }
         for (tags, pointer) in [(&self.tags, "/tags"), (&self.skip_tags, "/skip_tags")] {
-            let is_tag =
-                |tag: &String| !tag.is_empty() && tag.len() <= 128 && !tag.contains(char::is_control);
             errors.require(
-                tags.len() <= TAGS_MAX && tags.iter().all(is_tag),
+                tags.len() <= TAGS_MAX && tags.iter().all(|tag| is_tag(tag)),
                 pointer,
                 "at most 100 tags, such as `config`",
             );
@@ -107,4 +105,8 @@ impl ActionContent for AnsibleAction {
         let fits = self.extra_vars.as_ref().is_none_or(|json| json.len() <= EXTRA_VARS_BYTES_MAX);
         errors.require(fits, "/extra_vars", "at most 64 KiB; put more into `group_vars`");
     }
+}
+
+fn is_tag(tag: &str) -> bool {
+    !tag.is_empty() && tag.len() <= 128 && !tag.contains(char::is_control)
 }

@@ -49,16 +49,18 @@ impl ScriptOptions {
     pub const SECRET_RESULT: &str = "sealed-result";
 
     pub(super) fn check(&self, errors: &mut ValidationErrors) {
-        let is_user = |user: &String| {
-            let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"._-@".contains(&byte);
-            (1..=64).contains(&user.len()) && user.bytes().all(is_allowed) && !user.starts_with('-')
-        };
         errors.require(
-            self.user.iter().all(is_user),
+            self.user.as_deref().is_none_or(is_user_name),
             "/sudo",
             "`true`, or the name of a user such as `postgres`",
         );
     }
+}
+
+fn is_user_name(user: &str) -> bool {
+    (1..=64).contains(&user.len())
+        && user.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-@".contains(&byte))
+        && !user.starts_with('-')
 }
 
 impl ActionContent for CommandAction {

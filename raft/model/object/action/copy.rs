@@ -54,13 +54,17 @@ impl ActionContent for CopyAction {
         let is_mode =
             matches!(self.mode.len(), 3 | 4) && self.mode.bytes().all(|b| (b'0'..=b'7').contains(&b));
         errors.require(is_mode, "/mode", "octal digits in quotes, such as `\"0644\"`");
-        let is_owner = |owner: &String| {
-            let is_known = |c: char| c.is_ascii_alphanumeric() || "._-$:".contains(c);
-            !owner.is_empty()
-                && owner.len() <= OWNER_BYTES_MAX
-                && !owner.starts_with('-')
-                && owner.chars().all(is_known)
-        };
-        errors.require(self.owner.iter().all(is_owner), "/owner", "a user, and a group if wanted: `app:app`");
+        errors.require(
+            self.owner.as_deref().is_none_or(is_owner),
+            "/owner",
+            "a user, and a group if wanted: `app:app`",
+        );
     }
+}
+
+fn is_owner(owner: &str) -> bool {
+    !owner.is_empty()
+        && owner.len() <= OWNER_BYTES_MAX
+        && !owner.starts_with('-')
+        && owner.chars().all(|c| c.is_ascii_alphanumeric() || "._-$:".contains(c))
 }

@@ -69,12 +69,9 @@ impl ActionContent for EmailAction {
     fn check(&self, _timeout: Duration, errors: &mut ValidationErrors) {
         errors.word("/host", &self.host);
         errors.require((1..=50).contains(&self.to.len()), "/to", "give 1 to 50 addresses");
-        let is_address = |text: &String| {
-            text.len() <= 320 && text.matches('@').count() == 1 && !text.contains(char::is_control)
-        };
         let detail = "an address such as ops@example.com or Ops <ops@example.com>";
         errors.require(is_address(&self.from), "/from", detail);
-        errors.require(self.to.iter().all(is_address), "/to", detail);
+        errors.require(self.to.iter().all(|address| is_address(address)), "/to", detail);
         errors.require(
             self.username.is_some() == self.password.is_some(),
             "/password",
@@ -84,4 +81,8 @@ impl ActionContent for EmailAction {
         let is_exposed = self.password.is_some() && self.security == SmtpSecurity::None;
         errors.require(!is_exposed, "/security", "a password is only sent with `starttls` or `tls`");
     }
+}
+
+fn is_address(text: &str) -> bool {
+    text.len() <= 320 && text.matches('@').count() == 1 && !text.contains(char::is_control)
 }

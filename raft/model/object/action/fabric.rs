@@ -64,12 +64,6 @@ impl ActionContent for FabricAction {
             "/tasks",
             "1 to 100 tasks of the script, such as `deploy:version=2.5`",
         );
-        let is_task = |task: &String| {
-            !task.is_empty()
-                && task.len() <= TASK_BYTES_MAX
-                && !task.starts_with('-')
-                && !task.contains(char::is_control)
-        };
         for (position, task) in self.tasks.iter().enumerate() {
             errors.require(
                 is_task(task),
@@ -79,4 +73,11 @@ impl ActionContent for FabricAction {
         }
         errors.require(self.files.len() <= FILES_MAX, "/files", "at most 100 files");
     }
+}
+
+fn is_task(task: &str) -> bool {
+    !task.is_empty()
+        && task.len() <= TASK_BYTES_MAX
+        && !task.starts_with('-')
+        && !task.contains(char::is_control)
 }

@@ -17,9 +17,15 @@ impl Spread {
 impl Action {
     /// Whether one `fab` runs for all nodes of a step, as in a checkout. Several nodes then have a single task.
     pub fn is_one_fab(&self) -> bool {
-        let is_plain_project =
-            || self.kind.in_project().is_some() && self.spread.parallelism == 0 && !self.spread.is_rolling();
-        self.kind.is_fabric() && self.kind.fab().map_or_else(is_plain_project, |fab| fab == Fab::One)
+        if !self.kind.is_fabric() {
+            return false;
+        }
+        match self.kind.fab() {
+            Some(fab) => fab == Fab::One,
+            None => {
+                self.kind.in_project().is_some() && self.spread.parallelism == 0 && !self.spread.is_rolling()
+            }
+        }
     }
 
     /// The spread with which a `fab` for each node is as careful as one for all: the nodes take turns, and the first failure

@@ -78,12 +78,8 @@ impl Spread {
         errors.duration("/batch_pause", self.pause, Duration::ZERO, Duration::from_secs(12 * 3600));
         let has_groups = self.batch > 0 || self.canary > 0;
         errors.require(self.pause.is_zero() || has_groups, "/batch_pause", "this needs `batch` or `canary`");
-        let is_key = |label: &String| (1..=63).contains(&label.len());
-        errors.require(
-            self.order.label.iter().all(is_key),
-            "/order",
-            "`name` or the key of a label, after `-` to reverse it",
-        );
+        let is_key = self.order.label.iter().all(|label| (1..=63).contains(&label.len()));
+        errors.require(is_key, "/order", "`name` or the key of a label, after `-` to reverse it");
         let is_by_node = kind.content().needs_node() && !kind.content().is_joint() && !kind.changes_nodes();
         let detail = "this type of action does not go from node to node; in a playbook, use `serial`";
         errors.require(is_by_node || self.canary == 0, "/canary", detail);

@@ -55,9 +55,7 @@ impl MetricFilter {
 
     /// Whether a metric is stored. The first call compiles the patterns.
     pub fn accepts(&self, metric: &str) -> bool {
-        let compile =
-            |patterns: &Vec<String>| (!patterns.is_empty()).then(|| any_of(patterns).ok()).flatten();
-        let [keep, drop] = self.compiled.get(|| [&self.keep, &self.drop].map(compile));
+        let [keep, drop] = self.compiled.get(|| [compile(&self.keep), compile(&self.drop)]);
         keep.as_ref().is_none_or(|keep| keep.is_match(metric))
             && !drop.as_ref().is_some_and(|drop| drop.is_match(metric))
     }
@@ -75,6 +73,11 @@ impl MetricFilter {
         check_patterns(errors, "/drop", &self.drop, is_wildcard);
         self.relabelling.check(errors);
     }
+}
+
+/// One regular expression for all patterns. `None` if there are no patterns, or if they don't compile.
+fn compile(patterns: &[String]) -> Option<Regex> {
+    if patterns.is_empty() { None } else { any_of(patterns).ok() }
 }
 
 pub(super) fn check_patterns(

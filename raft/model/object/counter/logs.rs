@@ -106,8 +106,8 @@ fn check_ranges(bracket: &str) -> Result<&'static str, &'static str> {
     if inner.len() > 2 && inner.starts_with(':') && inner.ends_with(':') {
         return Err("a class needs two pairs of brackets, as in `[[:digit:]]`");
     }
-    let is_backwards = |range: &[u8]| range[1] == b'-' && range[0] > range[2];
-    if inner.as_bytes().windows(3).any(is_backwards) {
+    let runs_backwards = inner.as_bytes().windows(3).any(|range| range[1] == b'-' && range[0] > range[2]);
+    if runs_backwards {
         return Err("a range in `[...]` runs backwards: put a `-` that is meant as such at the end");
     }
     Ok(".")

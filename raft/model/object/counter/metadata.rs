@@ -26,7 +26,6 @@ impl MetricMetadata {
 
     /// The same, with texts that are short enough to be stored.
     pub fn shortened(&self) -> MetricMetadata {
-        let cut = |text: &str, max| text[..text.floor_char_boundary(max)].to_string();
         MetricMetadata {
             metric: cut(&self.metric, MetricMetadata::METRIC_BYTES_MAX),
             kind: cut(&self.kind, 32),
@@ -34,6 +33,11 @@ impl MetricMetadata {
             unit: cut(&self.unit, 64),
         }
     }
+}
+
+/// The longest start of a text that takes at most `bytes_max` bytes and ends with a whole character.
+fn cut(text: &str, bytes_max: usize) -> String {
+    text[..text.floor_char_boundary(bytes_max)].to_string()
 }
 
 impl From<rscaler_labels::Metadata> for MetricMetadata {

@@ -55,8 +55,6 @@ impl LinuxOptions {
             is_unit,
             "a unit such as `nginx` or `postgresql@15-main`, or a pattern such as `worker@*`",
         );
-        let is_program = |name: &str| (1..=255).contains(&name.len()) && !name.contains(char::is_control);
-        let is_program = |name: &str| is_program(name) && !name.starts_with('/') && !name.contains('*');
         let program = "a program as `ps -e` names it, such as `nginx`: no path, and no pattern";
         check_names(errors, "/processes", &self.processes, is_program, program);
         if let Some(directory) = &self.textfile_directory {
@@ -72,10 +70,17 @@ impl LinuxOptions {
     }
 }
 
+fn is_program(name: &str) -> bool {
+    (1..=255).contains(&name.len())
+        && !name.contains(char::is_control)
+        && !name.starts_with('/')
+        && !name.contains('*')
+}
+
 pub(super) fn is_unit(name: &str) -> bool {
     let is_template = name.ends_with('@') || name.contains("@.");
-    let is_allowed = |c: char| c.is_ascii_alphanumeric() || r":-_.@\*".contains(c);
-    (1..=255).contains(&name.len()) && name.chars().all(is_allowed) && !is_template
+    let has_valid_characters = name.chars().all(|c| c.is_ascii_alphanumeric() || r":-_.@\*".contains(c));
+    (1..=255).contains(&name.len()) && has_valid_characters && !is_template
 }
 
 fn check_names(

@@ -151,14 +151,7 @@ impl Relabel {
                 let lower_half = u128::from_be_bytes(md5::compute(&value).0) as u64;
                 set(&(lower_half % self.modulus.max(1)).to_string())
             }
-            A::LabelMap => {
-                let renamed = |(name, value)| Some((expand(regex, name, &self.replacement)?, value));
-                let copies: Vec<_> =
-                    labels.iter().filter_map(renamed).filter(|(name, _)| !name.is_empty()).collect();
-                Some(Labels::new(
-                    labels.iter().chain(copies.iter().map(|(name, value)| (name.as_str(), *value))),
-                ))
-            }
+            A::LabelMap => Some(self.copy_matching_labels(regex, &labels)),
             A::Replace => {
                 let name = expand(regex, &value, &self.target_label).filter(|name| !name.is_empty());
                 let new = name
@@ -166,6 +159,16 @@ impl Relabel {
                 Some(new.unwrap_or(labels))
             }
         }
+    }
+
+    /// Adds a copy of each label whose name matches, under the name that `replacement` gives.
+    fn copy_matching_labels(&self, regex: &Regex, labels: &Labels) -> Labels {
+        let copies: Vec<_> = labels
+            .iter()
+            .filter_map(|(name, value)| Some((expand(regex, name, &self.replacement)?, value)))
+            .filter(|(name, _)| !name.is_empty())
+            .collect();
+        Labels::new(labels.iter().chain(copies.iter().map(|(name, value)| (name.as_str(), *value))))
     }
 
     fn check(&self, errors: &mut ValidationErrors, pointer: &str) {

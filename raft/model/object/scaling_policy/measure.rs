@@ -139,10 +139,13 @@ impl MeasureSource {
 
 /// The first metric of an expression, as far as its text tells.
 fn first_metric(expression: &str) -> Option<Name> {
-    let is_part = |c: char| c.is_ascii_alphanumeric() || c == '_';
-    let words = expression.split_inclusive(|c| !is_part(c)).filter(|word| !word.ends_with('('));
-    let names = words.map(|word| word.trim_end_matches(|c| !is_part(c)));
+    let words = expression.split_inclusive(is_separator).filter(|word| !word.ends_with('('));
+    let names = words.map(|word| word.trim_end_matches(is_separator));
     names.filter(|name| name.contains('_')).find_map(|name| Name::new(name).ok())
+}
+
+fn is_separator(character: char) -> bool {
+    !character.is_ascii_alphanumeric() && character != '_'
 }
 
 /// What an expression of a policy is for.
