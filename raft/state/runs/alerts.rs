@@ -1,4 +1,4 @@
-//! The alerts that a run repairs or tells of.
+//! Looks up the alerts that a run repairs or sends notifications about.
 
 use std::sync::Arc;
 
@@ -11,7 +11,8 @@ impl State {
         Some(&self.run(id)?.alerts.as_ref()?.alerts.first()?.alert)
     }
 
-    /// The alerts that a run, or the one that it repeats, repairs or tells of, and how many of these are left out.
+    /// Returns the alerts that a run repairs or sends notifications about, and the number of further alerts that are not stored. A
+    /// retry uses the alerts of the original run.
     pub fn alerts_of_run<'a>(&'a self, run: &'a Run) -> (&'a [RunAlert], u32) {
         self.first_run(run)
             .alerts

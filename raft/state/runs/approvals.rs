@@ -49,7 +49,7 @@ impl State {
         Ok(Reply::Done)
     }
 
-    /// Returns whether the run has waited for an approval.
+    /// Removes the run from the index of pending approvals. Returns whether it was waiting for one.
     pub(crate) fn stop_asking(&mut self, id: RunId) -> bool {
         let deadline = self.runs.by_id.get(&id).and_then(|run| deadline(run));
         deadline.is_some_and(|deadline| self.runs.approvals.remove(&(deadline, id)))

@@ -29,13 +29,14 @@ impl State {
         Ok(Reply::Run(run))
     }
 
-    /// Whether the script of a step names a label. With an empty one, it might act on the wrong files.
+    /// Whether a step's inline script reads an alert label (`RSCALER_LABEL_*`). If that variable were empty, the script might act on
+    /// the wrong files.
     fn reads_labels(&self, step: &Step) -> bool {
         let Some(action) = self.action_of_step(step) else { return false };
         matches!(&action.kind, ActionKind::Command(command) if matches!(&command.script, Value::Inline(text) if text.contains("RSCALER_LABEL_")))
     }
 
-    /// Refuses steps that act on the run's node. Called for a run that has none.
+    /// Refuses steps that act on the run's host. It is called if the request names no host.
     fn check_needs_no_node(&self, steps: &[Step]) -> Result<(), Rejection> {
         let Some(position) = steps.iter().position(|step| self.step_acts_on_run_node(step)) else {
             return Ok(());
@@ -53,7 +54,7 @@ impl State {
             && self.action_of_step(step).is_some_and(|action| action.kind.content().needs_node())
     }
 
-    /// Refuses a node of another cluster than the trigger's.
+    /// Refuses a host whose cluster the trigger does not watch.
     fn check_is_watched(&self, name: &Name, trigger: &Trigger) -> Result<(), Rejection> {
         let Some(node) = self.node(name).filter(|node| !trigger.covers(&node.cluster)) else { return Ok(()) };
         let watched: Vec<_> = trigger.clusters().flatten().map(Name::as_str).collect();
@@ -68,7 +69,8 @@ fn wrong_node(detail: String) -> Rejection {
     Rejection { kind: RejectionKind::Invalid, message, fields }
 }
 
-/// The steps get the labels of the first alert that fires on the node. Refuses steps that read labels if no alert fires.
+/// Returns the trigger's first alert that fires on the host, so that the steps get its labels. If no alert fires, it refuses steps that
+/// read labels.
 pub(super) fn alerts_by_hand(
     state: &State,
     name: &Name,

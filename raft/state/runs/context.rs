@@ -4,7 +4,7 @@ use crate::State;
 use crate::triggers::firing;
 use rscaler_model::{Actor, Alert, Argument, Arguments, Cause, Run, Task};
 
-/// How many retries of retries still know what started the first run.
+/// The maximum number of runs that are followed back through a chain of retries to find the original run.
 const RETRIES_FOLLOWED: usize = 32;
 
 impl State {
@@ -30,7 +30,7 @@ impl State {
         values.collect()
     }
 
-    /// A retry acts for the same reason as the run that it repeats.
+    /// Returns the cause of the original run, because a retry acts for the same reason as the run that it repeats.
     pub(crate) fn first_cause<'a>(&'a self, run: &'a Run) -> &'a Cause {
         &self.first_run(run).cause
     }

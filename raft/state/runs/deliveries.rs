@@ -54,7 +54,8 @@ impl State {
         let now = self.globals.clock.elapsed;
         let mut all = self.runs.deliveries.remove(job).map(Arc::unwrap_or_clone).unwrap_or_default();
         all.retain(|taken| now < taken.until);
-        // Alertmanager tells of all alerts of a group each time. Each must count once.
+        // Remove these ids from earlier requests, so that each is stored once. Alertmanager resends all alerts of a group in every
+        // request.
         let ids = BTreeSet::from_iter(&delivery.ids);
         all.iter_mut().for_each(|taken| taken.ids.retain(|id| !ids.contains(id)));
         all.retain(|taken| !taken.ids.is_empty() || now < taken.at + PERIOD);

@@ -1,4 +1,4 @@
-//! Cancels and pauses runs. The steps that clean up outlast the first cancel, but not a second one.
+//! Cancels and pauses runs. Cleanup steps still run after the first cancel; a second cancel ends them too.
 
 use crate::history::NewFact;
 use crate::{Notice, State};
@@ -16,7 +16,7 @@ impl State {
         self.cancel_run(id)
     }
 
-    /// A cancel of this run then ends all of its steps.
+    /// Marks the run as aborted, so that a cancel also ends its cleanup steps.
     pub(crate) fn forgo_clean_up(&mut self, id: RunId) {
         if self.run(id).is_some_and(|run| cleans_up(run)) {
             self.runs.change_run(id, |run| run.is_aborted = true);
@@ -64,7 +64,8 @@ impl State {
         if !run.cancel_requested {
             return false;
         }
-        // A run that has done nothing has nothing to clean up, and another run of its job may be at work.
+        // A cleanup step survives the cancel only if another step has begun a task. Otherwise there is nothing to clean up, and the
+        // step could disturb another run of the same job.
         let mut other_steps = run.steps.iter().filter(|other| !std::ptr::eq(*other, step));
         let cleans_up = step.when.outlasts_cancel()
             && other_steps.any(|other| other.task_count() > other.unbegun + other.past.unbegun)

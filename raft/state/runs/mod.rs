@@ -1,4 +1,4 @@
-//! Runs. Their steps are carried out in order, each on its targets.
+//! Creates, advances and ends runs. A run executes its steps in order, each on its own targets.
 
 pub(super) mod alerts;
 pub(super) mod approvals;
@@ -75,8 +75,8 @@ impl State {
         Ok(Reply::Run(run))
     }
 
-    /// Checks the arguments and selectors that a person has given. Those of triggers and schedules were checked when these were
-    /// stored.
+    /// Validates the arguments and selectors that a person has given. Those of triggers and schedules were validated when the trigger
+    /// or schedule was stored.
     pub(super) fn check_requested(&self, steps: &[Planned]) -> Result<(), Rejection> {
         let mut errors = ValidationErrors::default();
         let mut results = BTreeSet::<&str>::new();
@@ -136,7 +136,7 @@ impl State {
         self.create_run_for(None, cause, scope, steps, retry_of)
     }
 
-    /// The same for a run that repairs alerts, or tells of them.
+    /// Creates a run like `create_run`, and attaches the alerts that the run repairs or sends notifications about.
     pub(super) fn create_run_for(
         &mut self,
         alerts: Option<RunAlerts>,
@@ -214,7 +214,7 @@ impl State {
         self.finish_run(id);
     }
 
-    /// Goes on with a run that has waited at the step `index`.
+    /// Resumes a run that was waiting at the step `index`.
     pub(super) fn resume_step(&mut self, id: RunId, index: u32) {
         if self.rollout_of(id).is_some() { self.continue_rollout(id) } else { self.start_step(id, index) }
     }
@@ -257,10 +257,10 @@ impl State {
             }
             return;
         }
-        // To look at a node costs about a tenth of what a task costs.
+        // Searching for hosts counts toward the entry's task limit: checking one host costs about a tenth of creating a task.
         self.tasks_made += self.nodes_searched_for(&step.target) / 10;
         let Some(action) = self.plan(&step.plan) else { return };
-        // The label may have been set since the run began.
+        // Check the `protected` label again, because it may have been set since the run began.
         if let (ActionKind::RemoveNode(remove), Target::Named(node)) = (&action.kind, &step.target)
             && (remove.part == RemovePart::LeaveService && self.is_protected(node)
                 || step.is_inner && self.is_spared(node))
@@ -488,13 +488,13 @@ fn has_valid_node_count(target: &Target) -> bool {
     }
 }
 
-/// Whether a step has failed. There is nothing to undo after one that was not allowed to run.
+/// Whether a step has failed and may have left work to undo. A step that was never approved did not run, so it does not count.
 fn can_be_undone(step: &RunStep) -> bool {
     step.has_failed()
         && step.approval.as_ref().is_none_or(|approval| matches!(approval.decision, Some((_, true))))
 }
 
-/// The refusal of a request with these mistakes, if there are any.
+/// Returns a rejection that lists the validation errors, or `Ok` if there are none.
 fn refuse_fields(errors: ValidationErrors) -> Result<(), Rejection> {
     let Some((_, first)) = errors.found.first() else { return Ok(()) };
     let message = first.clone();

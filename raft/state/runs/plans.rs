@@ -57,7 +57,7 @@ pub(crate) struct Planned {
     pub(crate) step: RunStep,
     action: Arc<Action>,
     job: Option<Arc<JobRun>>,
-    /// Results of another run that its run begins with.
+    /// The step results, copied from an earlier run, that the new run starts with.
     results: BTreeMap<String, String>,
 }
 
@@ -172,14 +172,14 @@ impl Planned {
         self
     }
 
-    /// A step of a release for one machine that catches up. It was approved before.
+    /// Plans a step of a release for one host that catches up. It needs no approval, because the release was already approved.
     pub(crate) fn of_release(
         step: &ReleasedStep,
         node: &Name,
         job: &Arc<JobRun>,
         results: &BTreeMap<String, String>,
     ) -> Planned {
-        // As for the steps of its deployment: a machine must not fail because a peer has.
+        // Retry the step if its executor is lost, as in a deployment: the failure of a peer must not fail the machine.
         let action = Arc::new(Action { on_executor_loss: OnExecutorLoss::Retry, ..(*step.action).clone() });
         let mut planned = Planned::new(
             step.name.clone(),
@@ -325,7 +325,8 @@ impl State {
         }
     }
 
-    /// The same for a schedule or a trigger, whose job takes the values that the cluster of `scope` keeps.
+    /// Plans steps like `plan_steps`, for a schedule or a trigger. Its job also gets the `per_cluster` values of the cluster in
+    /// `scope`.
     pub(crate) fn plan_steps_in(
         &self,
         scope: &Scope,
@@ -425,7 +426,8 @@ impl State {
         }
     }
 
-    /// What people call a step: the name of its action, or else what that does. `None` for a part that has no name.
+    /// Returns a step's display title: the name of its action, or else a summary of the action. Returns `None` for an unnamed inner
+    /// step.
     pub(crate) fn title_of(&self, step: &RunStep) -> Option<String> {
         step.action.as_ref().map(Name::to_string).or_else(|| versioned::inline_title(self, step))
     }

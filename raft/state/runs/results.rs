@@ -21,7 +21,7 @@ pub type StepResult = Result<String, String>;
 /// The results of the steps before a task.
 struct EarlierResults {
     by_variable: BTreeMap<String, StepResult>,
-    /// Why a step that has succeeded has printed nothing that can be passed on.
+    /// The reason, if a step succeeded but its output cannot be passed on as a result.
     unusable: Option<String>,
 }
 
@@ -93,7 +93,8 @@ impl State {
                 continue;
             }
             let is_own = self.task_on(step, node).or(self.task_on(step, None)).is_some();
-            // Several steps may fill one variable. The newest that ran counts, but a node's own result outlasts those of others.
+            // Several steps may set one variable. The last one that ran wins, except that a result from other hosts never replaces this
+            // host's own result.
             if results.contains_key(variable) && (!step.has_tasks() || !is_own && own.contains(variable)) {
                 continue;
             }
@@ -115,7 +116,7 @@ impl State {
         EarlierResults { by_variable: results, unusable }
     }
 
-    /// The value that stands in for what an earlier step of a task's run has printed.
+    /// Returns the stored result that replaces the output of an earlier step, if that step is marked to use one.
     fn recorded_result(&self, task: &Task, step: &RunStep, variable: &str) -> Option<&String> {
         if step.has_recorded_result { self.run(task.run)?.results.get(variable) } else { None }
     }
@@ -160,7 +161,7 @@ impl State {
         self.task(step.all_tasks().next()?).map(|task| &**task)
     }
 
-    /// Called when a run ends.
+    /// Deletes the files of all tasks with a secret result. It is called when a run ends.
     pub(super) fn erase_secret_results(&mut self, id: RunId) {
         let steps =
             self.run(id).into_iter().flat_map(|run| &run.steps).filter(|step| self.has_secret_result(step));
@@ -243,7 +244,7 @@ impl State {
             Some(printed) => printed,
             None => self.logged_stdout(task)?,
         })?;
-        // A shell would replace it by the names of files.
+        // Refuse output with a masked secret, because a shell would expand `***` to file names.
         if text.contains(MASK) {
             return Err(format!("it printed `{MASK}`, which stands for a secret"));
         }

@@ -32,7 +32,7 @@ impl State {
         let job = run.job.as_ref().map(|job| Arc::new(JobRun { is_continued, ..(**job).clone() }));
         let mut steps = Vec::new();
         let mut approval = None;
-        // Steps that belong to an earlier one are put into the run again.
+        // Inner steps are skipped here, because creating the new run adds them again.
         for step in run.steps.iter().filter(|step| !step.is_inner) {
             let mut with = step.with.clone();
             for (name, argument) in with.iter_mut().filter(|(_, argument)| **argument == Argument::Erased) {
@@ -48,7 +48,8 @@ impl State {
             match planned {
                 Some(planned) if matches!(step.when, When::Failed | When::Cancelled) => steps.push(planned),
                 Some(planned) => steps.push(planned.approved_by(approval.take())),
-                // An approval may be meant for the steps after it, too.
+                // The approval of a step that is not repeated moves to the next step, because it may be meant to guard the later steps
+                // too.
                 None => approval = Approval::stricter(approval, step.approval.as_ref().map(|old| old.rule)),
             }
         }
@@ -103,7 +104,8 @@ impl State {
         Ok(())
     }
 
-    /// The old steps would pass by an approval or a limit that the job has got since.
+    /// Refuses a retry if the job was changed or deleted since the run began. The old steps would bypass any approval or limit that was
+    /// added since.
     fn check_job_unchanged(&self, run: &Run) -> Result<(), Rejection> {
         let Some(job) = self.job_of(run.id).map(|job| &job.name) else { return Ok(()) };
         let what = match self.object(Kind::Job, job) {
@@ -117,8 +119,9 @@ impl State {
         )))
     }
 
-    /// A retry repeats a step that has a result, and the step may then print another value. So in a retry of the failed nodes, a
-    /// node may do one step with the old result, and the next step with the new result.
+    /// Describes the risk of mixed results in a retry of only the failed hosts, if there is one. A retry repeats each step that has a
+    /// result, and the step may then print another value. A host could then have run one step with the old value and run the next with
+    /// the new one.
     pub fn risk_of_mixed_results(&self, run: &Run) -> Option<String> {
         for (index, step) in run.steps.iter().enumerate() {
             // In the batches of a rollout, each host prints its own result.
@@ -182,7 +185,7 @@ impl State {
         missed
     }
 
-    /// What is left to do of a step.
+    /// Returns the part of a step that a retry of only the failures repeats, or `None` if nothing is left to do.
     fn failed_part(&self, run: &Run, step: &RunStep, planned: Planned) -> Result<Option<Planned>, Rejection> {
         let action = planned.action();
         if action.kind.changes_nodes() {
@@ -191,7 +194,8 @@ impl State {
                 run.id
             )));
         }
-        // A step that cleans up may be needed again, and later steps need the result of an earlier one on all nodes.
+        // Repeat the whole step if it is a cleanup step, which may be needed again, if it has a result, which later steps need on all
+        // hosts, or if it runs in batches.
         if step.when != When::Succeeded || action.result.is_some() || step.part != StepPart::Once {
             return Ok(Some(planned));
         }
@@ -223,7 +227,8 @@ impl State {
     }
 }
 
-/// The steps of batches do not count: a rollout knows which hosts it has rolled back, and these take all their steps again.
+/// Whether a `when: failed` or `when: cancelled` step has run and may have undone successful work. Steps in batches do not count: a
+/// rollout knows which hosts it has rolled back, and those repeat all their steps.
 fn may_have_undone_work(step: &RunStep) -> bool {
     matches!(step.when, When::Failed | When::Cancelled) && step.part == StepPart::Once && step.has_tasks()
 }

@@ -86,7 +86,8 @@ impl State {
         Ok(Reply::Done)
     }
 
-    /// The run counts as the schedule's last one, so `overlap` holds between it and those at the schedule's times.
+    /// Starts a schedule's run on request. It counts as the schedule's last run, so `overlap` also applies between it and the scheduled
+    /// runs.
     pub(crate) fn execute_schedule(&mut self, origin: &Origin, name: &Name) -> Outcome {
         let schedule = self.schedule(name).ok_or_else(|| Rejection::not_found("schedule", name))?;
         let last = self.runs.schedules.get(name).and_then(|progress| progress.run);
@@ -188,7 +189,7 @@ impl State {
         may_start.then_some(oldest)
     }
 
-    /// Returns whether a time has left the queue.
+    /// Starts the run for the oldest waiting time of a schedule. Returns whether that time was removed from the queue.
     fn begin_scheduled_run(&mut self, name: &Name) -> bool {
         let Some((at, schedule)) = self.startable_time(name).zip(self.schedule(name)) else { return false };
         let scope = Scope { cluster: schedule.cluster.clone(), node: None };

@@ -1,5 +1,5 @@
-//! How much unfinished runs use, by their owner: the caller or the trigger that started them. No owner may use up what
-//! others need.
+//! Tracks the resources that unfinished runs use, per owner: the caller or the trigger that started them. No owner may use up the
+//! resources that others need.
 //!
 //! There are three budgets: runs, tasks, and plans, which are scripts and their input. A quarter of each is reserved for
 //! triggers, and a quarter for callers. A caller may use no more than it leaves for other callers. So a single caller can
@@ -137,7 +137,7 @@ impl Shares {
         self.owners.keys().filter_map(|owner| Some((self.startable_of(owner)?, owner)))
     }
 
-    /// The same for one owner.
+    /// Returns the oldest waiting run of one owner, if that owner has room for tasks.
     pub(crate) fn startable_of(&self, owner: &RunOwner) -> Option<RunId> {
         let oldest = *self.owners.get(owner)?.waiting.first()?;
         self.has_room_for_tasks(owner).then_some(oldest)

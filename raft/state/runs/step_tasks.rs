@@ -135,7 +135,7 @@ impl State {
             && run.rollout.as_ref().is_some_and(|rollout| rollout.stop.is_some())
             && step.tasks.iter().filter_map(|task| self.task(task)).any(|task| task.cancel_requested);
         let cancelled = was_stopped || self.is_cut_short(run, index);
-        // If no host answers, it is probably the control plane that is cut off.
+        // If no host has answered, none is excused, because the control plane itself is then probably cut off from the network.
         let is_cut_off = step.excused == step.tasks.count
             && self.task(step.tasks.first).is_some_and(|task| task.node.is_some());
         let Some(run) = self.runs.by_id.get_mut(&id) else { return };
@@ -207,7 +207,7 @@ impl State {
     }
 }
 
-/// Whether all that has failed in a run before its step `index` were hosts that it goes on without.
+/// Whether the only failures before the step `index` were unreachable hosts that the run continues without.
 fn has_only_missed_dead_hosts(run: &Run, index: u32) -> bool {
     let has_missed = run.left_out.iter().any(|left_out| left_out.reason == Some(LeftOutFor::Unreachable));
     match &run.rollout {

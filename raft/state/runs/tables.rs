@@ -80,7 +80,7 @@ impl Tables {
         self.deliveries.insert_shared(job.clone(), all);
     }
 
-    /// Lets a schedule know its last run again, so that the next one does not overlap with it.
+    /// Restores a schedule's reference to its last run, so that the next run does not overlap with it.
     pub(crate) fn put_last_run(&mut self, schedule: &Name, run: RunId) {
         if let Some(progress) = self.schedules.get_mut(schedule) {
             progress.run = Some(run);
@@ -115,7 +115,7 @@ impl Tables {
         }
     }
 
-    /// Fills a budget without runs.
+    /// Lets tests fill a budget without creating runs.
     #[cfg(test)]
     pub(crate) fn shares_mut(&mut self) -> &mut Shares {
         &mut self.shares

@@ -129,7 +129,7 @@ impl State {
         }
     }
 
-    /// Why the steps of a run that act on a cluster leave out a node, whatever its machine does.
+    /// Returns why the cluster-wide steps of a run leave out a host, regardless of the stage of its machine.
     pub(crate) fn why_left_out(&self, run: RunId, node: &Name) -> Option<LeftOutFor> {
         // A node that an earlier step has left out stays out, because it must not get only the later steps.
         let earlier = self.run(run).and_then(|run| {
@@ -230,7 +230,7 @@ impl State {
         needs_node && versioned::asks_for_test(self, &step.target, run)
     }
 
-    /// The node that the last step of a run that adds nodes has added. `None` if no earlier step adds nodes.
+    /// Returns the host that was added by the run's most recent step that adds one. Returns `None` if no such step has started.
     fn node_added_in(&self, run: &Run) -> Option<Result<Name, String>> {
         let step = run.steps.iter().rev().find(|step| self.step_has_node_to_add(step))?;
         let added = self.tasks.by_id().get(&step.tasks.first).and_then(|task| task.added_node.clone());
@@ -260,7 +260,7 @@ impl State {
         *target != Target::Script && !nodes.iter().any(self.start_filter(run, target))
     }
 
-    /// The nodes that a target stands for, whatever the start has chosen.
+    /// Returns the hosts of a target before the host filter of the start request is applied.
     fn all_nodes_at(&self, target: &Target, run: &Run) -> Result<Vec<Name>, String> {
         let scope = &run.scope;
         match target {
@@ -368,7 +368,7 @@ impl State {
         }
     }
 
-    /// `nodes` are in the order of their names. Labels that are whole numbers are compared as numbers.
+    /// Sorts hosts as `order` specifies. `nodes` must already be sorted by name. Labels that are whole numbers are compared as numbers.
     fn sort(&self, nodes: &mut [Name], order: &Order) {
         let Some(label) = &order.label else {
             if order.is_reversed {
@@ -412,12 +412,13 @@ pub(super) fn note_left_out(state: &mut State, id: RunId, mut nodes: Vec<LeftOut
     });
 }
 
-/// A person asks for a test by starting an action that needs nodes without any.
+/// Whether the step only tests its script. A person requests that by starting an action that needs hosts without giving a target.
 pub(super) fn asks_for_test(_: &State, target: &Target, run: &Run) -> bool {
     *target == Target::Nowhere && matches!(run.cause, Cause::Person(_))
 }
 
-/// A field that would have no effect on several nodes, with advice. It fails only a job: other runs ignore it.
+/// Returns a field of the action that would have no effect on several hosts, with advice. Only job runs fail because of it; other runs
+/// ignore the field.
 pub(super) fn refused_field(
     state: &State,
     action: &Action,

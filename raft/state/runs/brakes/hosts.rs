@@ -10,7 +10,7 @@ use rscaler_model::{Cause, Kind, LeftOut, Name, Run, RunId, RunStep, StepState, 
 use crate::State;
 use crate::triggers::windows::{OpenWindows, WindowTarget};
 
-/// What keeps the present step of a run from a host. `None` unless a trigger has started the run.
+/// Returns the mute or cordon that keeps the run's current step off a host. Always `None` unless a trigger started the run.
 pub(in crate::runs) fn hold_on_host(state: &State, id: RunId, host: &Name) -> Option<TriggerHold> {
     let run = state.run(id)?;
     let Cause::Trigger { trigger, .. } = &run.cause else { return None };
@@ -54,7 +54,8 @@ pub(in crate::runs) fn hold_batches(state: &mut State, id: RunId, index: u32) ->
     true
 }
 
-/// Says in the incident of a trigger's run which hosts a step has left out. They may have had its earlier steps.
+/// Adds a note to the incident of a trigger's run about the hosts that a step left out because of a mute or a cordon. The run's earlier
+/// steps may already have run on those hosts.
 pub(in crate::runs) fn note_left_out(state: &mut State, id: RunId, left_out: &[LeftOut]) {
     let mut held = left_out.iter().filter(|host| hold_on_host(state, id, &host.node).is_some());
     let Some(LeftOut { step, node, .. }) = held.next() else { return };
@@ -75,7 +76,7 @@ pub(in crate::runs) fn note_left_out(state: &mut State, id: RunId, left_out: &[L
 pub(super) fn wait_of_step(state: &State, run: &Run, index: u32, target: &Target) -> Option<StepWait> {
     let step = Some(&run.steps[index as usize]).filter(|step| !state.cleans_up(run, step))?;
     let action = state.plan(&step.plan).filter(|action| action.kind.content().needs_node())?;
-    // Such an action chooses its own host.
+    // An action that adds or removes hosts chooses its own host, unless the target names one.
     if action.kind.changes_nodes() && !matches!(target, Target::Named(_)) {
         return None;
     }

@@ -24,7 +24,7 @@ use rscaler_model::{
 /// The most approvals that one tick withdraws.
 const WITHDRAWN_MAX: usize = 500;
 
-/// A trigger, and an action of one of its steps.
+/// Identifies a concurrency limit that runs share: the name of a trigger, and the name of an action in its steps.
 pub(super) type Slots = (Name, Name);
 
 impl State {
@@ -47,7 +47,7 @@ impl State {
             }
             _ => None,
         };
-        // It may be this run that drains the node.
+        // A rollout ignores a hold that comes from a drain, because the rollout itself may be draining the host.
         let hold = hold.filter(|hold| run.rollout.is_none() || *hold != TriggerHold::Drain);
         if !fires && !has_acted && self.runs.held.contains(&id) {
             self.drop_repair(run, "its alert has ended before its turn came");
@@ -129,7 +129,7 @@ impl State {
         is_over.then_some(run.current)
     }
 
-    /// Why the next step of a run has not begun, if a brake holds it.
+    /// Describes why the next step of a run is held back. Returns `None` if the run is not held.
     pub fn why_held(&self, id: RunId) -> Option<String> {
         Some(format!("step {} {}", self.run(id)?.current + 1, words::waits(&self.step_wait(id)?)))
     }
@@ -143,7 +143,7 @@ impl State {
             || run.rollout.as_ref().is_some_and(|rollout| rollout.waits_since.is_some())
     }
 
-    /// What cleans up after earlier steps must not wait: it may start a service again.
+    /// Whether a step cleans up after earlier steps that have run. Such a step must not be held back, because it may restart a service.
     fn cleans_up(&self, run: &Run, step: &RunStep) -> bool {
         !matches!(step.when, When::Succeeded | When::Firing) && self.has_run_acted(run)
     }
@@ -163,7 +163,7 @@ impl State {
         self.start_next_step(id, index + 1);
     }
 
-    /// Holds a step with so many `tasks` if the other runs of its trigger leave no room for them. Returns whether it has.
+    /// Holds a step if the other runs of its trigger leave no free slots for its number of `tasks`. Returns whether the step was held.
     pub(super) fn waits_for_slots(&mut self, run: &Run, index: u32, tasks: usize) -> bool {
         let Some((slots, limit)) = self.slots_of(run, index) else { return false };
         if versioned::lacks_slots(self, &slots, limit, tasks) {
@@ -174,7 +174,8 @@ impl State {
         false
     }
 
-    /// What a step shares with other runs, and how many tasks of all of them may be active. `None` if it has no limit.
+    /// Returns the key of the concurrency limit that a step shares with other runs of its trigger, and the maximum number of active
+    /// tasks across those runs. Returns `None` if the step has no such limit.
     fn slots_of(&self, run: &Run, index: u32) -> Option<(Slots, u32)> {
         let Cause::Trigger { trigger, .. } = &run.cause else { return None };
         let step = run.steps.get(index as usize)?;
@@ -183,7 +184,7 @@ impl State {
         Some(((trigger.clone(), step.action.clone()?), limit))
     }
 
-    /// Called when a step has ended.
+    /// Frees the concurrency slots of a step that has ended.
     pub(super) fn free_slots(&mut self, id: RunId, index: u32) {
         let Some((slots, _)) = self.run(id).and_then(|run| self.slots_of(run, index)) else { return };
         let Some(runs) = self.runs.limited.get_mut(&slots) else { return };
@@ -258,7 +259,7 @@ pub(super) fn wait_of_repair(state: &State, run: &Run, index: u32, has_acted: bo
     hosts::wait_of_step(state, run, index, &state.present_target(run, index))
 }
 
-/// The node that has fired and its stage, if a step would repair it while another run sets it up or removes it.
+/// Returns the alert's host and its machine stage, if the step would repair that host while another run sets it up or removes it.
 pub(super) fn firing_machine<'a>(
     state: &State,
     run: &'a Run,
@@ -275,7 +276,7 @@ pub(super) fn firing_machine<'a>(
     Some((node, machine.stage))
 }
 
-/// Whether the runs that use these slots leave no room for so many `tasks`.
+/// Whether the runs that use these slots leave too few of them for this number of `tasks`.
 pub(super) fn lacks_slots(state: &State, slots: &Slots, limit: u32, tasks: usize) -> bool {
     let runs = state.runs.limited.get(slots).into_iter().flatten();
     let used: u32 = runs.filter_map(|id| slots_in_use(state, *id)).sum();

@@ -13,12 +13,13 @@ use rscaler_model::frozen::task_text;
 use rscaler_model::{LeftOut, LeftOutFor, MachineStage, Name, Run, RunId, StepPart, Task, TaskId, TaskState};
 
 impl State {
-    /// The stage of a task that succeeds without these nodes. `None` if their names take too much room.
+    /// Encodes the hosts that a task has missed as the task's stage text. Returns `None` if their names are too long for it.
     pub fn stage_for_missed<'a>(nodes: impl Iterator<Item = &'a Name>) -> Option<String> {
         task_text::stage_of_missed(&Vec::from_iter(nodes.cloned()))
     }
 
-    /// Whether a task has succeeded without a node. The first task of its step may have done its work.
+    /// Whether a task has succeeded without reaching this host. The first task of its step is checked too, because that task may have
+    /// done the work for all of them.
     pub fn has_missed(&self, task: &Task, node: &Name) -> bool {
         let step = self.run(task.run).and_then(|run| run.steps.get(task.step as usize));
         let first = step.and_then(|step| self.task(step.tasks.first));
@@ -27,19 +28,19 @@ impl State {
                 || first.is_some_and(|first| missed_hosts(self, first).contains(&node.as_str())))
     }
 
-    /// The nodes without which a task of this run has succeeded.
+    /// Returns the hosts that a task of this run has missed although it succeeded.
     pub fn missed_in(&self, run: &Run) -> BTreeSet<&str> {
         let steps = run.steps.iter().filter(|step| step.when.is_forward() && self.is_step_for_members(step));
         let tasks = steps.flat_map(|step| step.all_tasks()).filter_map(|id| self.task(id));
         tasks.flat_map(|task| missed_hosts(self, task)).collect()
     }
 
-    /// Whether a task belongs to a release for which the cluster notes what each node has got.
+    /// Whether a task belongs to a release whose installation the cluster tracks per host.
     pub fn is_of_release(&self, task: &Task) -> bool {
         self.has_rotation() && self.run(task.run).is_some_and(|run| self.cluster_released_by(run).is_some())
     }
 
-    /// Whether a task gives a single node a release that its cluster has already.
+    /// Whether a task belongs to a catch-up run, which installs the cluster's existing release on a single host.
     pub fn is_of_catch_up(&self, task: &Task) -> bool {
         self.is_catch_up(task.run) && self.job_of(task.run).is_some()
     }
@@ -80,7 +81,7 @@ impl State {
             reason: Some(LeftOutFor::Unreachable),
         };
         let left_out: Vec<LeftOut> = nodes.into_iter().map(left_out).collect();
-        // Only a host that the run can name stays out of its later steps.
+        // A host stays out of later steps only if it is in the run's `left_out` list, and that list has a maximum length.
         let has_room = self
             .run(run)
             .is_some_and(|run| run.left_out.len() + left_out.len() <= crate::runs::targets::LEFT_OUT_MAX);
@@ -100,7 +101,7 @@ impl State {
         let step = run.steps.get(task.step as usize);
         step.is_some_and(|step| step.when.is_forward() && self.is_step_for_members(step))
             && self.node(node).is_some_and(|host| host.cluster == *cluster)
-            // Otherwise it may be the release itself that kills its hosts.
+            // A host that an earlier step may have changed is not excused, because the release itself may have broken it.
             && !self.has_worked_on(run, task.step, node)
     }
 
@@ -114,8 +115,8 @@ impl State {
         has_reached_others.then(|| failed.nodes.to_vec())
     }
 
-    /// The hosts on which a task has failed, if all were out of service before the release, or a rollback passes over them.
-    /// A batch has its own rule for them.
+    /// Returns the hosts on which a task has failed, if the failure is tolerated: all of them were out of service before the release,
+    /// or the run is a rollback that skips such failures. Steps in batches have their own rule and return `None`.
     fn absent_hosts_failing(&self, task: &Task) -> Option<Vec<Name>> {
         let step = self.run(task.run)?.steps.get(task.step as usize)?;
         let has_failed = matches!(task.state, TaskState::Failed | TaskState::TimedOut | TaskState::Lost);
@@ -136,7 +137,8 @@ impl State {
         (!nodes.is_empty() && is_tolerated && self.has_others(run, task.step, &nodes)).then_some(nodes)
     }
 
-    /// The last host stays in the run. Otherwise its later steps would succeed without any.
+    /// Returns the hosts that a task has missed and that the release may continue without. Returns `None` if no other host would
+    /// remain, because the later steps would then succeed without running anywhere.
     fn excusable_missed_by(&self, task: &Task) -> Option<Vec<Name>> {
         let run = self.run(task.run)?;
         let missed = missed_hosts(self, task).into_iter().filter_map(|name| Name::new(name).ok());
@@ -144,7 +146,7 @@ impl State {
         (!nodes.is_empty() && self.has_others(run, task.step, &nodes)).then_some(nodes)
     }
 
-    /// Whether the step at `index` may have further nodes than these.
+    /// Whether the step at `index` may have other hosts besides `nodes`.
     fn has_others(&self, run: &Run, index: u32, nodes: &[Name]) -> bool {
         if run.rollout.is_some() {
             return true;

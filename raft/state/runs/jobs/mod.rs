@@ -27,13 +27,13 @@ use rscaler_model::{
 pub struct StepPreview {
     /// The step, as a run would get it.
     pub step: RunStep,
-    /// Its action, with what the start has chosen.
+    /// The step's action, with the options of the start request applied.
     pub action: Arc<Action>,
     /// Its nodes in their order, or why it would fail.
     pub nodes: Result<Vec<Name>, String>,
     /// The nodes of its target that are not in service.
     pub left_out: Vec<LeftOut>,
-    /// Whether check mode or the hosts of the start skip it.
+    /// Whether the step is skipped, because of check mode or because the start request leaves out all its hosts.
     pub is_skipped: bool,
     /// For the first step of a rollout: its first batches.
     pub batches: Vec<Vec<Name>>,
@@ -86,7 +86,8 @@ impl State {
         let (scope, steps) = self.plan_start(start)?;
         let undone = reuse::undone_runs(self, start);
         let run = self.create_run(cause, scope, steps, None)?;
-        // Only now, so that a refused rollback cancels nothing. The new run waits until these have ended.
+        // Cancel the releases that a rollback undoes only after its run was created, so that a refused rollback cancels nothing. The
+        // new run waits until they have ended.
         for open in undone.into_iter().rev() {
             let _ = self.cancel_run_for(origin, open);
         }
@@ -144,7 +145,7 @@ impl State {
         StepPreview { step, action, nodes, left_out: Vec::new(), is_skipped, batches: Vec::new() }
     }
 
-    /// A run with these steps that is not stored. It resolves their targets.
+    /// Resolves the targets of these steps and builds a run from them that is not stored, for previews and validation.
     fn imagined_run(&self, scope: Scope, steps: &mut [Planned]) -> Result<Run, Rejection> {
         let scope = self.scope_for_job(scope, steps)?;
         placement::resolve(self, &scope, steps)?;
@@ -157,7 +158,7 @@ impl State {
         })
     }
 
-    /// The variables that the steps of a job fill, as far as these can stand in for its parameters.
+    /// Returns the names of the job's step results that can supply the values of its parameters.
     pub(crate) fn results_in<'a>(
         &self,
         job: &'a Job,
@@ -214,7 +215,7 @@ impl State {
         Ok((scope, steps))
     }
 
-    /// Refuses the choices of a start that no step of the job could follow.
+    /// Reports the options of a start request that no step of the job supports.
     fn check_choices(&self, job: &Job, choices: &JobChoices, errors: &mut ValidationErrors) {
         choices.validate(errors);
         let kinds = || job.steps.iter().filter_map(|step| Some(&self.action_of_step(step)?.kind));
@@ -273,7 +274,8 @@ impl State {
             queues_by_cluster: job.queues_by_cluster,
         });
         let steps = job.steps_with(with, |action| self.action(action));
-        // An approval may be meant for the steps after it, too, so it outlasts a step that check mode skips.
+        // If check mode skips a step, its approval moves to the next step that runs, because it may be meant to guard the later steps
+        // too.
         let mut approval = None;
         let mut planned = Vec::new();
         for step in &steps {
@@ -297,7 +299,8 @@ impl State {
         Ok(planned.into_iter().zip(parts).map(|(step, part)| step.in_rollout(part)).collect())
     }
 
-    /// The scope of a new run. A job's own cluster wins, and all that its steps refer to must be known before the first begins.
+    /// Returns the scope of a new run. The job's own cluster overrides the requested one. The run is refused if a step needs a cluster
+    /// or a host that the scope lacks, so that it does not fail halfway.
     pub(super) fn scope_for_job(&self, mut scope: Scope, steps: &[Planned]) -> Result<Scope, Rejection> {
         let Some(job) = steps.first().and_then(Planned::job) else { return Ok(scope) };
         scope.cluster = job.cluster.clone().or(scope.cluster);
@@ -324,7 +327,7 @@ impl State {
         Ok(scope)
     }
 
-    /// Called for a run that has not ended, when it is created or loaded.
+    /// Adds an unfinished run to the indexes of rollouts and open job runs. It is called when the run is created or loaded.
     pub(super) fn index_job_run(&mut self, id: RunId) {
         if self.rollout_of(id).is_some() {
             self.runs.rollouts.insert(id);

@@ -1,4 +1,4 @@
-//! The start of a job may narrow its hosts: by their names and labels, and to the cluster that it chooses.
+//! A request to start a job may restrict the job's hosts by name, by label, or to one cluster.
 
 use std::collections::BTreeSet;
 
@@ -11,8 +11,9 @@ use rscaler_util::encodings::Missing;
 pub(in crate::runs) const NONE_LEFT: &str = "the start has left out all its hosts";
 
 impl State {
-    /// Tells whether the start of a run leaves in a node of a target. A host of another cluster, such as the database, is no part of
-    /// the run's own hosts, and neither is one that a step names. Only an exclusion leaves these out.
+    /// Returns a filter that tells whether the start request keeps a host of this target. Name and label filters apply only to the
+    /// run's own hosts. A host in another cluster (such as the database), or one that a step names, is left out only by an explicit
+    /// exclusion.
     pub(crate) fn start_filter<'a>(
         &'a self,
         run: &'a Run,
@@ -41,7 +42,8 @@ impl State {
             && self.start_leaves_out_all(target, run)
     }
 
-    /// The selector of a step as it counts in a run. If the start has chosen the cluster and it matches hosts there, it stays there.
+    /// Returns the effective selector of a step. If the selector names no cluster, the start request chose one, and the selector
+    /// matches hosts there, it is restricted to that cluster.
     pub(in crate::runs) fn selector_in(&self, run: &Run, selector: &NodeSelector) -> NodeSelector {
         let there =
             NodeSelector { cluster: versioned::chosen_cluster(self, run).cloned(), ..selector.clone() };
@@ -74,7 +76,8 @@ impl State {
         self.select_among(&selector, known).is_empty()
     }
 
-    /// Refuses names and labels that would not do what they say. `run` has the steps, but has not begun.
+    /// Reports host names and labels in the start request that could not restrict the run as requested. `run` has its steps but has not
+    /// begun.
     pub(in crate::runs) fn check_narrowing(
         &self,
         run: &Run,
@@ -124,7 +127,8 @@ impl State {
     }
 }
 
-/// A trigger or a schedule has a cluster in any case, and chooses it only for a job that needs one.
+/// Returns the cluster chosen for the run of a job that has no cluster of its own. A trigger or a schedule passes its cluster whether
+/// or not the job needs one, so that cluster counts as chosen only if a step needs it.
 pub(in crate::runs) fn chosen_cluster<'a>(_: &State, run: &'a Run) -> Option<&'a Name> {
     let job = run.job.as_ref().filter(|job| job.cluster.is_none())?;
     let is_needed = run.steps.iter().any(|step| step.target.needs_run_cluster());
@@ -135,7 +139,8 @@ pub(in crate::runs) fn chosen_cluster<'a>(_: &State, run: &'a Run) -> Option<&'a
     }
 }
 
-/// The same start with its hosts in one place, and with their cluster if the job needs one.
+/// Normalizes a start request. Its host moves into `choices.hosts` unless a step needs the run's host. If the job needs a cluster and
+/// none is given, the cluster is inferred from the chosen hosts.
 pub(in crate::runs) fn with_chosen_hosts(state: &State, job: &Job, start: &StartJob) -> StartJob {
     let mut start = start.clone();
     if !job.steps.iter().any(|step| step.target.needs_run_node()) {
@@ -158,7 +163,8 @@ pub(in crate::runs) fn with_chosen_hosts(state: &State, job: &Job, start: &Start
     start
 }
 
-/// Whether the selectors of a job all match hosts of a cluster, so that a start can keep them there.
+/// Whether the job has selectors without a cluster and each of them matches hosts in `cluster`, so that a start request can restrict
+/// them to it.
 pub(in crate::runs) fn selects_within(state: &State, job: &Job, cluster: Option<&Name>) -> bool {
     let mut selectors = job
         .steps

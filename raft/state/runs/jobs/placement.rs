@@ -51,7 +51,7 @@ pub(crate) fn takes_part_of_batch(step: &RunStep, hosts: &Target) -> bool {
     step.part != StepPart::Once && step.target != Target::Nowhere && step.target != *hosts
 }
 
-/// The hosts of the present batch that a step of the batches is for, whatever has become of them.
+/// Returns the hosts of the current batch that the step's target includes, whatever their state in the rollout.
 pub(crate) fn hosts_in_batch(state: &State, run: &Run, step: &RunStep) -> Vec<Name> {
     let mut nodes = run.rollout.as_ref().map(|rollout| rollout.batch.clone()).unwrap_or_default();
     if batch_target(&run.steps).is_some_and(|hosts| takes_part_of_batch(step, hosts)) {

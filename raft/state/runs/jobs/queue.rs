@@ -1,4 +1,4 @@
-//! Which runs of jobs wait for each other. Runs keep the order of their starts, so no two can wait for each other.
+//! Decides which job runs wait for each other. Runs are ordered by when they were started, so two runs never wait for each other.
 
 use super::reuse;
 use crate::runs::versioned;
@@ -18,12 +18,13 @@ pub struct OpenRuns {
     pub cancelled: Vec<RunId>,
 }
 
-/// A run, or a start, as the queue sees it.
+/// The properties of a run, or of a start request, that decide what it waits for.
 struct Queued<'a> {
     job: &'a JobRun,
     cluster: Option<&'a Name>,
     is_release: bool,
-    /// The job of the run whose [`position`] it has. An automatic rollback may go on with the release of another job.
+    /// The job of the run whose [`position`] in the queue this run takes. It can differ from `job`, because an automatic rollback may
+    /// continue by reinstalling the release of another job.
     position_of: &'a Name,
 }
 
@@ -36,7 +37,8 @@ impl<'a> Queued<'a> {
     }
 
     fn waits_for(&self, earlier: &Queued<'_>) -> bool {
-        // One of the two is enough: otherwise a job without the option could overtake a job that has it.
+        // Two releases in one cluster queue if either job has `queues_by_cluster`. Otherwise a job without the option could overtake a
+        // job that has it.
         if self.releases_beside(earlier) && (self.job.queues_by_cluster || earlier.job.queues_by_cluster) {
             return true;
         }
@@ -55,7 +57,7 @@ impl<'a> Queued<'a> {
     }
 }
 
-/// What a start would do about the runs that have not ended. Empty if the start would be refused.
+/// Returns the unfinished runs that a start request would wait for, conflict with or cancel. Empty if the request would be refused.
 pub fn open_runs(state: &State, start: &StartJob) -> OpenRuns {
     let mut found = OpenRuns::default();
     let Ok((scope, steps)) = state.plan_start(start) else { return found };
@@ -92,7 +94,8 @@ pub fn conflicts_of(state: &State, run: &Run) -> Vec<ReleaseConflict> {
     conflicts(state, &own, &ignored)
 }
 
-/// Called before each step. A run keeps the conflicts with which it begins, because nobody reads the plan of an unattended start.
+/// Stores a release's current conflicts in its run, until a step has tasks. It is called before each step. The run keeps them because
+/// nobody sees the preview of an unattended start.
 pub(crate) fn note_conflicts(state: &mut State, run: &Run) {
     if state.cluster_released_by(run).is_none() || run.steps.iter().any(RunStep::has_tasks) {
         return;
@@ -103,7 +106,7 @@ pub(crate) fn note_conflicts(state: &mut State, run: &Run) {
     }
 }
 
-/// The first conflict of each type.
+/// Returns the first conflict of each type: an overlap with another release, and a change of the install order.
 fn conflicts(state: &State, own: &Queued<'_>, ignored: &[RunId]) -> Vec<ReleaseConflict> {
     let Queued { cluster: Some(cluster), is_release: true, job, .. } = *own else { return Vec::new() };
     let overlapping =
@@ -170,7 +173,8 @@ fn competitors<'a>(state: &'a State, own: &'a Queued<'a>) -> impl Iterator<Item 
     runs.filter_map(move |run| Some((&**run, Queued::of(state, run)?)))
 }
 
-/// An automatic rollback takes the place of the run that has failed. Behind a waiting release, it would overwrite that.
+/// Returns a run's position in the queue. An automatic rollback takes the position of the failed run: if it ran after a waiting
+/// release, it would overwrite that release.
 fn position(run: &Run) -> RunId {
     match reuse::kind_of(run) {
         Some(SourceKind::AutomaticRollback(failed)) => failed,

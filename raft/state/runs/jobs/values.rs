@@ -35,7 +35,7 @@ pub(in crate::runs) fn share(
             if !takes(&action, name, parameter.secret || is_result == Some(&true)) {
                 continue;
             }
-            // A result wins: it may be what a step has made of the given value.
+            // The result of an earlier step overrides the given value, because that step may have derived its result from the value.
             let value = match is_result {
                 Some(_) => None,
                 None => given.get(name).cloned().or_else(|| parameter.default.clone().map(Argument::Text)),
@@ -44,7 +44,7 @@ pub(in crate::runs) fn share(
                 continue;
             }
             values.extend(value.map(|value| (name.clone(), value)));
-            // A step that cleans up runs when results are missing, and may not need them.
+            // The parameter is optional for a cleanup step, which also runs if results are missing and may not need them.
             added.push(Parameter { required: parameter.required && step.when().is_forward(), ..parameter });
         }
         earlier_results.extend(action.result.clone().map(|name| (name, action.script.has_secret_result)));
@@ -71,7 +71,7 @@ pub(in crate::runs) fn add_those_of_cluster(
     let Some(job) = state.job(name) else { return };
     let cluster = job.cluster.as_ref().or(scope.cluster.as_ref());
     let Some(cluster) = cluster else { return };
-    // A run that is queued behind another one must not take back the value which that one sets.
+    // Prefer the values of the newest open release, so that a run queued behind it does not revert a value that it sets.
     let open = releases::open_runs(state, cluster, name).filter(|run| !run.cancel_requested).last();
     let present = open.and_then(|run| Some(&run.job.as_ref()?.with));
     let present = present.or_else(|| Some(&releases::wanted(state, cluster, name)?.with));

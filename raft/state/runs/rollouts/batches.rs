@@ -152,7 +152,7 @@ impl State {
         Some(StepWait::OtherDrain(other, node))
     }
 
-    /// No further batch follows. Returns true, because the steps after the batches may begin.
+    /// Marks the rollout as having no more batches. Always returns true, because the steps after the batches may begin.
     fn end_batches(&mut self, id: RunId) -> bool {
         let Some((run, rollout)) = self.rollout_of(id) else { return false };
         let stopped_before_batches = rollout.batches == 0 && rollout.stop.is_some();
@@ -166,7 +166,7 @@ impl State {
         left_out.retain(|new| {
             !rollout.hosts.contains_key(&new.node) && run.left_out.iter().all(|old| old.node != new.node)
         });
-        // If no host answers, it is probably the control plane that is cut off.
+        // The rollout fails if no host has answered, because the control plane itself is then probably cut off from the network.
         let is_cut_off = rollout.hosts.values().all(|host| host.state == HostState::LeftOut)
             && run.steps.iter().any(|step| step.past.failed > 0);
         versioned::note_left_out(self, id, left_out);
@@ -199,7 +199,7 @@ impl State {
         true
     }
 
-    /// The rollout of a new run. One that continues another begins with the hosts that are done there.
+    /// Creates the rollout of a new run. If it continues an earlier run, the hosts that are done there start as done.
     pub(in crate::runs) fn new_rollout(&self, pace: Pace, continued: Option<RunId>) -> Box<Rollout> {
         let earlier = continued.and_then(|id| self.rollout_of(id)).into_iter();
         let done = earlier.flat_map(|(run, rollout)| {
@@ -220,7 +220,8 @@ impl State {
         Box::new(Rollout { hosts, ..Rollout::new(pace) })
     }
 
-    /// Another host may have got its name since, and a later run of a release may have changed it.
+    /// Whether a host that was done in the earlier run still counts as done. Since then, another host may have taken its name, or a
+    /// later release may have changed it.
     fn is_still_done(&self, run: &Run, node: &Name, host: &RolloutHost) -> bool {
         let is_same =
             self.joined(node).is_some_and(|joined| host.changed.is_none_or(|changed| joined <= changed));
@@ -247,7 +248,7 @@ pub(super) fn first_batch_step(run: &Run) -> Option<u32> {
     Some(index as u32)
 }
 
-/// Those that have failed come first, and then those that were changed last.
+/// Returns the hosts that wait for their rollback: failed hosts first, then the most recently changed ones.
 fn awaiting_rollback(rollout: &Rollout) -> Vec<Name> {
     let mut hosts: Vec<_> =
         rollout.hosts.iter().filter(|(_, host)| host.state == HostState::AwaitsRollback).collect();

@@ -12,11 +12,12 @@ use rscaler_model::{HostState, MachineFacts, Name, RolloutHost, Run, RunId, Step
 
 /// How long a batch waits for its balancers, and for healthy readings.
 const WAIT_MAX: Duration = Duration::from_secs(300);
-/// The same while AWS has no verdict on a returning host. A network load balancer alone can take five minutes.
+/// How long a batch waits while AWS has not yet reported the health of a returning host. A network load balancer alone can take five
+/// minutes.
 const JOINING_MAX: Duration = Duration::from_secs(900);
 
 impl State {
-    /// A check changes nothing, so its hosts keep serving.
+    /// Whether a run drains its hosts. A run in check mode does not, because it changes nothing.
     pub(super) fn drains(&self, run: &Run) -> bool {
         run.rollout.as_ref().is_some_and(|rollout| rollout.pace.drains)
             && run.job.as_ref().is_some_and(|job| !job.choices.check)
@@ -77,7 +78,7 @@ impl State {
         false
     }
 
-    /// For how long the batch has waited. The first call begins that time.
+    /// Returns how long the batch has waited. The first call starts the timer.
     fn waited(&mut self, id: RunId) -> Duration {
         let now = self.globals.clock.elapsed;
         let mut since = now;
@@ -85,7 +86,8 @@ impl State {
         now.since(since)
     }
 
-    /// A host that has failed its `verify` must not serve while the others of its batch go on.
+    /// Drains a changed host that has failed. A host that failed its `verify` must not serve requests while the rest of its batch
+    /// continues.
     pub(super) fn drain_failed(&mut self, id: RunId, node: &Name) {
         if self.rollout_of(id).and_then(|(_, rollout)| rollout.hosts.get(node)?.changed).is_some()
             && self.turn_of(node) == Some(id)
@@ -109,7 +111,7 @@ impl State {
         self.tell_balancers_of(hosts);
     }
 
-    /// Brings back the hosts of a batch that has ended, as far as they can be trusted. Returns whether the run waits for them.
+    /// Returns the hosts of a finished batch to service, except those that may be broken. Returns whether the run has to wait for them.
     pub(super) fn waits_for_return(&mut self, id: RunId) -> bool {
         let returning = self.settle_batch(id);
         let Some(run) = self.run(id).filter(|run| !run.cancel_requested) else { return false };
@@ -142,7 +144,8 @@ impl State {
         false
     }
 
-    /// An Auto Scaling group terminates an instance that a job has broken, and `follow` then deletes its host.
+    /// Fails a host that was deleted before it became healthy again. This happens if a job breaks an instance: its Auto Scaling group
+    /// terminates it, and `follow` then deletes the host.
     pub(crate) fn fail_lost_host(&mut self, id: RunId, node: &Name) {
         if let Some(run) = self.runs.by_id.get_mut(&id) {
             run.reason.get_or_insert(format!(
@@ -152,7 +155,7 @@ impl State {
         self.fail_host(id, node);
     }
 
-    /// Leaves the hosts of the batch out of service that can't be trusted, and lets the others return. Returns those.
+    /// Keeps the batch's hosts out of service if they may be broken, and puts the others back. Returns the hosts that were put back.
     fn settle_batch(&mut self, id: RunId) -> Vec<Name> {
         let Some(run) = self.run(id).cloned() else { return Vec::new() };
         let batch = run.rollout.iter().flat_map(|rollout| rollout.in_batch());
@@ -207,7 +210,8 @@ impl State {
         batch.iter().for_each(|node| self.end_turn(node, id));
     }
 
-    /// Called when any run ends. A restore ends it in the middle of a batch.
+    /// Settles the current batch of a rollout and releases its hosts. It is called when any run ends, because a restore can end a run
+    /// in the middle of a batch.
     pub(in crate::runs) fn end_rollout(&mut self, id: RunId) {
         if self.runs.rollouts.remove(&id) {
             self.settle_batch(id);

@@ -1,4 +1,5 @@
-//! The planner's guard does not let a job drain the last host that serves. These rules keep a run from waiting for that in vain.
+//! The planner does not let a job drain the last serving host of a cluster. These rules keep a run from waiting for a drain that will
+//! not happen.
 
 use rscaler_command::Attachment;
 use rscaler_model::health::Verdict;
@@ -18,7 +19,8 @@ pub(in crate::runs) fn batch_to_drain(
     size: usize,
     is_canary: bool,
 ) -> Vec<Name> {
-    // Hosts that don't serve cost no capacity, and may serve again afterwards. But they would prove nothing as canaries.
+    // Hosts that do not serve come first: draining them costs no capacity, and they may serve again afterwards. For a canary batch,
+    // serving hosts come first, because the others would prove nothing.
     waiting.sort_by_cached_key(|host| {
         let is_serving = is_serving(state, host);
         let is_read = is_serving || !verdict::has_failing_reading(state, host);
@@ -57,7 +59,8 @@ pub(super) fn wait_for(state: &State, host: &Name) -> StepWait {
     if is_member { StepWait::LastServingHost(host.clone()) } else { StepWait::HostListed(host.clone()) }
 }
 
-/// A rollback waits neither for a balancer that is down, nor for a host that the guard keeps.
+/// Whether a step starts without waiting for a host to drain. Only rollbacks and cleanup steps do: if the wait has timed out, if the
+/// planner keeps the host in service, or if only a failing load balancer still lists it.
 pub(in crate::runs) fn skips_drain(
     state: &State,
     run: &Run,

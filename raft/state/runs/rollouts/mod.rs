@@ -72,7 +72,8 @@ impl State {
             }
             (StepPart::Once, When::Succeeded | When::Firing) => rollout.stop.is_none(),
             (StepPart::Once, When::Failed) => {
-                // Within `max_failures` the other hosts keep the change, so people are told, but nothing that they share is undone.
+                // While failures stay within `max_failures`, the other hosts keep the change. Steps that only notify people then run,
+                // but steps that would undo shared work do not.
                 let only_tells = self.plan(&step.plan).is_some_and(|action| !action.kind.works_on_nodes());
                 rollout.stop == Some(Stop::Failure)
                     || rollout.failures > 0 && only_tells

@@ -1,4 +1,4 @@
-//! What becomes of each host of a rollout, and when that stops the run.
+//! Tracks the outcome of each host in a rollout, and decides when failures stop the run.
 
 use std::collections::BTreeSet;
 
@@ -21,12 +21,13 @@ struct Effect {
     is_left_out: bool,
     /// Whether it was cancelled before it began.
     is_void: bool,
-    /// Whether it is a `verify` that has failed as it would have before its rollback.
+    /// Whether the task is a failed `verify` whose condition was already false before the rollback.
     was_false_before: bool,
 }
 
 impl State {
-    /// Called when a step of any run has ended.
+    /// Updates the states of a rollout's hosts from a step that has ended. It is called for every run, and ignores runs without a
+    /// rollout.
     pub(in crate::runs) fn note_step_in_rollout(&mut self, id: RunId, index: u32) {
         let Some((run, rollout)) = self.rollout_of(id) else { return };
         let step = &run.steps[index as usize];
@@ -82,7 +83,7 @@ impl State {
         }
     }
 
-    /// Whether a step has failed so that the work before it is undone.
+    /// Whether a step has failed in a way that requires the earlier work to be rolled back.
     pub(in crate::runs) fn calls_for_rollback(&self, run: &Run, step: &rscaler_model::RunStep) -> bool {
         super::super::can_be_undone(step) && !crate::releases::versioned::is_closing_message(self, run, step)
     }
@@ -116,7 +117,7 @@ impl State {
         effects
     }
 
-    /// The hosts that a task for all of them was begun for. An alert may have stopped the run since.
+    /// Returns the hosts that a joint task (one task for several hosts) was started for, even if an alert has stopped the run since.
     fn hosts_of_joint_task(&self, run: &Run, task: &Task) -> Vec<Name> {
         if !run.steps[task.step as usize].when.is_forward() {
             return self.batch_hosts(run, task.step);
@@ -166,7 +167,7 @@ impl State {
         });
     }
 
-    /// Called when the steps of a batch have ended.
+    /// Marks the running hosts of a batch as done or unverified. It is called when the steps of the batch have ended.
     pub(super) fn finish_hosts(&mut self, id: RunId) {
         let Some((run, rollout)) = self.rollout_of(id) else { return };
         // Without all its steps, such as a `verify`, a host is changed but not done.
@@ -183,7 +184,7 @@ impl State {
             .iter()
             .filter(|step| step.part != StepPart::Once && step.when.is_forward() && step.failed > 0);
         let effects = steps.flat_map(|step| step.tasks.iter()).flat_map(|task| self.effects_of(run, task));
-        // These have gone on only because of `on_failure: continue`.
+        // These hosts failed a step and continued only because of `on_failure: continue`, so they count as unverified.
         let flawed: Vec<Name> =
             effects.filter(|effect| !effect.has_succeeded).map(|effect| effect.node).collect();
         self.change_rollout(id, |rollout| {
@@ -193,7 +194,8 @@ impl State {
             }
             change_batch(rollout, HostState::Running, state);
             if is_rolling_back {
-                // No step has changed them, so they must not wait for another batch.
+                // No rollback step has changed the state of these hosts. Mark them as unverified, so that they do not wait for another
+                // rollback batch.
                 change_batch(rollout, HostState::AwaitsRollback, HostState::Unverified);
             }
         });
@@ -222,7 +224,7 @@ impl State {
         }
     }
 
-    /// The same for a host whose steps have ended. It is rolled back in a batch of its own.
+    /// Fails a host whose steps have already ended. If the run has rollback steps, the host is rolled back in a later batch.
     pub(super) fn fail_host_late(&mut self, id: RunId, node: &Name) {
         self.fail_host(id, node);
         let has_rollback = self.run(id).is_some_and(|run| has_rollback(run, |part| part != StepPart::Once));
@@ -236,7 +238,8 @@ impl State {
         });
     }
 
-    /// No further host gets the change.
+    /// Stops a rollout, so that no further host gets the change. After a failure, a full rollback also queues the hosts that were
+    /// already changed.
     pub(super) fn stop_rollout(&mut self, id: RunId, stop: Stop) {
         let is_full = stop == Stop::Failure
             && self.run(id).is_some_and(|run| has_rollback(run, |part| part == StepPart::FullRollback));
@@ -258,7 +261,8 @@ impl State {
         self.notify(Notice::Run(id));
     }
 
-    /// Stops the rollouts that ask for it if an alert has begun on a host that they have changed, and the rollbacks that have broken one.
+    /// Stops each rollout with `stops_on_alert` if an alert has fired on a host that it changed. Also stops each rollback that has
+    /// broken a host.
     pub(crate) fn stop_rollouts_at_alerts(&mut self) {
         for id in self.runs.rollouts.clone() {
             let Some((run, rollout)) = self.rollout_of(id) else { continue };
@@ -331,7 +335,8 @@ fn change_batch(rollout: &mut Rollout, from: HostState, to: HostState) {
     }
 }
 
-/// A rollback that breaks a good host would break the others, too.
+/// Cancels the pending rollback of hosts that have not failed. It is called after the rollback has broken a good host, because it would
+/// break the others too.
 fn give_up_rollback(rollout: &mut Rollout) {
     let waiting = rollout.hosts.iter_mut().filter(|(node, host)| {
         host.state == HostState::AwaitsRollback && !host.has_failed && !rollout.batch.contains(node)

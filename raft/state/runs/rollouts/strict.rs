@@ -8,7 +8,8 @@ use crate::runs::jobs::placement::hosts_in_batch;
 use rscaler_model::{ActionKind, HostState, Name, OnFailure, Run, RunStep, StepPart, TaskId, TaskState};
 
 impl State {
-    /// Called when a task has failed or was cancelled. Its host must not serve until the rest of its batch has been verified.
+    /// Drains the host of a strict `verify` task that has failed or was cancelled. The host must not keep serving while the rest of its
+    /// batch is being verified.
     pub(in crate::runs) fn drain_if_unverified(&mut self, task: TaskId) {
         let Some(task) = self.task(task) else { return };
         let Some(run) = self.run(task.run) else { return };

@@ -1,5 +1,5 @@
-//! Runs that drain take turns in a cluster. But one that only waits in the middle of a batch, as for an approval, holds back no
-//! release. The release takes the hosts that still serve, and leaves out those that are drained.
+//! Runs that drain hosts take turns in a cluster. However, a run that is only waiting in the middle of a batch (for an approval, for
+//! example) does not block a release. The release then runs on the hosts that still serve, and leaves out the drained ones.
 
 use rscaler_model::{LeftOut, MachineStage, Name, Run, RunId};
 
@@ -7,7 +7,7 @@ use crate::State;
 use crate::releases::waiting::only_waits;
 use crate::runs::versioned;
 
-/// The turn of another run for which a new batch has to wait.
+/// Returns the other run that a new batch has to wait for, and the host that this run holds.
 pub(in crate::runs) fn turn_before_batch(state: &State, run: &Run, batch: &[Name]) -> Option<(RunId, Name)> {
     if state.cluster_released_by(run).is_some() {
         return turn_in_the_way(state, run, batch);
@@ -15,7 +15,8 @@ pub(in crate::runs) fn turn_before_batch(state: &State, run: &Run, batch: &[Name
     state.turns_beside(batch).next().map(|(other, host)| (other, host.clone()))
 }
 
-/// Called before each step of a batch, because a release may have taken its hosts meanwhile. Returns the turn that it has to wait for.
+/// Claims the batch's hosts again before each step, because a release may have taken them in the meantime. If the step has to wait,
+/// returns the other run and the host that it holds.
 pub(in crate::runs) fn take_turns_back(
     state: &mut State,
     run: &Run,
@@ -69,7 +70,7 @@ fn is_waiting(state: &State, run: RunId) -> bool {
 }
 
 impl State {
-    /// These hosts catch up before they serve again.
+    /// Records the hosts that another run has drained as left out of this release. They catch up before they serve again.
     pub(super) fn leave_out_drained(&mut self, run: RunId, step: u32, hosts: Vec<Name>) {
         if !hosts.is_empty() {
             let left_out = hosts.into_iter().map(|node| LeftOut {

@@ -1,4 +1,5 @@
-//! `rollback: previous`. The entry that ends a failed release also creates its rollback, so no waiting release can come between them.
+//! Implements `rollback: previous`. The log entry that ends a failed release also creates its rollback, so no waiting release can run
+//! between them.
 
 use super::kind_of;
 use crate::State;
@@ -10,7 +11,8 @@ use rscaler_model::{
     SourceKind,
 };
 
-/// Called when a run has ended, and its hosts' releases are recorded.
+/// Starts the automatic rollback of a failed release, or continues one. It is called after a run has ended and the releases on its
+/// hosts have been recorded.
 pub(in crate::runs) fn after_run(state: &mut State, id: RunId) {
     let Some(run) = state.run(id).cloned() else { return };
     let Some((cluster, job)) = state.cluster_released_by(&run).zip(run.job.as_ref()) else { return };
@@ -25,7 +27,7 @@ pub(in crate::runs) fn after_run(state: &mut State, id: RunId) {
     {
         return;
     }
-    // A release can count although its run has failed, for example at a closing message.
+    // Do not roll back a release that became the cluster's wanted release although its run failed, for example at a final notification.
     if releases::wanted(state, cluster, &job.name).is_some_and(|wanted| wanted.run == id) {
         return;
     }
@@ -51,8 +53,8 @@ pub(crate) fn failed_release<'a>(state: &'a State, run: &Run) -> Option<&'a Run>
     state.run(failed).map(|run| &**run)
 }
 
-/// The previous release may have overwritten a later one of another job, such as a hotfix. So the rollback goes on with the next of
-/// those, until its hosts have what a new host would get.
+/// Continues an automatic rollback by reinstalling the next later release of another job, such as a hotfix, which the rollback may have
+/// overwritten. This repeats until the hosts have the same releases that a new host would get.
 fn restore_later_releases(state: &mut State, run: &Run, source: &ReleaseSource, hosts: &NodeSelector) {
     let cluster = &source.cluster;
     let is_chosen = hosts.name_filter();
@@ -73,7 +75,7 @@ fn restore_later_releases(state: &mut State, run: &Run, source: &ReleaseSource, 
     }
 }
 
-/// The job of the first release after the one with this number that some hosts need again, and these hosts.
+/// Finds the first release after release `number` that some hosts need to have reinstalled. Returns its job and those hosts.
 fn next_overwritten(state: &State, cluster: &Name, number: u64) -> Option<(Name, NodeSelector)> {
     let in_order = releases::install_order(state, cluster).into_iter();
     for release in in_order.skip_while(|release| release.number != number).skip(1) {
@@ -88,7 +90,8 @@ fn next_overwritten(state: &State, cluster: &Name, number: u64) -> Option<(Name,
     None
 }
 
-/// The hosts that a failed release, or the run that it repeats, has changed. A cordoned one stays out of service until it has caught up.
+/// Returns the hosts to roll back: those that the failed release, or another attempt of it, has changed. Cordoned hosts are not
+/// returned; they are kept out of service until they have caught up.
 pub(in crate::runs) fn hosts_to_roll_back(
     state: &mut State,
     run: &Run,
@@ -114,7 +117,7 @@ pub(in crate::runs) fn hosts_to_roll_back(
     hosts
 }
 
-/// The hosts that must not keep what a run with `is_failed` has installed.
+/// Returns the hosts that must be rolled back because a failed run has changed them. `is_failed` tells which runs count as failed.
 pub(in crate::runs) fn changed_hosts(
     state: &State,
     run: &Run,
@@ -139,7 +142,8 @@ pub(in crate::runs) fn changed_hosts(
     hosts
 }
 
-/// `ended` is the failed release, or the previous run of its rollback.
+/// Creates a rollback run that installs the job's wanted release on `hosts`. `ended` is the failed release, or the previous run of its
+/// rollback.
 fn start(
     state: &mut State,
     ended: &Run,
@@ -162,7 +166,7 @@ fn start(
         delivery: None,
     };
     let (scope, steps) = state.plan_start(&start)?;
-    // The brakes of a trigger, and the overlap of a schedule, must not hold a rollback back.
+    // The rollback does not inherit a trigger or a schedule as its cause, so that their holds and overlap rules cannot delay it.
     let cause = match &ended.cause {
         webhook @ Cause::Webhook { .. } => webhook.clone(),
         other => Cause::Person(other.origin()),

@@ -57,7 +57,7 @@ pub fn edit_since(
         earlier.push(steps::with_values(step, &entry.release.with, values));
     }
     if entry.steps.is_empty() {
-        // Such an entry has kept only its steps for new hosts.
+        // An entry without `steps` has kept only the steps for new hosts, so compare only those.
         present.retain(|step| {
             is_for_members(step.action(), step.target()) && step.action().kind.works_on_nodes()
         });
@@ -71,7 +71,7 @@ pub fn edit_since(
         return Some(JobEdit::Steps);
     }
 
-    // A parameter that the job has gained does not make a step another one.
+    // A parameter that was added to the job since the release does not count as an edit of a step.
     let mut new_defaults = job.values(values);
     new_defaults.retain(|name, _| !values.contains_key(name));
     let both_have_batches = job.pace.is_some() && entry.pace.is_some();
@@ -112,7 +112,8 @@ fn title_of(step: &Planned) -> String {
     rscaler_model::step_title(step.step.action.as_ref(), step.action())
 }
 
-/// `new_defaults` are the values that only today's job gives.
+/// Whether a step of the current job equals the step of the earlier release. `new_defaults` holds the defaults of parameters that the
+/// release had no value for; they are not a difference.
 fn is_same_step(present: &Planned, earlier: &Planned, new_defaults: &Arguments) -> bool {
     let has_same_target = match (&present.step.target_template, &earlier.step.target_template) {
         (None, None) => present.target() == earlier.target() || !present.action().kind.content().needs_node(),
@@ -129,7 +130,8 @@ fn is_same_step(present: &Planned, earlier: &Planned, new_defaults: &Arguments) 
         && present_values == earlier_values
 }
 
-/// What an action does. Its values are compared instead of its parameters, so that a narrower pattern keeps the releases that match it.
+/// Returns the action without the fields that the comparison ignores. Parameter values are compared separately instead of their
+/// declarations, so that a stricter pattern does not invalidate the releases that still match it.
 fn work_of(action: &Action) -> Action {
     Action {
         parameters: Vec::new(),
@@ -152,7 +154,8 @@ fn values_of(action: &Action, given: &Arguments) -> Arguments {
     values
 }
 
-/// A release stores its commit, but only its first run knows the ref that led to that commit.
+/// Whether the job's `refs` allow the git ref that the release came from. A release stores only its commit, so the ref is looked up in
+/// the run that first made the release.
 fn allows_reference(state: &State, job: &Job, entry: &HistoryEntry) -> bool {
     let Some((allowed, commit)) = job.refs.as_ref().zip(entry.release.reference.as_ref()) else {
         return true;
@@ -162,7 +165,7 @@ fn allows_reference(state: &State, job: &Job, entry: &HistoryEntry) -> bool {
     }
     let Some(original) = original_of(state, entry) else { return false };
     let Some(start) = state.job_of(original.release.run) else {
-        // The run is forgotten. Its ref is still allowed if nothing that decides about refs has changed since.
+        // The run has been deleted. Its ref is still allowed if neither the job nor its projects have changed since the release.
         let mut objects = original.release.needs();
         objects.retain(|(kind, _)| *kind == Kind::Project);
         objects.push((Kind::Job, entry.release.job.clone()));
@@ -187,7 +190,8 @@ fn own_reference<'a>(state: &'a State, project: &Name) -> Option<&'a String> {
     state.project(project)?.git.as_ref()?.reference.as_ref()
 }
 
-/// The entry of the ordinary run that an entry goes back to. `None` if the history has lost it.
+/// Follows rollbacks and promotions back to the history entry of the run that first made the release. Returns `None` if the history no
+/// longer has it.
 fn original_of(state: &State, entry: &HistoryEntry) -> Option<Arc<HistoryEntry>> {
     let mut entry = Arc::new(entry.clone());
     for _ in 0..SOURCES_FOLLOWED_MAX {

@@ -57,7 +57,7 @@ pub fn not_repeated(state: &State, cluster: &Name, entry: &HistoryEntry, is_fast
     left_out.map(|step| step.title()).collect()
 }
 
-/// The steps that a rollback to this entry skips on a guess, by their titles, each with its hosts in the cluster.
+/// Returns the title and the hosts of each step that a rollback to this entry skips by heuristic, without an explicit `on_rollback`.
 pub fn guessed_skips(state: &State, cluster: &Name, entry: &HistoryEntry) -> Vec<(String, Vec<Name>)> {
     let scope = Scope { cluster: Some(cluster.clone()), node: None };
     let mut found = Vec::new();
@@ -72,13 +72,14 @@ pub fn guessed_skips(state: &State, cluster: &Name, entry: &HistoryEntry) -> Vec
     found
 }
 
-/// The deleted parts of an entry, in words.
+/// Describes the objects and pinned files that an entry needs but that have been deleted.
 pub fn missing_parts(state: &State, entry: &HistoryEntry) -> BTreeSet<String> {
     let of_run = entry.steps.iter().flat_map(|(step, action)| needs(action, &step.with));
     missing_among(state, entry, of_run.chain(entry.release.needs()))
 }
 
-/// The results that an entry has kept. A promotion makes them anew, because they may belong to its source.
+/// Returns the names of the step results that an entry has stored. A promotion computes them again, because they may be specific to the
+/// source cluster.
 pub fn result_names(entry: &HistoryEntry) -> impl Iterator<Item = &String> {
     entry.release.results.keys()
 }
@@ -100,7 +101,7 @@ pub fn kind_of(run: &Run) -> Option<SourceKind> {
     Some(run.job.as_ref()?.choices.source.as_ref()?.kind)
 }
 
-/// A rollback begins with the hosts that may have the bad version.
+/// Sorts the hosts of a rollback so that those that may have the bad version come first. Other runs keep the given order.
 pub(in crate::runs) fn most_urgent_first(state: &State, run: &Run, mut hosts: Vec<Name>) -> Vec<Name> {
     if let Some(source) = run.job.as_ref().and_then(|job| job.choices.source.as_ref())
         && source.kind == SourceKind::Rollback
@@ -121,7 +122,7 @@ pub(super) fn undone_runs(state: &State, start: &StartJob) -> Vec<RunId> {
         return Vec::new();
     };
     let open = releases::open_runs(state, &source.cluster, &start.job);
-    // A second cancel would also end the steps that clean up.
+    // Skip runs that are already being cancelled, because a second cancel would also end their cleanup steps.
     open.filter(|run| !run.cancel_requested).map(|run| run.id).collect()
 }
 
@@ -235,7 +236,8 @@ fn job_run(state: &State, job: &Job, entry: &HistoryEntry, start: &StartJob, clu
         }
         Some(SourceKind::AutomaticRollback(failed)) => {
             run.overlap = Overlap::Allow;
-            // Only the runs that have waited for the failed one may wait for this. Others may be in the middle of a batch.
+            // The rollback queues like the failed run, so only runs that waited for that run wait for the rollback. Other runs may be
+            // in the middle of a batch.
             run.queues_by_cluster = state.job_of(failed).is_some_and(|job| job.queues_by_cluster);
         }
         Some(SourceKind::Promotion) | None => {}

@@ -22,9 +22,10 @@ pub fn previous_release(state: &State, cluster: &Name, only: Option<&Name>) -> R
     })
 }
 
-/// Whether a rollback to `release` may undo `other`, such as a hotfix. A job that this one comes `after` installs something else.
+/// Whether a rollback to `release` may overwrite the newer release `other`, such as a hotfix. Releases of the same job do not count,
+/// nor do those of jobs that it comes `after`, which install something else.
 pub fn may_overwrite(state: &State, release: &Release, other: &Release) -> bool {
-    // This ends, because jobs that come after each other in a circle are refused.
+    // This iteration terminates, because a cycle of `after` references is refused.
     let mut own_jobs = std::iter::successors(Some(&release.job), |job| state.job(job)?.after.as_ref());
     other.number > release.number && own_jobs.all(|job| *job != other.job)
 }
@@ -95,7 +96,7 @@ fn has_changed_host(state: &State, cluster: &Name, wanted: &Release, history: &[
     }
     state.nodes_of(cluster).filter(|host| state.is_set_up(host)).any(|host| {
         let Some(installed) = state.releases_on(host).get(&wanted.job) else { return false };
-        // Another rollback would be as inexact as the last one.
+        // A different input or a skipped step does not count as a change, because another rollback would have the same difference.
         let is_exact = matches!(
             installed.unconfirmed,
             None | Some(Unconfirmed::OtherInput(_) | Unconfirmed::SkippedStep(_))
@@ -132,7 +133,7 @@ fn check_is_last_change(
             && state.cluster_released_by(run) == Some(cluster)
             && only.is_none_or(|only| job_of(run) == Some(only))
     });
-    // A rollback cancels the releases that wait, even if it is rejected afterwards.
+    // Ignore the later runs if the newest is a rollback: it cancels waiting releases even if it is rejected afterwards.
     match ended.filter(|run| !is_rollback(run)) {
         Some(run)
             if run.state != RunState::Succeeded
@@ -157,7 +158,8 @@ fn before<'a>(state: &State, wanted: &Release, history: &'a [Arc<HistoryEntry>])
         .find(|other| other.job == wanted.job && other.number < original && !is_same(state, other, wanted))
 }
 
-/// People often release a bad version once more before they give it up. A retry and the run that it continues are one change, too.
+/// Whether two releases count as one change: they have the same values, steps and files, or the later one retries the unsuccessful
+/// earlier one. People often release a bad version a second time before they roll it back.
 fn is_same(state: &State, earlier: &Release, later: &Release) -> bool {
     let is_continued = state.run(later.run).is_some_and(|run| {
         run.retry_of == Some(earlier.run)

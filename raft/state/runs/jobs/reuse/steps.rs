@@ -31,7 +31,8 @@ impl EntryStep {
         self.is_repeated && !(is_fast && only_waits)
     }
 
-    /// Its target, if it may be a part of the version, and a rollback skips it although nobody has said so.
+    /// Returns the step's target if a rollback skips the step by heuristic: it has no `on_rollback`, and it may install part of the
+    /// release.
     pub(super) fn guessed_skip(&self) -> Option<&Target> {
         let kind = &self.planned.action().kind;
         let may_install = self.planned.when().is_forward() && kind.works_on_nodes() && !kind.changes_nodes();
@@ -40,8 +41,8 @@ impl EntryStep {
     }
 }
 
-/// What a step of an earlier release says about rollbacks. Today's job decides if it clearly has the same step, so that people can
-/// correct a guess for the releases that they have already.
+/// Returns the `on_rollback` setting for a step of an earlier release. If the current job clearly has the same step, its setting
+/// overrides the recorded one, so that people can correct the heuristic for existing releases.
 pub(crate) fn statement_of(
     state: &State,
     job: &Name,
@@ -86,8 +87,8 @@ pub(super) fn of_entry(state: &State, cluster: &Name, entry: &HistoryEntry) -> V
     found
 }
 
-/// Gives the steps the approvals that the job has now. If those have changed since the release, their places among the old steps
-/// are unknown. Then it returns the strictest one, which comes before all steps.
+/// Gives the steps the job's current approvals. If the approvals have changed since the release, they cannot be matched to the old
+/// steps. The function then returns the strictest one, which the caller requires before the first step.
 pub(super) fn take_approvals(steps: &mut [EntryStep], job: &Job, entry: &HistoryEntry) -> Option<Approval> {
     let present = job.steps.iter().map(|step| step.options.approval);
     let earlier = entry.steps.iter().map(|(step, _)| step.approval.as_ref().map(|approval| approval.rule));
@@ -98,8 +99,8 @@ pub(super) fn take_approvals(steps: &mut [EntryStep], job: &Job, entry: &History
     None
 }
 
-/// The steps that run, after the `pending` approval. An approval may be meant for the steps after it too, so it outlasts a step
-/// that is left out.
+/// Returns the steps that run, with the `pending` approval required before them. The approval of a skipped step moves to the next step,
+/// because it may be meant to guard the later steps too.
 pub(super) fn chosen(
     steps: Vec<EntryStep>,
     kind: SourceKind,
@@ -128,7 +129,8 @@ pub(super) fn chosen(
     found
 }
 
-/// The job's pace. But without batches, a step for some of their hosts would reach all hosts of its target, in any cluster.
+/// Returns the job's current batch settings. If the job no longer has any, but a step runs on only part of each batch, the entry's
+/// settings are used: without batches, that step would reach all hosts of its target, in any cluster.
 pub(super) fn pace(job: &Job, entry: &HistoryEntry) -> Option<Pace> {
     let mut steps = entry.steps.iter().map(|(step, _)| step);
     let needs_batches = placement::batch_target(steps.clone())
@@ -206,17 +208,17 @@ pub(super) fn plan_all(entry: &HistoryEntry) -> Vec<Planned> {
     steps
 }
 
-/// `main_target` is that of the step which installs the release.
+/// Whether a rollback repeats this step. `main_target` is the target of the step that installs the release.
 fn is_repeated(state: &State, cluster: &Name, planned: &Planned, main_target: &Target) -> bool {
     let action = planned.action();
-    // A step that undoes the rollback would bring back the bad version.
+    // A rollback never runs undo steps, which would bring back the bad version, or steps that add or remove hosts.
     if matches!(planned.when(), When::Failed | When::Cancelled) || action.kind.changes_nodes() {
         return false;
     }
     if let Some(statement) = planned.step.on_rollback {
         return statement == OnRollback::Repeat;
     }
-    // Secret results are not kept, and later steps need them.
+    // By default, steps in batches are repeated. So are steps with a secret result, because it is not stored and later steps need it.
     if planned.step.part != StepPart::Once || action.script.has_secret_result {
         return true;
     }
@@ -228,7 +230,8 @@ fn is_repeated(state: &State, cluster: &Name, planned: &Planned, main_target: &T
         Target::Selected(selector) if selector.names.is_empty() && selector.labels.0.is_empty() => {
             selector.cluster.as_ref() == Some(cluster)
         }
-        // A step that picks out one host, such as the primary, does something for the whole cluster.
+        // A step that selects a single host, such as the primary, is assumed to act for the whole cluster. It is repeated only if it
+        // has the main target.
         target => target == main_target || member_count(state, cluster, target) > 1,
     }
 }
