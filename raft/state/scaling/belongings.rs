@@ -1,4 +1,4 @@
-//! The rows of scaling that go with a node, a cluster, a policy or a profile, and come back if that is undone. See
+//! The scaling state that is deleted together with a host, a cluster, a policy or a profile, and restored if the deletion is undone. See
 //! [`crate::objects::belongings`].
 
 use std::collections::{BTreeMap, VecDeque};
@@ -12,20 +12,20 @@ use super::service::turns::Stranding;
 use crate::{Notice, State};
 use rscaler_model::{Cordon, FailedSubnet, Kind, Name, RecordedKeys, Scaling, stored};
 
-/// What a node had in its cluster. Its health is not part of it: only a new reading tells that.
+/// The saved state of a host in its cluster. Its health is not saved, because only a new reading can show that.
 #[stored(fields = 6)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct Stay {
     pub(crate) cluster_uid: u64,
     pub(crate) releases: BTreeMap<Name, HostRelease>,
-    /// It was not behind the releases of its cluster up to this number.
+    /// The host was up to date with the releases of its cluster up to this release number.
     pub(crate) released: u64,
     pub(crate) backlog: Option<Backlog>,
     pub(crate) stranding: Option<Stranding>,
     pub(crate) cordon: Option<Cordon>,
 }
 
-/// What a cluster had, apart from its releases.
+/// The saved scaling state of a cluster. It does not include the releases themselves.
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct OfCluster {
@@ -35,7 +35,7 @@ pub(crate) struct OfCluster {
     pub(crate) removed: Option<Arc<VecDeque<(Name, String)>>>,
 }
 
-/// What a scaling policy had decided and learned.
+/// The saved decisions and state of a scaling policy.
 #[stored(fields = 2)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct OfPolicy {
@@ -44,7 +44,7 @@ pub(crate) struct OfPolicy {
     pub(crate) nodes: u32,
 }
 
-/// What a machine profile had.
+/// The saved SSH keys and retired launch tokens of a machine profile.
 #[stored(fields = 2)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct OfProfile {
@@ -73,10 +73,10 @@ impl State {
         })
     }
 
-    /// A node that has missed a release meanwhile catches up before it serves, like one that was dead. Without `has_releases`,
-    /// it gets them as a new node does.
+    /// Restores the saved state of a host. If the host has missed a release meanwhile, it catches up before it serves, like a host that was
+    /// down. If `has_releases` is false, it gets the releases as a new host does.
     pub(crate) fn continue_stay(&mut self, node: &Name, stay: &Stay, was_deleted: bool, has_releases: bool) {
-        // A node that only moves keeps its cordon, which may have ended since.
+        // Restore the cordon only after a deletion. A host that only moved has kept its cordon, and that cordon may have ended since.
         if was_deleted && let Some(cordon) = &stay.cordon {
             self.scaling.cordons.insert(node.clone(), cordon.clone());
         }
@@ -136,7 +136,7 @@ impl State {
         let Some(cluster) = self.scaling_policy(policy).map(|policy| policy.cluster.clone()) else { return };
         // The cluster keeps the nodes that people have added meanwhile, and does not replace those that they have deleted.
         let desired = (kept.scaling.desired + self.size_of(&cluster).staying()).saturating_sub(kept.nodes);
-        // Nobody knows whether the conditions of its rules have held all the time.
+        // Reset the timers of the rules, because it is unknown whether their conditions held while the policy was deleted.
         let row = Scaling { desired, holding: Vec::new(), low: None, ..Scaling::clone(&kept.scaling) };
         self.change_scaling(&cluster, |present| *present = row);
     }

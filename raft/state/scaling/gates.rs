@@ -1,4 +1,4 @@
-//! What has to be true before a machine enters service, and before it is deleted. Each tick looks at a held step again.
+//! The conditions that must hold before a machine enters service, and before it is deleted. Each tick checks a waiting step again.
 
 use std::time::Duration;
 
@@ -11,18 +11,19 @@ use rscaler_model::{
     Timestamp,
 };
 
-/// How long a new machine waits for the end of a release. Then it serves with the one before, and catches up later.
+/// How long a new machine waits for a running release to end. After that, it serves with the previous release and catches up later.
 const RELEASE_WAIT: Duration = Duration::from_secs(300);
-/// How long a machine lives after its provider's notice, and after how much of that its removal steps must begin.
+/// `NOTICE` is the time from a provider's interruption notice to the end of the machine. The removal steps begin at the latest
+/// `NOTICE_FOR_STEPS` after the notice.
 const NOTICE: Duration = Duration::from_secs(120);
 const NOTICE_FOR_STEPS: Duration = Duration::from_secs(90);
 
 /// Whether a step may begin.
 pub(crate) enum Gate {
     Open,
-    /// With the reason why not yet.
+    /// The step has to wait, for this reason.
     Closed(StepWait),
-    /// With the reason why never.
+    /// The step can never begin, for this reason.
     Failed(String),
 }
 
@@ -70,7 +71,7 @@ impl State {
             _ => return Gate::Open,
         };
         if is_deletion && matches!(gate, Gate::Open) && self.has_rotation() && self.node(node).is_some() {
-            // If the deletion has to be repeated, no further sample may come.
+            // Remember that the host was idle. If the deletion has to be repeated, the host may send no further sample to show that.
             self.scaling.change_host(node, |host| host.leaving.is_idle = true);
         }
         match &gate {
@@ -111,10 +112,11 @@ impl State {
         }
     }
 
-    /// With `idle`, the machine must also have been found idle after that time; see [`State::why_busy`].
+    /// Decides whether the removal of a machine may continue. If `idle` is set, the machine must also have been found idle after the time
+    /// in it; see [`State::why_busy`].
     fn gate_to_deletion(&self, node: &Name, machine: &Machine, idle: Option<(Timestamp, bool)>) -> Gate {
         use ReplaceReason::{Interrupted, Unhealthy};
-        // The lost entries may have put the machine back into service.
+        // After a restore, wait for the provider: the log entries that were lost may have put the machine back into service.
         if super::ownership::awaits_provider(self, &machine.cluster) {
             return Gate::Closed(StepWait::ClusterRestored);
         }
@@ -134,7 +136,7 @@ impl State {
         if let Some(run) = self.release_at_work_on(&machine.cluster, node) {
             return Gate::Closed(StepWait::MachineInRelease(run));
         }
-        // An application that hangs may look busy for ever.
+        // Do not wait for an unhealthy machine to become idle, because an application that hangs may look busy forever.
         let has_worked = machine.replace != Some(Unhealthy) || self.scaling.application(node).is_retiring;
         let has_served = self.machine_facts(node).is_none_or(|facts| !facts.never_served);
         let must_be_idle = has_worked && has_served && !host.leaving.is_idle;

@@ -22,7 +22,8 @@ impl State {
             && self.checks_of(node).any(|(_, check)| is_answer(check.failure.as_ref().map(|(kind, _)| *kind)))
     }
 
-    /// Notes since when a node can't be reached and by whom, if the control plane has made its machine.
+    /// Records since when a host has been unreachable, and which peers failed to reach it. Does nothing if the control plane did not launch
+    /// the host's machine.
     pub(crate) fn note_reachability(&mut self, node: &Name, failure: Option<FailureKind>) {
         let Some(machine) = self.machine(node) else { return };
         let now = self.globals.clock.wall;
@@ -40,7 +41,7 @@ impl State {
         }
     }
 
-    /// Whether the run that makes a needless machine was cancelled.
+    /// Whether a machine is surplus and the run that launches it was cancelled.
     pub(super) fn is_withdrawn(&self, machine: &Machine) -> bool {
         let is_cancelled = machine.run.and_then(|run| self.run(run)).is_some_and(|run| run.cancel_requested);
         is_cancelled && machine.replace == Some(ReplaceReason::Surplus)
@@ -57,7 +58,7 @@ impl State {
         if !self.machine(node).is_some_and(|machine| is_given_up_for_dead(machine)) {
             return self.begin_removal(node, RemovePart::LeaveService, why).is_some();
         }
-        // Nothing can be run there any more.
+        // The machine is dead, so skip the removal steps that would run on it.
         if self.remove_dead(node, why).is_some() {
             return true;
         }
@@ -66,7 +67,7 @@ impl State {
         self.begin_removal(node, RemovePart::Terminate, why).is_some()
     }
 
-    /// Takes over what providers say about machines.
+    /// Applies the machine states that providers have reported.
     pub(crate) fn see_machines(&mut self, index: u64, seen: &[MachineSeen]) -> Outcome {
         let mut clusters = BTreeSet::new();
         for seen in seen.iter().take(MachineSeen::MACHINES_MAX) {
@@ -146,7 +147,8 @@ impl State {
         Ok(Reply::Done)
     }
 
-    /// Replaces a machine that has only two minutes left. No brake applies: it goes in any case.
+    /// Marks a machine for replacement after its provider's two-minute notice. No rate limit applies, because the provider ends the machine
+    /// in any case.
     fn interrupt(&mut self, node: &Name, cluster: &Name, reason: &str) {
         self.tell_of_machine(node, NewFact::new(FactType::MachineInterrupted).reason(reason));
         let is_kept = self.is_protected(node) || self.cordon(node).is_some();
@@ -158,7 +160,8 @@ impl State {
         self.change_scaling(cluster, |row| row.not_before = Elapsed(0));
     }
 
-    /// With a policy, the planner decides when an interrupted machine is drained.
+    /// Records the time of an interruption notice. Without a policy, the removal begins at once. With a policy, the planner decides when
+    /// the machine is drained.
     pub(super) fn take_notice(&mut self, node: &Name, cluster: &Name) {
         let now = self.globals.clock.wall;
         self.scaling.change_host(node, |host| _ = host.notice.get_or_insert(now));
@@ -177,8 +180,8 @@ pub(crate) fn is_given_up_for_dead(machine: &Machine) -> bool {
     matches!(machine.replace, Some(ReplaceReason::Unreachable | ReplaceReason::Impaired))
 }
 
-/// Whether this result of a check has come from the host. A refused login has: the profile is probably wrong, and a new machine
-/// would not help.
+/// Whether this result of a check shows that the host answered. A refused login counts as an answer: the SSH profile is probably wrong, and
+/// a new machine would not help.
 fn is_answer(failure: Option<FailureKind>) -> bool {
     use FailureKind::{Authentication, Exit, HostKey, Incomplete, Parse, Partly, TooMuchOutput};
     matches!(

@@ -44,7 +44,7 @@ impl State {
             || self.scaling.application(node).is_unhealthy
     }
 
-    /// Notes what a machine waits for. The time stays if the reason does.
+    /// Records why a machine waits. The start time of the wait changes only if the reason changes.
     pub(crate) fn set_waiting(&mut self, node: &Name, reason: Option<&str>) {
         let since = self.globals.clock.wall;
         let reason = reason.map(|reason| shorten(reason, Scaling::REASON_BYTES_MAX));
@@ -69,7 +69,8 @@ impl State {
         true
     }
 
-    /// A machine can get the address of one that has ended. The removal of that one must then leave the address registered.
+    /// Removes these registrations from all other machines. A new machine can get the address of one that has ended, and the removal of the
+    /// old machine must then not deregister that address.
     fn take_over_addresses(&mut self, node: &Name, new: &[Registration]) {
         let instance = self.machine(node).and_then(|machine| machine.instance.as_ref());
         if new.iter().all(|registration| Some(&registration.target) == instance) {
@@ -90,7 +91,7 @@ impl State {
         }
     }
 
-    /// Whether a load balancer may have to let a host go before it is drained or deleted.
+    /// Whether a host may have to be deregistered from a load balancer before it is drained or deleted.
     pub(crate) fn may_drain(&self, node: &Name) -> bool {
         if crate::target_groups::has_target_groups(self, node) {
             return true;
@@ -106,15 +107,15 @@ impl State {
         }
     }
 
-    /// Whether a load balancer knows a machine by its address. It would keep that after the machine's end, and send requests to
-    /// the next machine that gets it.
+    /// Whether a machine is registered with a load balancer by its address. The balancer would keep the address after the machine has
+    /// ended, and send requests to the next machine that gets it.
     pub(crate) fn is_registered_by_address(&self, node: &Name, instance: &str) -> bool {
         let registered = self.machine_facts(node).and_then(|facts| facts.registered.as_ref());
         registered.is_some_and(|all| all.iter().any(|registration| registration.target != instance))
     }
 
-    /// Only their profile tells where the machines of earlier releases are registered, and in which market they were bought. So
-    /// that is stored with them when the profile changes.
+    /// Copies the balancers and the market (spot or on-demand) from the old version of a profile to those of its machines that lack them.
+    /// For machines that an earlier rscaler release launched, only the profile has this information.
     pub(crate) fn ec2_profile_changed(&mut self, name: &Name, before: Option<&Arc<Object>>) {
         let Some(before) = before.and_then(|object| object.spec.get::<Ec2Profile>()) else { return };
         let source = MachineSource::Ec2(name.clone());
@@ -129,7 +130,7 @@ impl State {
         }
     }
 
-    /// Labels the node of a machine that its provider would refuse to delete. Returns false if that is not possible.
+    /// Adds the label `protected` to a host whose provider would refuse to delete its machine. Returns false if the host can't be edited.
     pub(crate) fn protect_node(&mut self, index: u64, node: &Name) -> bool {
         let label = (RemoveNodeAction::PROTECTED.to_string(), "true".to_string());
         if !self.edit_node(index, node, None, Some(label)) {

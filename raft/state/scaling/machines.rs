@@ -19,15 +19,15 @@ use rscaler_model::{
 /// How many nodes a cluster has.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct ClusterSize {
-    /// Set up, without those that are being replaced or are set aside.
+    /// Hosts that are set up, except those that are being replaced or do not count as capacity.
     pub serving: u32,
-    /// On their way into service.
+    /// Machines that are being launched or set up.
     pub coming: u32,
     /// The part of `coming` that will leave again, because the machines that they were to replace stay.
     pub surplus: u32,
-    /// Still in service, but another machine is to take their place.
+    /// Machines that are still in service, but are marked for replacement.
     pub replaced: u32,
-    /// On their way out.
+    /// Machines that are being removed.
     pub leaving: u32,
     /// The part of `leaving` whose removal has failed, or that a failing balancer still knows.
     pub stuck: u32,
@@ -94,7 +94,7 @@ impl State {
         versioned::actual_size(self, cluster)
     }
 
-    /// False only for a node whose machine is being made or removed.
+    /// Whether a host is set up. This is false only while its machine is being launched or removed.
     pub fn is_set_up(&self, node: &Name) -> bool {
         self.machine(node).is_none_or(|machine| machine.stage == MachineStage::InService)
     }
@@ -164,7 +164,7 @@ impl State {
         }
     }
 
-    /// Takes the places of a run that begins.
+    /// Reserves the new machines of a run that begins, and marks the machines that it removes as leaving.
     pub(crate) fn take_places(&mut self, run: RunId, cause: &Cause, places: Places) {
         if !matches!(cause, Cause::Scaling { .. }) {
             let leaving = places.leaving.iter().filter_map(|node| self.machine(node));
@@ -203,7 +203,8 @@ impl State {
         }
     }
 
-    /// Takes the report of a task about the machine of its node. Returns false if the machine is no longer the task's.
+    /// Applies a task's report about the machine of its host. Returns false if the report is refused, for example because the machine no
+    /// longer belongs to the task's run.
     pub(crate) fn take_machine_report(&mut self, index: u64, task: &Task, report: &MachineReport) -> bool {
         let now = self.globals.clock.wall;
 
@@ -278,7 +279,7 @@ impl State {
                     .change_application(node, |application| _ = application.serves_after.get_or_insert(last));
             }
             self.await_first_reading(&cluster, node);
-            // With a health check, a machine has not worked until it has passed that.
+            // If the cluster has a health check, the launch counts as a success only when the machine passes that check.
             if !self.checks_health(&cluster) {
                 self.node_came(&cluster);
             }
@@ -296,7 +297,7 @@ impl State {
         if !self.protect_node(index, node) {
             return false;
         }
-        // Without a run, it is out of the reach of this run's further steps.
+        // Detach the machine from the run, so that the remaining steps of the run can't remove it.
         self.change_machine(node, |machine| (machine.stage, machine.run) = (MachineStage::InService, None));
         let is_own = self.run(task.run).is_some_and(|run| matches!(run.cause, Cause::Scaling { .. }));
         if !is_own && let Some(cluster) = self.machine(node).map(|machine| machine.cluster.clone()) {
@@ -402,7 +403,7 @@ impl State {
                 MachineStage::Reserved if is_withdrawn || self.has_skipped(run, &node) => {
                     self.put_machine(&node, None)
                 }
-                // Nothing was ordered.
+                // No machine was requested from the provider yet, so there is none to delete.
                 MachineStage::Reserved => {
                     self.put_machine(&node, None);
                     self.node_failed(&machine.cluster, failure.clone());
@@ -444,7 +445,7 @@ impl State {
         })
     }
 
-    /// Whether a node is a target of a run's steps. If the run is going to remove it, it is one until then.
+    /// Whether a host is a target of a run's steps. A host that the run is going to remove remains a target until its removal begins.
     pub(crate) fn serves_in(&self, run: RunId, node: &Name) -> bool {
         let is_held =
             |machine: &Arc<Machine>| machine.stage == MachineStage::Leaving && machine.run == Some(run);

@@ -59,14 +59,14 @@ use rscaler_model::{
 };
 use rscaler_util::backoff;
 
-/// Up to this number of nodes, a cluster is looked at with each of its samples, otherwise once a second.
+/// A cluster with up to this many hosts is evaluated whenever one of its samples arrives. A larger one is evaluated once a second.
 const PROMPT_NODES_MAX: usize = 256;
-/// The pause before a node is added again after the last one failed. It doubles each time.
+/// The pause before the next launch after a new host has failed. It doubles with each failure.
 const FAILURE_PAUSE: Duration = Duration::from_secs(30);
 const FAILURE_PAUSE_MAX: Duration = Duration::from_secs(900);
-/// After this time, a dry run records again what it has recorded before.
+/// A dry run records the same decision again only after this time.
 const REPEATED_AFTER: Duration = Duration::from_secs(3600);
-/// How far back the last time of a new schedule is looked for.
+/// How far back the leader searches for the most recent occurrence of a new schedule.
 const SCHEDULE_PAST: Duration = Duration::from_secs(366 * DAY.as_secs());
 
 impl State {
@@ -96,7 +96,7 @@ impl State {
         (scale::decide_with(situation, &loads, self.level_in_log()), loads)
     }
 
-    /// What the targets of a cluster know of their loads, with the readings of this situation.
+    /// Returns the load history of each target rule of a cluster, updated with the readings of this situation.
     fn loads_in(&self, situation: &Situation<'_>) -> Vec<Option<Load>> {
         scale::observe(
             situation,
@@ -105,7 +105,7 @@ impl State {
         )
     }
 
-    /// Looks at the clusters whose policies read these samples. Returns whether any run has begun.
+    /// Evaluates the scaling policies that read these samples. Returns whether any run has begun.
     pub(super) fn scale_by_samples(&mut self, accepted: &[(SeriesId, i64, f64)]) -> bool {
         if self.scaling.scaled_by.is_empty() {
             return false;
@@ -133,7 +133,7 @@ impl State {
         begun
     }
 
-    /// Looks at all clusters with a policy or balancers if a new second has begun since `before`.
+    /// Evaluates all clusters that have a policy or balancers, if a new second has begun since `before`.
     pub(super) fn scale_by_time(&mut self, before: Timestamp) {
         if before.0.div_euclid(1000) == self.globals.clock.wall.0.div_euclid(1000) {
             return;
@@ -151,7 +151,7 @@ impl State {
         releases::versioned::each_second(self);
     }
 
-    /// Lets a cluster follow its policy. Returns whether any run has begun.
+    /// Evaluates the scaling policy of a cluster, unless the control plane is paused. Returns whether any run has begun.
     pub(super) fn scale(&mut self, cluster: &Name) -> bool {
         !self.is_plane_paused() && versioned::scale(self, cluster)
     }
@@ -176,7 +176,7 @@ impl State {
         {
             self.scaling.loads.insert(cluster.clone(), loads);
         }
-        // Most looks change nothing, and the row is too large to copy for each.
+        // Most evaluations change nothing. The row is large, so it is copied only if it changes.
         if verdict.reason.is_some() || verdict.has_news(&before, situation.now) {
             let mut row = (*before).clone();
             verdict.remember(&mut row, situation.now);
@@ -184,7 +184,7 @@ impl State {
                 self.decide_on(cluster, &mut row, decision);
             }
             if verdict.reason == Some(Reason::Bounds) {
-                // The next rule need not wait because of this.
+                // A change that only enforces the bounds starts no cooldown, so it does not delay the next rule.
                 (row.grown, row.shrunk) = (before.grown, before.shrunk);
             }
             self.scaling.clusters.insert(cluster.clone(), row);
@@ -271,7 +271,7 @@ impl State {
         }
     }
 
-    /// A new node of the cluster is in service.
+    /// Resets the failure count and the launch backoff of a cluster, because a new host has come into service.
     pub(super) fn node_came(&mut self, cluster: &Name) {
         if self.scaling.clusters.get(cluster).is_some_and(|row| row.failures > 0) {
             self.change_scaling(cluster, |row| {
@@ -280,12 +280,12 @@ impl State {
         }
     }
 
-    /// A new node of the cluster did not come into service.
+    /// Records that a new host did not come into service, and delays the next launch.
     pub(super) fn node_failed(&mut self, cluster: &Name, failure: ScalingFailure) {
         let now = self.globals.clock.elapsed;
         self.change_scaling(cluster, |row| {
             row.failure = Some(failure);
-            // Those that fail together count as one.
+            // Failures during the current pause do not extend it, so hosts that fail together count as one failure.
             if row.not_before > now {
                 return;
             }
@@ -301,12 +301,12 @@ impl State {
         self.node_failed(cluster, ScalingFailure { run: None, reason });
     }
 
-    /// People have added a node or removed one: the cluster keeps its new size.
+    /// Adjusts the desired size after a person has added or removed a host, so that the policy does not undo the change.
     pub(super) fn people_changed(&mut self, cluster: &Name, by: i32) {
         self.change_scaling(cluster, |row| row.desired = row.desired.saturating_add_signed(by));
     }
 
-    /// With `hold`, neither rules nor schedules change the number for that time.
+    /// Sets the desired size at a person's request. With `hold`, neither rules nor schedules change the size for that time.
     pub(super) fn set_desired(
         &mut self,
         origin: &Origin,
@@ -316,7 +316,7 @@ impl State {
     ) -> Outcome {
         let (name, policy) = self.acting_policy(cluster)?;
         let row = self.scaling.clusters.get(cluster).map(|row| (**row).clone()).unwrap_or_default();
-        // The person may have mended why new nodes failed, and should not have to wait for the next try.
+        // Clear the launch backoff: the person may have fixed the cause of the failures, and should not have to wait for the next try.
         let mut row = Scaling { low: None, not_before: Elapsed(0), hold: None, ..row };
         let (min, max) = scale::bounds(policy, &row);
         let (min, max) = if hold.is_some() { (min.min(policy.min), max.max(policy.max)) } else { (min, max) };
@@ -348,7 +348,7 @@ impl State {
         })
     }
 
-    /// The policy of a cluster, unless it only records what it would do.
+    /// Returns the policy of a cluster. Rejects the request if there is none, or if the policy is a dry run.
     pub(super) fn acting_policy(&self, cluster: &Name) -> Result<(&Name, &ScalingPolicy), Rejection> {
         let (name, policy) = self.policy_or_reject(cluster)?;
         if policy.dry_run {
@@ -358,7 +358,7 @@ impl State {
         Ok((name, policy))
     }
 
-    /// Begins or ends to scale a cluster after its policy has changed.
+    /// Creates, updates or removes the scaling state of a cluster after its policy was created, edited or deleted.
     pub(super) fn policy_changed(
         &mut self,
         name: &Name,
@@ -388,10 +388,11 @@ impl State {
         let old = Vec::from_iter(before.iter().flat_map(|before| &before.rules).map(as_seen));
         let new = Vec::from_iter(after.rules.iter().map(as_seen));
         if old != new {
-            // The leader then enters the last time of a new schedule, whose bounds hold at once.
+            // A new schedule counts from a time in the past. The leader then proposes its most recent occurrence, so its bounds apply at
+            // once.
             let since = self.globals.clock.wall
                 - if self.scales_carefully() { SCHEDULE_PAST } else { Duration::ZERO };
-            // If the last schedule is gone, the one before it holds.
+            // If a schedule was removed, all schedules are evaluated again, so that the most recent remaining one sets the bounds.
             let has_lost =
                 self.has_rotation() && old.iter().any(|rule| is_schedule(rule) && !new.contains(rule));
             let mut scheduled = Vec::new();
@@ -425,7 +426,8 @@ impl State {
         self.service_changed(cluster, old.service(), after.map(ScalingPolicy::service).unwrap_or_default());
     }
 
-    /// There are few policies, and for a moment a renamed one has the cluster of its predecessor. So all are indexed anew.
+    /// Rebuilds the indexes of all policies. Updating a single entry would be wrong during a rename, when the old and the new policy name
+    /// the same cluster. There are few policies, so a rebuild is cheap.
     pub(crate) fn index_policies(&mut self) {
         let mut indexed = (BTreeMap::new(), BTreeMap::<Name, BTreeSet<Name>>::new());
         for (name, object) in self.objects_of(Kind::ScalingPolicy) {

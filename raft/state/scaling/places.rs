@@ -1,6 +1,6 @@
-//! Places in clusters for machines. Some actions consist of several steps: to deploy a node, a machine is made, actions set it up,
-//! and it enters service. When a run begins, these steps are put into it, and the places of new and leaving nodes are taken by
-//! the same entry. So runs that begin at the same time can't exceed the bounds of a cluster together.
+//! Expands the actions that deploy and remove hosts into steps, and reserves capacity for them. To deploy a host, a machine is launched,
+//! actions set it up, and it enters service. The log entry that begins a run adds these steps to it, and also reserves the new and the
+//! leaving hosts. So runs that begin at the same time can't exceed the bounds of a cluster together.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use rscaler_model::{
     Target,
 };
 
-/// The places that a run takes when it begins.
+/// The hosts that a run reserves when it begins: those that it will add and those that it will remove.
 #[derive(Default)]
 pub(crate) struct Places {
     /// New nodes, each with its cluster and the source of its machine.
@@ -79,7 +79,8 @@ impl State {
         for MachineStep { action, target, with } in &deploy.steps {
             let target = target.as_ref().unwrap_or(&at);
             let named = self.plan_named(action, target, OnFailure::Stop)?;
-            // The machine does not serve yet. If the step can't be run twice, it fails, and only then the machine is deleted.
+            // Retry the step if its peer is lost, which is safe because the machine does not serve yet. If the step can't run twice, the
+            // retry fails, and only then is the machine deleted.
             let repeated = Action { on_executor_loss: OnExecutorLoss::Retry, ..(**named.action()).clone() };
             steps.push(named.part(Arc::new(repeated), target, false).inside(step).also_with(with));
         }
@@ -99,7 +100,7 @@ impl State {
             let leave = self.removal_part(step, remove, node, RemovePart::LeaveService);
             steps.push(step.part(leave, &at, false));
             for MachineStep { action, target, with } in &remove.steps {
-                // The node goes in any case.
+                // Continue after a failed step, because the host is removed in any case.
                 let named = self.plan_named(action, target.as_ref().unwrap_or(&at), OnFailure::Continue)?;
                 steps.push(named.inside(step).also_with(with));
             }
@@ -135,7 +136,7 @@ impl State {
         scope: &Scope,
         places: &mut Places,
     ) -> Result<Name, Rejection> {
-        // A trigger may fire for a node, and then help its cluster.
+        // Only a person's request is refused if it names a host. A trigger may fire for a host and then add another host to its cluster.
         let is_for_node = scope.node.is_some() && matches!(cause, Cause::Person(_));
         let cluster = match &scope.cluster {
             Some(cluster) if !is_for_node => cluster,
@@ -156,7 +157,8 @@ impl State {
                     size.staying() as usize + taken
                 )));
             }
-            // These still run and cost. Without this limit, each new try would add one.
+            // Machines whose removal is stuck count towards the maximum, because they still run and cost money. Otherwise each new try
+            // would add one more.
             if (size.staying() + size.stuck) as usize + taken >= max as usize {
                 return Err(Rejection::conflict(format!(
                     "scaling-policy `{name}` allows {max} machines, and {} of them could not be deleted: see the failed runs of cluster `{cluster}`",
@@ -286,8 +288,8 @@ impl State {
 
     /// The node of a cluster that leaves next. The worst machine comes first.
     ///
-    /// `choose` decides among the machines of the fullest zones that the base of on-demand machines does not need. Without it,
-    /// the newest machine leaves, wherever it is.
+    /// `choose` decides among the machines in the zones with the most machines, except those that are needed for `on_demand_base`. Without
+    /// `choose`, the newest machine leaves, whatever its zone.
     pub(crate) fn choose_leaving(
         &self,
         cluster: &Name,

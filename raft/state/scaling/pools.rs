@@ -15,7 +15,8 @@ impl State {
         self.machine_facts(node)?.choice.as_ref()?.subnet.as_ref()
     }
 
-    /// Those of a pool's hosts that no machine but that of `node` has got, from any pool, and that are no nodes already.
+    /// Returns the free hosts of a pool. A host is free if no machine of any pool uses it, except the machine of `node`, and no configured
+    /// host has its address.
     pub(super) fn free_hosts<'a>(&self, hosts: &'a [String], node: Option<&Name>) -> Vec<&'a String> {
         let others = self.machines().filter(|(other, _)| Some(*other) != node);
         let mut held = BTreeMap::<String, Vec<_>>::new();
@@ -45,7 +46,7 @@ impl State {
         Some((node.hostname.as_str(), node.port.or(profile_port)))
     }
 
-    /// A standby host that has failed goes back to its pool, but others come first.
+    /// Marks a standby host that has failed as avoided. It returns to its pool, but later launches prefer other hosts.
     pub(super) fn avoid_failed_host(&mut self, node: &Name) {
         let has_failed = self.standby_host(node).is_some() && self.has_fault(node);
         if has_failed && let Some(machine) = self.machine(node).cloned() {
@@ -53,7 +54,7 @@ impl State {
         }
     }
 
-    /// The hosts that the order for a node may take. A check prefers those whose keys are not known yet.
+    /// The pool hosts that the launch of `node` may use. A profile check prefers hosts whose SSH keys are not recorded yet.
     pub(super) fn hosts_for<'a>(&self, hosts: &'a [String], node: &Name) -> Vec<&'a String> {
         let free = self.free_hosts(hosts, Some(node));
         let known = self
@@ -103,7 +104,8 @@ impl State {
             .count()
     }
 
-    /// Called when the keys of a node have changed. Those of a standby host outlast its node.
+    /// Called when the SSH keys of a host have changed. Stores the keys of a standby host with its pool, so that they are kept when the
+    /// host leaves its cluster.
     pub(crate) fn keep_pool_keys(&mut self, node: &Name) {
         let is_needed = self
             .node(node)
@@ -122,7 +124,7 @@ impl State {
         });
     }
 
-    /// Gives the new node of a standby host the keys that are recorded for that.
+    /// Gives a host that was just taken from a pool the SSH keys that the pool has recorded for it.
     pub(super) fn use_pool_keys(&mut self, node: &Name) {
         let all = self.machine(node).and_then(|machine| self.scaling.pool_keys.get(profile_of(machine)?));
         let recorded = all.and_then(|all| all.get(self.standby_host(node)?)).cloned();

@@ -1,4 +1,4 @@
-//! What the state knows about the machines of machine profiles, and which of their orders are over.
+//! The machines of machine profiles, and the tokens of launch requests that are no longer wanted.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use rscaler_model::{
     RemovePart, Retry,
 };
 
-/// How many tokens are kept for each profile. A machine that comes late does so within minutes.
+/// How many retired tokens are kept for each profile. This is enough, because a machine that appears late does so within minutes.
 const RETIRED_MAX: usize = 256;
 
 /// The action that makes a machine of a profile, logs in to it, and deletes it. As a run, it leaves no machine behind if a peer dies.
@@ -56,7 +56,7 @@ impl State {
         Ok(())
     }
 
-    /// Notes that no machine with this one's token is wanted any more. If one turns up all the same, it may be deleted.
+    /// Records that the launch token of this machine is no longer wanted. If a machine with that token appears later, it may be deleted.
     pub(super) fn retire_token(&mut self, node: &Name, machine: &Machine) {
         let (MachineSource::Profile(profile), Some(token)) = (&machine.source, &machine.token) else {
             return;

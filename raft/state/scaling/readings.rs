@@ -17,25 +17,26 @@ use rscaler_model::{
 /// The results of one expression, by node.
 pub(crate) type Values = BTreeMap<Option<Name>, Vec<f64>>;
 
-/// An application that was told to stop may finish its work first. Its end then looks like a failed reading of a busy node, so it
-/// must have been gone for this long. An incident tells people of it before.
+/// How long an application that was last seen busy must be gone before its host counts as idle. An application that was told to stop may
+/// finish its work first, and its exit then looks like a failed reading of a busy host. An incident notifies people before this time is
+/// over.
 const GRACEFUL_STOP: Duration = Duration::from_secs(600);
-/// How often the test of a cluster is evaluated: four times in its `unhealthy_for`, but within these bounds.
+/// The bounds of the interval at which a cluster's health check is evaluated. Within them, the interval is a quarter of `unhealthy_for`.
 const TEST_INTERVALS: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(15));
 
 /// What a peer evaluates for a cluster.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Expressions {
-    /// Changes with each edit of them.
+    /// Changes with each edit of the policy or the cluster that defines the expressions.
     pub version: (u64, u64),
-    /// How often.
+    /// How often the expressions are evaluated.
     pub interval: Duration,
-    /// The PromQL.
+    /// The PromQL text of each expression, with its purpose.
     pub texts: Vec<(Purpose, String)>,
 }
 
 impl State {
-    /// `None` if the cluster has neither a policy nor a test of health.
+    /// The expressions to evaluate for a cluster. Returns `None` if the cluster has neither a policy nor a health check.
     pub fn expressions_of(&self, cluster: &Name) -> Option<Expressions> {
         let of_policy = self.policy_of(cluster).and_then(|(name, policy)| {
             let meta = &self.object(Kind::ScalingPolicy, name)?.meta;
@@ -59,7 +60,7 @@ impl State {
         if self.expressions_of(cluster).is_none_or(|expressions| expressions.version != readings.version) {
             return Err(Rejection::stale("the policy has changed"));
         }
-        // A peer whose clock is ahead must not keep all later readings out.
+        // Limit the time to the present. Otherwise a reading from a peer whose clock is ahead would make later readings look outdated.
         let at = readings.at.min(self.globals.clock.wall);
         let before = self.scaling.readings.get(cluster).map(Arc::clone);
         if before.as_ref().is_some_and(|before| at < before.at && before.at <= self.globals.clock.wall) {
@@ -109,8 +110,9 @@ impl State {
         }
     }
 
-    /// Why a node counts as busy. It does unless a sample of its own from after `since` shows it idle. If steps that ended then
-    /// `may_have_stopped` its application, it is enough that this has been gone ever since.
+    /// Returns why a host counts as busy, or `None` if it does not. If the policy has a `busy` expression, a host is busy unless one of its
+    /// own samples from after `since` shows it idle. `may_have_stopped` means that steps which ended at `since` may have stopped the
+    /// application. It is then enough that the application has been gone ever since.
     pub(super) fn why_busy(
         &self,
         cluster: &Name,
@@ -138,7 +140,7 @@ impl State {
         }
     }
 
-    /// Whether a node counts as busy only because nothing shows the opposite.
+    /// Whether a host counts as busy only because no sample shows that it is idle.
     pub fn lacks_sign_of_work(&self, cluster: &Name, node: &Name) -> bool {
         self.why_busy(cluster, node, Timestamp(i64::MIN), false).is_some_and(|why| why != Busy::Confirmed)
     }

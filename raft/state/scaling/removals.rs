@@ -23,7 +23,7 @@ const REMOVALS_MAX: usize = 100;
 const REMEMBERED_MAX: usize = 500;
 
 impl State {
-    /// Whether this was a node that went with its machine, and is not there again. An old export may still have it.
+    /// Whether this host was deleted together with its machine, and has not been added again. An old export may still contain it.
     pub fn was_removed(&self, name: &Name, node: &Node) -> bool {
         let is_other = |present: &Node| self.machine(name).is_some() && present.hostname != node.hostname;
         let mut removed = self.scaling.removed.get(&node.cluster).into_iter().flat_map(|all| all.iter());
@@ -43,7 +43,7 @@ impl State {
         self.scaling.removed.insert(cluster, all);
     }
 
-    /// A person has given the name to a node.
+    /// Forgets the removed hosts with this name, because a person has given the name to a host.
     pub(super) fn forget_removal(&mut self, cluster: &Name, name: &Name) {
         if self.scaling.removed.get(cluster).is_some_and(|all| all.iter().any(|(old, _)| old == name))
             && let Some(all) = self.scaling.removed.get_mut(cluster)
@@ -52,7 +52,7 @@ impl State {
         }
     }
 
-    /// The run that removes a sound machine, if that run has not got past a balancer that is down.
+    /// Returns the run that removes a healthy machine, if the removal can still be undone because it is waiting for a balancer that fails.
     pub(super) fn reversible_removal(&self, node: &Name) -> Option<RunId> {
         let machine = self
             .machine(node)
@@ -93,7 +93,7 @@ impl State {
         self.set_waiting(node, Some(&format!("its removal failed and will be repeated: {reason}")));
     }
 
-    /// The `remove-node` action of a run and its arguments, if it has steps and the run has not come as far as these.
+    /// Returns the `remove-node` action of a run and its arguments, if the action has steps that the run did not reach.
     fn unreached_steps(&self, run: RunId, node: &Name) -> Option<(Name, Arguments)> {
         let mut on_node = self
             .run(run)?
@@ -122,14 +122,16 @@ impl State {
         }
     }
 
-    /// Whether a node was protected while it was leaving. One that never served has the label only from its deployment.
+    /// Whether a leaving host is kept because it has the label `protected`. This does not apply to a host that never served, because it has
+    /// the label only from its deployment.
     pub(crate) fn is_spared(&self, node: &Name) -> bool {
         self.scales_carefully()
             && self.is_protected(node)
             && self.machine_facts(node).is_none_or(|facts| !facts.never_served)
     }
 
-    /// Steps that were not reached may save what is on the disks, so they run before the machine is deleted.
+    /// Begins a new run for a removal that is not finished. Steps that the last run did not reach are run before the machine is deleted,
+    /// because they may save data from its disks.
     fn repeat_removal(&mut self, node: &Name) -> Option<RunId> {
         const WHY: &str = "its removal is not finished";
         if self.is_spared(node) {
@@ -169,8 +171,8 @@ impl State {
         self.run_removal(node, step, why)
     }
 
-    /// Lets a machine that has failed its deployment get the steps of its policy's removal. They undo what those of the deployment
-    /// have done elsewhere, such as an entry in DNS.
+    /// Arranges that the policy's removal steps run for a machine whose deployment has failed. They undo what the deployment steps have
+    /// changed elsewhere, such as a DNS entry.
     pub(super) fn owe_removal_steps(&mut self, node: &Name, machine: &Machine) {
         let was_reached = machine.stage >= MachineStage::Reachable && !self.is_protected(node);
         let named = self.policy_of(&machine.cluster).and_then(|(_, policy)| policy.remove.clone());
@@ -199,7 +201,7 @@ impl State {
         let scope = Scope { cluster: Some(cluster.clone()), node: None };
         let cause = Cause::Scaling { cluster, reason: format!("`{node}`: {why}") };
         let run = self.create_run(cause, scope, vec![step], None).ok()?;
-        // If only the machine is left to delete, the run takes no place.
+        // Link the machine to the run here, because a run that only deletes the machine does not reserve it when it begins.
         self.change_machine(node, |machine| machine.run = Some(run));
         Some(run)
     }

@@ -51,7 +51,7 @@ impl State {
         unproven.map(|(node, _)| node)
     }
 
-    /// Replaces one machine. No brake applies, because a person has chosen it.
+    /// Replaces one machine at a person's request. No rate limit applies, because the person has chosen the machine.
     pub(crate) fn replace_by_hand(&mut self, origin: &Origin, node: &Name) -> Outcome {
         let cluster = self.node(node).ok_or_else(|| Rejection::not_found("node", node))?.cluster.clone();
         self.acting_policy(&cluster)?;

@@ -19,7 +19,7 @@ pub const ACTUAL: &str = "actual";
 pub const DESIRED: &str = "desired";
 const EVERY_MS: i64 = 10_000;
 
-/// What takes the place of the node in the series of a cluster.
+/// The name that the series of a cluster have instead of a host name.
 pub fn scaling_place(cluster: &Name) -> String {
     rscaler_model::cluster_place(cluster.as_str())
 }
@@ -34,8 +34,8 @@ pub fn measure_instance(measure: &ScalingMeasure) -> String {
     }
 }
 
-/// The instance of the series that has recorded a measure for a cluster, and from when on. The instance of an expression has only
-/// its title, so earlier values may be those of another expression.
+/// Returns the instance of the series that records a measure for a cluster, and the time since which it does. The instance of an expression
+/// contains only its title, so earlier values may come from another expression.
 pub fn recorded_measure(
     state: &State,
     cluster: &Name,
@@ -76,7 +76,7 @@ impl State {
                     KeyRef { counter: SCALING_COUNTER, node: &place, jvm: None, instance: Some(&instance) };
                 let made = At { index, now_ms: now };
                 if let Ok(id) = self.series.intern(made, key) {
-                    // Refused only if the clock has gone back: then the values of these times are known.
+                    // This fails only if the clock has gone back. The series then already has values for these times.
                     let _ = self.series.push(made, id, at, value);
                 }
             }
@@ -100,7 +100,8 @@ impl State {
         values
     }
 
-    /// Two expressions may have the same title. The later one then has the number of its rule, as in `avg(http_requests) #2`.
+    /// Returns the series instance for the rule at `position`. If two expressions have the same title, the later one gets the number of its
+    /// rule, as in `avg(http_requests) #2`.
     fn instance_of_rule(&self, rules: &[ScalingRule], position: usize) -> Option<String> {
         let measure = rules[position].measure()?;
         let instance = measure_instance(measure);

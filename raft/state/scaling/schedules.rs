@@ -1,4 +1,4 @@
-//! The schedules of a policy set its bounds, and may set its size. A person may hold a size against them for a time.
+//! The schedules of a policy set its bounds, and may set its size. A person may override them with a fixed size for a limited time.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use rscaler_decide::scale;
 use rscaler_model::{Actor, FactType, Kind, Name, Scaling, ScalingPolicy, ScalingRule, Timestamp};
 
 impl State {
-    /// Applies a time of a schedule that has come. Refused if the policy has changed since the leader computed it.
+    /// Applies an occurrence of a schedule that is due. It is refused if the policy has changed since the leader computed the occurrence.
     pub(crate) fn apply_schedule(
         &mut self,
         cluster: &Name,
@@ -39,7 +39,8 @@ impl State {
         let mut max = *max;
         let mut desired = *desired;
         if self.scales_carefully() {
-            // Times that have passed come newest first, so that none of the older ones holds even for a moment.
+            // Missed occurrences are applied newest first. Skip the values that a newer one has set, so that an older value never applies,
+            // even for a moment.
             for (other, _) in policy.rules.iter().zip(&row.scheduled).filter(|(_, last)| **last > Some(at)) {
                 let ScalingRule::Schedule { min: low, max: high, desired: size, .. } = other else {
                     continue;
@@ -54,7 +55,8 @@ impl State {
                     desired = None;
                 }
             }
-            // Bounds hold until the next schedule, but a size is meant for its moment.
+            // Ignore the size of an occurrence from before the last edit of the policy. Bounds apply until the next schedule, but a size
+            // applies only at its own time.
             if at < object.meta.updated {
                 desired = None;
             }
@@ -103,7 +105,8 @@ pub(super) fn size_without_hold(_: &State, row: &Scaling) -> Option<u32> {
     row.size_without_hold.or(Some(row.desired))
 }
 
-/// Returns to the earlier size, unless a rule can find the right one. Rules without data let no cluster shrink.
+/// Ends a hold. The cluster returns to its earlier size if the policy has only schedules. If its other rules have no data, it does so only
+/// if that adds hosts. Otherwise the rules decide.
 pub(super) fn end_hold(state: &mut State, cluster: &Name) {
     let mut earlier = None;
     state.change_scaling(cluster, |row| {
@@ -124,8 +127,8 @@ pub(super) fn end_hold(state: &mut State, cluster: &Name) {
     }
 }
 
-/// What becomes of a bound that a schedule has set when the rules are edited. It stays as long as any schedule has it, and else
-/// follows the schedule with the same times. `pick` takes the bound from a schedule's `min` and `max`.
+/// Returns the new value of a bound that a schedule has set, after the rules were edited. The bound stays if any schedule still has that
+/// value. Otherwise it takes the value of the schedule with the same times. `pick` selects `min` or `max` from a schedule.
 pub(super) fn edited_bound(
     set: Option<u32>,
     old: &[ScalingRule],
@@ -143,7 +146,7 @@ pub(super) fn edited_bound(
         return set;
     }
     let setters: Vec<_> = old.iter().filter_map(bound).filter(|(_, bound)| Some(*bound) == set).collect();
-    // If several could have set it, the greatest one removes no node by mistake.
+    // If several schedules could have set the bound, use the greatest value, so that no host is removed by mistake.
     new().filter(|(times, _)| setters.iter().any(|(old, _)| old == times)).map(|(_, bound)| bound).max()
 }
 

@@ -36,11 +36,12 @@ fn may_be_chosen(state: &State, host: &Name, machine: &Machine) -> bool {
     if verdict::of(state, host).may_serve() {
         return machine.replace.is_none() && !state.is_busy(cluster, host);
     }
-    // A broken application has no sample that shows it idle. A working host must not leave in its place.
+    // A failing host may be chosen without a sample that shows it idle, because a broken application produces none. Otherwise a working
+    // host would leave in its place.
     !state.is_busy(cluster, host) || state.lacks_sign_of_work(cluster, host)
 }
 
-/// Without `choose`, the newest machine leaves, whatever its zone and its market.
+/// Builds the candidates for removal. Without `choose`, the newest machine is preferred, whatever its zone and its market.
 pub(super) fn candidates<'a>(
     state: &State,
     cluster: &Name,
@@ -77,7 +78,8 @@ pub(super) fn candidates<'a>(
     all
 }
 
-/// A reading that has begun to fail since the last evaluation may be that of the health check.
+/// Lowers the verdict of a host to `Suspect` if one of its readings has begun to fail since the last evaluation of the health check. The
+/// health check may depend on that reading.
 fn expected_verdict(state: &State, cluster: &Name, host: &Name, verdict: Verdict) -> Verdict {
     let Some(failing_since) = start_of_newest_failure(state, host) else { return verdict };
     let measured_at = state
@@ -100,7 +102,7 @@ fn preference(state: &State, host: &Name, machine: &Machine, choose: &Choose) ->
     match choose {
         Choose::Oldest => created as f64,
         Choose::Newest => -(created as f64),
-        // Without data, a host may be idle or broken.
+        // A host without data is preferred for removal, because it may be idle or broken.
         Choose::Lowest(counter) => state.latest_on(counter, host).unwrap_or(f64::NEG_INFINITY),
         Choose::BillingHour => -((state.clock().wall.0 - created).rem_euclid(HOUR_MS) as f64),
     }

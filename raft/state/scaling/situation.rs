@@ -42,8 +42,8 @@ impl State {
         self.level_in_log() >= level::SCALING
     }
 
-    /// What a policy that is not stored would decide at once, with these results of its expressions. `schedules` are the
-    /// positions of those whose bounds hold.
+    /// Previews what a policy that is not stored would decide now, with these results of its expressions. `schedules` are the positions of
+    /// the schedule rules whose bounds apply.
     pub fn preview_policy(
         &self,
         policy: &ScalingPolicy,
@@ -74,8 +74,8 @@ impl State {
         versioned::situation(self, policy, row, readings)
     }
 
-    /// A failing balancer may send requests to former members, or to no host. Then the members measure too little load.
-    /// The same holds until a restored cluster has sent its list.
+    /// Builds the situation, and forbids shrinking while a balancer fails or a restored cluster has not sent its member list. The balancer
+    /// may then send requests to former members or to no host, so the members measure too little load.
     pub(super) fn situation_behind_balancers<'a>(
         &self,
         policy: &'a ScalingPolicy,
@@ -107,7 +107,8 @@ impl State {
                 && !has_batch
                 && self.may_go_between_batches(cluster, node)
         });
-        // Such a node takes load from the others already, so their readings are too low for the whole cluster.
+        // Find the hosts that are warming up. They already take load from the others, so the readings of the others understate the load of
+        // the cluster.
         let warming = self.machines_of(cluster).filter(|(node, machine)| {
             machine.stage == MachineStage::InService
                 && !self.is_warm(node, policy)
@@ -227,7 +228,8 @@ impl State {
         self.may_go_between_batches(cluster, node) && !self.has_turn_in(cluster)
     }
 
-    /// For loops over a cluster: finding out whether it has a batch reads the batches of all clusters.
+    /// Like `may_go`, but does not check whether the cluster has a running batch. That check reads the batches of all clusters, so a loop
+    /// over hosts should do it only once.
     pub(super) fn may_go_between_batches(&self, cluster: &Name, node: &Name) -> bool {
         !self.is_protected(node) && self.is_capacity(node) && !self.is_busy(cluster, node)
     }
@@ -248,7 +250,8 @@ impl State {
         if nodes_have_values { None } else { Some(whole) }
     }
 
-    /// A target multiplies an average by the number of nodes. If that were done to a total, each new node would ask for more.
+    /// Converts a value of the whole cluster to the value that a rule expects. A target rule multiplies an average by the number of hosts,
+    /// so a total is divided by that number first. Otherwise each new host would cause a request for more.
     pub(super) fn for_each_node(
         &self,
         whole: f64,
@@ -266,13 +269,13 @@ impl State {
         match measure.aggregate {
             Aggregate::Sum => Some(whole),
             Aggregate::Avg if !is_share(expression) => Some(whole / warm.max(1) as f64),
-            // It can't leave out the nodes that warm up.
+            // A value of the whole cluster includes the hosts that are warming up, so it is not used while there are any.
             _ => (!is_warming).then_some(whole),
         }
     }
 
-    /// One value for these nodes. If fewer than half of them have fresh samples, there is one only if it asks for more nodes
-    /// whatever the others would say: overload may be why they are silent.
+    /// Aggregates the values of these hosts. If fewer than half of them have fresh samples, it returns a value only if the rule asks for
+    /// more hosts even with the silent hosts counted as idle. They may be silent because they are overloaded.
     pub(super) fn read_nodes(
         &self,
         nodes: &[&Name],
@@ -295,7 +298,7 @@ impl State {
         };
         if !values.is_empty() && values.len() * 2 >= expected {
             let value = fold(&values, measure.aggregate);
-            // Silent nodes have their share of the whole, too.
+            // Extrapolate a sum to the hosts without samples, because they carry a share of the load too.
             return Some(if is_sum { value * expected as f64 / values.len() as f64 } else { value });
         }
         if measure.aggregate == Aggregate::Count {

@@ -48,31 +48,32 @@ tables! {
         failed_subnets: Table<Name, BTreeMap<String, FailedSubnet>> = Table::new(prefix::FAILED_SUBNETS),
         /// Clusters that have a scaling policy.
         clusters: Table<Name, Scaling> = Table::new(prefix::SCALING),
-        /// What the targets of each cluster remember, by the positions of their rules. It changes too often for the row above.
+        /// The load history of each cluster's target rules, by the position of the rule. It changes too often to be part of the row in
+        /// `clusters`.
         loads: Table<Name, Vec<Option<Load>>> = Table::new(prefix::LOADS),
         /// The last results of the expressions of each cluster and its policy.
         readings: Table<Name, PolicyReadings> = Table::new(prefix::POLICY_READINGS),
         releases: Table<Name, Releases> = Table::new(prefix::RELEASES),
-        /// By the cluster, and the number of the release.
+        /// Past releases, by cluster and release number.
         release_history: Table<(Name, u64), HistoryEntry> = Table::sized(prefix::RELEASE_HISTORY, 256),
-        /// By the cluster, and a hash of the balancer's id.
+        /// The record of each balancer, by cluster and a hash of the balancer's id.
         balancers: Table<(Name, u64), BalancerRecord> = Table::new(prefix::BALANCERS),
-        /// What earlier releases have told all balancers of a cluster. The first plan replaces it with rows of the table above.
+        /// What earlier rscaler releases have sent to all balancers of a cluster. The first plan replaces it with rows in `balancers`.
         balancing: Table<Name, Balancing> = Table::new(prefix::BALANCING),
         /// For each machine profile, the last tokens that no machine should have any more, with the names of their nodes.
         retired_tokens: Table<Name, VecDeque<(String, Name)>> = Table::new(prefix::RETIRED_TOKENS),
-        /// Nodes about whose service something is known.
+        /// The service state of each host. A host whose state is the default has no row.
         hosts: Table<Name, Host> = Table::new(prefix::HOSTS),
         cordons: Table<Name, Cordon> = Table::new(prefix::CORDONS),
         /// By EC2 profile.
         withdrawals: Table<Name, Withdrawals> = Table::new(prefix::WITHDRAWALS),
-        /// The nodes whose alerts wait because of a job, and until when.
+        /// The hosts whose alerts are suppressed because of a job, and until when.
         quiet: Table<Name, Timestamp> = Table::new(prefix::QUIET_HOSTS),
         /// By the run of a release that is open or remembered.
         pins: Table<RunId, Pins> = Table::new(prefix::PINS),
         /// For each machine profile, the SSH keys of the hosts of its pool.
         pool_keys: Table<Name, BTreeMap<String, RecordedKeys>> = Table::new(prefix::POOL_KEYS),
-        /// For each cluster, the names and addresses of the last nodes that went with their machines.
+        /// For each cluster, the names and addresses of the last hosts that were deleted together with their machines.
         removed: Table<Name, VecDeque<(Name, String)>> = Table::new(prefix::REMOVED_MACHINES),
         /// Releases that an undo may bring back, by their runs.
         shelf: Table<RunId, Shelved> = Table::sized(prefix::SHELVED_RELEASES, 256),
@@ -95,10 +96,10 @@ tables! {
 }
 
 impl Tables {
-    /// Returns the machine that was there. Its facts and its application change only through the methods below.
+    /// Stores a machine and returns the previous one. The stored `facts` and `application` are kept: only the methods below change them.
     pub(super) fn set_machine(&mut self, node: &Name, machine: Machine) -> Option<Arc<Machine>> {
         if let Some(row) = self.machines.get_mut(node) {
-            // The caller's copy may be older than a change of these.
+            // Keep the stored `facts` and `application`, because the caller's copy of them may be outdated.
             let machine =
                 Machine { facts: row.machine.facts.clone(), application: row.application, ..machine };
             return Some(std::mem::replace(&mut row.machine, Arc::new(machine)));
@@ -140,7 +141,7 @@ impl Tables {
         self.hosts.get(node).map_or(&UNKNOWN, |row| row)
     }
 
-    /// Only for [`rscaler_model::level::ROTATION`], unless it changes nothing.
+    /// Changes the row of a host. Below [`rscaler_model::level::ROTATION`], `change` must leave the row as it is.
     pub(super) fn change_host(&mut self, node: &Name, change: impl FnOnce(&mut Host)) {
         let mut host = self.host(node).clone();
         change(&mut host);
@@ -151,7 +152,7 @@ impl Tables {
         }
     }
 
-    /// Only for [`rscaler_model::level::SCALING`].
+    /// Changes the application state of a host. Call it only at [`rscaler_model::level::SCALING`] or above.
     pub(super) fn change_application(&mut self, node: &Name, change: impl FnOnce(&mut Application)) {
         let mut application = self.application(node);
         change(&mut application);

@@ -13,13 +13,14 @@ use rscaler_model::{
 };
 use rscaler_util::backoff;
 
-/// How long after the cluster's next try a subnet is avoided in which a machine has failed. It doubles each time.
+/// How long a subnet in which a machine has failed is avoided, counted from the cluster's next launch attempt. It doubles with each
+/// failure.
 const AVOIDED: Duration = Duration::from_secs(120);
 const AVOIDED_MAX: Duration = Duration::from_secs(3600);
 /// After this time, the failures of a subnet no longer count.
 const FORGOTTEN_AFTER: Duration = Duration::from_secs(24 * 3600);
 
-/// What a profile allows an order to ask for.
+/// The subnets, machine types and markets that a profile allows for a launch.
 #[derive(Default)]
 struct Offer<'a> {
     /// The subnets of an EC2 profile, the zones of a profile with scripts, or the hosts of a pool.
@@ -91,7 +92,8 @@ impl State {
         self.avoided_subnets(cluster).iter().any(|(avoided, _)| Some(*avoided) == subnet)
     }
 
-    /// Counts the machines of a cluster, except those `without`. `zones` has the zones of subnets; the machines in a subnet tell it, too.
+    /// Counts the machines of a cluster, except those in `without`. `zones` maps subnets to zones. The zone of any other subnet is taken
+    /// from the machines in it.
     pub(crate) fn census<'a>(
         &'a self,
         cluster: &'a Name,
@@ -150,13 +152,14 @@ impl State {
         last_choice(self.machine(node)?)
     }
 
-    /// If a machine is on demand: how many such machines its profile wants.
+    /// Returns the `on_demand_base` of a machine's profile, or `None` if the machine is not known to be on demand.
     pub(super) fn on_demand_base(&self, machine: &Machine) -> Option<u32> {
         last_choice(machine).filter(|choice| !choice.spot)?;
         Some(self.profile_of(machine).map_or(0, |profile| profile.options.on_demand_base))
     }
 
-    /// Chooses what the next order of a machine asks for. `missed` says why there is none from the last order.
+    /// Chooses the subnet, type and market of the next launch request for a machine. `missed` says why the last request produced no
+    /// machine.
     pub(crate) fn choose_next(
         &mut self,
         node: &Name,
@@ -257,7 +260,7 @@ impl State {
         best.map(|(_, choice)| choice)
     }
 
-    /// A new machine has not come into service. If there are other subnets, the next ones go there.
+    /// Called when a new machine has not come into service. If its profile has other subnets, the next machines avoid this one.
     pub(crate) fn subnet_failed(&mut self, node: &Name, machine: &Machine) {
         let has_others = self.offer_for(machine).is_some_and(|offer| offer.subnets.len() > 1);
         if let Some(subnet) = self.choice_of(node).and_then(|choice| choice.subnet.clone())
@@ -289,7 +292,7 @@ impl State {
         }
     }
 
-    /// A new machine has come into service, so its subnet works.
+    /// Forgets the failures of a subnet, because a new machine in it has come into service.
     pub(crate) fn subnet_works(&mut self, node: &Name, cluster: &Name) {
         let Some(subnet) = self.choice_of(node).and_then(|choice| choice.subnet.clone()) else { return };
         if self.scaling.failed_subnets.get(cluster).is_some_and(|all| all.contains_key(&subnet))

@@ -1,4 +1,4 @@
-//! Tells the address that a provider has listed for a machine from one that a person has given its host.
+//! Distinguishes the address that a provider has listed for a machine from an address that a person has given its host.
 
 use rscaler_model::{Kind, Name};
 

@@ -36,7 +36,7 @@ pub fn is_name_used(state: &State, name: &Name) -> bool {
     state.node(name).is_some() || state.scaling.disowned.contains(name)
 }
 
-/// Stops at the first difference that can't be stored.
+/// Applies the differences that a provider has reported. Stops at the first one that can't be stored.
 pub(super) fn apply(
     state: &mut State,
     index: u64,
@@ -78,12 +78,14 @@ fn node_of(state: &State, source: &MachineSource, instance: &str) -> Option<Name
         .map(|(node, _)| node.clone())
 }
 
-/// Runs no steps of a `remove-node` action: the original has done that, and the name may be another machine's by now.
+/// Forgets a machine that is gone, and deletes its host. No steps of a `remove-node` action are run: the original control plane has run
+/// them, and the name may belong to another machine by now.
 fn remove(state: &mut State, node: &Name) {
     if let Some(disowned) = state.scaling.disowned.remove(node)
         && state.machine(node).is_none()
     {
-        // With its row, the host goes like that of any machine, and an inventory that lags does not bring it back.
+        // Restore the machine's row first. The host is then removed like that of any other machine, and an outdated inventory does not add
+        // it again.
         state.reclaim(node, &disowned.row);
     }
     let reason = "it was deleted since the backup, or never came into service";
@@ -119,7 +121,8 @@ fn put_node(state: &mut State, index: u64, found: &LaunchedMachine) -> Result<u6
         .ok_or_else(|| Rejection::not_found("node", name))
 }
 
-/// The original has given its machines this release or a later one. They lack only the releases since the restore.
+/// Returns the number of the last release before the restore. The original control plane has given its machines this release or a later
+/// one, so they lack only the releases since the restore.
 fn last_backed_up_release(state: &State, cluster: &Name) -> u64 {
     let lost_at = state.owners().inquiries.lost_at;
     match state.releases_of(cluster).iter().find(|release| release.at > lost_at) {
@@ -151,7 +154,7 @@ fn row_of(state: &State, source: &MachineSource, found: &LaunchedMachine) -> Mac
         impaired: false,
         replace: None,
         facts: None,
-        // It has served, so it may have work, and is not deleted as one that never worked.
+        // Mark the machine as proven: it has served and may have work, so it must not be deleted like one that never worked.
         application: Application { release, is_proven: true, ..Application::default() },
     };
     let facts = MachineFacts { registered: Some(found.registered.clone()), ..MachineFacts::default() };

@@ -1,5 +1,5 @@
-//! No provider lists the hosts of a pool or those that people add, and a provider or an inventory may fail. New readings can
-//! then show that a restored cluster may go on with the hosts of the backup.
+//! Decides from new readings whether a restored cluster may continue with the hosts of the backup. This is needed because no provider lists
+//! the hosts of a pool or those that people add, and because a provider or an inventory may fail.
 
 use rscaler_decide::observed::Evidence;
 use rscaler_decide::observed_balancers::Balancers;
@@ -10,7 +10,7 @@ use super::inquiries::{Wait, unanswerable_wait};
 use crate::State;
 use crate::scaling::service::{balancers, verdict};
 
-/// How far a cluster that waits in vain for its provider can do without the answer.
+/// Returns how much evidence there is that a cluster can continue although its provider does not answer.
 pub(crate) fn evidence_for(state: &State, cluster: &Name) -> Evidence {
     let Some(wait) = unanswerable_wait(state, cluster) else { return Evidence::Insufficient };
     let has_provider = wait != Wait::Confirmation;
@@ -23,17 +23,17 @@ pub(crate) fn evidence_for(state: &State, cluster: &Name) -> Evidence {
     let is_read = has_check || members.iter().all(|host| state.checks_of(host).next().is_some());
     let working = members.iter().filter(|host| works(state, host, lost_at)).count();
     let expected = state.nodes_of(cluster).filter(|host| !verdict::is_out_by_order(state, host)).count();
-    // Other hosts have probably replaced the missing ones.
+    // If fewer than half of the hosts work, other hosts have probably replaced them since the backup.
     if working * 2 < expected {
         return Evidence::Insufficient;
     }
     let observed = balancers::observe(state, cluster, state.addresses_of(cluster));
-    // A target group gets no list, so it keeps the hosts that the backup lacks.
+    // The cluster has no balancer that gets a member list. A target group gets none, so it keeps the hosts that the backup lacks.
     if observed.entries.is_empty() {
         return if is_read { Evidence::Complete } else { Evidence::Insufficient };
     }
     let do_hosts_work = if has_provider {
-        // It may have given a listed name to another machine.
+        // Every member must be read and work, because the provider may have given a listed name to another machine.
         is_read && working == members.len()
     } else {
         working == members.len() || !is_list_resent(state, cluster)
@@ -52,7 +52,7 @@ pub(super) fn is_list_resent(state: &State, cluster: &Name) -> bool {
         && !state.members_of(cluster).is_empty()
 }
 
-/// True also for a host that no counter reads.
+/// Whether a host has been read successfully since the restore. This is also true for a host that no counter reads.
 fn works(state: &State, host: &Name, lost_at: Timestamp) -> bool {
     let mut checks = state.checks_of(host).map(|(_, check)| check).peekable();
     checks.peek().is_none() || checks.any(|check| check.last > lost_at && check.failures_in_row == 0)

@@ -1,4 +1,4 @@
-//! A backup has the verdicts of its own time. So a restored cluster judges its hosts again before it changes its balancers.
+//! The health verdicts in a backup may be outdated. So a restored cluster checks its hosts again before it changes its balancers.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ pub(super) fn are_needed(state: &State, cluster: &Name) -> bool {
     state.acts_on_health(cluster) && has_balancers
 }
 
-/// `known_at` is the time since which the cluster has its present hosts.
+/// Whether a restored cluster still waits for new health readings. `known_at` is the time since which the cluster has its present hosts.
 pub(super) fn are_pending(state: &State, cluster: &Name, known_at: Timestamp) -> bool {
     if !state.acts_on_health(cluster) {
         return false;
@@ -42,7 +42,7 @@ fn is_untried(state: &State, host: &Name, created_by: Timestamp) -> bool {
 }
 
 pub(super) fn do_members_pass(state: &State, cluster: &Name, known_at: Timestamp) -> bool {
-    // The first evaluation may come before the first readings.
+    // Ignore early evaluations of the health check, because they may have run before the hosts were first read.
     let not_before = known_at.max(state.resumed_at()) + state.service_of(cluster).patience() / 2;
     let readings = state.fresh_readings(cluster).filter(|readings| readings.at >= not_before);
     let Some(Ok(named)) = readings.and_then(|readings| readings.results.get(&Purpose::Unhealthy)) else {

@@ -1,4 +1,4 @@
-//! A backup has the hosts of its own time. So a restored cluster waits until its provider has said which hosts exist now.
+//! The hosts in a backup may be outdated. So a restored cluster waits until its provider has reported which hosts exist now.
 //!
 //! ```text
 //! restore or recover --> unanswered --(the machines are equal)--> answered
@@ -45,32 +45,34 @@ pub(crate) struct Inquiries {
     pub(crate) unconfirmed: BTreeSet<Name>,
 }
 
-/// The question to one provider.
+/// The progress of comparing the restored machines with those that one provider lists.
 #[stored(fields = 5)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Inquiry {
     /// The clusters that get machines from it.
     pub clusters: BTreeSet<Name>,
-    /// Whether the state has caught up with it.
+    /// Whether the machines in the state match those that the provider lists.
     pub is_answered: bool,
     /// Whether a person has reclaimed its machines.
     pub is_reclaimed: bool,
     /// Why the last comparison failed.
     pub failure: Option<String>,
-    /// The clusters that don't wait while it fails.
+    /// The clusters that continue without an answer while the provider fails.
     pub going_on: BTreeSet<Name>,
 }
 
 /// What a restored cluster waits for.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Wait<'a> {
-    /// The list of this provider's machines. With the reason, if asking has failed.
+    /// The cluster waits for the list of this provider's machines. The text is the reason why the last request failed, if it did.
     Provider(&'a MachineSource, Option<&'a str>),
-    /// Evidence or a person. Only the original knew which hosts it had taken from a pool, or which ones people had added.
+    /// The cluster waits for new readings or a person to confirm its hosts. Only the original control plane knew which hosts it had taken
+    /// from a pool, or which ones people had added.
     Confirmation,
-    /// A reading of its inventory or its tag.
+    /// The cluster waits for a reading of its inventory or its tag.
     Inventory,
-    /// New health readings. An earlier list would lack the hosts that were found, and have those that have failed since the backup.
+    /// The cluster waits for new health readings. A member list sent before them would lack the hosts that were found, and would include
+    /// those that have failed since the backup.
     FirstReadings,
 }
 
@@ -140,7 +142,7 @@ pub fn unconfirmed_clusters(state: &State) -> Vec<Name> {
     stuck.filter(|cluster| wait_of(state, cluster) != Some(Wait::FirstReadings)).cloned().collect()
 }
 
-/// Called when a person resumes a control plane that is not paused.
+/// Ends the waits of all unconfirmed clusters. Called when a person resumes a control plane that is not paused.
 pub(crate) fn confirm_hosts(state: &mut State) {
     for cluster in unconfirmed_clusters(state) {
         while go_on(state, &cluster) {}
@@ -173,7 +175,8 @@ pub(crate) fn go_on(state: &mut State, cluster: &Name) -> bool {
     true
 }
 
-/// Called at each tick, so that a later fault does not begin a wait again that has ended.
+/// Records which clusters have finished waiting for health readings. Called at each tick, so that a later fault does not restart a wait
+/// that has ended.
 pub(crate) fn note_judged(state: &mut State) {
     let Some(owners) = state.scaling.owners.get(&()) else { return };
     let judged = owners.inquiries.unjudged.keys().filter(|cluster| !awaits_provider(state, cluster));
@@ -196,7 +199,8 @@ fn does_inventory_fail(state: &State, cluster: &Name) -> bool {
     state.follow_report(cluster).is_some_and(|report| !ends_wait(state, cluster, report))
 }
 
-/// The providers to ask. One that has answered is asked again until a person decides, because the original may still be at work.
+/// Returns the providers to ask. A provider that has answered is asked again until a person decides, because the original control plane may
+/// still be running.
 pub fn inquiries(state: &State) -> BTreeMap<&MachineSource, &Inquiry> {
     let Some(owners) = state.scaling.owners.get(&()) else { return BTreeMap::new() };
     let open = owners
