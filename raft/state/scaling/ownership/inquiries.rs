@@ -259,7 +259,7 @@ pub fn await_providers(state: &mut State) {
     begin(state, all);
 }
 
-/// The entries that a surviving peer lacks may have launched and deleted machines.
+/// Asks all providers again after a recovery. The log entries that the surviving peer lacks may have launched and deleted machines.
 pub(crate) fn ask_after_recovery(state: &mut State) {
     let all = questions(state);
     begin(state, all);
@@ -296,7 +296,8 @@ fn begin(state: &mut State, mut all: Inquiries) {
     }
 }
 
-/// Whether this report ends a cluster's wait for its inventory. Hosts that are kept in doubt may well be deleted ones.
+/// Whether this report ends a cluster's wait for its inventory. It does not if missing hosts were kept because the report is doubtful,
+/// since those hosts may really have been deleted.
 pub fn ends_wait(state: &State, cluster: &Name, report: &FollowReport) -> bool {
     state.scaling.owners.get(&()).is_some_and(|owners| owners.inquiries.inventories.contains(cluster))
         && report.failure.is_none()
@@ -322,7 +323,7 @@ pub(crate) fn note_provider(state: &mut State, index: u64, answer: &ProviderAnsw
             None
         }
         Comparison::Differs(found) => {
-            // No list may go out between two parts of an answer.
+            // Keep the clusters waiting, so that no member list is sent between two parts of an answer.
             inquiry.is_answered = false;
             change(state, |all| all.answered.retain(|cluster| !inquiry.clusters.contains(cluster)));
             differences::apply(state, index, source, &mut inquiry, found)
@@ -384,10 +385,11 @@ fn end_wait(state: &mut State, cluster: &Name) {
     if is_unjudged && first_verdicts::are_needed(state, cluster) {
         change(state, |all| _ = all.unjudged.insert(cluster.clone(), now));
     }
-    // The backup's size is outdated, too. If the cluster has grown for a peak, only its rules may shrink it again.
+    // The desired size in the backup is outdated too, so raise it to the present size. If the cluster has grown for a peak, only its rules
+    // may shrink it again.
     let present = state.size_of(cluster).staying();
     state.change_scaling(cluster, |row| {
-        // A size that was chosen after the last difference was found stands.
+        // Do this only at the first answer, so that a size that was chosen after the last difference is kept.
         if is_first && present > row.desired {
             row.desired = present;
             row.grown = Some(now);
@@ -404,7 +406,7 @@ fn change(state: &mut State, change: impl FnOnce(&mut Inquiries)) {
     state.scaling.owners.insert((), owners);
 }
 
-/// False for a pool, and for a profile that was deleted.
+/// Whether a provider can list its machines. This is false for a pool, and for a profile that was deleted.
 fn can_list(state: &State, source: &MachineSource) -> bool {
     match source {
         MachineSource::Profile(name) => state.machine_profile(name).is_some_and(|profile| !profile.is_pool()),

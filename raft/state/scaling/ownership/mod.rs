@@ -1,8 +1,8 @@
-//! Whose machines these are. Providers mark each machine with the id of the control plane that has ordered it.
+//! Tracks which control plane owns each machine. Providers mark each machine with the id of the control plane that launched it.
 //!
-//! A restored control plane has a new id, and the original may still be at work. So the machines in a backup are *disowned*: their
-//! nodes stay as if people had added them. Only a person can tell that the original is gone, and let this one *reclaim* them. From
-//! then on it also goes by the original's id, so no machine has to be marked anew, and the rights at the provider still fit.
+//! A restored control plane has a new id, and the original may still be running. So the machines in a backup are *disowned*: their hosts
+//! stay as if people had added them. Only a person can know that the original is gone, and let this control plane *reclaim* the machines.
+//! From then on it also uses the original's id, so no machine has to be marked again, and the permissions at the provider still apply.
 
 pub(crate) mod addresses;
 mod differences;
@@ -55,7 +55,7 @@ pub(crate) struct Owners {
 #[stored(fields = 2)]
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Disowned {
-    /// Tells its node from a later one of the same name.
+    /// The uid of the machine's host, which distinguishes it from a later host with the same name.
     pub(crate) node_uid: u64,
     pub(crate) row: MachineRow,
 }
@@ -80,7 +80,7 @@ impl State {
         self.scaling.disowned.iter().filter_map(|(node, _)| Some((node, self.disowned_machine(node)?)))
     }
 
-    /// The nodes of a cluster with such a machine.
+    /// The hosts of a cluster that have a disowned machine.
     pub fn disowned_nodes_of(&self, cluster: &Name) -> Vec<&Name> {
         self.disowned_machines()
             .filter(|(_, machine)| machine.cluster == *cluster)
@@ -88,7 +88,8 @@ impl State {
             .collect()
     }
 
-    /// `None` if a person has deleted or moved the node since, or has deleted the profile that is needed to delete the machine.
+    /// The disowned machine of a host. Returns `None` if the machines were given up, if a person has deleted or moved the host since the
+    /// restore, or if the profile that is needed to delete the machine is gone.
     pub fn disowned_machine(&self, node: &Name) -> Option<&Arc<Machine>> {
         if inquiries::has_abandoned(self) { None } else { self.backed_up_machine(node) }
     }
@@ -139,7 +140,7 @@ impl State {
         }
     }
 
-    /// Keeps the nodes of all machines, as if people had made the machines.
+    /// Forgets all machines but keeps their hosts, as if people had added them.
     pub(crate) fn disown_machines(&mut self) {
         for node in self.machines().map(|(node, _)| node.clone()).collect::<Vec<_>>() {
             self.put_machine(&node, None);
@@ -190,7 +191,7 @@ impl State {
         Ok(Reply::Done)
     }
 
-    /// What the backup says about the machine's health and its runs is outdated, so that is found out anew.
+    /// Makes a disowned machine one of this control plane. Its health and its run are reset, because those in the backup are outdated.
     fn reclaim(&mut self, node: &Name, row: &MachineRow) {
         let old = &row.machine;
         let application = Application {
@@ -199,7 +200,8 @@ impl State {
             is_proven: row.application.is_proven,
             ..Application::default()
         };
-        // Nobody knows how far its set-up or removal has come since. It has served as a node, so it stays until another one does.
+        // A machine that was being set up or removed is in an unknown state now, so it is marked for replacement. It has served as a host,
+        // so it stays until its replacement serves.
         let is_unfinished = old.stage != MachineStage::InService;
         let machine = Machine {
             stage: MachineStage::InService,
@@ -227,7 +229,7 @@ impl State {
         }
     }
 
-    /// Up to which number a node has the releases of its cluster, if it had those up to `known` at the backup.
+    /// Returns the release number up to which a host is up to date, given that it was up to date until `known` at the time of the backup.
     fn last_release_on(&self, node: &Name, cluster: &Name, known: u64) -> u64 {
         let later = self.releases_of(cluster).iter().filter(|release| release.number > known);
         later

@@ -1,4 +1,4 @@
-//! Copies a cluster into the planner's input. What is costly to find out is filled in only if the planner can need it.
+//! Copies a cluster into the planner's input. Fields that are costly to compute are filled in only if the planner may need them.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -31,7 +31,7 @@ pub fn is_planned(state: &State, cluster: &Name) -> bool {
 pub fn observe(state: &State, cluster: &Name) -> Cluster {
     let readings = state.fresh_readings(cluster);
     let all_rows = rows::of_cluster(state, cluster);
-    // Both are sorted by name, and each member has rows.
+    // `all_rows` and `members` are both sorted by name, and each member is in `all_rows`, so one pass finds all members.
     let mut members = state.members_of(cluster).into_iter().peekable();
     let mut addresses = Vec::new();
     let mut hosts = Vec::with_capacity(all_rows.len());

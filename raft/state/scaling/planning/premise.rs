@@ -1,4 +1,4 @@
-//! What a plan for a cluster relies on.
+//! The fingerprint of the state that a plan for a cluster relies on.
 
 use rscaler_model::{Kind, MachineStage, Name};
 

@@ -16,7 +16,7 @@ pub(super) struct HostRows<'a> {
     pub(super) machine: Option<&'a Arc<Machine>>,
 }
 
-/// Sorted by name.
+/// Returns the rows of all hosts and machines of a cluster, sorted by name.
 pub(super) fn of_cluster<'a>(state: &'a State, cluster: &Name) -> Vec<HostRows<'a>> {
     static NONE: BTreeSet<Name> = BTreeSet::new();
     let hosts = state.objects.nodes().get(cluster).unwrap_or(&NONE);

@@ -80,7 +80,7 @@ fn set_record(state: &mut State, host: &Name, record: &[u8]) {
 }
 
 fn launch(state: &mut State, cluster: &Name, reason: &str) {
-    // An earlier launch of the same plan was refused.
+    // Skip the launch during a backoff, which means that an earlier launch of the same plan was refused.
     if state.scaling(cluster).is_none_or(|row| row.not_before > state.clock().elapsed) {
         return;
     }

@@ -25,9 +25,9 @@ use rscaler_model::{
 /// Whether a machine has the releases of its cluster.
 pub(crate) enum CatchUp {
     Done,
-    /// With what it waits for.
+    /// The machine does not have them yet, and waits for this.
     Running(StepWait),
-    /// With the reason.
+    /// The installation has failed, for this reason.
     Failed(String),
 }
 
@@ -85,7 +85,7 @@ pub(crate) fn install(state: &mut State, cluster: &Name, host: &Name, number: u6
     state.release_held_steps();
 }
 
-/// Called when such a run has ended.
+/// Records the result of a catch-up run that has ended.
 pub(super) fn record(state: &mut State, run: &Run) {
     let Some(Target::Named(host)) = run.steps.first().map(|step| &step.target) else { return };
     let Some((cluster, job)) = run.scope.cluster.as_ref().zip(run.job.as_ref()) else { return };
@@ -126,7 +126,8 @@ pub(super) fn record(state: &mut State, run: &Run) {
     state.notify(Notice::Scaling(cluster.clone()));
 }
 
-/// An older release may have overwritten a later one of another job, such as a hotfix.
+/// Marks a host's releases that come after `number` as incomplete, so that they are installed again. The older release may have overwritten
+/// a later one of another job, such as a hotfix.
 pub(crate) fn repeat_later_releases(state: &mut State, cluster: &Name, host: &Name, number: u64) {
     let later =
         difference::install_order(state, cluster).into_iter().skip_while(|release| release.number != number);
@@ -149,7 +150,8 @@ pub(crate) fn needs_repeat(state: &State, host: &Name, release: &Release) -> boo
         })
 }
 
-/// Stores the planner's answer to a failure. Without `retry_at`, the host serves on without the releases that it lacks.
+/// Stores the planner's decision after a failed installation. Without `retry_at`, the host keeps serving without the releases that it
+/// lacks.
 pub(crate) fn fail(
     state: &mut State,
     cluster: &Name,
@@ -209,14 +211,14 @@ impl State {
         let doubt = self.acts_on_health(cluster).then_some((Doubt::Returning, self.globals.clock.wall));
         self.change_service(node, |tables| {
             tables.change_host(node, |host| (host.backlog, host.doubt) = (None, doubt));
-            // What was found before is of another version.
+            // Clear the health state, because it was measured with the previous version.
             tables.change_application(node, |application| {
                 (application.ailing, application.is_unhealthy) = (None, false)
             });
         });
     }
 
-    /// Returns `None` if no step is for this node.
+    /// Begins the run that installs a release on one host. Returns `None` if no step of the release applies to that host.
     pub(super) fn begin_catch_up(
         &mut self,
         node: &Name,

@@ -1,7 +1,7 @@
 //! The difference between the releases that a cluster wants, and those that its hosts have.
 //!
-//! A host's *baseline*, `Application::release`, is the number up to which releases ask nothing of it. So neither a new label nor a
-//! later, failed release makes a host install an old one.
+//! A host's *baseline*, `Application::release`, is a release number: the host need not install any release up to that number. So neither a
+//! new label nor a later, failed release makes a host install an old one.
 
 use std::collections::BTreeSet;
 
@@ -27,7 +27,7 @@ pub fn reordered_jobs<'a>(state: &'a State, cluster: &Name, job: &'a Name) -> Ve
     present.skip_while(|other| *other != job).filter(|other| ahead.contains(other)).collect()
 }
 
-/// Keeps the order of `jobs`, but puts the jobs that one comes `after` in front of it.
+/// Keeps the order of `jobs`, except that a job named in another job's `after` is moved in front of that job.
 fn in_order<'a>(state: &'a State, jobs: impl Iterator<Item = &'a Name>) -> Vec<&'a Name> {
     let mut order = Vec::new();
     for job in jobs {
@@ -54,7 +54,8 @@ pub(super) fn missing<'a>(state: &'a State, cluster: &Name, host: &Name) -> Vec<
     releases
 }
 
-/// A host that a person has added may be at work already, so it gets releases by itself only while it is out of service for them.
+/// Whether a host gets missing releases automatically. A host with a machine always does. A host that a person has added may already be
+/// serving, so it does only while it is out of service for a missed release.
 pub(super) fn is_kept_current(state: &State, host: &Name) -> bool {
     state.machine(host).is_some() || state.scaling.host(host).backlog.is_some()
 }
@@ -75,7 +76,7 @@ pub(super) fn is_for(state: &State, release: &Release, host: &Name) -> bool {
     release.steps.iter().any(|step| step.when == When::Succeeded && state.chooser(&step.target)(host))
 }
 
-/// Whether a host shows that a release can serve.
+/// Whether a host proves that a release works: it has the whole release, is in service, and does not fail its health check.
 pub(super) fn works_with(state: &State, host: &Name, release: &Release) -> bool {
     state.has_whole(host, release)
         && state.is_in_service(host)
@@ -94,7 +95,7 @@ pub(super) fn lacking(state: &State, cluster: &Name, release: &Release) -> BTree
     hosts.cloned().collect()
 }
 
-/// Lets a cluster want a release that the planner has accepted.
+/// Makes an incomplete release the wanted one of its job, after the planner has accepted it.
 pub(crate) fn accept_incomplete(state: &mut State, cluster: &Name, number: u64) {
     if let Some(entry) =
         history::entry(state, cluster, number).filter(|entry| entry.status == ReleaseStatus::Incomplete)
@@ -105,7 +106,7 @@ pub(crate) fn accept_incomplete(state: &mut State, cluster: &Name, number: u64) 
     }
 }
 
-/// Lets a cluster want the release with this number. The `outdated` hosts stay out of service until they have it.
+/// Makes the release with this number the wanted one of its job. The `outdated` hosts stay out of service until they have it.
 pub(super) fn accept(state: &mut State, cluster: &Name, number: u64, outdated: &BTreeSet<Name>) {
     let Some(entry) = state.scaling.release_history.get_mut(&(cluster.clone(), number)) else { return };
     entry.status = ReleaseStatus::Accepted;
@@ -125,7 +126,8 @@ pub(super) fn accept(state: &mut State, cluster: &Name, number: u64, outdated: &
 pub(super) fn demand(state: &mut State, cluster: &Name, release: &Release, outdated: &BTreeSet<Name>) {
     for host in Vec::from_iter(state.nodes_of(cluster).cloned()) {
         let has = state.releases_on(&host).get(&release.job);
-        // This release is newer than anything that the host can have got since the backup.
+        // Drop the host's record if the release is not for it, or if the record is from a backup. This release is newer than anything that
+        // the host can have got since the backup.
         if !is_for(state, release, &host)
             || has.is_some_and(|installed| installed.unconfirmed == Some(Unconfirmed::Restored))
         {

@@ -1,4 +1,5 @@
-//! What is shown is what was installed: a host that has got other inputs than its release had, or not all steps, is unconfirmed.
+//! Marks a host's release as unconfirmed if the host got other inputs than the release had, or did not get all steps. This keeps rscaler
+//! from showing a release that differs from the installed one.
 
 use rscaler_model::{JobRun, Name, OnRollback, Run, RunStep, SourceKind, Target};
 
@@ -106,7 +107,8 @@ fn differs_from_original_result(
     then.as_ref().or(entry.release.results.get(variable)) != Some(&value)
 }
 
-/// A retry gets today's files. If they were edited, the hosts that only the first run has changed have other files.
+/// Marks the hosts that a retry has skipped as unconfirmed, if files were edited between the two runs. A retry uses the current files, so
+/// the hosts that only the first run has changed have different ones.
 fn after_retry(state: &mut State, cluster: &Name, run: &Run, entry: &HistoryEntry) {
     let Some(earlier) = run.retry_of else { return };
     let mut used = entry.release.steps.iter().flat_map(|step| inputs::inputs_of(&step.action));
@@ -145,7 +147,7 @@ fn has_other_files(
         .is_empty()
 }
 
-/// The variable that a step has filled on a host, with its value, if that may have decided what the host has got.
+/// Returns the variable that a step has set on a host, with its value, if that value may have affected what was installed.
 fn result_as_input<'a>(
     state: &'a State,
     entry: &HistoryEntry,
@@ -158,7 +160,7 @@ fn result_as_input<'a>(
         entry.release.steps.iter().filter(|other| {
             other.action.result.as_ref() != Some(variable) && may_read(&other.action, variable)
         });
-    // Such a result is typically the version that the host had before.
+    // Ignore a result that only clean-up steps read. It is typically the version that the host had before.
     let is_for_clean_up =
         readers.map(|reader| !reader.when.is_forward()).reduce(|one, other| one && other) == Some(true);
     if step.has_recorded_result || step.on_rollback == Some(OnRollback::Repeat) || is_for_clean_up {

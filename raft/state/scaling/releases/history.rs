@@ -12,7 +12,8 @@ use super::Release;
 use crate::limits::RELEASE_HISTORY_BYTES;
 use crate::{Notice, State};
 
-/// How many accepted releases are kept for each job and cluster, and how many others. So failed tries push out no good release.
+/// How many accepted releases are kept for each job and cluster. The same limit applies separately to all others, so failed attempts never
+/// push out a good release.
 const ENTRIES_MAX: usize = 20;
 
 /// A release in the history of a cluster.
@@ -78,7 +79,7 @@ pub fn has_lost_pins(state: &State, entry: &HistoryEntry) -> bool {
     entry.was_pinned && !state.scaling.pins.contains(&entry.release.run)
 }
 
-/// Oldest first.
+/// Returns the stored history entries of a cluster, oldest first.
 pub(super) fn stored_entries<'a>(
     state: &'a State,
     cluster: &'a Name,
@@ -88,7 +89,7 @@ pub(super) fn stored_entries<'a>(
         .filter(move |entry| owners(state, cluster, &entry.release.job) == Some(entry.owners))
 }
 
-/// `None` if the cluster or the job is gone, or if the job is no release.
+/// Returns the uids of a cluster and a job. Returns `None` if either is gone, or if the job is not a release.
 fn owners(state: &State, cluster: &Name, job: &Name) -> Option<(u64, u64)> {
     if !state.job(job)?.is_release {
         return None;
@@ -158,7 +159,8 @@ pub(super) fn add(state: &mut State, cluster: &Name, mut entry: HistoryEntry) ->
     number
 }
 
-/// The newest accepted release with other values than a new one. Runs that repeat a version must not push it out of the history.
+/// Returns the number of the newest accepted release whose values differ from those of `new`. It stays in the history, even if many runs
+/// repeat the same version.
 pub(super) fn last_different(state: &State, cluster: &Name, new: &Release) -> Option<u64> {
     let accepted =
         stored_entries(state, cluster).rev().filter(|entry| entry.status == ReleaseStatus::Accepted);

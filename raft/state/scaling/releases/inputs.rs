@@ -53,7 +53,8 @@ pub(super) fn record_projects(state: &mut State, run: &Run) {
     }
 }
 
-/// Whether a rollback may repeat a step. The dump of a migration must not take the room of the application's files.
+/// Whether the inputs of a step are recorded. This holds only for steps that a rollback may repeat, so that a migration's dump does not use
+/// up the space for the application's files.
 fn is_recorded(step: &RunStep, action: &Action) -> bool {
     action.kind.works_on_nodes()
         && step.when.is_forward()
@@ -74,14 +75,14 @@ fn extend(state: &mut State, run: RunId, add: impl FnOnce(&mut Pins)) {
     let bytes_before = pins.bytes();
     add(&mut pins);
     if pins.file_bytes() <= COMMAND_BYTES_MAX && make_room(state, pins.bytes() - bytes_before) {
-        // The new row must hold the projects before the old one lets go of them.
+        // Store the new row before the old one releases its projects, so that content which both use is not deleted.
         let old = state.scaling.pins.get(&run).map(|old| old.projects.clone()).unwrap_or_default();
         state.pin(run, pins);
         old.values().for_each(|version| state.release_project_content(version));
     }
 }
 
-/// Oldest first.
+/// Returns the pins that are only records, oldest first.
 pub(super) fn records(state: &State) -> impl Iterator<Item = (RunId, &Pins)> {
     state.scaling.pins.iter().filter(|(_, pins)| pins.is_record).map(|(run, pins)| (*run, &**pins))
 }
@@ -98,7 +99,7 @@ fn room(state: &State, in_use: &BTreeSet<RunId>) -> u64 {
     RECORDS_BYTES.saturating_sub(used.sum())
 }
 
-/// Deletes the oldest records until so many bytes fit. Returns false, and deletes nothing, if they can't fit.
+/// Deletes the oldest records until `bytes` more bytes fit. Returns false, and deletes nothing, if they can't fit.
 pub(super) fn make_room(state: &mut State, bytes: u64) -> bool {
     let in_use = runs_in_use(state);
     if bytes > room(state, &in_use) {
@@ -160,7 +161,7 @@ pub fn changed_inputs<'a>(
 ) -> BTreeSet<Input> {
     let original = history::original(state, cluster, entry);
     let original = &original.as_deref().unwrap_or(entry).release;
-    // After an edit during the run, only the later hosts may have got the present version.
+    // Compare edits with the start of the run: after an edit during the run, only the later hosts may have got the present version.
     let began = state.run(original.run).map_or(original.at, |run| run.created);
     let mut inputs = BTreeSet::from_iter(actions.flat_map(inputs_of));
     inputs.retain(|input| match is_current(state, &entry.release, input) {

@@ -27,7 +27,7 @@ pub enum Unconfirmed {
     /// This run has given the host another file, project version or result than the release had.
     #[since(rscaler_model::level::RECORDS)]
     OtherInput(RunId),
-    /// This rollback has left out a step for the host, although the step does not say so.
+    /// This rollback has skipped a step on the host, although the step has no `on_rollback`.
     #[since(rscaler_model::level::RECORDS)]
     SkippedStep(RunId),
 }
@@ -102,7 +102,8 @@ pub fn unconfirmed_hosts<'a>(
     found
 }
 
-/// A host without a record gets one without values, if its cluster wants a release of the job.
+/// Marks a host's release of a job as unconfirmed. If the host has no record and its cluster wants a release of the job, it gets a record
+/// without values.
 pub(super) fn unconfirm(state: &mut State, host: &Name, job: &Name, why: Unconfirmed) {
     let wanted = state.node(host).and_then(|node| history::wanted(state, &node.cluster, job));
     let blank = wanted.map(|release| HostRelease {
@@ -112,7 +113,7 @@ pub(super) fn unconfirm(state: &mut State, host: &Name, job: &Name, why: Unconfi
         unconfirmed: None,
     });
     let Some(mut has) = state.releases_on(host).get(job).cloned().or(blank) else { return };
-    // The mark of a restore also keeps older releases off the host, so no other one replaces it.
+    // Never replace `Restored` with another reason, because it also prevents older releases from being installed on the host.
     if has.unconfirmed != Some(Unconfirmed::Restored) {
         has.unconfirmed = Some(why);
     }
@@ -120,7 +121,7 @@ pub(super) fn unconfirm(state: &mut State, host: &Name, job: &Name, why: Unconfi
     state.notify(Notice::Machine(host.clone()));
 }
 
-/// Called by a restore, because any host may have got a later release since the backup.
+/// Marks the releases of all hosts as unconfirmed. A restore calls this, because any host may have got a later release since the backup.
 pub(super) fn unconfirm_all(state: &mut State) {
     for cluster in Vec::from_iter(state.scaling.releases.iter().map(|(cluster, _)| cluster.clone())) {
         for job in Vec::from_iter(history::incomplete(state, &cluster).map(|release| release.job.clone())) {

@@ -1,4 +1,4 @@
-//! Keeps the facts by which the planner tells a rotation of SSH keys from a new machine at the same address.
+//! Stores the facts that the planner uses to distinguish a rotation of SSH keys from a new machine at the same address.
 
 use std::ops::Range;
 
@@ -40,14 +40,15 @@ pub(super) fn compare_keys(state: &mut State, host: &Name, keys: &[String]) {
         was_reached: state.last_login(host).is_some_and(|(_, check)| check.failure.is_none()),
         read_until: last_samples.map(|(at, _)| Timestamp(at)).max(),
     };
-    // The releases are on the machine from before the first change.
+    // If the keys change again, keep the facts of the first change, because the releases were installed on the machine from before it.
     if let Some(first) = state.scaling.host(host).key_change {
         change = KeyChange { at: change.at, was_reached: first.was_reached && change.was_reached, ..first };
     }
     store(state, host, change);
 }
 
-/// Notes that nothing proves a host to be the machine that has its releases. The planner then installs them again, host by host.
+/// Records that a host may no longer be the machine on which its releases were installed. The planner then installs them again, host by
+/// host.
 pub(crate) fn assume_rebuild(state: &mut State, host: &Name) {
     if !state.releases_on(host).is_empty() {
         store(state, host, KeyChange { at: state.globals.clock.wall, was_reached: false, read_until: None });
@@ -80,7 +81,7 @@ pub(crate) fn confirm(state: &mut State, host: &Name) {
     state.notify(Notice::Machine(host.clone()));
 }
 
-/// Once all releases have run with the new keys, it no longer matters which machine the host is.
+/// Clears a host's key change once all its releases have run with the new keys. It then no longer matters which machine the host is.
 pub(super) fn end_after_release(state: &mut State, host: &Name, run: RunId) {
     let row = state.scaling.host(host);
     let is_later = row.key_change.zip(state.run(run)).is_some_and(|(change, run)| run.created >= change.at);
@@ -115,7 +116,8 @@ fn uptime(state: &State, host: &Name, times: Range<i64>) -> Option<Uptime> {
     })
 }
 
-/// Of the last reading within `times`. Peers may keep different samples in memory, so `apply` must not call this.
+/// Returns the greatest value of a metric in the last reading within `times`. Peers may keep different samples in memory, so `apply` must
+/// not call this.
 fn greatest_value(state: &State, host: &Name, metric: &str, times: &Range<i64>) -> Option<u64> {
     let samples = series_of(state, host, metric)
         .into_iter()
@@ -125,7 +127,8 @@ fn greatest_value(state: &State, host: &Name, metric: &str, times: &Range<i64>) 
     Some(value)
 }
 
-/// Only those of `linux` counters. These read over SSH, so their samples are of the machine with the trusted keys.
+/// Returns a host's series of a metric, only from `linux` counters. These read over SSH, so their samples come from the machine with the
+/// trusted keys.
 fn series_of(state: &State, host: &Name, metric: &str) -> Vec<SeriesId> {
     let mut series = Vec::new();
     for (counter, _) in state.objects_of(Kind::Counter) {

@@ -122,7 +122,7 @@ impl Release {
         references.found.into_iter().map(|(object, _)| object).collect()
     }
 
-    /// How an incident tells of it.
+    /// Describes the release as an entry in an incident's timeline.
     pub(crate) fn as_entry(&self) -> IncidentEntry {
         let text = format!("release of {}{}", self.job, self.values());
         let entry = IncidentEntry::new(self.at, EntryKind::Release, shorten(&text, DETAIL_BYTES_MAX));
@@ -195,7 +195,7 @@ impl State {
                 .is_some_and(|first| self.scaling.application(node).serves_after >= Some(first))
     }
 
-    /// Whether a run is a release, and a node is dead while others work. If none does, the fault is probably not theirs.
+    /// Whether a run is a release, and a host is dead while others work. If no host works, the cause is probably elsewhere.
     pub(crate) fn is_unreachable_for(&self, run: RunId, node: &Name) -> bool {
         let Some(run) = self.run(run) else { return false };
         let Some(cluster) = self.cluster_released_by(run) else { return false };
@@ -203,7 +203,8 @@ impl State {
             && versioned::is_unreachable(self, run, cluster, node)
     }
 
-    /// A retry continues the run that it repeats, so that one counts first.
+    /// Returns the first task of a run on the cluster's members. For a retry, the tasks of the original run come first, because the retry
+    /// continues it.
     fn first_task_on_members(&self, run: &Run) -> Option<TaskId> {
         let steps = self.first_run(run).steps.iter().chain(&run.steps);
         let on_members = steps
@@ -211,7 +212,7 @@ impl State {
         on_members.flat_map(RunStep::all_tasks).next()
     }
 
-    /// Whether a step of a release has nobody to act on. That is no failure: the cluster may have shrunk to nothing.
+    /// Whether a step of a release has no host to run on. That is not a failure, because the cluster may have shrunk to zero hosts.
     pub(crate) fn lacks_members(&self, run: &Run, action: &Action, target: &Target) -> bool {
         self.cluster_released_by(run).is_some_and(|cluster| {
             let is_own = match target {
@@ -233,9 +234,9 @@ impl State {
         }
     }
 
-    /// It gets its number when it counts.
+    /// Builds the release of a run. Its number is 0 until it is added to the history.
     fn release_of(&self, run: &Run, job: &JobRun) -> Release {
-        // A branch moves on, and so may the project's own ref.
+        // Prefer the commit to the ref, because a branch or the project's own ref may later point to another commit.
         let commits: Vec<_> = self
             .used_versions(run.id)
             .into_iter()
@@ -256,7 +257,7 @@ impl State {
         }
     }
 
-    /// A retry has only a part of the steps, so they are those of the first run.
+    /// Returns the steps that hosts catch up with. They are taken from the first run, because a retry has only some of the steps.
     fn released_steps(&self, run: &Run) -> Vec<ReleasedStep> {
         let first = self.first_run(run);
         first.steps.iter().filter_map(|step| self.released_step(first, step)).collect()
@@ -280,7 +281,8 @@ impl State {
         Some(ReleasedStep { name, action, target, with, when, on_failure, on_rollback })
     }
 
-    /// Called when a run of a job begins. Its actions may be edited before it ends.
+    /// Returns the tags that the playbook actions of a run define themselves. They are copied when the run begins, because the actions may
+    /// be edited before it ends.
     pub(crate) fn own_tags_of(&self, job: &JobRun, steps: &[RunStep]) -> BTreeMap<Name, OwnTags> {
         if job.choices.first_for_playbooks().is_none() || !self.scales_carefully() {
             return BTreeMap::new();
@@ -361,7 +363,7 @@ impl State {
         tasks.any(|task| !task.state.is_final() && task.node.as_ref().is_none_or(|host| host == node))
     }
 
-    /// Called when a job has changed. It may be gone, or be no release any more.
+    /// Called when a job has changed. Forgets its releases if it was deleted or is no longer a release.
     pub(crate) fn forget_needless_releases(&mut self, job: &Name) {
         if self.job(job).is_some_and(|job| job.is_release) {
             return;
@@ -385,7 +387,7 @@ impl State {
 /// Whether a step of a release works on the members of its cluster. Others, such as the migration of a database, are not repeated.
 pub(crate) fn is_for_members(action: &Action, target: &Target) -> bool {
     let is_open = match target {
-        // A new machine may get the name of an old one, and is another host all the same.
+        // A selector that only lists exact names does not count. A new machine may get the name of an old one, but is a different host.
         Target::Selected(selector) => {
             selector.included().next().is_none()
                 || selector.included().any(|pattern| pattern.contains(['*', '?']))

@@ -72,7 +72,8 @@ fn lagging(state: &State, cluster: &Name, host: &Name, has_open_run: bool) -> Op
         is_in_release: versioned::is_busy_with_release(state, cluster, host),
         is_outdated: row.backlog.is_some(),
         is_stranded: row.stranding.is_some(),
-        // The installation's own connection would reveal a cordon too late, so it waits for the key check.
+        // A host that may inherit a cordon counts as silent until its SSH key is checked. The installation's own connection would reveal
+        // the cordon too late.
         is_silent: state.is_silent(host) || crate::identity::may_inherit_orders(state, host),
         needs_drain,
         must_leave_first: row.backlog.is_some()

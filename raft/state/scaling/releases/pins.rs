@@ -14,13 +14,14 @@ use rscaler_model::{
     Cause, File, Kind, Name, ObjectContent, ProjectVersion, References, RunId, SourceKind, stored,
 };
 
-/// What the steps of a release use on the members of its cluster.
+/// The stored files and project versions that the steps of a release use on the members of its cluster.
 #[stored(fields = 2)]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Pins {
     pub(crate) files: BTreeMap<Name, File>,
     pub(crate) projects: BTreeMap<Name, ProjectVersion>,
-    /// Whether the job has not asked for these. They have their own budget, and new hosts get them only after a rollback.
+    /// True if these are only a record, which the job did not request with `pin_files`. Records have their own size budget, and new hosts
+    /// get them only after a rollback.
     #[since(rscaler_model::level::RECORDS)]
     pub(crate) is_record: bool,
 }
@@ -36,7 +37,7 @@ impl Pins {
 }
 
 impl State {
-    /// A file as a run gets it.
+    /// Returns the version of a file that a run uses: the pinned one, or else the current one.
     pub fn file_for(&self, run: RunId, name: &Name) -> Option<&File> {
         self.pins_of(run).and_then(|pins| pins.files.get(name)).or_else(|| self.spec(Kind::File, name)?.get())
     }

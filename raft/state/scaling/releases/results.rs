@@ -80,7 +80,8 @@ fn store(
     let first = state.first_task_on_members(run).and_then(|first| state.task(first));
     let mut lacking = outcomes.clone();
     lacking.retain(|host, _| {
-        // A dead host may only have been renamed, and another may have caught up while the run waited. Neither may keep its version.
+        // A host that joined during the run also counts as lacking the release if it is dead or has a version of the job. A dead host may
+        // only have been renamed, and another may have caught up while the run waited. Neither may keep its version.
         let was_there = first.is_none_or(|first| state.was_there_for(host, first))
             || state.machine(host).is_none()
                 && (state.is_silent(host) || versioned::has_version(state, host, &job));
@@ -159,7 +160,7 @@ fn outcomes(state: &State, cluster: &Name, run: &Run, release: &Release) -> BTre
         if *got == Got::Nothing && matches!(unbatched.get(host), Some(Got::All | Got::Part)) {
             *got = Got::Part;
         }
-        // People release to some hosts first, and then to the others.
+        // A host that already has these values counts as done, because people often release to some hosts first, and then to the others.
         let had_it = is_narrowed && *got == Got::Nothing && state.has_values_of(host, release);
         if was_rebuilt_during(state, run, host) {
             *got = Got::Excused;
@@ -170,7 +171,8 @@ fn outcomes(state: &State, cluster: &Name, run: &Run, release: &Release) -> BTre
     outcomes
 }
 
-/// The steps that install a release whose batches only verify it. Beside work in the batches, such steps only prepare.
+/// Returns the steps outside the batches that install a release, if its batches only verify it. If the batches also work on hosts, the
+/// steps outside them only prepare, and the result is empty.
 pub(super) fn unbatched_work<'a>(state: &State, run: &'a Run) -> Vec<&'a RunStep> {
     let mut work = Vec::from_iter(run.steps.iter().filter(|step| {
         step.when.is_forward() && state.plan(&step.plan).is_some_and(|action| action.kind.works_on_nodes())
@@ -226,7 +228,8 @@ fn undone_hosts(state: &State, run: &Run, outcomes: &BTreeMap<Name, Got>) -> BTr
     undone
 }
 
-/// A clear result counts at once, because the next run of the job and waiting machines rely on it. The planner watches the others.
+/// Decides the status of a release whose run has ended. A clear result is accepted or abandoned at once, because the next run of the job
+/// and waiting machines rely on it. Any other release is incomplete, and the planner may accept it later.
 fn status(
     state: &State,
     run: &Run,
@@ -246,7 +249,7 @@ fn status(
         let has_missed_all = !has_reached_any && !state.missed_in(run).is_empty();
         return if has_missed_all { ReleaseStatus::Abandoned } else { ReleaseStatus::Accepted };
     }
-    // The release itself may be what has taken hosts out after it was stopped.
+    // After a stop, a host that went out of service during the run is not excused, because the release itself may be the cause.
     let was_stopped =
         run.cancel_requested || run.rollout.as_ref().is_some_and(|rollout| rollout.stop.is_some());
     let was_cut_short = was_stopped

@@ -1,4 +1,5 @@
-//! A rollback changes the wanted release once it is approved, and passes over the failures that say nothing against its version.
+//! A rollback changes the wanted release as soon as it is approved. It continues after failures that do not show a fault in the version
+//! that it restores.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +14,7 @@ use crate::release_reuse::{kind_of, statement_of};
 use crate::runs::rollouts::last_host::is_serving;
 use crate::{Notice, State, task_facts};
 
-/// A rollback stops once its failures on working hosts outnumber its successes by so many.
+/// A rollback stops once it has this many more failures on working hosts than successes.
 const LEAD_OF_FAILURES_MAX: usize = 2;
 /// The most hosts that a run names as unconfirmed.
 const NAMED_MAX: usize = 100;
@@ -116,7 +117,8 @@ pub(crate) fn name_unconfirmed(state: &mut State, run: RunId, mut hosts: Vec<Nam
     state.runs.change_run(run, |run| run.unconfirmed = hosts);
 }
 
-/// A drain clears what is known of a host's health, so this is noted before.
+/// Records which hosts of the batch were already broken. This happens before they are drained, because a drain clears a host's health
+/// state.
 fn note_broken_hosts(state: &mut State, run: &Run) {
     let batch = run.rollout.iter().flat_map(|rollout| rollout.in_batch());
     for (host, progress) in batch {
@@ -124,7 +126,7 @@ fn note_broken_hosts(state: &mut State, run: &Run) {
             && !progress.was_broken
             && !state.is_drained_by_job(host)
             && !is_serving(state, host)
-// Lost SSH says nothing against the application.
+// A host that is unreachable over SSH may still have a working application.
 && !state.is_silent(host)
         {
             state.runs.change_run(run.id, |run| {
@@ -183,7 +185,7 @@ pub(crate) fn broken_host(state: &State, run: &Run) -> Option<Name> {
     Some(host.clone())
 }
 
-/// The stored version of a project that has the commit of a rollback, which then needs no server of the repository.
+/// Returns the stored version of a project that has the commit of a rollback. With it, the rollback does not need the git server.
 pub(crate) fn stored_commit(state: &State, id: RunId, project: &Name) -> Option<ProjectVersion> {
     let run = state.run(id)?;
     let job = run.job.as_ref()?;
@@ -202,7 +204,7 @@ pub(crate) fn stored_commit(state: &State, id: RunId, project: &Name) -> Option<
     versions.rfind(|version| version.commit.as_ref().is_some_and(|commit| commit.hash == *hash)).cloned()
 }
 
-/// The next try would risk the only host that is known to work.
+/// Whether exactly one healthy host is left besides `failed`. To continue would then risk the only host that is known to work.
 fn leaves_one_healthy_host(state: &State, failed: &Name) -> bool {
     let Some(cluster) = state.node(failed).map(|node| &node.cluster) else { return false };
     let healthy = state.nodes_of(cluster).filter(|host| *host != failed && is_serving(state, host));

@@ -1,5 +1,5 @@
-//! Releases whose job or cluster is gone, or whose job is no release any more. No machine gets them. For a day, an undo puts one
-//! back as soon as both its job and its cluster are there again.
+//! The *shelf* keeps releases whose job or cluster was deleted, or whose job is no longer a release. No machine gets them. For a day, an
+//! undo restores such a release as soon as both its job and its cluster exist again.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use crate::history::NewFact;
 use crate::{Notice, State};
 use rscaler_model::{Actor, Elapsed, FactType, Kind, MachineStage, Name, RunId, Timestamp, stored};
 
-/// A release, and whose it was.
+/// A release on the shelf, with the job and the cluster that it belonged to.
 #[stored(fields = 7)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct Shelved {
@@ -19,7 +19,7 @@ pub(crate) struct Shelved {
     pub(crate) job_uid: u64,
     pub(crate) cluster: Name,
     pub(crate) cluster_uid: u64,
-    /// What the nodes of the cluster had of the job.
+    /// The release of the job that was installed on each host of the cluster.
     pub(crate) hosts: BTreeMap<Name, HostRelease>,
     pub(crate) since: Timestamp,
     pub(crate) until: Elapsed,
@@ -116,7 +116,8 @@ impl State {
         self.notify(Notice::Scaling(cluster.clone()));
     }
 
-    /// A node that has come meanwhile lacks this release. If it has a later one of another job, it gets that again afterwards.
+    /// Makes a host that was added meanwhile catch up with this release. If it has a later release of another job, it gets that again
+    /// afterwards.
     fn let_catch_up_from(&mut self, node: &Name, cluster: &Name, number: u64) {
         let before = number.saturating_sub(1);
         self.scaling.change_application(node, |application| {
@@ -128,7 +129,7 @@ impl State {
         }
     }
 
-    /// Deletes the releases that were to be kept until this time, or less long. Returns how many bytes the others take.
+    /// Deletes the shelved releases that expire at or before `over`. Returns how many bytes the others take.
     pub(crate) fn expire_shelf(&mut self, over: Elapsed) -> u64 {
         let expired: Vec<RunId> = self
             .scaling

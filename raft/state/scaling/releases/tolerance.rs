@@ -4,7 +4,7 @@ use rscaler_model::{Name, OnFailure, Run, RunId, RunStep, SourceKind, When};
 
 use crate::State;
 
-/// Among so many hosts, one that answers is looked for.
+/// The most hosts that are searched for one that answers.
 pub(super) const WITNESSES_MAX: usize = 256;
 
 /// Whether a release leaves a host out because it seems dead.
@@ -69,7 +69,8 @@ pub(super) fn note_absent_hosts(state: &mut State, run: &Run, step: &RunStep) {
     if members.is_empty() {
         return;
     }
-    // Each bad release strands one more host. A version that fails on those again must not reach the last one that serves.
+    // If only one member is left, stranded hosts count as canaries and not as absent. Each bad release strands one more host, and a version
+    // that fails on them again must not reach the last host that serves.
     let source = run.job.as_ref().and_then(|job| job.choices.source.as_ref());
     let guards_last_member =
         members.len() == 1 && source.is_none_or(|source| source.kind == SourceKind::Promotion);
@@ -107,7 +108,8 @@ pub(super) fn is_message(state: &State, step: &RunStep) -> bool {
     state.plan(&step.plan).is_some_and(|action| action.kind.content().is_message())
 }
 
-/// Those of a host's steps that must succeed for it to have the release: all but the optional ones after the last required work.
+/// Returns the steps that must succeed for a host to have the release: all except the optional steps after the last required step that
+/// works on hosts.
 pub(super) fn required_steps<'a>(
     state: &State,
     steps: impl Iterator<Item = &'a RunStep>,

@@ -14,10 +14,10 @@ use rscaler_model::{
 };
 
 const VALUES_BYTES_MAX: usize = 200;
-/// The most runs of a line of retries that are looked at.
+/// The most runs in a chain of retries that are examined.
 const RETRIES_MAX: usize = 32;
 
-/// What a node has of a job that is a release.
+/// The release of one job that is installed on a host.
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -32,11 +32,11 @@ pub struct HostRelease {
     pub(crate) unconfirmed: Option<super::Unconfirmed>,
 }
 
-/// A node is out of service until it has the releases of its cluster.
+/// Keeps a host out of service until it has the releases of its cluster.
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Backlog {
-    /// Why it has not got it at the last try.
+    /// Why the last attempt to install a release on the host failed.
     pub(crate) failure: Option<String>,
     pub(crate) failures: u32,
     pub(crate) not_before: Elapsed,
@@ -53,7 +53,7 @@ pub(super) enum Got {
     Excused,
 }
 
-/// Tells a step from others, also in a retry.
+/// Identifies a step, both in a run and in its retries.
 type StepKey<'a> = (Option<&'a Name>, &'a Arguments, Option<PlanId>);
 
 fn key_of(step: &RunStep) -> StepKey<'_> {
@@ -61,12 +61,12 @@ fn key_of(step: &RunStep) -> StepKey<'_> {
 }
 
 impl State {
-    /// What a node has of each release, by the name of the job. Nothing is known of a node that no release has reached.
+    /// The releases that are installed on a host, by the name of the job. The map is empty if no release has reached the host.
     pub fn releases_on(&self, node: &Name) -> &BTreeMap<Name, HostRelease> {
         &self.scaling.host(node).releases
     }
 
-    /// For each job of which not all members have the release that new machines get: the members, by what they have.
+    /// Groups the members of a cluster by their installed release, for each job whose wanted release is not on all of them.
     pub fn differing_releases<'a>(
         &'a self,
         cluster: &'a Name,
@@ -216,7 +216,7 @@ impl State {
         run.left_out.iter().any(|left_out| left_out.node == *node) || self.cordon(node).is_some()
     }
 
-    /// Tells which nodes of its cluster the target of a step for members chooses.
+    /// Returns a predicate that says whether a step with this target applies to a member of the cluster.
     pub(super) fn chooser<'a>(&'a self, target: &'a Target) -> impl Fn(&Name) -> bool + use<'a> {
         let filter =
             if let Target::Selected(selector) = target { Some(self.host_filter(selector)) } else { None };
@@ -240,7 +240,7 @@ impl State {
         }
     }
 
-    /// A job is no release any more.
+    /// Removes a job's release from the records of all hosts, because the job was deleted or is no longer a release.
     pub(super) fn forget_versions(&mut self, job: &Name) {
         super::versioned::job_left(self, job);
         let nodes = self.scaling.hosts.iter().filter(|(_, host)| host.releases.contains_key(job));

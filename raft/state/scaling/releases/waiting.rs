@@ -1,4 +1,4 @@
-//! A run that only waits is no change. It keeps no host from catching up, and holds back no rollback.
+//! A run that only waits changes no host. So it neither keeps hosts from catching up nor delays a rollback.
 
 use rscaler_model::holds::StepWait;
 use rscaler_model::{
@@ -71,7 +71,7 @@ pub(crate) fn waits_for_run(state: &State, run: &Run, other: &Run, is_ahead: boo
     }
 }
 
-/// An automatic rollback does not count.
+/// Whether a run is a rollback that a person has requested, and not an automatic one.
 fn is_requested_rollback(run: &Run) -> bool {
     kind_of(run) == Some(SourceKind::Rollback)
 }

@@ -1,4 +1,4 @@
-//! Stores how far the load balancers of AWS have followed the service of each host, and what the leader has changed there.
+//! Stores the registration state of each host in the AWS load balancers, and the changes that the leader has made there.
 
 use std::collections::BTreeMap;
 
@@ -24,7 +24,7 @@ impl State {
         changes
     }
 
-    /// How far the load balancers of AWS have followed the service of a host.
+    /// The registration state of a host in the AWS load balancers.
     pub fn attachment(&self, node: &Name) -> &Attachment {
         &self.scaling.host(node).attachment
     }

@@ -1,4 +1,5 @@
-//! A person takes a node out of service. It is then neither repaired, replaced nor deleted, and runs on its cluster leave it out.
+//! With a cordon, a person takes a host out of service. The host is then not repaired, replaced or deleted, and runs on its cluster skip
+//! it.
 
 use std::time::Duration;
 
@@ -15,12 +16,13 @@ const EVALUATION_WAIT: Duration = Duration::from_secs(20);
 const EXPIRED_MAX: usize = 100;
 
 impl State {
-    /// `None` unless the node is cordoned.
+    /// Returns the cordon of a host, or `None` if it is not cordoned.
     pub fn cordon(&self, node: &Name) -> Option<&Cordon> {
         self.scaling.cordons.get(node).map(|cordon| &**cordon).filter(|cordon| !cordon.is_over)
     }
 
-    /// Whether triggers may run no steps for a node. After a cordon, they wait for new readings: a person may have mended it.
+    /// Whether triggers must not run steps for a host. After a cordon ends, they still wait for new readings, because a person may have
+    /// fixed the host.
     pub(crate) fn cordon_holds_steps(&self, node: &Name) -> bool {
         self.scaling.cordons.contains(node)
     }
@@ -120,7 +122,7 @@ impl State {
         });
     }
 
-    /// What was found while a person or a job worked on a machine is no reason to replace it.
+    /// Clears the failures that were found while a person or a job worked on a machine, because they are no reason to replace it.
     pub(super) fn forget_failures_of_machine(&mut self, node: &Name) {
         let now = self.globals.clock.wall;
         if self.machine(node).is_some_and(|machine| machine.stage == MachineStage::InService) {

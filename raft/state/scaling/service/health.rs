@@ -10,7 +10,7 @@ impl State {
         self.service_of(cluster).unhealthy.is_some()
     }
 
-    /// Whether the test of health decides which nodes serve. That of a policy with `dry_run` does not.
+    /// Whether the health check decides which hosts serve. The health check of a policy with `dry_run` does not.
     pub(crate) fn acts_on_health(&self, cluster: &Name) -> bool {
         let is_of_policy =
             self.policy_of(cluster).is_some_and(|(_, policy)| policy.unhealthy.is_some() && !policy.dry_run);
@@ -22,7 +22,7 @@ impl State {
         versioned::needs_sign(self, node)
     }
 
-    /// Keeps a new node out of the balancers until it is healthy, if they have others.
+    /// Keeps a new host out of the balancers until it is healthy, unless they have no other host.
     pub(crate) fn await_first_reading(&mut self, cluster: &Name, node: &Name) {
         if self.acts_on_health(cluster) && versioned::has_other_members(self, cluster, node) {
             let now = self.globals.clock.wall;
@@ -30,8 +30,8 @@ impl State {
         }
     }
 
-    /// If all of several nodes are unhealthy, the cause is probably something that they share, or the health check itself.
-    /// A node with a notice of retirement does not count as unhealthy here, because that notice is certain.
+    /// Whether a cluster has several checked hosts and all of them are unhealthy. The cause is then probably something that they share, or
+    /// the health check itself. A host with a retirement notice does not count as unhealthy here, because that notice is certain.
     pub fn is_all_unhealthy(&self, cluster: &Name) -> bool {
         self.tested_nodes(cluster).all(|node| self.is_failing_and_not_retiring(node))
             && self.tested_nodes(cluster).nth(1).is_some()

@@ -1,4 +1,5 @@
-//! Moves the service of a machine from one host to another, for [`crate::identity`]. A host's *orders* are its cordon and its stranding.
+//! Moves the service state of a machine from one host to another, for [`crate::identity`]. A host's *orders* are its cordon and its
+//! stranding.
 
 use rscaler_model::health::HealthNotes;
 use rscaler_model::{Application, Elapsed, Kind, Name};
@@ -23,7 +24,8 @@ pub fn is_worked_on(state: &State, node: &Name) -> bool {
     state.turn_of(node).is_some() || state.is_catching_up(node)
 }
 
-/// The job that has drained a host, and goes on without it if it departs. A release needs no stranding, because the host catches up.
+/// Returns the job that has drained a host and would continue without it if the host left. Returns `None` for a release, because a host
+/// that misses a release catches up and need not be stranded.
 pub(crate) fn unfinished_job(state: &State, node: &Name) -> Option<Stranding> {
     let turn = state.scaling.host(node).turn.filter(|turn| turn.is_drained)?;
     let run = state.run(turn.run).filter(|run| state.cluster_released_by(run).is_none())?;
@@ -35,14 +37,15 @@ pub(crate) fn settled_service(state: &State, node: &Name) -> Option<Host> {
     (!is_busy(state, node)).then(|| state.scaling.host(node).clone())
 }
 
-/// Lets a renamed host go on as it was, if it is still in the same cluster.
+/// Gives a renamed host its previous service state, if it is still in the same cluster and no job works on it.
 pub(crate) fn continue_service(state: &mut State, node: &Name, stay: &Stay, service: &Host) {
     if is_in_cluster_of(state, node, stay) && !is_busy(state, node) {
         state.change_service(node, |tables| tables.change_host(node, |host| host.clone_from(service)));
     }
 }
 
-/// A cordon that the host has already stays. A stranding holds only in the cluster whose job has caused it.
+/// Gives a host the cordon and the stranding in `stay`. An existing cordon is kept. The stranding is given only in the cluster whose job
+/// caused it.
 pub(crate) fn give_orders(state: &mut State, node: &Name, stay: &Stay) {
     if let Some(cordon) = &stay.cordon
         && state.cordon(node).is_none()
@@ -57,7 +60,7 @@ pub(crate) fn give_orders(state: &mut State, node: &Name, stay: &Stay) {
     }
 }
 
-/// Orders that were given after `stay` remain.
+/// Removes the cordon and the stranding in `stay` from a host. A cordon or stranding that was set later remains.
 pub(crate) fn take_orders(state: &mut State, node: &Name, stay: &Stay) {
     if stay.cordon.is_some() && state.cordon(node) == stay.cordon.as_ref() {
         state.change_service(node, |tables| _ = tables.cordons.remove(node));
@@ -68,7 +71,7 @@ pub(crate) fn take_orders(state: &mut State, node: &Name, stay: &Stay) {
     }
 }
 
-/// Does nothing if a release has reached the host meanwhile, because that is newer.
+/// Gives a host the installed releases in `stay`. Does nothing if a release has reached the host meanwhile, because that one is newer.
 pub(crate) fn give_releases(state: &mut State, node: &Name, stay: &Stay) {
     if state.releases_on(node).is_empty() && !is_busy(state, node) {
         let stranding = state.scaling.host(node).stranding.clone();
@@ -76,7 +79,7 @@ pub(crate) fn give_releases(state: &mut State, node: &Name, stay: &Stay) {
     }
 }
 
-/// Lets a host get the releases as a new host does.
+/// Forgets the installed releases of a host, so that it gets them as a new host does.
 pub(crate) fn take_releases(state: &mut State, node: &Name) {
     let Some(cluster) = state.node(node).map(|host| host.cluster.clone()) else { return };
     state.change_service(node, |tables| {

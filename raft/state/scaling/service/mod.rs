@@ -33,15 +33,15 @@ use rscaler_model::{
     Application, Cluster, Cordon, Kind, Name, Node, Object, RunId, Service, Timestamp, level, stored,
 };
 
-/// What is known about the service of a node.
+/// The stored service state of a host: its health, its releases, and its registration in load balancers.
 #[stored(fields = 7)]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Host {
-    /// Only for a node without a machine. A machine has it in its own row.
+    /// Used only if the host has no machine. Otherwise the machine's row has this state.
     pub(crate) application: Application,
     /// Why it needs a healthy reading before it serves, and since when.
     pub(crate) doubt: Option<(Doubt, Timestamp)>,
-    /// What it has of each job that is a release.
+    /// The installed release of each job.
     pub(crate) releases: BTreeMap<Name, HostRelease>,
     /// Set if it has missed a release, and does not serve until it has that.
     pub(crate) backlog: Option<Backlog>,
@@ -63,7 +63,8 @@ pub(crate) struct Host {
     /// The last run of a release that found it out of service.
     #[since(level::PLANS)]
     pub(crate) absent_before: Option<RunId>,
-    /// The SSH keys of the machine that has its releases, from when a person deletes them until it has keys again.
+    /// The SSH keys that a person has deleted. They identify the machine that has the host's releases, and are kept until the host has keys
+    /// again.
     #[since(level::PLANS)]
     pub(crate) forgotten_keys: Vec<String>,
     /// Set from when all its SSH keys are replaced until it is known which releases it has.
@@ -103,7 +104,7 @@ pub enum Absence<'a> {
     Outdated(Option<&'a str>),
     /// Its provider or its provider's load balancer finds that it does not work, or no peer can reach it.
     Failed,
-    /// The cluster's test of health has failed, and no healthy reading has followed.
+    /// The cluster's health check has failed, and no healthy reading has followed.
     Unhealthy,
     /// It has stopped answering, and has had no healthy reading since.
     Silent,
@@ -119,7 +120,8 @@ impl State {
         self.level_in_log() >= level::ROTATION
     }
 
-    /// The balancers and the test of health of a cluster: its own, or else those of its policy. A policy with `dry_run` tells no balancer.
+    /// The balancers and the health check of a cluster: its own, or else those of its policy. The balancers of a policy with `dry_run` are
+    /// left out.
     pub fn service_of(&self, cluster: &Name) -> Service<'_> {
         let own = self.own_service_of(cluster);
         let Some((_, policy)) = self.policy_of(cluster) else { return own };
@@ -129,7 +131,7 @@ impl State {
         Service { balancers, target_groups: own.target_groups, ..test }
     }
 
-    /// Whether a cluster has balancers or a test of health besides those of its policy.
+    /// Whether a cluster has balancers or a health check besides those of its policy.
     pub fn has_own_service(&self, cluster: &Name) -> bool {
         self.own_service_of(cluster) != Service::default()
     }
@@ -172,12 +174,13 @@ impl State {
         versioned::has_fault(self, host)
     }
 
-    /// Lets these hosts stay, so that their successors leave instead.
+    /// Cancels the replacement of these hosts, so that their successors leave instead.
     pub(super) fn cancel_replacement(&mut self, cluster: &Name, hosts: &[Name]) {
         versioned::keep_machines(self, cluster, hosts);
     }
 
-    /// Makes a change that may take a node out of service or bring it back. Then the machine that stood in for it leaves.
+    /// Applies a change that may take a host out of service or bring it back. If the host comes back, the machine that was launched in its
+    /// place leaves.
     pub(crate) fn change_service(&mut self, node: &Name, change: impl FnOnce(&mut super::Tables)) {
         let was_aside = !self.is_capacity(node);
         change(&mut self.scaling);
@@ -241,7 +244,8 @@ impl State {
                         if !host.notes.is_needed {
                             host.record.clear();
                         }
-                        // An overload outlasts the edit, but a back-off may be due to the old expression.
+                        // If there is still a health check, keep the notes about an overload, which the edit does not end. Reset the
+                        // backoff, because the old expression may have caused it.
                         if !is_tested {
                             host.notes = host.notes.without_check();
                         } else if !host.notes.is_needed {

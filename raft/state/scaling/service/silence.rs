@@ -6,7 +6,8 @@ use crate::State;
 use rscaler_model::{CheckStatus, CounterSource, FailureKind, Name, ScrapeCounter, Via};
 
 impl State {
-    /// The newest reading that had to log in to a node. An old failure of a slow counter says nothing about the present.
+    /// Returns the newest reading that had to log in to a host, with the interval of its counter. Older ones are ignored, because an old
+    /// failure of a slow counter says nothing about the present.
     pub(crate) fn last_login(&self, node: &Name) -> Option<(Duration, &CheckStatus)> {
         let logins = self.checks_of(node).filter_map(|(counter, check)| {
             let counter = self.counter(counter)?;
@@ -36,7 +37,7 @@ impl State {
     /// For how long the readings of a node have had no answer. `None` if it answers, or if nothing logs in to it.
     pub(crate) fn silence_of(&self, node: &Name) -> Option<Duration> {
         let (interval, check) = self.last_login(node)?;
-        // A peer reports an answer at once, but the same failure only now and then.
+        // Add the readings since the last report: a peer reports an answer at once, but a repeated failure only occasionally.
         let unreported = self.globals.clock.wall.since(check.last).as_millis() / interval.as_millis().max(1);
         let later = u32::try_from(unreported)
             .unwrap_or(u32::MAX)

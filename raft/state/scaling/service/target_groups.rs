@@ -14,7 +14,7 @@ use crate::scaling::machine_facts::balancers;
 use crate::scaling::ownership::awaits_provider;
 use crate::scaling::versioned;
 
-/// How often a new instance tries to catch up in vain before it serves again without the release.
+/// How many failed attempts to catch up a new instance makes before it serves again without the release.
 const TRIES_MAX: u32 = 5;
 
 /// The hosts that have load balancers at AWS, by EC2 profile. A profile without hosts is listed while it has a change to undo.
@@ -53,7 +53,7 @@ pub fn hosts_by_profile(state: &State) -> BTreeMap<Name, Vec<Host>> {
     all
 }
 
-/// What rscaler has yet to undo through a profile.
+/// The changes at AWS that rscaler has made with a profile, and has yet to undo.
 pub fn withdrawals(state: &State, profile: &Name) -> Withdrawals {
     state.scaling.withdrawals.get(profile).map(|row| Withdrawals::clone(row)).unwrap_or_default()
 }
@@ -151,7 +151,7 @@ pub(crate) fn serves_between_tries(state: &State, node: &Name) -> bool {
     has_failed_unchanged(state, node, TRIES_MAX)
 }
 
-/// Whether that holds once a further failure is counted.
+/// Whether `serves_between_tries` will be true once one more failure is counted.
 pub(crate) fn serves_after_failure(state: &State, node: &Name) -> bool {
     has_failed_unchanged(state, node, TRIES_MAX - 1)
 }
@@ -188,7 +188,8 @@ pub(crate) fn stays_withheld(state: &State, node: &Name) -> bool {
     matches!(state.attachment(node), Attachment::Withheld(why) if why.is_none() || machine_of(state, node).is_none())
 }
 
-/// An attachment as all peers can read it. Those of 0.3.0 lack `Withheld`, and leave only an `Attached` machine alone.
+/// Converts an attachment to a form that all peers can read. Peers of version 0.3.0 do not know `Withheld`. At their feature level it is
+/// stored as `Attached`, the only state in which they leave a machine alone.
 pub fn storable(state: &State, attachment: Attachment) -> Attachment {
     if matches!(attachment, Attachment::Withheld(_)) && !versioned::reads_targets(state) {
         return Attachment::Attached;
@@ -212,7 +213,8 @@ fn machine_of<'a>(state: &'a State, node: &Name) -> Option<&'a Arc<Machine>> {
     state.machine(node).or_else(|| state.disowned_machine(node))
 }
 
-/// A new instance counts although it lacks the release: its group has registered it.
+/// Whether another host can serve while this one catches up. A new instance counts although it lacks the release, because its Auto Scaling
+/// group has registered it.
 fn has_substitute(state: &State, cluster: &Name, node: &Name) -> bool {
     state
         .nodes_of(cluster)
@@ -244,7 +246,8 @@ fn is_pausing(state: &State, node: &Name) -> bool {
         .is_some_and(|backlog| backlog.not_before > state.globals.clock.elapsed)
 }
 
-/// The runs that launch and remove a machine change its load balancers themselves.
+/// Whether a host's registrations are compared with the wanted ones. A machine that is being launched or removed is excluded, because its
+/// run changes the load balancers itself.
 pub(super) fn is_compared(state: &State, node: &Name) -> bool {
     state.is_set_up(node) && (state.may_drain(node) || withdrawal_of(state, node).is_some())
 }
@@ -302,7 +305,8 @@ fn is_left_to_original(state: &State, node: &Name, want: Want) -> bool {
         && withdrawal_of(state, node).is_none()
 }
 
-/// A group's new instances serve already, so they stay until [`next_to_catch_up`] chooses them.
+/// Decides the registration of an instance that lacks only a release. The new instances of an Auto Scaling group already serve, so they
+/// stay registered until [`next_to_catch_up`] chooses them.
 fn want_of_outdated(state: &State, node: &Name) -> Want {
     if serves_between_tries(state, node) && is_pausing(state, node) && withdrawal_of(state, node).is_some() {
         Want::Serving
@@ -313,8 +317,9 @@ fn want_of_outdated(state: &State, node: &Name) -> Want {
     }
 }
 
-/// Hosts catch up one at a time, so the next leaves only when the last is back. One that does not answer holds up nobody, but one
-/// on which the release has failed does: the release may break the others, too.
+/// Chooses the next host that leaves its target groups to catch up. Hosts catch up one at a time, so the next one leaves only when the
+/// previous one is back. A host that does not answer blocks no others. A host on which the release has failed does, because the release may
+/// break the others too.
 fn next_to_catch_up<'a>(state: &State, wants: &BTreeMap<&'a Name, Want>) -> Option<&'a Name> {
     let is_busy = wants.iter().any(|(node, want)| match want {
         Want::Serving => matches!(state.attachment(node), Attachment::Detached | Attachment::Changing(None)),
@@ -366,7 +371,7 @@ fn memberships(state: &State, cluster: &Name, node: &Name, instance: &str) -> Ve
     let of_profile: Vec<Balancer> = profile.into_iter().flat_map(balancers).collect();
     let registered = state.machine_facts(node).and_then(|facts| facts.registered.as_ref());
     let mut stored = registered.or(disowned_registrations(state, node)).cloned().unwrap_or_else(|| {
-        // Releases that stored no registrations knew only targets that are instances.
+        // Earlier rscaler releases stored no registrations, and registered targets only by their instance id.
         of_profile
             .iter()
             .map(|balancer| Registration { balancer: balancer.clone(), target: instance.to_string() })

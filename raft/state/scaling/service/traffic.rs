@@ -21,7 +21,7 @@ pub enum Traffic {
     Withheld,
 }
 
-/// The traffic of a host. Only a job with `drain` waits for it.
+/// Returns how far a host has returned to its balancers. Only a job with `drain` waits for this.
 pub fn of(state: &State, host: &Name) -> Traffic {
     let Some(cluster) = state.node(host).map(|node| &node.cluster) else { return Traffic::Withheld };
     let absences = state.absences(host);

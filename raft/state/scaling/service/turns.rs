@@ -12,16 +12,16 @@ use rscaler_command::Attachment;
 use rscaler_model::holds::{NotBack, words};
 use rscaler_model::{Actor, FactType, Name, Origin, Run, RunId, Timestamp, stored};
 
-/// The most nodes whose alerts one tick lets go.
+/// The most hosts whose alert suppression ends in one tick.
 const EXPIRED_MAX: usize = 1000;
 
-/// A node is in the present batch of a run. Meanwhile it counts as capacity, and is neither replaced nor deleted.
+/// Marks a host as part of the current batch of a run. Meanwhile the host counts as capacity, and is neither replaced nor deleted.
 #[stored(fields = 3)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Turn {
     pub(crate) run: RunId,
     pub(crate) is_drained: bool,
-    /// Whether the run waits until it serves again. A node that was ill before need not.
+    /// Whether the run waits until the host serves again. It does not wait for a host that was already unhealthy before its batch.
     pub(crate) must_return: bool,
 }
 
@@ -43,7 +43,8 @@ impl State {
         self.scaling.host(node).turn.is_some_and(|turn| turn.is_drained)
     }
 
-    /// The hosts that have a turn in the clusters of these nodes, with their runs. Two such runs could leave nobody serving.
+    /// Returns the hosts that are in a draining batch in the clusters of these hosts, with their runs. Two such runs in one cluster could
+    /// leave no host serving.
     pub(crate) fn turns_beside(&self, batch: &[Name]) -> impl Iterator<Item = (RunId, &Name)> + use<'_> {
         let clusters: BTreeSet<&Name> =
             batch.iter().filter_map(|node| Some(&self.node(node)?.cluster)).collect();
@@ -119,7 +120,8 @@ impl State {
             || super::target_groups::is_draining(self, node)
     }
 
-    /// Why a node does not serve yet, although its turn lets it. `None` if it serves, or if nobody expects that.
+    /// Why a host does not serve yet, although its run no longer drains it. Returns `None` if it serves, or if the run does not wait for
+    /// it.
     pub fn why_not_back(&self, node: &Name) -> Option<&'static str> {
         self.not_back(node).map(words::not_back)
     }
@@ -131,7 +133,8 @@ impl State {
         if !absences.is_empty() {
             return absences.iter().all(is_for_health).then_some(NotBack::NoHealthyReading);
         }
-        // A group may terminate an instance at any time. But once the job has changed the host, the job may be the cause.
+        // Do not wait for a host that AWS withholds, because an Auto Scaling group may terminate an instance at any time. The exception is
+        // a host that the job has changed, because the job may then be the cause.
         if matches!(self.attachment(node), Attachment::Withheld(_))
             && self.run_awaiting_target(node).is_none()
         {
@@ -153,12 +156,12 @@ impl State {
         self.is_unlisted(cluster, node) || is_detached
     }
 
-    /// Whether the alerts of a node wait: while it is drained, and until its readings are from after that.
+    /// Whether the alerts of a host are suppressed. They are while it is drained, and afterwards until it has new readings.
     pub(crate) fn is_quiet(&self, node: &Name) -> bool {
         self.scaling.quiet.contains(node)
     }
 
-    /// When the alerts of a node stop waiting. `None` while the node is still drained.
+    /// When the suppression of a host's alerts ends. Returns `None` while the host is still drained.
     pub(crate) fn quiet_until(&self, node: &Name) -> Option<Timestamp> {
         self.scaling.quiet.get(node).map(|until| **until).filter(|until| *until != Timestamp(i64::MAX))
     }

@@ -1,5 +1,5 @@
-//! Reads a host's [`Verdict`] from what the planner and the provider have stored. Membership and capacity are views of that verdict
-//! and of people's orders, so a cordon or a drain takes effect in its own entry.
+//! Reads a host's [`Verdict`] from what the planner and the provider have stored. Membership and capacity are computed from that verdict
+//! and from cordons and drains, so a cordon or a drain takes effect in the log entry that sets it.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -99,7 +99,8 @@ pub(crate) fn members<'a>(state: &'a State, cluster: &Name) -> BTreeSet<&'a Name
     state.objects.nodes().get(cluster).into_iter().flatten().filter(|host| is_member(state, host)).collect()
 }
 
-/// A cordon and a removal take effect at once. Any other absence is up to the planner's guard.
+/// Whether a host should get requests. A cordon, a set-up or a removal excludes it at once. With any other absence, it stays a member only
+/// if the planner's guard keeps it.
 fn is_member(state: &State, host: &Name) -> bool {
     absences(state, host).into_iter().all(|absence| match absence {
         Absence::Cordoned(_) | Absence::SettingUp => false,
@@ -117,7 +118,7 @@ pub fn is_kept(state: &State, host: &Name) -> bool {
     state.scaling.host(host).notes.is_needed
 }
 
-/// Lets the guard decide anew, because the host's reason to be out has changed.
+/// Stops keeping a host in the balancers, so that the planner's guard decides again. The host's reason to be out of service has changed.
 pub(crate) fn stop_keeping(state: &mut State, host: &Name) {
     state.scaling.change_host(host, |row| row.notes.is_needed = false);
 }
@@ -143,7 +144,7 @@ pub(crate) fn is_capacity(state: &State, host: &Name) -> bool {
     is_expected_to_serve(state.scaling.host(host), state.machine(host)) && !is_out_by_order(state, host)
 }
 
-/// True also for a new host, and for one in a job's batch: both should serve soon.
+/// Whether a host serves or should serve soon. That includes a new host and a host in a job's batch.
 pub(crate) fn is_expected_to_serve(row: &Host, machine: Option<&Arc<Machine>>) -> bool {
     matches!(out_of_service(row, machine), None | Some(Verdict::Untried)) || row.turn.is_some()
 }

@@ -1,4 +1,4 @@
-//! Records what each balancer of a cluster knows. The cluster's planner decides when a balancer is told.
+//! Records the member list that each balancer of a cluster has. The cluster's planner decides when a balancer is updated.
 //!
 //! ```text
 //!            a run with the host begins         a run without it succeeds           old requests have ended
@@ -24,7 +24,7 @@ pub(crate) use self::runs::{apply, run_ended};
 use crate::scaling::versioned;
 use crate::{Notice, State};
 
-/// What the balancers of a cluster were told.
+/// Returns the record of each balancer of a cluster, which includes the last list that was sent to it.
 pub fn records<'a>(
     state: &'a State,
     cluster: &Name,
@@ -33,7 +33,8 @@ pub fn records<'a>(
     state.scaling.balancers.range(keys).map(|(_, record)| record)
 }
 
-/// What the queries need of a record. Until the planner takes over after an upgrade, one row stands for all balancers.
+/// The fields of a balancer's record that the queries below read. After an upgrade, one row represents all balancers until the planner
+/// takes over.
 struct Listing<'a> {
     confirmed: Option<&'a BTreeSet<Name>>,
     listed: &'a BTreeSet<Name>,
@@ -64,7 +65,7 @@ pub(crate) fn has_failing_balancer(state: &State, host: &Name) -> bool {
     state.node(host).is_some_and(|node| state.balancing_failure(&node.cluster).is_some())
 }
 
-/// Whether a balancer of a drained host can't be updated, and all others have let go of the host.
+/// Whether a balancer of a drained host can't be updated, and all other balancers have finished draining the host.
 pub(crate) fn waits_only_for_failing(state: &State, host: &Name) -> bool {
     let Some(cluster) = state.node(host).map(|node| &node.cluster) else { return false };
     let mut working =
@@ -150,7 +151,8 @@ fn forget(state: &mut State, cluster: &Name, id: &BalancerId) {
     record_replaced(state, cluster, before);
 }
 
-/// A leaving machine may have had work until its last balancer let go of it. Only a later reading can show that it is idle.
+/// Records when a leaving machine was removed from its last balancer. It may have had work until then, so only a later reading can show
+/// that it is idle.
 fn record_replaced(state: &mut State, cluster: &Name, before: Option<Arc<BalancerRecord>>) {
     let now = state.clock().wall;
     for node in before.iter().flat_map(|record| record.listed.iter().chain(record.draining.keys())) {
@@ -162,7 +164,8 @@ fn record_replaced(state: &mut State, cluster: &Name, before: Option<Arc<Balance
     state.notify(Notice::Scaling(cluster.clone()));
 }
 
-/// A balancer that has a host's old name sends requests to the same machine. `renamed` has the new names by the old ones.
+/// Adds the new names of renamed hosts to the records that have their old names, because those balancers still send requests to the same
+/// machines. `renamed` maps old names to new ones.
 pub(crate) fn add_new_names(state: &mut State, renamed: &BTreeMap<Name, Name>) {
     let clusters = renamed.values().filter_map(|new| Some(state.node(new)?.cluster.clone()));
     for cluster in BTreeSet::from_iter(clusters) {
@@ -187,7 +190,7 @@ pub(crate) fn entries_edited(state: &mut State, cluster: &Name) {
     }
 }
 
-/// Called when a cluster has no balancers.
+/// Deletes the balancer records of a cluster. Called when the cluster has no balancers.
 pub(crate) fn delete_records(state: &mut State, cluster: &Name) {
     state.scaling.balancing.remove(cluster);
     for record in records(state, cluster).cloned().collect::<Vec<_>>() {

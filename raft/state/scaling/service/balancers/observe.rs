@@ -97,7 +97,8 @@ fn inventory(state: &State, cluster: &Name) -> Option<Inventory> {
     })
 }
 
-/// A selector leaves out cordoned hosts, while a host that an entry names gets its list anyway.
+/// Returns the balancer hosts that a selector leaves out because they are cordoned, each with the start of its cordon. A host that an entry
+/// names directly gets its list despite a cordon.
 fn cordoned_targets(state: &State, steps: &[Step]) -> BTreeMap<Name, Timestamp> {
     let mut cordoned = BTreeMap::new();
     for step in steps {
@@ -206,7 +207,7 @@ fn host(state: &State, name: &Name) -> BalancerHost {
 
 /// The servers of a group in its last reading. A group is reported after its servers, so a truncated reading does not count.
 fn servers(state: &State, host: &Name, metrics: &ServerMetrics, group: &str) -> Option<ServerReading> {
-    // A quota may have kept out the series of a new server.
+    // Ignore the reading if a quota is reached, because the series of a new server may then be missing.
     if state.checks_of(host).any(|(_, check)| check.full_at(state.clock().wall).is_some()) {
         return None;
     }

@@ -50,7 +50,8 @@ pub(crate) fn apply(state: &mut State, planned: &BalancerChanges) {
     state.scaling.balancing.remove(cluster);
 }
 
-/// A new balancer may be a known one under another id. So it begins with all that the others may list.
+/// Builds the first record of a new balancer. It starts with all hosts that the other balancers may list, because it may be a known
+/// balancer under another id.
 fn inherited_record(state: &State, cluster: &Name) -> BalancerRecord {
     let mut record = BalancerRecord::new(BalancerId::All, state.clock().wall);
     for listing in listings(state, cluster) {
@@ -101,7 +102,7 @@ fn steps(
 
 fn tell(state: &mut State, cluster: &Name, mut record: BalancerRecord, steps: &[Step], reason: TellReason) {
     record.since = state.clock().wall;
-    // A balancer may fail for weeks while hosts come and go.
+    // Drop deleted hosts. Otherwise the set would keep growing while a balancer fails, which may last for weeks.
     record.listed.retain(|node| state.node(node).is_some());
     record.listed.extend(record.sent.keys().cloned());
     if !matches!(reason, TellReason::Members | TellReason::Retry) {
@@ -166,7 +167,7 @@ fn progress(state: &State, run: RunId) -> Progress {
     }
 }
 
-/// The balancer that waits for a run.
+/// Returns the record of the balancer that a run updates or drains.
 pub(super) fn record_of<'a>(state: &'a State, run: &Run) -> Option<&'a Arc<BalancerRecord>> {
     let Cause::Scaling { cluster, .. } = &run.cause else { return None };
     records(state, cluster).find(|record| record.run == Some(run.id) || record.drain_runs.contains(&run.id))
