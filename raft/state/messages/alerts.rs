@@ -28,7 +28,8 @@ use rscaler_model::{
     Silence, Subject, Timestamp, WindowPart, key_for, stored,
 };
 
-/// How often alerts are looked at without a reason. Maintenance windows end, and nodes and triggers are deleted, unannounced.
+/// How often alerts are checked even if none has changed. Nothing signals the end of a maintenance window, or the deletion of a host or
+/// trigger.
 const LOOK_INTERVAL: Duration = Duration::from_secs(5);
 /// For how long a message waits for evidence.
 const EVIDENCE_WAIT: Duration = Duration::from_secs(10);
@@ -38,7 +39,7 @@ const FLAPPING_WINDOW: Duration = Duration::from_secs(3600);
 const CALM: Duration = Duration::from_secs(900);
 /// Once a tick has looked at this many alerts, the other triggers wait for the next one.
 const LOOKED_AT_MAX: usize = if cfg!(test) { 200 } else { 10_000 };
-/// With this many rows, a trigger that has some gets no more until there is room. Its receivers know that it fires.
+/// Once the table has this many rows, a trigger that already has a row gets no new ones. Its receivers already know that it fires.
 const ROWS_MAX: usize = 100_000;
 
 #[stored(variants = 3)]
@@ -49,7 +50,7 @@ pub(crate) enum Phase {
     Flapping,
 }
 
-/// An alert that has fired within the last hour, or whose end has not been told.
+/// An alert that has fired within the last hour, or whose end has not been reported yet.
 #[stored(fields = 6)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct AlertRow {
@@ -58,7 +59,7 @@ pub(crate) struct AlertRow {
     pub(crate) phase: Phase,
     /// What the latest message says. The open runs and [`super::unsent`] show who has not accepted that yet.
     pub(crate) told: Phase,
-    /// Whether it has fired since the last message. Then they hear of it even if it is over already.
+    /// Whether the alert has fired since the last message. If so, the receivers are notified even if it has already ended.
     pub(crate) has_fired: bool,
     /// Whether it is over without having recovered.
     pub(crate) is_unwatched: bool,
@@ -75,7 +76,7 @@ pub(crate) struct AlertRow {
     pub(crate) inhibition: Option<Inhibition>,
 }
 
-/// What a row is about.
+/// The subject and the alert that a row tracks.
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct AlertSeries {
@@ -86,12 +87,12 @@ pub(crate) struct AlertSeries {
     pub(crate) ended: Option<Timestamp>,
 }
 
-/// How far the messages of a trigger with alerts have come.
+/// The notification state of a trigger that has alerts.
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Alerting {
     pub(crate) next_look: Elapsed,
-    /// Since when there are news.
+    /// Since when a change has been waiting to be sent. `None` if there is no such change.
     pub(crate) news_since: Option<Elapsed>,
     pub(crate) conversation: Option<Conversation>,
     /// When the trigger last lost alerts because it was changed.
@@ -99,7 +100,7 @@ pub(crate) struct Alerting {
     pub(crate) edited: Option<Elapsed>,
 }
 
-/// When news are sent.
+/// Says whether changes wait for the trigger's `group_wait` before they are sent.
 #[derive(Clone, Copy, PartialEq)]
 enum Haste {
     AfterGroupWait,
@@ -110,14 +111,14 @@ enum Haste {
 pub(crate) struct Seen {
     key: AlarmKey,
     pub(super) row: AlertRow,
-    /// Whether a window or another trigger keeps it from the receivers.
+    /// Whether notifications about the alert are suppressed, for example by a maintenance window or another trigger.
     pub(super) is_silenced: bool,
-    /// The reason for that. A dropped host has none.
+    /// Why notifications are suppressed. `None` if they are not, or if the alert's host was dropped.
     pub(super) silence: Option<Silence>,
     /// Whether it fires at this moment, also if it flaps.
     pub(super) fires: bool,
     pub(super) incident: Option<u64>,
-    /// That of its incident.
+    /// The paging state of the alert's incident.
     pub(super) paging: Option<Paging>,
 }
 
@@ -144,7 +145,7 @@ impl AlertRow {
         self.changes.last().map_or(Duration::MAX, |at| now.since(*at))
     }
 
-    /// What a message would say that the receivers don't know.
+    /// Returns the phase that the next message must report, or `None` if the receivers need no update.
     pub(super) fn news(&self, is_silenced: bool) -> Option<Phase> {
         match (self.told, self.phase) {
             (Phase::Ok, Phase::Ok) => self.has_fired.then_some(Phase::Ok),
@@ -236,7 +237,7 @@ impl State {
         let old = self.messages.alerts.get(&key);
         let (phase, told, changes) =
             old.map_or((Phase::Ok, Phase::Ok, Vec::new()), |old| (old.phase, old.told, old.changes.clone()));
-        // It has come back after its trigger was changed, and has never ended for the receivers.
+        // If the alert was found again after an edit of its trigger, it keeps its start time. The receivers never saw it end.
         let unbroken = old.filter(|old| series.is_some() && old.phase == Phase::Firing);
         detail.at = unbroken.map_or(detail.at, |old| old.detail.at);
         let mut row = AlertRow {
@@ -287,7 +288,7 @@ impl State {
         }
     }
 
-    /// Ends the alerts of an incident that a person has closed, and tells that at once. They begin anew if they still hold.
+    /// Ends the alerts of an incident that a person has closed, and notifies at once. They fire again if their condition still holds.
     pub(crate) fn close_alerts(&mut self, name: &Name, incident: u64) {
         let own = self
             .rows_of(name)
@@ -307,7 +308,7 @@ impl State {
         self.look_at_alerts(name, Haste::AtOnce);
     }
 
-    /// Whether all that fires in an alarm was there before its trigger was changed, and has had its repair.
+    /// Whether every firing alert of an alarm existed before its trigger was edited, and already has a repair in its incident.
     pub(crate) fn was_repaired_before_edit(&self, name: &Name, unit: &AlarmKey) -> bool {
         let was_edited = self.messages.alerting.get(name).is_some_and(|alerting| alerting.edited.is_some());
         let mut subjects =
@@ -362,7 +363,7 @@ impl State {
         })
     }
 
-    /// When a trigger with conditions was changed, if it has read no series since, and so keeps the incidents from before.
+    /// Returns when a trigger with conditions was edited, if it has read no series since then. Such a trigger keeps its earlier incidents.
     pub fn blind_since(&self, name: &Name) -> Option<Timestamp> {
         let was_edited = self.messages.alerting.get(name)?.edited.is_some();
         if !was_edited || !self.reads_nothing(name) {
@@ -383,7 +384,7 @@ impl State {
         open.filter(move |(subject, _)| self.phase_of(&name, subject) == AlertPhase::Ok)
     }
 
-    /// One of them, as it was when it was last measured.
+    /// Returns one of the alerts that an edited trigger keeps while it reads no series, with its last measured value.
     pub(crate) fn kept_alert(&self, name: &Name, subject: &Subject) -> Option<ActiveAlert> {
         let since = self.blind_since(name)?;
         let (series, phase) = self.messages.alerts.get(&(name.clone(), key_of(subject)))?.open_series()?;
@@ -488,7 +489,7 @@ impl State {
         count
     }
 
-    /// When news are sent that are `due` by their `group_wait`: a little later, if their evidence is still being collected.
+    /// Returns when to send the changes whose `group_wait` ends at `due`. That is a little later if evidence is still being collected.
     fn end_of_gathering(&self, due: Elapsed, alerts: &[Seen]) -> Elapsed {
         let now = self.globals.clock.elapsed;
         let mut fresh =
@@ -554,7 +555,7 @@ impl State {
                 series.ended = if fires { None } else { series.ended.or(Some(clock.wall)) };
             }
             self.update_labels(name, &mut row);
-            // The mutes of a dropped host have gone with it, so only a first message that was due is still sent.
+            // A dropped host has lost its mutes, so its alerts are silenced. Only a first message that was already due is still sent.
             let is_dropped = row.detached.is_some() && !row.has_fired;
             let silence = if is_dropped {
                 None

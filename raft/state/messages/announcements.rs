@@ -17,7 +17,8 @@ use rscaler_model::{
 
 /// How long a recovery is sent again. Alertmanager's documentation asks for this.
 const RECOVERY_KEPT: Duration = Duration::from_secs(300);
-/// The same while a receiver takes nothing. It may still have an alert that an earlier release has sent with an end a year ahead.
+/// How long a recovery is sent again while deliveries to a receiver fail. The receiver may still have an alert that an earlier release sent
+/// with an end time a year ahead.
 const UNDELIVERED_RECOVERY_KEPT: Duration = Duration::from_secs(24 * 3600);
 
 /// An incident that an Alertmanager knows of.
@@ -34,7 +35,7 @@ pub struct Announcement {
     pub(crate) receivers: BTreeSet<Name>,
 }
 
-/// What one action has to send again.
+/// The announcements that one action must send again.
 #[derive(Clone, Debug)]
 pub struct Resending {
     /// The action as it is now.
@@ -43,7 +44,7 @@ pub struct Resending {
     pub announcements: Vec<Arc<Announcement>>,
 }
 
-/// An alert as an Alertmanager is to have it.
+/// An alert in the form in which it is sent to an Alertmanager.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct AnnouncedAlert {
@@ -69,7 +70,7 @@ impl State {
             .then_some(action)
     }
 
-    /// Called for each message, with all its receivers.
+    /// Records a message about an incident, so that it can be sent to Alertmanagers again. Called for each message, with all its receivers.
     pub(crate) fn announce(&mut self, message: &Notification, receivers: &BTreeSet<Name>) {
         if self.tracks_deliveries() && message.status.is_of_incident() {
             let trigger = self.object(Kind::Trigger, &message.source.1);
@@ -99,7 +100,7 @@ impl State {
         self.keep_announcement(message, &incident.receivers, BTreeMap::new());
     }
 
-    /// `labels` count only if the incident is new.
+    /// Stores an announcement if one of its receivers is an Alertmanager. `labels` is used only if the incident is new.
     fn keep_announcement(
         &mut self,
         message: Notification,
@@ -127,7 +128,7 @@ impl State {
         Some(self.messages.alerting.get(trigger)?.conversation.as_ref()?.id)
     }
 
-    /// Whether a row says how things stand, and so is to be sent again.
+    /// Whether an announcement still describes the current state, and so must be sent again.
     fn is_current(&self, row: &Announcement) -> bool {
         let Notification { source: (_, trigger), status, incident, .. } = &row.message;
         if let Some(open) = self.open_conversation(trigger) {
@@ -168,8 +169,8 @@ impl State {
         self.globals.clock.wall.since(ended) < RECOVERY_KEPT && announcements.next().is_some()
     }
 
-    /// The alerts of a trigger that an Alertmanager has been told of, and those that have ended lately. `None` while an
-    /// alarm from before the upgrade stands for them.
+    /// Returns the alerts of a trigger that were sent to an Alertmanager, and those that ended recently. Returns `None` while they are
+    /// still tracked in a per-alarm row from before the upgrade.
     pub fn announced_alerts(&self, trigger: &Name, receiver: &Name) -> Option<Vec<AnnouncedAlert>> {
         if !self.has_series_alerts()
             || self.rows_of(trigger).any(|(_, row)| row.series.is_none() && row.told != Phase::Ok)

@@ -22,15 +22,15 @@ pub(crate) struct Conversation {
     pub(crate) last_message: Elapsed,
     pub(crate) is_escalated: bool,
     pub(crate) acknowledged: Option<Acknowledgement>,
-    /// All whose last message under the trigger's own key said that it fires. They hear of the end even if the trigger was
-    /// changed or deleted.
+    /// The receivers whose last message under the trigger's own key said that it fires. They are notified of the end even if the trigger
+    /// was changed or deleted.
     pub(crate) receivers: BTreeSet<Name>,
-    /// The same for the other keys of pagers.
+    /// The pagers whose last message under another key said that it fires, each with that key.
     #[since(INCIDENTS)]
     pub(crate) pages: BTreeSet<(Name, u64)>,
 }
 
-/// The messages to a receiver of which each replaces the earlier ones.
+/// A sequence of messages to one receiver, in which each message replaces the earlier ones.
 pub(super) struct Thread {
     pub(super) receiver: Name,
     /// See [`rscaler_model::Paging::key`].
@@ -65,7 +65,7 @@ impl Conversation {
     }
 
     pub(super) fn note_message(&mut self, occasion: Occasion, has_new_alert: bool, now: Elapsed) {
-        // The person who acknowledged did not know of that one.
+        // A new alert clears the acknowledgement, because the person who acknowledged did not know about it.
         if has_new_alert && self.acknowledged.take().is_some() {
             self.since = now;
         }
@@ -73,12 +73,12 @@ impl Conversation {
         self.is_escalated |= occasion == Occasion::Escalation;
     }
 
-    /// All who believe that something fires.
+    /// Returns the receivers whose last message said that something fires.
     pub(super) fn informed(&self) -> BTreeSet<Name> {
         self.receivers.iter().chain(self.pages.iter().map(|(receiver, _)| receiver)).cloned().collect()
     }
 
-    /// The keys under which a receiver believes that something fires.
+    /// Returns the keys for which the last message to a receiver said that something fires.
     pub(super) fn keys_known_to(&self, receiver: &Name) -> BTreeSet<u64> {
         let pages =
             self.pages.range((receiver.clone(), 0)..=(receiver.clone(), u64::MAX)).map(|(_, key)| *key);
@@ -127,7 +127,8 @@ impl State {
         true
     }
 
-    /// `None` if the trigger has reported nothing that still fires. Otherwise, who has last acknowledged it, if all of it is.
+    /// Returns `None` if the trigger has reported nothing that still fires. Otherwise the inner value is the latest acknowledgement, if
+    /// everything that fires is acknowledged.
     pub fn acknowledgement(&self, trigger: &Name) -> Option<Option<&Acknowledgement>> {
         let conversation = self.messages.alerting.get(trigger)?.conversation.as_ref()?;
         if !self.has_incidents() {

@@ -19,15 +19,15 @@ use rscaler_util::backoff;
 
 /// The longest pause between attempts, whatever a receiver asks for.
 const PAUSE_MAX: Duration = Duration::from_secs(3600);
-/// For so long a receiver can postpone a message. After that, its refusals count as attempts.
+/// A receiver can postpone a message for this long. After that, each postponement counts as a failed attempt.
 const POSTPONED_MAX: Duration = Duration::from_secs(6 * 3600);
-/// A receiver that asks for a second again and again gets longer pauses, up to this.
+/// If a receiver keeps asking for short pauses, the pauses grow up to this length.
 const BUSY_PAUSE_MAX: Duration = Duration::from_secs(60);
 /// The replicated clock moves in steps, so a pause may be that much shorter than it says.
 const CLOCK_STEP: Duration = Duration::from_secs(1);
 const REASON_BYTES_MAX: usize = 1024;
 
-/// The last failure of a receiver that has not taken a message since.
+/// The last failure of a receiver that has not accepted a message since.
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Refusal {
@@ -86,8 +86,8 @@ pub(crate) fn total_pause(tries: u32, first: Duration) -> Duration {
     (1..=tries).map(|failures| backoff::pause(failures, first, PAUSE_MAX)).sum()
 }
 
-/// A part of `whole` that differs between tasks and attempts, and is the same on every peer. So messages that have failed
-/// together don't come again together.
+/// Returns the jitter for a retry: a fraction of `whole` that differs between tasks and attempts, but is the same on every peer. It keeps
+/// messages that failed together from being retried together.
 fn share_of(whole: Duration, task: &Task) -> Duration {
     // Multiples of the golden ratio spread consecutive numbers evenly.
     let number = task.id.0.wrapping_mul(u64::from(task.attempt));
@@ -134,7 +134,7 @@ impl State {
                 self.note_refusal(receiver, &reason, Some(run))
             }
             TaskState::Succeeded => drop(self.messages.refusals.remove(&receiver)),
-            // The person who tests an action sees the answer.
+            // The failure of a manual test is not recorded, because the person who started it sees the result.
             TaskState::Failed | TaskState::TimedOut if !is_watched => {
                 self.note_refusal(receiver, &reason, Some(run))
             }
@@ -158,7 +158,8 @@ impl State {
         Ok(Reply::Done)
     }
 
-    /// Called when a message got no run. The event has the details, which not all who see the action may read.
+    /// Records that a message was dropped because it got no run. Only the event has the details, because some users who can see the action
+    /// may not read them.
     pub(crate) fn note_dropped(&mut self, receiver: &Name) {
         if self.tracks_deliveries() {
             let reason = "a message was dropped, because no run could be started for it; the events say why";
@@ -190,7 +191,7 @@ impl State {
         self.messages.refusals.iter().map(|(name, refusal)| (name, &**refusal))
     }
 
-    /// Whether the last thing that an action has sent was not taken.
+    /// Whether the last delivery of an action failed.
     pub fn is_refusing(&self, receiver: &Name) -> bool {
         self.messages.refusals.contains(receiver)
     }

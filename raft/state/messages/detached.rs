@@ -20,7 +20,8 @@ use super::alerts::{AlertRow, Phase};
 use crate::State;
 use crate::objects::belongings::KEPT_FOR;
 
-/// The state can't tell which counters an expression reads. It waits for several readings of each, but no longer than this.
+/// The longest wait for new readings before a detached alert of an expression recovers. The state can't tell which counters an expression
+/// reads, so it waits for several readings of every counter.
 const READINGS_WAIT_MAX: Duration = Duration::from_secs(300);
 
 #[stored(fields = 2)]
@@ -121,7 +122,7 @@ pub(crate) fn set_host(alert: &mut Alert, host: &Name) {
     }
 }
 
-/// Called before a subject's alert is stored under `key`. Moves its detached row there, so that the alert is no news.
+/// Moves a subject's detached row to `key`, so that the alert is not reported as new. Called before the alert is stored under `key`.
 pub(super) fn reattach(state: &mut State, trigger: &Name, key: &AlarmKey, subject: &Subject, alert: &Alert) {
     // A detached alert has an incident, and this lookup is cheaper than the hash.
     if state.incident_of_alert(trigger, alert).is_none() {

@@ -24,7 +24,7 @@ use rscaler_model::{
 
 /// How long failed runs are gathered for one message.
 const FAILURES_WAIT: Duration = Duration::from_secs(60);
-/// The same for what needs a person now.
+/// How long approval requests and abandoned repairs are gathered. It is shorter, because a person must act on them.
 const URGENT_WAIT: Duration = Duration::from_secs(10);
 /// How often a message that waits for the alert of a host is looked at.
 const PENDING_PAUSE: Duration = Duration::from_secs(5);
@@ -62,7 +62,8 @@ impl Failures {
 }
 
 impl State {
-    /// The object whose receivers hear that a run has this status. A person sees the failure of a run, but may need another's approval.
+    /// Returns the object whose receivers are notified that a run has this status. A run that a person started has one only while it waits
+    /// for approval, because that person sees a failure directly.
     fn source_of(&self, run: &Run, status: Status) -> Option<(Kind, Name)> {
         // The receivers of a failed release also hear of its rollback.
         match &automatic::failed_release(self, run).unwrap_or(run).cause {
@@ -168,7 +169,7 @@ impl State {
         );
     }
 
-    /// Adds a detail to the message that is being gathered, which `blank` becomes if there is none.
+    /// Adds a detail to the message that is being gathered. If there is none yet, `blank` starts a new one.
     fn gather(&mut self, blank: Notification, detail: Detail, alert: Option<Alert>) {
         let (kind, name) = blank.source.clone();
         if self.receivers_of(&blank.source).is_empty() {
@@ -214,7 +215,7 @@ impl State {
         schedules::resolve_stopped(self, SENT_MAX);
     }
 
-    /// Sends each receiver all that its route takes.
+    /// Sends each receiver the part of a gathered message that matches its route.
     pub(super) fn send_row(&mut self, row: &Failures) {
         for (receiver, message) in self.shares_of(row) {
             versioned::send_gathered(self, &receiver, message);
@@ -245,7 +246,7 @@ impl State {
                 .any(|active| active.alert.node == detail.node && self.is_routed(receiver, &active.alert))
     }
 
-    /// What routes look at if no alert is behind a detail.
+    /// Builds a placeholder alert for a detail that has none, so that routes have labels to match.
     fn stand_in(&self, message: &Notification, detail: &Detail) -> Alert {
         let (kind, name) = &message.source;
         let mut alert = Alert::new(

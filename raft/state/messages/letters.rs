@@ -44,7 +44,7 @@ pub(super) struct Letter {
     thread: ThreadId,
     message: Notification,
     listed: Option<RunAlerts>,
-    /// The indexes of the rows for whose sake it is sent.
+    /// The indexes of the rows that caused this message.
     pub(super) about: Vec<usize>,
 }
 
@@ -94,7 +94,7 @@ impl State {
         (!receivers.is_empty()).then(|| receivers.iter().any(|to| self.concerns(to, name, Some(alert))))
     }
 
-    /// Whether a receiver hears only of the incidents that have escalated.
+    /// Whether a receiver is notified only of escalated incidents.
     pub(super) fn is_further(&self, receiver: &Name, notify: &Notify) -> bool {
         let is_named = notify.escalate.as_ref().is_some_and(|escalation| escalation.to.contains(receiver));
         is_named && self.has_incidents() && !self.receivers(notify.to.as_deref()).contains(receiver)
@@ -145,7 +145,7 @@ impl State {
         receivers
     }
 
-    /// Whether receivers or routes have changed so that somebody's last message is no longer true.
+    /// Whether a change of receivers or routes has made the last message to some receiver wrong or incomplete.
     pub(super) fn is_anybody_misinformed(
         &self,
         name: &Name,
@@ -254,7 +254,7 @@ impl State {
         self.notify(Notice::Trigger(name.clone()));
     }
 
-    /// Sends what still fires in the threads that a plan has requested. News keep waiting for their `group_wait`.
+    /// Sends the alerts that still fire in the threads that a plan has requested. New changes keep waiting for their `group_wait`.
     pub(super) fn send_requested(
         &mut self,
         name: &Name,
@@ -299,7 +299,7 @@ impl State {
     fn post_letter(&mut self, Letter { thread, message, listed, about }: Letter, alerts: &[Seen]) {
         let title = message.title();
         let run = versioned::send_letter(self, &thread.receiver, message.into(), listed);
-        // An unsent message enters the timelines when it gets its run.
+        // If the message could not get a run, it is added to the incidents' timelines later, when it gets one.
         if !self.messages.unsent.contains(&thread) {
             self.note_message(&thread.receiver, run, &title, about.iter().map(|at| &alerts[*at]));
         }
@@ -438,7 +438,7 @@ impl State {
     }
 }
 
-/// Notes in the rows that their news are in a message. Returns what a message has to mention.
+/// Marks the pending changes of the rows as reported, and returns the alerts that the message must mention.
 fn take_news(alerts: &mut [Seen]) -> Vec<Mention> {
     let mut mentions = Vec::new();
     for (at, Seen { row, is_silenced, .. }) in alerts.iter_mut().enumerate() {

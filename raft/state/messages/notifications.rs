@@ -1,5 +1,5 @@
-//! Sends messages. Each receiver gets one by a run of its action, so it is committed before it is tried, survives the peer that
-//! sends it, and shows why it has failed.
+//! Sends messages. Each message is a run of its receiver's action. So it is committed before the first attempt, survives the failure of the
+//! sending peer, and records why it failed.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -16,11 +16,11 @@ use rscaler_model::{
     Task, TaskId, Timestamp,
 };
 
-/// So many messages can wait for one that is not delivered.
+/// The most messages that can wait behind an undelivered one.
 pub(super) const WAITING_MAX: usize = 5;
 /// The same for a receiver that needs each message.
 const WAITING_FOR_PROGRAM_MAX: usize = 50;
-/// With this many open runs, the lower limit holds for all, so that a dead webhook leaves room for pages and repairs.
+/// Once this many runs are open, `WAITING_MAX` applies to every receiver, so that a dead webhook leaves room for pages and repairs.
 const MANY_OPEN_RUNS: usize = 1_000;
 /// Why a message was cancelled.
 const REPLACED: &str = "a newer message has replaced it";
@@ -110,8 +110,8 @@ impl State {
         }
     }
 
-    /// Called when a task reports a stage. For a message, that means that some of its recipients have it. They should not wait
-    /// for the others, so it leaves its line. Of such messages, too, only the newest few go on.
+    /// Called when a task reports a stage. For a message, this means that some recipients have it. The message then leaves its queue, so
+    /// that later messages need not wait for the remaining recipients. Only the newest few partly delivered messages are retried.
     pub(crate) fn note_partial_delivery(&mut self, task: TaskId) {
         let Some(run) =
             self.tasks.by_id().get(&task).and_then(|task| self.runs.by_id().get(&task.run)).map(Arc::clone)
@@ -152,7 +152,7 @@ impl State {
         }
     }
 
-    /// What a task that sends a message has to tell. `None` if no trigger and no failure is behind it.
+    /// Returns the message that a task must send. `None` if neither a trigger nor a notification caused its run.
     pub fn notification_of(&self, task: &Task) -> Option<Arc<Notification>> {
         let run = self.run(task.run)?;
         match self.first_cause(run) {
@@ -206,7 +206,7 @@ impl State {
     }
 }
 
-/// What a message is about, and the action that sends it. Messages for which both are the same are sent in order.
+/// Identifies a queue of messages by their source and the action that sends them. The messages of one queue are sent in order.
 pub(crate) type Line = ((Kind, Name), Name);
 
 pub(super) fn line_of(run: &Run) -> Option<Line> {
@@ -223,7 +223,7 @@ pub(super) fn waiting_max(state: &State, receiver: &Name) -> usize {
     }
 }
 
-/// Nobody watches a notification fail. So unless its action has retries of its own, it is tried for about 40 minutes.
+/// Returns the action with retries for about 40 minutes, unless it has its own. Nobody is there to retry a notification by hand.
 fn persistent(action: &Action) -> Action {
     let retry =
         Retry { attempts: 10, backoff: Duration::from_secs(5), on: vec![RetryOn::Failed, RetryOn::TimedOut] };

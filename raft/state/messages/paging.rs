@@ -21,8 +21,8 @@ use rscaler_model::{
     Notify, Occasion, Paging, RunId, RunState, Silence, Timestamp,
 };
 
-/// The key of a check's incident that no pager's route has taken yet. If it shared the key of the incidents that began with it, its
-/// later rise would only update an alert that somebody has acknowledged.
+/// The placeholder key of a check's incident that has not matched any pager's route yet. If it shared the key of the incidents that began
+/// with it, a later rise in severity would only update an alert that somebody has acknowledged.
 const NO_KEY: u64 = u64::MAX;
 /// How many events are searched for the deletion of a counter, for each alert that ends.
 const RECENT_EVENTS: usize = 50;
@@ -33,7 +33,8 @@ impl State {
         check::reader_of(self, receiver) == MessageReader::Pager
     }
 
-    /// Whom a trigger tells and when, with the defaults of the settings. One with `notify: []` is meant to be silent.
+    /// Returns a trigger's notification options, with defaults from the settings. A trigger with `notify: []` is meant to be silent, so it
+    /// gets no defaults.
     pub(super) fn notify_with_defaults(&self, name: &Name) -> Notify {
         let mut notify = self.trigger(name).map(|trigger| trigger.notify.clone()).unwrap_or_default();
         if notify.to.as_ref().is_none_or(|to| !to.is_empty()) {
@@ -71,7 +72,7 @@ impl State {
         } else {
             self.join_incident(name, &alert, began, row.detail.at)
         };
-        // Its repair was decided on before its alert was stored.
+        // A repair may have started before the alert was stored, so add it to the incident now.
         let watch = self.triggers.watching().get(name).zip(row.series.as_ref());
         let alarm = watch.and_then(|(watch, series)| watch.alarm(&watch.unit_of(&series.subject))).cloned();
         if let Some(run) =
@@ -254,7 +255,7 @@ impl State {
         }
     }
 
-    /// Says in an incident why its alert is in none of the messages.
+    /// Adds a note to each incident whose new alert is in none of the messages, with the reason.
     pub(super) fn note_untold(
         &mut self,
         name: &Name,
@@ -304,7 +305,7 @@ impl State {
     }
 }
 
-/// Keeps in an incident what silences all its `lasting` alerts, and names that in its timeline.
+/// Stores the reason for silence in an incident if all its `lasting` alerts are silenced, and adds that reason to its timeline.
 pub(super) fn note_silence(state: &mut State, id: u64, lasting: &[&Seen]) {
     let silences: Option<Vec<&Silence>> = lasting.iter().map(|seen| seen.silence.as_ref()).collect();
     let silence = silences.and_then(|all| all.first().copied());
@@ -317,7 +318,8 @@ pub(super) fn note_silence(state: &mut State, id: u64, lasting: &[&Seen]) {
     }
 }
 
-/// Nobody can edit a built-in trigger, so the setting `repeat` replaces its interval.
+/// Returns a trigger's own reminder interval. For a built-in trigger the setting `repeat` overrides it, because nobody can edit the
+/// trigger.
 pub(super) fn own_repeat(state: &State, trigger: &Name, notify: &Notify) -> Option<Duration> {
     if state.is_built_in(trigger) { state.settings().repeat.or(notify.repeat) } else { notify.repeat }
 }
@@ -372,7 +374,8 @@ fn is_server_unwatched(state: &State, trigger: &Name, alert: &Alert) -> bool {
         || server.is_some_and(|server| is_of_pack && servers::has_left(state, node, &counter, server))
 }
 
-/// The `job` of samples from an agent names no counter either, so only an event proves a deletion.
+/// Whether a recent event shows that the counter `job` was deleted. A missing counter is not enough, because the `job` of an agent's
+/// samples names no counter either.
 fn is_deleted_counter(state: &State, job: Name) -> bool {
     if state.counter(&job).is_some() {
         return false;

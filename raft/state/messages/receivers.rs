@@ -58,7 +58,8 @@ pub(crate) fn busy_until(state: &State, run: &Run) -> Option<Elapsed> {
     is_busy.then_some(record.busy_until)
 }
 
-/// `task` has the attempt in its history, and is queued if another attempt follows. Its run is still open.
+/// Records the result of a delivery attempt. `task` already has the attempt in its history, and is queued if another attempt follows. Its
+/// run is still open.
 pub(super) fn attempt_ended(state: &mut State, receiver: &Name, task: &Task, result: Option<EndingResult>) {
     let Some(attempt) = task.history.last() else { return };
     if attempt.state == TaskState::Succeeded {
@@ -78,13 +79,13 @@ pub(super) fn attempt_ended(state: &mut State, receiver: &Name, task: &Task, res
         record.busy_until = record.busy_until.max(task.not_before);
     }
     let is_given_up = task.state != TaskState::Queued && !task.cancel_requested;
-    // A mail with a stage has reached some recipients, who would get it again and again.
+    // A mail that has reported a stage has reached some recipients. It is not kept for resending, because they would get duplicates.
     if is_given_up && task.stage.is_none() {
         unsent::keep_message_of(state, task.run);
     }
 }
 
-/// The same for a heartbeat, and for the alerts that an Alertmanager gets again.
+/// Records the result of sending a heartbeat, or of sending alerts to an Alertmanager again.
 pub(super) fn resending_ended(state: &mut State, receiver: &Name, peer: PeerId, failure: Option<&str>) {
     match failure {
         Some(_) => note_failure(state, receiver, Some(peer)),
@@ -136,7 +137,7 @@ pub(crate) fn object_changed(state: &mut State, changed: &(Kind, Name)) {
     }
 }
 
-/// The record of a receiver, in which `peer` has failed last.
+/// Returns a copy of a receiver's record, with `peer` moved to the end of the failed peers.
 pub(super) fn with_failed_peer(state: &State, receiver: &Name, peer: Option<PeerId>) -> ReceiverRecord {
     let mut record = state
         .messages
@@ -156,7 +157,7 @@ fn note_acceptance(state: &mut State, receiver: &Name, peer: PeerId) {
     }
 }
 
-/// `peer` is `None` if the message got no run.
+/// Records a failed attempt to reach a receiver. `peer` is `None` if the message got no run.
 pub(super) fn note_failure(state: &mut State, receiver: &Name, peer: Option<PeerId>) {
     let now = state.globals.clock.elapsed;
     let mut record = with_failed_peer(state, receiver, peer);

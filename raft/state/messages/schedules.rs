@@ -7,7 +7,7 @@ use rscaler_model::{Kind, Name, Notification, Occasion, RunAlerts, Schedule, Sta
 use super::unsent;
 use crate::State;
 
-/// Stands for the key of a schedule where other messages have that of their incidents. No incident gets this number.
+/// The pager key of messages about a schedule. Other messages use the number of an incident, and no incident gets this number.
 pub const KEY: u64 = (1 << 63) - 1;
 
 /// Whether a schedule has failed since its last success.
@@ -43,7 +43,7 @@ pub(super) fn resolve(state: &mut State, name: &Name, occasion: Occasion) {
     }
 }
 
-/// A schedule that was deleted or disabled has no next success.
+/// Resolves the pager alerts of up to `count_max` schedules that were deleted or disabled, because no later success will resolve them.
 pub(super) fn resolve_stopped(state: &mut State, count_max: usize) {
     let mut stopped = Vec::from_iter(state.messages.failing_schedules.iter().map(|(name, _)| name.clone()));
     stopped.retain(|name| schedule(state, name).is_none_or(|schedule| !schedule.enabled));

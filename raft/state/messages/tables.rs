@@ -25,9 +25,10 @@ tables! {
         alerting: Table<Name, Alerting> = Table::new(prefix::ALERTING),
         /// Failed runs that wait for their message, by what started them.
         failures: Table<(Kind, Name), Failures> = Table::new(prefix::FAILURES),
-        /// The same for approvals that wait and repairs that were given up, by the name of their source, and its kind and the topic.
+        /// Approval requests and abandoned repairs that wait for their message. The key is the source's name, and a text with its kind and
+        /// the topic.
         gathered: Table<(Name, String), Failures> = Table::new(prefix::GATHERED),
-        /// Actions whose last message was not taken.
+        /// Actions whose last message was not accepted.
         refusals: Table<Name, Refusal> = Table::new(prefix::REFUSALS),
         /// What Alertmanagers were told, by trigger and incident.
         announcements: Table<(Name, u64), Announcement> = Table::new(prefix::ANNOUNCEMENTS),

@@ -20,15 +20,16 @@ use rscaler_model::{
     TaskState, stored,
 };
 
-/// With this much in the table, further composed messages are not kept. Firings are, because the number of alerts limits them.
+/// Once the table has this many bytes, further composed messages are dropped. Firings are still kept, because the number of alerts limits
+/// them.
 const BYTES_MAX: u64 = 64 << 20;
-/// No later message ends one about a failed run, so this does, in case the receiver never accepts it.
+/// An unsent message about a run expires after this time. No later message replaces it, and the receiver may never accept it.
 const EVENT_AGE_MAX: Duration = Duration::from_secs(7 * 24 * 3600);
 /// The keys of incidents are below this, and those of failed runs and approvals are not.
 const FIRST_EVENT_KEY: u64 = 1 << 63;
 /// Once a plan has changed this many incidents, its further changes of deliveries are left to the next plan.
 pub(crate) const INCIDENTS_A_PLAN_MAX: usize = if cfg!(test) { 200 } else { 2_000 };
-/// What fired at the time of a backup may be over. In this time, new readings can show that.
+/// How long unsent messages wait after a restore. Alerts in the backup may be over, and new readings need this time to show that.
 const WAIT_AFTER_RESTORE: Duration = Duration::from_secs(180);
 
 #[stored(fields = 3)]
@@ -167,12 +168,12 @@ pub(super) fn send_or_keep(
     None
 }
 
-/// Called before the run of a message ends unaccepted.
+/// Keeps the message of a run so that it can be sent again. Called before the run ends without the receiver accepting the message.
 pub(super) fn keep_message_of(state: &mut State, id: RunId) {
     keep_with_refusal(state, id, None);
 }
 
-/// The same after a refusal. The end of an alert is kept only if the receiver has heard of the alert.
+/// Keeps a refused message until its receiver is corrected. A recovery is dropped if the receiver never accepted a message about the alert.
 pub(super) fn keep_refused_message_of(state: &mut State, id: RunId, receiver: &Name) {
     let Some(run) = state.run(id) else { return };
     let is_recovery =
@@ -273,7 +274,7 @@ fn merge(message: &mut Notification, other: &Notification) {
     message.details.drain(..message.details.len().saturating_sub(Notification::DETAILS_MAX));
 }
 
-/// How many incidents have a change in their timelines.
+/// Returns how many incident timelines this change would update.
 pub(crate) fn incidents_touched(state: &State, change: &DeliveryChange) -> usize {
     match change {
         DeliveryChange::Withdraw(id, _) => match queue_to_restart(state, *id) {
@@ -351,7 +352,7 @@ fn cost_of_restart(state: &State, runs: &[Arc<Run>]) -> usize {
 
 /// Replaces these runs by new ones with the present action, in the same order.
 fn restart_queue(state: &mut State, receiver: &Name, runs: &[Arc<Run>], reason: &str) {
-    // The newest ends first. Otherwise the end of each would start the next.
+    // Cancel the newest run first. Otherwise the end of each run would start the next one.
     for run in runs.iter().rev() {
         state.runs.set_reason(run.id, reason);
         let _ = state.cancel_run(run.id);
@@ -400,7 +401,7 @@ fn send_composed(state: &mut State, receiver: &Name, Composed { message, listed 
     entry.run = Some(run);
     entry.output = message.title();
     for id in incidents {
-        // An expired incident would be in the index of awaited runs only until a restart.
+        // Skip expired incidents. They would enter the index of awaited runs, but be missing from it after a restart.
         if state.incident(id).is_some() {
             state.add_entry(id, entry.clone());
         }

@@ -1,4 +1,5 @@
-//! Whether a trigger may begin another run: `at_once` and `give_up`. `runs/brakes/mod.rs` holds back the steps of runs that have begun.
+//! Decides whether `at_once` and `give_up` let a trigger begin another run. `runs/brakes/mod.rs` holds back the steps of runs that have
+//! begun.
 
 use super::due::DueRun;
 use super::versioned;

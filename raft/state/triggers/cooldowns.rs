@@ -1,4 +1,5 @@
-//! What holds back the steps of a trigger whose deletion is undone. Its alerts are not kept: only new readings can raise them.
+//! Saves the cooldowns and `give_up` counts of a deleted trigger, so that undoing the deletion restores them. Its alerts are not kept: only
+//! new readings can raise them.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,7 +10,7 @@ use rscaler_model::{Alarm, Elapsed, Name, Timestamp, stored};
 /// The most rows that one entry looks at for all the triggers that it deletes.
 pub(crate) const BRAKE_ROWS_MAX: usize = if cfg!(test) { 512 } else { 50_000 };
 
-/// Each list has the trigger as a whole, or some of its nodes.
+/// The saved cooldowns and `give_up` counts of a trigger. Each entry is for one host, or for the whole trigger if it has no name.
 #[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct KeptBrakes {
@@ -20,7 +21,7 @@ pub(crate) struct KeptBrakes {
 }
 
 impl State {
-    /// Subtracts the rows that it looks at from `left`, and stops when that is used up.
+    /// Collects the cooldowns and `give_up` counts of a trigger. Subtracts the rows that it reads from `left`, and stops at zero.
     pub(crate) fn brakes_of(&self, trigger: &Name, left: &mut usize) -> KeptBrakes {
         let repairs = self.triggers.repairs.range((trigger.clone(), None)..);
         let repairs = repairs.take_while(|((of, _), _)| of == trigger).take(*left);
@@ -44,7 +45,7 @@ impl State {
         if self.trigger(trigger).is_none_or(|spec| !spec.enabled) {
             return;
         }
-        // The deletion may not be finished, and must not delete these.
+        // The cleanup after the deletion may still be running. It must not delete the alarms that are restored here.
         if let Some(forgetting) = self.triggers.forgetting.get_mut(trigger) {
             forgetting.alarms = AlarmsLeft::Silenced(None);
         }

@@ -4,7 +4,7 @@ use super::versioned;
 use crate::State;
 use rscaler_model::{ClusterSelector, Criterion, CriterionTest, Name, Trigger, TriggerSource};
 
-/// Each incident has its own copy, and one trigger may have thousands of incidents.
+/// The largest criterion that an incident keeps. Each incident has its own copy, and one trigger may have thousands of incidents.
 const KEPT_BYTES_MAX: usize = 4 << 10;
 
 /// What a trigger watches now. It need not be stored. `None` for a built-in one, which has no expression.
@@ -38,7 +38,7 @@ fn names_in(expr: &str) -> impl Iterator<Item = Name> {
     words.filter(|word| !word.is_empty()).filter_map(|word| Name::new(word).ok())
 }
 
-/// Today's rule for [`State::criterion_to_keep`].
+/// The current version of the rule for [`State::criterion_to_keep`].
 pub(super) fn unless_too_large(state: &State, trigger: &Name) -> Option<Criterion> {
     let trigger = state.trigger(trigger)?;
     if trigger.expression().is_some_and(|expression| expression.rule.expr.len() > KEPT_BYTES_MAX) {

@@ -1,4 +1,5 @@
-//! Triggers that fired when there was no room for another run, also because of their `at_once` or of a repair on the same host. Their runs begin at later ticks, the oldest firing first.
+//! Queues the runs of triggers that fired when there was no room for another run, also because of their `at_once` or of a repair on the
+//! same host. These runs begin at later ticks, the oldest firing first.
 //!
 //! If an alarm fires again before its run has begun, only the latest firing gets a run. The cooldown is counted from the start
 //! of the run. No run begins during a maintenance window: the trigger is then held back as if it fired now, and fires when
@@ -76,7 +77,7 @@ impl State {
 
     /// Whether an alarm has fired and not recovered.
     pub(crate) fn is_raised(&self, trigger: &Name, unit: &AlarmKey) -> bool {
-        // Within an entry, the watch is ahead of the rows.
+        // Prefer the watch, because it is newer than the stored rows while a log entry is being applied.
         let alarm = match self.working_watch(trigger) {
             Some(watch) => watch.alarm(unit),
             None => self.triggers.alarms.get(&(trigger.clone(), unit.clone())).map(|alarm| &**alarm),
@@ -231,7 +232,7 @@ impl State {
     }
 }
 
-/// The alert that a run is for: the first of its alarm and node, but rather one whose steps no window holds back.
+/// Returns the alert that a run is for: the first one of its alarm and host whose steps no window holds back, or else the first one.
 pub(super) fn alert_of_due(state: &State, due: &DueRun) -> Option<Arc<Alert>> {
     let watch = state.triggers.watching.watches.get(&due.trigger)?;
     let windows = OpenWindows::new(state);

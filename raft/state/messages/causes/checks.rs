@@ -63,7 +63,7 @@ pub fn fails_with_host(state: &State, node: &Name, counter: &Name) -> bool {
     is_unanswered && fault == FailureKind::Unreachable
 }
 
-/// Whether an alert about the counter `own` stands for its host, as seen from a check `other`. `up{job="linux"} == 0` does.
+/// Whether an alert about the counter `own` counts as an outage of the whole host for the check `other`, as `up{job="linux"} == 0` does.
 pub(in crate::messages) fn stands_for_host(state: &State, own: &Name, other: &Name) -> bool {
     is_linux(state, own) && !is_linux(state, other)
 }
@@ -92,7 +92,7 @@ pub(super) fn failing_jumps<'a>(state: &'a State, node: &Name, blocking: Option<
     failing
 }
 
-/// A host, after those of its jump hosts to which SSH fails.
+/// Returns the jump hosts of a host to which SSH fails, followed by the host itself.
 pub(in crate::messages) fn failing_path<'a>(
     state: &'a State,
     node: &'a Name,
@@ -100,8 +100,8 @@ pub(in crate::messages) fn failing_path<'a>(
     failing_jumps(state, node, blocking_jump(state, node)).into_iter().chain([node])
 }
 
-/// The jump host at which the connection to a node has failed. It needs no counter of its own, because each error of SSH
-/// begins with the `host:port` of the failed hop. An address that two hops share proves nothing.
+/// Returns the jump host at which the connection to a host failed. The jump host needs no counter of its own, because each SSH error begins
+/// with the `host:port` of the failed hop. Returns `None` if two hops share that address.
 pub(super) fn blocking_jump<'a>(state: &'a State, node: &Name) -> Option<&'a Name> {
     jump_of(state, node)?;
     let newest = failed_over_ssh(state, node).take(COMPARED_MAX).max_by_key(|status| status.last)?;
@@ -151,7 +151,7 @@ pub(super) fn status<'a>(state: &'a State, node: &Name, counter: &Name) -> Optio
     (!status.is_calm()).then_some(status)
 }
 
-/// A time at or after which a failing check had its last good reading. `None` if its failures are not counted, as for a probe.
+/// Estimates when a failing check last succeeded; the true time is not earlier. `None` if its failures are not counted, as for a probe.
 pub(in crate::messages) fn worked_at(state: &State, node: &Name, counter: &Name) -> Option<Timestamp> {
     let status = status(state, node, counter).filter(|status| status.failures_in_row > 0)?;
     let counter = state.counter(counter)?;
@@ -159,7 +159,8 @@ pub(in crate::messages) fn worked_at(state: &State, node: &Name, counter: &Name)
     Some(status.last - reading.saturating_mul(status.failures_in_row.saturating_add(1)))
 }
 
-/// The last good reading of a probe that has just begun to fail. Peers keep different samples at hand, so `apply` must not call this.
+/// Returns the time of the last good reading of a probe that has just begun to fail. `apply` must not call this, because peers keep
+/// different samples in memory.
 pub(super) fn recent_pass(state: &State, node: &Name, counter: &Name) -> Option<Timestamp> {
     probe(state, counter)?;
     let from = state.clock().wall - state.counter(counter)?.interval - NOTICED_WITHIN;
@@ -170,7 +171,7 @@ pub(super) fn recent_pass(state: &State, node: &Name, counter: &Name) -> Option<
     samples.filter(|(_, value)| *value == 1.0).map(|(at, _)| Timestamp(at)).max()
 }
 
-/// A time at or after which SSH to a failing host has still worked.
+/// Estimates when SSH to a failing host last worked; the true time is not earlier.
 pub(super) fn ssh_worked_at(state: &State, node: &Name) -> Option<Timestamp> {
     let failed = state
         .troubled_checks_after(Some(node), None)

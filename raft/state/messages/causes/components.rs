@@ -8,19 +8,19 @@ use crate::State;
 use crate::incidents::Place;
 use crate::messages::versioned;
 
-/// The label of a trigger with the name under which it was offered.
+/// The trigger label that holds the name of the suggestion from which the trigger was created.
 const OFFERED: &str = "suggestion";
 /// The label of a trigger with the name of its pack.
 const PACK: &str = "pack";
 /// The label of an alert that names a unit of systemd.
 const UNIT: &str = "name";
-/// The same for an alert about a container, whose own name is in that label.
+/// The label that names the systemd unit in an alert about a container. There, `name` holds the container's name.
 const UNIT_OF_CONTAINER: &str = "unit";
 /// The label of an alert about a container that names it.
 const CONTAINER: &str = "name";
 /// The label of an alert about a server that names the container in which it runs.
 const CONTAINER_OF_SERVER: &str = "container";
-/// The offered triggers about one unit, and those about one file system. Each says more than those before it.
+/// The suggested triggers about one unit, and those about one file system. A later entry explains the alerts of earlier entries.
 const UNIT_TRIGGERS: [&str; 5] = ["stopped-unit", "failed-unit", "crash-loop", "failed-job", "not-running"];
 const DISK_TRIGGERS: [&str; 3] = ["disk-trend", "disk-filling", "disk-full"];
 
@@ -28,9 +28,9 @@ const DISK_TRIGGERS: [&str; 3] = ["disk-trend", "disk-filling", "disk-full"];
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Component {
     Host(Name),
-    /// The way through this jump host. The hosts behind it report that, even if no trigger watches the jump host.
+    /// The route through this jump host. The hosts behind it report its failure, even if no trigger watches the jump host.
     Path(Name),
-    /// What stored triggers may both report: a site or a counter, or the whole host if the text is empty.
+    /// A target that several stored triggers may report: a site or a counter, or the whole host if the text is empty.
     Target(Option<Name>, String),
     /// A counter at a place.
     Check(Place, Name),
@@ -47,7 +47,7 @@ pub(super) enum Component {
     Disk(Name, String),
 }
 
-/// What is known about all alerts of a trigger.
+/// Classifies a trigger by the kind of failure that its alerts report.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Role {
     /// The built-in trigger for failing checks.
@@ -55,9 +55,9 @@ pub(super) enum Role {
     HostDown,
     /// A mount that does not answer also makes the host's reading incomplete.
     DeadMount,
-    /// With its position in [`UNIT_TRIGGERS`].
+    /// A systemd unit fails. The number is the trigger's position in [`UNIT_TRIGGERS`].
     UnitFails(usize),
-    /// With its position in [`DISK_TRIGGERS`].
+    /// A file system fills up. The number is the trigger's position in [`DISK_TRIGGERS`].
     DiskFills(usize),
     ServerDown,
     /// A container has stopped, or keeps restarting.
@@ -113,11 +113,11 @@ impl Role {
 /// The failed reading that an alert is about.
 #[derive(PartialEq, Eq)]
 pub(super) enum Failure {
-    /// The readings of its host, without naming one.
+    /// The host's readings fail, and the alert names no counter.
     Host,
-    /// That of this counter.
+    /// The reading of this counter fails.
     Check(Name),
-    /// The probe in its label `instance`.
+    /// The probe that the alert's `instance` label names fails.
     Site,
 }
 
@@ -229,7 +229,8 @@ pub(super) fn needed(state: &State, role: Role, alert: &Alert, failure: Option<&
     found
 }
 
-/// `host-down` also fires for a host that accepts connections, but hangs or can't run the reading.
+/// Whether the failure of a check may be caused by its host. This includes timeouts, because `host-down` also fires for a host that accepts
+/// connections, but hangs or can't run the reading.
 fn may_need_host(state: &State, node: &Name, name: &Name) -> bool {
     let failure = checks::status(state, node, name).and_then(|status| status.failure.as_ref());
     let Some(((kind, _), counter)) = failure.zip(state.counter(name)) else { return false };
@@ -248,7 +249,7 @@ fn same_check(state: &State, alert: &Alert, counter: &Name) -> Vec<Component> {
     if node.is_none() {
         found.push(Component::Check(Place::Plane, counter.clone()));
     }
-    // Through SSH, the same URL is another site on each host.
+    // Only a probe from a peer identifies a site. If it is probed through SSH, the same URL is a different site on each host.
     if checks::probe(state, counter).is_some_and(|probe| probe.via == Via::Peer)
         && let Some(site) = checks::site(state, node, counter)
     {

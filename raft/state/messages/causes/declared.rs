@@ -100,7 +100,7 @@ impl<'a> DeclaredCauses<'a> {
         Some(Inhibition { trigger: Some(cause.trigger.clone()), node: cause.node.clone(), until: None })
     }
 
-    /// A cause that has resolved while the row was still pending. The row gets the rest of its `grace`, too.
+    /// Returns a cause that resolved while the row was still pending. The row then stays inhibited for the rest of its `grace`.
     pub(super) fn just_ended(
         &self,
         trigger: &Name,

@@ -61,7 +61,7 @@ pub(crate) struct Inhibition {
     /// `None` if the cause is a muted jump host without an alert.
     pub(crate) trigger: Option<Name>,
     pub(crate) node: Option<Name>,
-    /// Set once the cause has ended: when the effect is sent after all.
+    /// When the inhibition expires and the alert is sent. It is set once the cause has ended.
     pub(crate) until: Option<Elapsed>,
 }
 
@@ -96,7 +96,7 @@ pub fn of_incidents(state: &State) -> BTreeMap<u64, u64> {
 /// Returns whether a row of one trigger is inhibited, and notes the cause in the row.
 pub(crate) type Inhibitor<'a> = Box<dyn Fn(&AlarmKey, &mut AlertRow) -> bool + 'a>;
 
-/// `searched` counts the alerts that are searched for causes.
+/// Builds the function that checks whether a row of `trigger` is inhibited. `searched` counts the alerts that are searched for causes.
 pub(super) fn inhibitor<'a>(
     state: &'a State,
     trigger: &'a Name,
@@ -111,13 +111,14 @@ pub(super) fn inhibitor<'a>(
             return true;
         }
         let noted = row.inhibition.take();
-        // It may read all checks of a host, and only a row whose cause has ended needs it.
+        // This is computed lazily, because it may read all checks of a host, and only a row whose cause has ended needs it.
         let grace = |row: &AlertRow| {
             search.grace(row.alert().map_or(Duration::ZERO, |alert| reading_interval(state, trigger, alert)))
         };
         let earlier = noted.or_else(|| declared.just_ended(trigger, key, row, grace));
         row.inhibition = declared.cause_of(trigger, key, row).or_else(|| {
-            // A person may depend on anything, so a missing reading must not prolong that silence.
+            // If the cause came from `depends_on`, a missing reading does not prolong the inhibition, because that cause may be unrelated
+            // to readings.
             let awaits_reading =
                 earlier.iter().flat_map(|old| &old.trigger).all(|cause| !notify.depends_on.contains(cause));
             search.inhibition_of(row, earlier, grace, awaits_reading)
@@ -154,7 +155,7 @@ pub(super) struct Search<'a> {
     trigger: &'a Name,
     role: Role,
     searched: &'a Cell<usize>,
-    /// Most triggers have no alert with a dependency, and never need the alerts of the others.
+    /// The possible causes. They are collected on first use, because most triggers have no alert with a dependency.
     reports: OnceCell<Reports<'a>>,
     windows: OnceCell<OpenWindows<'a>>,
     reachability: Reachability<'a>,
@@ -196,7 +197,7 @@ impl<'a> Search<'a> {
         }
         let old = earlier?;
         let present = self.state.identify(self.trigger, &series.subject);
-        // Only a reading shows that the effect has outlasted its cause.
+        // The alert stays inhibited until there is a new reading, because only that shows whether it has outlasted its cause.
         if awaits_reading && present.as_ref().is_some_and(|alert| alert.unmeasured_since.is_some()) {
             return Some(Inhibition { until: None, ..old });
         }
@@ -230,7 +231,8 @@ impl<'a> Search<'a> {
         windows.of_part(WindowPart::Messages, target).is_some()
     }
 
-    /// An effect outlasts its cause until its host has been read again, and its trigger has seen that reading.
+    /// Returns how long an alert stays inhibited after its cause has ended. It can only recover once its host has been read again and its
+    /// trigger has evaluated that reading.
     pub(super) fn grace(&self, reading: Duration) -> Duration {
         let Some(trigger) = self.state.trigger(self.trigger) else { return GRACE_MIN };
         let evaluation = trigger.expression().map(|expression| expression.interval);

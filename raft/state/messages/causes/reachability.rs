@@ -1,4 +1,5 @@
-//! What the latest readings and second opinions say about an alert on a failed reading. They are newer than its evaluation.
+//! Checks an alert about a failed reading against the latest readings and the results of other peers, which are newer than the alert's
+//! evaluation.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,14 +15,14 @@ use crate::{State, opinions};
 /// A takeover needs less time than this. Afterwards an alert counts, whatever other peers say.
 const DISPUTE_MAX: Duration = Duration::from_secs(60);
 
-/// Other peers that get an answer have said so within this time.
+/// If another peer can reach the target, it reports that within this time.
 const OPINION_TIME: Duration = Duration::from_secs(10);
 
 /// Judges the alerts of one trigger.
 pub struct Reachability<'a> {
     state: &'a State,
     role: Role,
-    /// Only alerts without a host need this.
+    /// The index of sites. It is built on first use, because only alerts without a host need it.
     sites: OnceCell<Sites>,
 }
 
@@ -102,7 +103,7 @@ impl<'a> Reachability<'a> {
         Some(found)
     }
 
-    /// An aggregation may have dropped the alert's cluster.
+    /// Collects the results for a site in the cluster `only`, or in all clusters if an aggregation has dropped the alert's cluster.
     fn of_site(&self, counter: &Name, only: Option<&Name>) -> Option<Finding> {
         if !is_site(self.state, counter) {
             return None;

@@ -1,4 +1,4 @@
-//! Finds the alert that reports a component, and decides whether it may stand for an effect.
+//! Finds the alert that reports a broken component, and decides whether it may inhibit an alert that depends on that component.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -100,7 +100,7 @@ impl<'a> Reports<'a> {
         let mut triggers =
             Vec::from_iter(state.watching_triggers().map(|trigger| (trigger, Role::of(state, trigger))));
         triggers.retain(|(_, role)| role.may_explain(effect));
-        // The most telling causes must not be lost to the limits.
+        // Search `host-down` first and the built-in trigger last, so that the limits do not cut off the most important causes.
         triggers.sort_by_key(|(_, role)| (*role != Role::HostDown, *role == Role::CheckFails));
         for (trigger, role) in triggers {
             reports.add_trigger(trigger, role, signals.get(trigger));
@@ -133,7 +133,8 @@ impl<'a> Reports<'a> {
 
     fn add(&mut self, report: Report<'a>) {
         let mut reported = components::reported(report.role, &report.alert, report.failure.as_ref());
-        // The hosts behind a jump host are equals. Those that fail together are all named in one message.
+        // A host reports the path only after its own message was sent. So hosts that fail together behind a jump host do not inhibit each
+        // other, and one message names them all.
         if let Some(node) = &report.alert.node
             && report.failure.is_some()
             && report.uninhibited_row(self.state).is_some_and(|row| row.told != alerts::Phase::Ok)
@@ -291,8 +292,8 @@ impl Report<'_> {
         fires_in_time(self.phase, self.spec.hold, began(effect.phase), hold_max)
     }
 
-    /// The built-in trigger yields to an alert about the same host or check that reaches anybody. Otherwise no receiver may miss
-    /// the outage, or hear of it later.
+    /// Whether this alert reaches enough receivers to replace `effect`. For the built-in trigger, any receiver is enough if the alert is
+    /// about the same host or check. Otherwise it must reach each receiver of `effect`, and no later.
     fn reaches_receivers_of(&self, state: &State, effect: &Effect<'_>, component: &Component) -> bool {
         let is_built_in = effect.role == Role::CheckFails;
         let is_jump = matches!(component, Component::Path(_))
@@ -370,7 +371,7 @@ fn fired(phase: Phase) -> Option<Timestamp> {
     }
 }
 
-/// Applies the rule to failing checks, so that the planner raises no built-in alert that would be inhibited.
+/// Finds the causes of failing checks, so that the planner raises no built-in alert that would be inhibited.
 pub struct CheckCauses<'a> {
     reports: Reports<'a>,
     trigger: Name,
@@ -379,7 +380,8 @@ pub struct CheckCauses<'a> {
 }
 
 impl<'a> CheckCauses<'a> {
-    /// `signals` is by trigger. Alerts have their own only once all peers can read them.
+    /// Collects the possible causes. `signals` has the signal of each trigger, because alerts carry their own only once all peers can read
+    /// it.
     pub fn new(state: &'a State, signals: &BTreeMap<Name, Signal>) -> CheckCauses<'a> {
         let trigger = BuiltIn::CheckFails.name();
         let mut phases = BTreeMap::new();

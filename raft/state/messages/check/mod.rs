@@ -71,7 +71,8 @@ impl<'a> Check<'a> {
         Check { state, windows: OnceCell::new(), outages: OnceCell::new() }
     }
 
-    /// The second and third question for the run of a message. A mail that some recipients have is completed in any case.
+    /// Checks whether the message of a run is muted, acknowledged or explained by another alert. A mail that has reached some of its
+    /// recipients is always completed.
     pub(super) fn objection(&self, run: &Run) -> Option<Objection> {
         let Cause::Notification(message) = &run.cause else { return None };
         let receiver = run.steps.first()?.action.as_ref()?;
@@ -102,7 +103,7 @@ impl<'a> Check<'a> {
             if *fires {
                 firing.push((alert, incident));
             } else if has_accepted(receiver, incident) {
-                // A receiver that has heard of a firing hears of its end.
+                // A message that reports the end of an alert is never held back, so that a receiver that got the firing also gets the end.
                 return None;
             }
         }
@@ -125,7 +126,8 @@ impl<'a> Check<'a> {
         Some(Objection::Acknowledged { is_first })
     }
 
-    /// A mute counts at once. The causes of an alert are searched only every few seconds, and are kept in its incident.
+    /// Returns why an alert is silenced. Mutes are looked up now, so they apply at once. Causes are read from the incident, because they
+    /// are searched only every few seconds.
     fn silence_of(&self, trigger: &Name, alert: &Alert, incident: Option<&Incident>) -> Option<Silence> {
         let hold = self.windows().of_part(WindowPart::Messages, WindowTarget::of_alert(trigger, alert));
         let muted = hold.map(|hold| silence_by(self.state, hold, alert.node.as_ref()));
@@ -148,7 +150,7 @@ pub(super) fn holds_attempt(state: &State, id: TaskId) -> bool {
     run.is_some_and(|run| Check::new(state).objection(run).is_some()) || is_in_doubt(state, id)
 }
 
-/// The fourth question: whether a receiver has accepted any message about an incident.
+/// Whether a receiver has accepted any message about an incident.
 pub fn has_accepted(receiver: &Name, incident: &Incident) -> bool {
     let mut messages = incident.entries_of(EntryKind::Message);
     messages.any(|entry| entry.text == receiver.as_str() && entry.outcome == Some(RunState::Succeeded))
@@ -165,7 +167,7 @@ pub(super) fn is_escalation_answered(
     acknowledgement.is_some() && state.is_further(receiver, notify)
 }
 
-/// A hold on the messages about a host, with the run that drains it. A cordon holds back no messages.
+/// Converts a hold into the reason for silence: the mute, or the run that drains the host. A cordon holds back no messages.
 pub(super) fn silence_by(state: &State, hold: TriggerHold, host: Option<&Name>) -> Silence {
     match hold {
         TriggerHold::Window(window) => Silence::Mute(window),
@@ -181,7 +183,7 @@ pub(super) fn reader_of(state: &State, receiver: &Name) -> MessageReader {
     }
 }
 
-/// The first question: whether all incidents, approvals or failures of a message have ended. False if it does not list them all.
+/// Whether all incidents, approvals or failures of a message have ended. False if the message does not list them all.
 pub(super) fn is_over(state: &State, message: &Notification, listed: Option<&RunAlerts>) -> bool {
     if message.status == Status::Waiting {
         let mut runs = message.details.iter().filter_map(|detail| detail.run);
@@ -203,8 +205,8 @@ fn needs_approval(state: &State, id: RunId) -> bool {
     state.run(id).is_some_and(|run| run.steps.iter().any(|step| step.state == StepState::NeedsApproval))
 }
 
-/// The second question for a peer without a majority, whose replicated clock stands still: whether a mute that names this
-/// alert is open at `now`. A wider mute does not count, because nothing would be left to report that nothing is watched.
+/// Whether a mute that names this alert is open at `now`. A peer without a majority uses this, because its replicated clock stands still. A
+/// wider mute does not count, because it would hide the only report that monitoring has stopped.
 pub fn is_muted_by_name(state: &State, alert: &Alert, now: Timestamp) -> bool {
     let mut unnamed = alert.labels.clone();
     unnamed.remove(ALERT_NAME);

@@ -13,7 +13,7 @@ use crate::{State, task_facts};
 /// A run with more tasks is not searched, and its failure is sent.
 const TASKS_MAX: usize = 10_000;
 
-/// What becomes of a failed run for one receiver. Of the verdicts on its hosts, the greatest counts.
+/// Says whether the failure of a run is sent to one receiver. If the verdicts for its hosts differ, the greatest applies.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(in crate::messages) enum Verdict {
     /// It is muted, or the receiver gets an alert that explains it.
@@ -27,7 +27,7 @@ pub(in crate::messages) enum Verdict {
 pub(super) struct HostOutages<'a>(BTreeMap<&'a Name, Vec<&'a Incident>>);
 
 impl<'a> HostOutages<'a> {
-    /// An outage that has ended lately still explains the runs that have failed during it.
+    /// Collects the current incidents and those that ended recently, because an ended outage still explains the runs that failed during it.
     fn new(state: &'a State) -> HostOutages<'a> {
         let ended = state.incidents_ended_since(state.clock().wall - HOLD_MAX);
         let mut by_host = BTreeMap::<_, Vec<&Incident>>::new();
@@ -49,7 +49,7 @@ impl<'a> HostOutages<'a> {
 }
 
 impl Check<'_> {
-    /// The second and third question for the failure of a run.
+    /// Decides whether the failure of a run is sent to a receiver, or whether a mute or another alert covers it.
     pub(in crate::messages) fn verdict(&self, receiver: &Name, run: Option<RunId>) -> Verdict {
         let Some(run) = run.and_then(|id| self.state.run(id)) else { return Verdict::Send };
         if self.is_repair_silenced(run) {
@@ -60,7 +60,8 @@ impl Check<'_> {
         hosts.iter().map(|host| self.verdict_on_host(receiver, host, failed)).max().unwrap_or(Verdict::Send)
     }
 
-    /// A repair is as silent as its alert. But a repair that drains its own host must still report its failure.
+    /// Whether the failure of a repair is silenced because its alert is. A drain does not count, because a repair that drains its own host
+    /// must still report its failure.
     pub(in crate::messages) fn is_repair_silenced(&self, run: &Run) -> bool {
         let (Cause::Trigger { trigger, .. }, Some(alert)) = (&run.cause, self.state.alert_of_run(run.id))
         else {
