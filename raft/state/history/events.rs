@@ -1,4 +1,4 @@
-//! Events: what people may want to look up later. Those of clients are chained, and form the audit trail.
+//! Records events for people to look up later. The events of clients are chained, and form the audit trail.
 
 use std::ops::{Bound, RangeInclusive};
 use std::sync::Arc;

@@ -18,10 +18,10 @@ use super::subjects::only_cluster;
 use crate::State;
 use crate::task_facts::{checkpoint, failed_hosts};
 
-/// An incident keeps so many runs, from among the last few of each person, schedule or trigger.
+/// An incident keeps at most this many earlier runs, chosen from the last few of each person, schedule or trigger.
 const KEPT_RUNS: usize = 10;
 const KEPT_RUNS_OF_OWNER: usize = 5;
-/// A title names so many steps, or so many values of a job or an action.
+/// The most steps that a title names, and the most values of a job or an action.
 const STEPS_NAMED: usize = 3;
 const VALUES_NAMED: usize = 4;
 const VALUE_CHARS_MAX: usize = 24;
@@ -34,7 +34,7 @@ pub struct ReachedRun<'a> {
     pub at: Timestamp,
     /// `None` for a cluster.
     host: Option<&'a Name>,
-    /// Those that have begun there, oldest first. Never empty.
+    /// The tasks that have begun there, oldest first. Never empty.
     tasks: Vec<&'a Task>,
 }
 
@@ -43,7 +43,7 @@ pub fn runs_on<'a>(state: &'a State, host: &'a Name, since: Timestamp) -> Vec<Re
     last_runs_on(state, host, since, usize::MAX)
 }
 
-/// The same for the runs that were started for a cluster or one of its hosts.
+/// Returns the runs for a cluster or one of its hosts that were active at `since` or later, newest first.
 pub fn runs_in<'a>(state: &'a State, cluster: &Name, since: Timestamp) -> Vec<ReachedRun<'a>> {
     let mut found = Vec::new();
     for run in state.runs_before(None) {
@@ -131,7 +131,7 @@ pub(crate) fn runs_before(state: &State, incident: &Incident) -> Vec<HostRun> {
     kept
 }
 
-/// Looks only at the last `of_each` runs of each owner.
+/// Like `runs_on`, but looks only at the last `of_each` runs of each owner.
 fn last_runs_on<'a>(
     state: &'a State,
     host: &'a Name,
@@ -220,7 +220,7 @@ impl<'a> ReachedRun<'a> {
     fn new(run: &'a Run, host: Option<&'a Name>, mut tasks: Vec<&'a Task>) -> Option<ReachedRun<'a>> {
         tasks.sort_by_key(|task| task.id);
         let first = tasks.first()?;
-        // The first playbook of a rollout may have been that of another batch.
+        // Prefer the time that the rollout recorded for this host, because its first playbook may have been for another batch.
         let at = match host.and_then(|host| in_rollout(run, host)?.changed) {
             Some(changed) if first.node.is_none() => changed,
             _ => start_of(first)?,
@@ -228,7 +228,7 @@ impl<'a> ReachedRun<'a> {
         Some(ReachedRun { run, at, host, tasks })
     }
 
-    /// `None` until one of its tasks has begun.
+    /// Describes a run regardless of host. Returns `None` until one of its tasks has begun.
     pub fn anywhere(state: &'a State, run: &'a Run) -> Option<ReachedRun<'a>> {
         let tasks = run.steps.iter().filter_map(|step| first_begun_task(state, step));
         ReachedRun::new(run, None, tasks.collect())
@@ -244,29 +244,29 @@ impl<'a> ReachedRun<'a> {
         rscaler_codec::fingerprint(&(steps, job))
     }
 
-    /// Each of those that have begun there, once.
+    /// Returns each step that has begun there, once.
     fn steps(&self) -> impl Iterator<Item = &'a RunStep> + use<'a> {
         let run = self.run;
         let indexes = BTreeSet::from_iter(self.tasks.iter().map(|task| task.step as usize));
         indexes.into_iter().filter_map(move |index| run.steps.get(index))
     }
 
-    /// Whoever may see this task may know of the run.
+    /// Returns the first task that began there. A user who may see this task may also know of the run.
     pub fn first_task(&self) -> TaskId {
         self.tasks[0].id
     }
 
-    /// Whether it is certain that it has failed before it started anything there. Never true for a cluster.
+    /// Whether the run certainly failed before it started anything on the host. Never true for a cluster.
     pub fn has_not_started(&self, state: &State) -> bool {
         self.host.is_some_and(|host| self.tasks.iter().all(|task| has_failed_to_start(state, task, host)))
     }
 
-    /// What it has done there, and for whom.
+    /// Describes what the run did there, and who started it.
     pub fn describe(&self, state: &State) -> HostRun {
         let state_here = self.host.map_or(self.run.state, |host| self.state_on(state, host));
         let job = self.run.job.as_deref();
         let mut title = job.map_or_else(|| self.titles_of_steps(state), title_of_job);
-        // The author is the person, so only the title can tell whose steps these are.
+        // Add the schedule or trigger to the title, because the author field names the person who started the run.
         if let Cause::ExecuteSchedule { schedule: owner, .. } | Cause::Execute { trigger: owner, .. } =
             &self.run.cause
         {
@@ -344,7 +344,7 @@ fn has_failed_to_start(state: &State, task: &Task, host: &Name) -> bool {
     task.node.is_some() && task.output.next == 0 && has_run_nothing
 }
 
-/// A reboot stores its checkpoint before it asks the host for anything.
+/// Whether a task is a reboot that has not sent its request. A reboot stores its checkpoint before it asks the host for anything.
 fn is_unrequested_reboot(state: &State, task: &Task) -> bool {
     let is_reboot =
         state.action_of(task.id).is_some_and(|action| matches!(action.kind, ActionKind::Reboot(_)));
@@ -369,7 +369,7 @@ fn texts_of(with: &Arguments) -> Vec<(&str, &str)> {
     texts.collect()
 }
 
-/// In the order of their names. If there are too many, a version is the last to be left out.
+/// Returns the values for a title, in the order of their names. If there are too many, versions are the last to be left out.
 pub(super) fn named_values(with: &Arguments) -> Vec<String> {
     let mut texts = texts_of(with);
     let has_more = texts.len() > VALUES_NAMED;

@@ -72,7 +72,7 @@ pub(super) struct Retention {
     audit_by_age: BTreeSet<EventId>,
 }
 
-/// Where the output of a task stands in the history: its owner, its place among the owner's outputs, and its size.
+/// The position of a task's output in the history: its owner, its place among the owner's outputs, and its size.
 pub(super) type OutputPlace = (RunOwner, (Timestamp, TaskId), u64);
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -139,7 +139,8 @@ impl State {
         if is_over_budget { events.next() } else { None }
     }
 
-    /// Details go first. Otherwise a few hundred large changes would push out all that their sender did before.
+    /// Trims the audit trail to its budget. Details are deleted first, so that a few hundred large changes do not push out all earlier
+    /// events of their sender.
     fn trim_audit(&mut self) {
         loop {
             let Retention { audit, audit_details: details, .. } = &self.history.retention;

@@ -18,7 +18,8 @@ use crate::State;
 /// An incident has the time of a sample or an evaluation, which may be ahead of the replicated clock of its first event.
 const CLOCK_LEAD_MAX: Duration = Duration::from_secs(60);
 
-/// Use one for each request: it indexes the incidents when the first old event needs them.
+/// Adds facts to events that were stored without one. Use one instance per request: it indexes the incidents when the first old event needs
+/// them.
 #[derive(Default)]
 pub struct OldEvents {
     incidents: OnceLock<IncidentIndex>,

@@ -1,4 +1,4 @@
-//! Items of the history by owner, so that an owner who does much never pushes out what others did.
+//! Tracks history items by owner, so that a busy owner never pushes out the items of others.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};

@@ -14,11 +14,11 @@ static NO_LABELS: BTreeMap<String, String> = BTreeMap::new();
 
 /// The time of a host in one cluster.
 pub struct Stay<'a> {
-    /// It may have been deleted since.
+    /// The cluster that the host was in. It may have been deleted since.
     pub cluster: &'a Name,
-    /// The last ones that the host had there. Empty if they are no longer known.
+    /// The last labels that the host had there. Empty if they are no longer known.
     pub labels: &'a BTreeMap<String, String>,
-    /// The host has come at this time or later.
+    /// The earliest time at which the host can have joined the cluster.
     earliest: Timestamp,
     left: Timestamp,
 }
@@ -46,7 +46,7 @@ impl<'a> Stays<'a> {
         Stays(stays)
     }
 
-    /// In the millisecond of a move, this is the new stay.
+    /// Returns the stay at a given time. In the millisecond of a move, this is the new stay.
     pub fn at(&self, at: Timestamp) -> Option<&Stay<'a>> {
         let possible = self.0.iter().filter(|stay| (stay.earliest..=stay.left).contains(&at));
         possible.min_by_key(|stay| (stay.left == at, stay.left))
@@ -73,7 +73,7 @@ fn present_stay<'a>(state: &'a State, host: &Name) -> Option<Stay<'a>> {
     })
 }
 
-/// `first_seen` is the time of the oldest event of the same host.
+/// Returns the stay that an event has ended by moving or deleting the host. `first_seen` is the time of the host's oldest event.
 fn stay_ended_by(event: &Event, first_seen: Timestamp) -> Option<Stay<'_>> {
     match (&event.kind, &event.revision) {
         (_, Some(Revision::Object(Some(before), after))) => {

@@ -69,7 +69,7 @@ pub(super) fn only_cluster(run: &Run) -> Option<&Name> {
     })
 }
 
-/// A machine that is still being ordered has no host yet.
+/// Returns the cluster of a host, or else that of its machine, because a machine that is still being ordered has no host yet.
 fn cluster_of<'a>(state: &'a State, host: &Name) -> Option<&'a Name> {
     state.node(host).map(|node| &node.cluster).or_else(|| Some(&state.machine(host)?.cluster))
 }

@@ -12,7 +12,7 @@ use crate::storage::topic::tables;
 tables! {
     stored {
         events: Table<EventId, Event> = Table::new(prefix::EVENTS),
-        /// For each request that has changed several objects: its first event, by its last one.
+        /// Maps the last event of each request that changed several objects to its first event.
         batches: Table<EventId, EventId> = Table::new(prefix::BATCHES),
     }
     derived {

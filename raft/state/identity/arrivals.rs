@@ -13,7 +13,7 @@ pub(super) fn may_have_heir(state: &State, deleted: &Departure, changes: &HostCh
     !changes.arrived.is_empty() || !deleted.keys.is_empty() || inheritance::has_orders(state, &deleted.name)
 }
 
-/// Lets the heir of a departure go on as that machine until its key decides.
+/// Treats the heir of a departure as that machine until its host key confirms or disproves this.
 pub(super) fn await_proof(
     state: &mut State,
     changes: &HostChanges,
@@ -25,7 +25,8 @@ pub(super) fn await_proof(
     if departure.name != *heir
         && let Some(service) = former.and_then(|former| former.service.as_ref())
     {
-        // The balancers have this address already. Taking it out would cost a real rename its requests.
+        // Keep the host in service, because the balancers already have this address. Removing it would lose requests if the host was only
+        // renamed.
         inheritance::continue_service(state, heir, &departure.stay, service);
     }
     if departure.is_reset_by(heir) {
@@ -42,7 +43,7 @@ pub(super) fn await_proof(
     }
 }
 
-/// Makes an heir of a host that was created at the address before the former host was deleted. It has its own service already.
+/// Makes `copy` the heir of a deleted host. `copy` was created at the same address before the deletion, so it keeps its own service state.
 pub(super) fn pass_to_copy(state: &mut State, index: u64, number: u64, departure: &Departure, copy: &Name) {
     let is_other_instance =
         state.object(Kind::Node, copy).is_some_and(|host| departure.is_other_instance_than(host));

@@ -1,4 +1,4 @@
-//! Finds the hosts that a change of the configuration takes from their machines, and the heirs of their facts.
+//! Finds the hosts that a configuration change deletes or moves, and the hosts that inherit their machines' state.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -103,7 +103,7 @@ pub(crate) fn note_departures(state: &mut State, origin: &Origin, preview: &Prev
     changes
 }
 
-/// Whether its inventory no longer lists a host, and only a doubt has kept it.
+/// Whether a host's inventory no longer lists it, although the host has not been removed yet.
 fn is_missing(state: &State, host: &Name) -> bool {
     let report = state.node(host).and_then(|node| state.follow_report(&node.cluster));
     report.is_some_and(|report| report.missing.contains(host))
@@ -113,7 +113,8 @@ fn address_of(object: Option<&Object>) -> Option<(&str, Option<u16>)> {
     object?.spec.get::<Node>().map(|node| (node.hostname.as_str(), node.port))
 }
 
-/// `unproven` is the departure whose heir the host was. Its keys and releases still wait for their proof.
+/// Builds the departure of a host. `unproven` is the departure that the host had inherited without a key check; its keys and releases are
+/// carried over if the host has none.
 fn departure_of(
     state: &State,
     name: &Name,
@@ -131,7 +132,7 @@ fn departure_of(
         }
     }
     if inheritance::is_busy(state, name) {
-        // Nobody knows how far the job has come.
+        // Forget the releases, because a job is working on the host and its progress is unknown.
         stay.releases.clear();
         stay.released = 0;
         stay.stranding = stay.stranding.or_else(|| inheritance::unfinished_job(state, name));
@@ -159,7 +160,7 @@ impl HostChanges {
         !self.is_by_person && host.meta.labels.contains_key(FollowedInventory::HOST)
     }
 
-    /// Takes the facts from the hosts that have left their machines, and gives them to the heirs.
+    /// Takes the cordons, mutes and releases from the hosts that have left their machines, and hands the machines' state to the heirs.
     pub(crate) fn hand_over(self, state: &mut State, index: u64) {
         if state.identity.departures.is_empty() {
             return;
@@ -235,7 +236,8 @@ impl HostChanges {
         heirs
     }
 
-    /// Addresses are reused, so a host that gets an address which was free keeps its own facts.
+    /// Whether a host may inherit from a departure: the host is new, or the departure is from this request. An existing host that moves to
+    /// a free address keeps its own state, because addresses are reused.
     fn is_open_to(&self, number: u64, host: &ArrivedHost) -> bool {
         host.is_created || self.departed.contains_key(&number)
     }
@@ -259,7 +261,8 @@ impl HostChanges {
         host.is_created && !departure.is_reset_by(&host.name) && is_allowed
     }
 
-    /// A machine may have both a new name and a new address. Then only its key identifies it.
+    /// Requests a key check for each arrived host that is no heir but may be a former machine. If a machine has both a new name and a new
+    /// address, only its key identifies it.
     fn await_keys_of_others(&self, state: &mut State, heirs: &BTreeMap<u64, &ArrivedHost>) {
         let matched: BTreeSet<&Name> = heirs.values().map(|heir| &heir.name).collect();
         for host in self.arrived.iter().filter(|host| !matched.contains(&host.name)) {

@@ -103,7 +103,7 @@ pub(crate) enum Lookup {
     /// By the uid of the cluster. It has only the departures with recorded keys.
     Cluster(u64),
     Key(String),
-    /// Like the two before, for the departures whose keys are still trusted. Only earlier feature levels use these.
+    /// Like `Cluster` and `Key`, but only for departures whose keys are still trusted. Only earlier feature levels use these.
     TrustedIn(u64),
     TrustedKey(String),
 }
@@ -162,7 +162,7 @@ impl Tables {
         number
     }
 
-    /// Its heir keeps what it has got, and no longer waits.
+    /// Removes a departure. Its heir keeps what it has inherited, and no longer waits for a key check.
     fn remove(&mut self, number: u64) -> Option<Arc<Departure>> {
         let departure = self.departures.remove(&number)?;
         for lookup in departure.lookups() {

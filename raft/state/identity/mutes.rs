@@ -9,9 +9,9 @@ use rscaler_model::{Kind, LabelCondition, MaintenanceWindow, Name, Object, Spec,
 use super::Departure;
 use crate::{Preview, State};
 
-/// Clients name the mute of a host after the host, and end it by that name.
+/// The name prefix of a host's mute. Clients append the host's name, and end the mute by that name.
 const HOST_MUTE: &str = "mute-node-";
-/// The mute of an incident selects its host with the label `node`.
+/// The name prefix of an incident's mute. Such a mute selects its host with the label `node`.
 const INCIDENT_MUTE: &str = "mute-incident-";
 
 /// A window with its name.
@@ -61,7 +61,7 @@ pub(super) fn take(state: &mut State, departure: &Departure, host: &Name) {
     }
 }
 
-/// The same, but keeps a window that a person has set anew since the host inherited it.
+/// Deletes the windows that `host` has inherited from this departure, except those that a person has changed since.
 pub(super) fn take_unchanged(state: &mut State, departure: &Departure, host: &Name) {
     for (name, object) in &departure.mutes {
         let name = name_for(name, departure, host);

@@ -1,4 +1,4 @@
-//! Decides by its host key which departed machine a host is.
+//! Uses a host's SSH key to decide which departed machine it is, if any.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -32,7 +32,7 @@ pub fn expects_key_soon(state: &State, host: &Name) -> bool {
     state.identity.arrivals.get(host).is_some_and(|arrival| now.since(arrival.at) < KEY_WAIT)
 }
 
-/// Whether a host may be about to turn out as a new machine, and so to leave service until it has the releases.
+/// Whether a host may soon be identified as a new machine. It would then leave service until it has the releases.
 pub(crate) fn is_being_identified(state: &State, host: &Name) -> bool {
     let now = state.globals.clock.wall;
     expects_key_soon(state, host)
@@ -74,7 +74,7 @@ pub fn expected_keys<'a>(state: &'a State, node: &Name) -> &'a [String] {
     }
 }
 
-/// Does nothing unless the host awaits its key, and is still at `path`.
+/// Identifies a host by the key that it has presented. Does nothing unless the host awaits its key check, and is still at `path`.
 pub(crate) fn note_key(state: &mut State, index: u64, node: &Name, path: &HostPath, key: &str) {
     if awaits_key(state, node) && state.host_path(node).as_ref() == Some(path) {
         versioned::identify(state, index, node, path, key);
@@ -149,7 +149,8 @@ fn former_machines_at(state: &State, path: &HostPath, key: &str) -> Vec<Arc<Depa
     departures.filter(|departure| !departure.has_key(key)).cloned().collect()
 }
 
-/// A host has not shown the key of its `presumed` departure, but that of `found`, if of any. So both have had the wrong heir.
+/// Takes back what the heirs of `presumed` and `found` have inherited. A host has presented the key of `found`, or an unknown key, instead
+/// of that of `presumed`, so both departures had the wrong heir.
 fn correct_presumptions(state: &mut State, presumed: Option<u64>, found: Option<u64>) {
     let mut former_names = BTreeMap::new();
     let mut unwatched = None;

@@ -1,5 +1,5 @@
-//! Incidents. One begins with the first alert of a trigger on a host or a check, and is final once the end of the last has been
-//! told. What happens in between is written into it, because runs, tasks and events are forgotten much sooner.
+//! Incidents. An incident begins with a trigger's first alert on a host or a check, and is final once the end of its last alert has been
+//! reported. It keeps its own timeline, because runs, tasks and events are deleted much sooner.
 
 mod evidence;
 mod people;
@@ -75,7 +75,8 @@ fn key_of(incident: &Incident) -> (Name, Place, String) {
 /// Incidents that have ended before this time may have been deleted.
 pub fn incidents_kept_since(state: &State) -> Timestamp {
     let by_age = state.clock().wall - DAY * KEPT_DAYS;
-    // Once the budget has deleted some, it stays nearly full until the rest are too old.
+    // If the table is nearly full, assume that incidents were deleted early. After such a deletion it stays nearly full until the rest
+    // expire.
     let is_full = state.incidents.by_id.bytes() > INCIDENTS_BYTES / 20 * 19;
     match state.incidents.past.first() {
         Some((oldest, _)) if is_full => by_age.max(*oldest),
@@ -94,7 +95,7 @@ impl State {
         self.incidents.current.values().filter_map(|id| Some((*id, self.incident(*id)?)))
     }
 
-    /// The same for one trigger.
+    /// The incidents of one trigger that are not final.
     pub fn current_incidents_of(
         &self,
         trigger: &Name,
@@ -115,7 +116,7 @@ impl State {
         self.incident_among(trigger, Place::of_alert(alert), alert)
     }
 
-    /// Of the incidents at a place, that of the alert's check, or else the shared one.
+    /// Returns the incident of the alert's check at this place, or else the place's shared incident.
     pub(crate) fn incident_among(&self, trigger: &Name, place: Place, alert: &Alert) -> Option<u64> {
         let mut key = (trigger.clone(), place, check_of(alert));
         if let Some(id) = self.incidents.current.get(&key) {
@@ -151,7 +152,7 @@ impl State {
         id
     }
 
-    /// The same for an alert that gets an incident of its own, unless its check heads one already.
+    /// Adds an alert that has fired to the incident of its check. Opens one if the check is not the main alert of an incident already.
     pub(crate) fn join_incident_of_check(
         &mut self,
         trigger: &Name,
@@ -223,7 +224,7 @@ impl State {
         self.notify(Notice::Trigger(trigger));
     }
 
-    /// Open incidents are never deleted, so their stories have to stop growing.
+    /// Whether timelines may still grow. They need a limit, because open incidents are never deleted.
     fn has_room_for_entries(&mut self) -> bool {
         self.incidents.by_id.settle() <= 2 * INCIDENTS_BYTES
     }
@@ -253,7 +254,7 @@ impl State {
         }
     }
 
-    /// Gives an open incident its next heading, if there is one, and keeps it in the cluster of its host.
+    /// Makes `heading` the main alert of an open incident, if it is given. Also moves the incident if its host has changed clusters.
     pub(crate) fn follow_alert(&mut self, id: u64, heading: Option<&Alert>) {
         let Some(own) = self.incident(id).map(|incident| &incident.alert) else { return };
         let moved = own
@@ -295,7 +296,7 @@ impl State {
         self.change_incident(id, |incident| incident.silence = silence);
     }
 
-    /// Notes that no alert of an incident fires any more. It is final once that `is_told`.
+    /// Records that no alert of an incident fires any more. The incident becomes final if `is_told` says that its end was reported.
     pub(crate) fn end_incident(&mut self, id: u64, at: Timestamp, how: IncidentEnd, is_told: bool) {
         let Some(incident) = self.incident(id).map(Arc::clone) else { return };
         let at = at.max(incident.fired);
@@ -347,7 +348,8 @@ impl State {
     }
 }
 
-/// The firing alert that should head an incident from now on: a worse one, or any other if the present one has ended or eased.
+/// Returns the firing alert that should become the incident's main alert: a more severe one, or the most severe one if the current main
+/// alert has ended or become less severe.
 pub(crate) fn next_heading<'a>(state: &State, id: u64, firing: &[&'a Alert]) -> Option<&'a Alert> {
     let own = &state.incident(id)?.alert;
     // The first comparison is cheaper, and mostly enough.

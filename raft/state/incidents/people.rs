@@ -35,7 +35,7 @@ impl State {
         Ok(Reply::Done)
     }
 
-    /// `ids` are of one trigger.
+    /// Acknowledges the open incidents among `ids`, which must all belong to one trigger.
     pub(crate) fn acknowledge_incidents(&mut self, origin: &Origin, ids: &[u64], note: &str) -> Outcome {
         check_note(note)?;
         if ids.len() > Alert::PER_TRIGGER_MAX {
@@ -96,7 +96,8 @@ impl State {
         self.change_incident(id, |incident| incident.acknowledged = Some(acknowledgement));
     }
 
-    /// Called when a further alert has fired, which the person who acknowledged did not know of.
+    /// Clears the acknowledgement of an incident. Called when another alert has fired, because the person who acknowledged did not know of
+    /// it.
     pub(crate) fn withdraw_acknowledgement(&mut self, id: u64) {
         self.change_incident(id, |incident| incident.acknowledged = None);
         self.note_in_incident(id, "a further alert has fired, so it is no longer acknowledged");

@@ -10,11 +10,11 @@ use rscaler_model::{
 };
 use rscaler_util::encodings::Undelivered;
 
-/// Of so many tasks of a repair, an incident keeps so many of the last lines and bytes.
+/// An incident keeps the end of the output of this many tasks of a repair, within the two limits below.
 const TASKS_KEPT: usize = 3;
 const LINES_KEPT: usize = 20;
 const BYTES_KEPT: usize = 1500;
-/// How many tasks of a repair are searched for those.
+/// How many tasks of a repair are searched for that output.
 const TASKS_SEARCHED: usize = 200;
 
 fn repair_key(run: &Run) -> Option<(Name, RunId)> {
@@ -139,7 +139,8 @@ impl State {
         found
     }
 
-    /// The last lines of its last tasks, or of those that have failed, and why it has failed.
+    /// Summarizes the output of a repair: the last lines of its last tasks, preferring failed ones, and the reason if the run did not
+    /// succeed.
     pub fn output_of_repair(&self, run: &Run) -> String {
         let tasks = repair_steps(run).flat_map(|step| step.all_tasks()).take(TASKS_SEARCHED);
         let mut tasks: Vec<&Task> = tasks.filter_map(|id| self.task(id)).map(|task| &**task).collect();
@@ -193,8 +194,8 @@ impl State {
     }
 }
 
-/// An open run on a node that a new one of this trigger has to wait for: its own, one that runs one of its actions, or one that
-/// collects evidence which its repair could destroy.
+/// Returns an open run on a host that a new run of this trigger must wait for: a run of the same trigger, one that uses one of its actions,
+/// or one that collects evidence which the repair could destroy.
 pub(crate) fn repair_at_work(state: &State, name: &Name, node: Option<&Name>) -> Option<RunId> {
     let node = node?;
     let trigger = state.trigger(name)?;

@@ -1,10 +1,10 @@
 //! What belonged to an object is kept for a day after a change has taken it away, so that [`rscaler_command::Command::Undo`] can give
 //! it back. Another object that gets the same name inherits nothing.
 //!
-//! The leader sends that command, too, for a node that an inventory lists again. Nobody then vouches for the machine, which may have
-//! been installed anew. So the node gets its host keys and releases only from [`crate::identity`], once it has shown its key.
+//! This applies if a change deletes an object, gives a host another cluster or address, unmarks a job as a release, or removes a password.
 //!
-//! Such a change deletes an object, gives a node another cluster or address, lets a job be no release any more, or removes a password.
+//! The leader also sends that command for a host that an inventory lists again. No person has then confirmed that it is the same
+//! machine, and it may have been reinstalled. So the host gets its keys and releases only from [`crate::identity`], after its key check.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -45,13 +45,13 @@ pub(crate) struct Kept {
     pub(crate) belongings: Belongings,
 }
 
-/// The rows that an object had in other tables. Each kind has only some of these. Releases belong to a job and a cluster at once,
-/// so they are kept apart, in `scaling::releases::shelf`.
+/// The rows that an object had in other tables. Each kind has only some of these. Releases belong to both a job and a cluster, so they are
+/// kept separately, in `scaling::releases::shelf`.
 #[stored(fields = 11)]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Belongings {
     pub(crate) host_keys: Option<RecordedKeys>,
-    /// The numbers of the former nodes that have a node's samples.
+    /// The departure numbers under which a host's samples are stored.
     pub(crate) departures: Vec<u64>,
     pub(crate) stay: Option<Box<Stay>>,
     pub(crate) of_cluster: Option<Box<OfCluster>>,
@@ -68,9 +68,9 @@ pub(crate) struct Belongings {
 /// A row that an undo has taken out of the table.
 pub(super) struct Returning {
     kept: Kept,
-    /// Whether a node comes into a cluster, and does not only get its address back.
+    /// Whether a host joins a cluster. False if it only gets its address back.
     joins: bool,
-    /// Whether a person has asked for it, so that a node's machine is the one that it had.
+    /// Whether a person has requested the undo, and so confirms that the host is still the same machine.
     is_vouched_for: bool,
 }
 
@@ -88,7 +88,7 @@ impl State {
         deleted.map(|kept| (&kept.name, &kept.object, kept.at))
     }
 
-    /// Whether an undo comes too late for what belonged to an object. It would give this `spec` to the object with this uid.
+    /// Whether undoing the object with this uid to `spec` comes too late to restore its related data, because that is no longer kept.
     pub fn has_lost_belongings(&self, name: &Name, uid: u64, spec: &Spec) -> bool {
         let present = self.object(spec.kind(), name);
         present.is_none_or(|present| leaves_something(spec, &present.spec))
@@ -135,10 +135,10 @@ impl State {
                 let Meta { version, created, .. } = kept.object.meta;
                 let meta = &mut Arc::make_mut(after).meta;
                 meta.uid = *uid;
-                // Peers cache what they derive from an object under its uid and version.
+                // Use a new version, because peers cache what they derive from an object under its uid and version.
                 meta.version = version + 1;
                 changed.version = meta.version;
-                // Those who see an object see the events of its name from this time on.
+                // Restore the creation time, because users who can see an object see the events of its name from that time on.
                 if !kept.was_name_taken {
                     meta.created = created;
                 }
@@ -150,7 +150,7 @@ impl State {
         all
     }
 
-    /// What an object loses only if it is deleted.
+    /// Collects the related data that an object loses only if it is deleted.
     fn belongings_of(&self, kind: Kind, name: &Name, brake_rows: &mut usize) -> Belongings {
         let mut all = Belongings::default();
         match kind {
@@ -167,7 +167,8 @@ impl State {
         all
     }
 
-    /// Must be called after all changes are made, because belongings refer to other objects.
+    /// Restores the related data of the objects that an undo brings back. Must be called after all changes are made, because that data
+    /// refers to other objects.
     pub(super) fn give_back(&mut self, all: Vec<Returning>) {
         if all.is_empty() {
             return;
@@ -178,7 +179,7 @@ impl State {
                 self.return_samples(&kept.name, &kept.belongings.departures);
             }
         }
-        // A release needs its cluster's count, and a node is compared with the releases.
+        // Restore releases after clusters and before hosts. A release needs its cluster's count, and a host is compared with the releases.
         for Returning { kept, .. } in &all {
             self.unshelve_releases(kept.object.spec.kind(), &kept.name);
         }
@@ -189,7 +190,7 @@ impl State {
                 self.continue_stay(&kept.name, stay, kept.is_deleted, *is_vouched_for);
             }
         }
-        // A policy counts the nodes that serve.
+        // Restore policies last, because a policy counts the hosts that are in service.
         for Returning { kept, .. } in &all {
             if let Some(of_policy) = &kept.belongings.of_policy
                 && self.is_as_kept(kept)
@@ -236,7 +237,7 @@ impl State {
         }
     }
 
-    /// False if an older version of the object has come back.
+    /// Whether the current object has the same content as the kept one. False if an older version was restored.
     fn is_as_kept(&self, kept: &Kept) -> bool {
         self.spec(kept.object.spec.kind(), &kept.name) == Some(&kept.object.spec)
     }
@@ -247,7 +248,8 @@ impl State {
         (!kept.was_name_taken).then_some(number)
     }
 
-    /// Whether the series of a deleted cluster stay for now. They are stored under its name, so they go once another one has that.
+    /// Whether the series of a deleted cluster are still kept for an undo. They are stored under its name, so they are deleted once another
+    /// cluster takes that name.
     pub(crate) fn keeps_series_of_cluster(&self, cluster: &Name) -> bool {
         self.last_deletion(Kind::Cluster, cluster).is_some()
     }
@@ -262,7 +264,7 @@ impl State {
         }
     }
 
-    /// Called when an object is created.
+    /// Marks the kept row of a deleted object when a new object takes its name. Called when an object is created.
     pub(super) fn note_name_taken(&mut self, kind: Kind, name: &Name) {
         let Some(kept) = self.last_deletion(kind, name).and_then(|number| self.objects.kept.get_mut(&number))
         else {
@@ -298,7 +300,7 @@ impl State {
         }
     }
 
-    /// Gives up the files of the project that was deleted first. Returns false if none are kept.
+    /// Deletes the kept files of the project that was deleted first. Returns false if none are kept.
     pub(crate) fn forget_deleted_project(&mut self) -> bool {
         let from = self.objects.kept_by_name.range((Kind::Project, Name::first(), 0)..);
         let oldest = from.take_while(|(kind, ..)| *kind == Kind::Project).map(|(.., number)| *number).min();
@@ -349,7 +351,8 @@ fn leaves_something(before: &Spec, after: &Spec) -> bool {
     }
 }
 
-/// Must be called before the changes are made. `departures` are those of the nodes that leave their clusters.
+/// Saves the related data that these changes take away, for an undo. Must be called before the changes are made. `departures` has the
+/// departure numbers of the hosts that leave their clusters.
 pub(super) fn keep_belongings(
     state: &mut State,
     preview: &Preview,

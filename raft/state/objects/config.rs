@@ -104,7 +104,7 @@ impl State {
         Ok(self.follow_objects(preview, &keys))
     }
 
-    /// Clusters that are scaled keep the nodes that people add, and don't replace those that they delete.
+    /// Reports the hosts that people add or delete to scaling, so that it keeps the added ones and does not replace the deleted ones.
     fn count_nodes_of_people(&mut self, preview: &Preview, keys: &[(Kind, Name)]) {
         for ((_, name), (before, after)) in keys.iter().zip(&preview.objects) {
             let before = cluster_of_host(before.as_deref());
@@ -177,7 +177,7 @@ impl State {
             Effect::Updated => FactType::ObjectUpdated,
             Effect::Deleted => FactType::ObjectDeleted,
         };
-        // The state may not have the object yet, or no longer.
+        // Take the cluster from the change, because the object may not be in the state yet, or may already be deleted.
         let spec = after.as_ref().or(before.as_ref()).map(|object| &object.spec);
         let of_host = spec.and_then(|spec| spec.get::<Node>()).map(|host| &host.cluster);
         let of_trigger = spec.and_then(|spec| spec.get::<rscaler_model::Trigger>()?.only_cluster());
@@ -217,7 +217,7 @@ impl State {
         self.pass_on_host_keys(left_host_keys);
     }
 
-    /// Lets triggers, collection and tasks follow the objects that were put.
+    /// Updates triggers, collection and tasks after objects were stored.
     fn follow_objects(&mut self, preview: Preview, keys: &[(Kind, Name)]) -> Reply {
         let objects = preview.objects.iter().flat_map(|(before, after)| [before, after]).flatten();
         let moves_work = keys.iter().any(|(kind, _)| matches!(kind, Kind::Node | Kind::JvmProfile))

@@ -69,7 +69,7 @@ impl KeepLimits {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct DeletionDelay {
     pub(crate) limits: KeepLimits,
-    /// Not a deadline, because the clock stands still while the disks are full.
+    /// The remaining delay. It is not stored as a deadline, because the clock stands still while the disks are full.
     pub(crate) left: Duration,
 }
 
@@ -79,7 +79,7 @@ impl State {
         self.globals.deletion_delay.map_or_else(|| KeepLimits::of(self.settings()), |delay| delay.limits)
     }
 
-    /// The time until the limits of the settings begin to hold. `None` if they do.
+    /// Returns the time until the limits in the settings take effect. `None` if they already have.
     pub fn deletion_delay(&self) -> Option<Duration> {
         self.globals.deletion_delay.map(|delay| delay.left)
     }
@@ -100,7 +100,7 @@ impl State {
     }
 }
 
-/// Must be called before the settings become `wanted`.
+/// Starts the delay if a client lowers a retention limit. Must be called before the settings become `wanted`.
 pub(super) fn delay_deletions(state: &mut State, origin: &Origin, wanted: &Settings) {
     let wanted = KeepLimits::of(wanted);
     let is_lowered = origin.actor.is_client() && wanted.keeps_less_than(KeepLimits::of(state.settings()));

@@ -23,7 +23,7 @@ const HOPS_MAX: usize = 9;
 const SSH_PORT: u16 = 22;
 
 impl State {
-    /// Which host a node is now; `None` if there is no such node.
+    /// Returns the path that identifies a host: its jump hosts and its own address. `None` if there is no such host.
     pub fn host_path(&self, node: &Name) -> Option<HostPath> {
         let mut hops = Vec::new();
         let mut next = Some(node);
@@ -79,7 +79,7 @@ impl State {
         crate::releases::versioned::compare_keys(self, node, keys);
         self.forget_host_keys(node);
         let kind = if keys.is_empty() {
-            // Otherwise the host could bring back a revoked key by showing it.
+            // Revoke the keys for the identity check, too. Otherwise the host could make a revoked key trusted again by presenting it.
             crate::identity::versioned::revoke_keys(self, node);
             FactType::HostKeyForgotten
         } else {
@@ -116,7 +116,7 @@ impl State {
         self.pass_on_host_keys(left);
     }
 
-    /// Returns what the node held before.
+    /// Stores keys under a host's name, and returns the keys that were stored there before.
     fn hold_host_keys(&mut self, node: &Name, path: HostPath, keys: Vec<String>) -> Option<RecordedKeys> {
         let left = self.take_host_keys_of(node);
         self.objects.known_hosts.insert(path.clone(), node.clone());

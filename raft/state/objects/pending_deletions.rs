@@ -35,7 +35,7 @@ impl State {
     /// Deletes a part of what is left of deleted objects. What triggers have to forget comes first, because the triggers
     /// wait for that.
     pub(crate) fn delete_some(&mut self) {
-        // An entry that has changed thousands of objects has taken long enough.
+        // Delete nothing in an entry that has already changed many objects, so that it does not take too long.
         let mut left = if self.changes_made > WORK_MAX / 8 { 0 } else { WORK_MAX };
         left = left.saturating_sub(self.forget_some(left.min(FORGOTTEN_MAX)));
         while left > 0 {

@@ -1,4 +1,4 @@
-//! Stores a changed object, and lets the topics that depend on it follow.
+//! Stores a changed object, and updates the parts of the state that depend on it.
 
 use std::sync::Arc;
 

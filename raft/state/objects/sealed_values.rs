@@ -7,9 +7,10 @@ use std::sync::Arc;
 use crate::State;
 use rscaler_model::{Kind, Name, Object, Sealed, Spec};
 
-/// Marks the number of a kept row. Its object's version would not do, because objects of one name have the same versions.
+/// The bit that marks a holder number as that of a kept row. The object's version can't identify the row, because different objects with
+/// one name reuse the same versions.
 const KEPT: u64 = 1 << 63;
-/// No keyring has a key with this number.
+/// The key id that marks an erased value. No keyring has a key with this number.
 const ERASED: u32 = 0;
 
 impl State {
@@ -48,7 +49,7 @@ impl State {
             self.objects.replace_sealed(&(kind, name.clone()), values.iter().cloned());
         } else if let Some(kept) = self.objects.kept.get_mut(&(holder & !KEPT)) {
             for (sealed, value) in Arc::make_mut(&mut kept.object).spec.sealed_mut().into_iter().zip(values) {
-                // The number may be that of a later row by now, whose values need no new key.
+                // Replace only a value with an older key. The number may by now belong to a later row, whose values need no new key.
                 if sealed.key_id < value.key_id {
                     sealed.clone_from(value);
                 }

@@ -13,7 +13,7 @@ use rscaler_util::encodings::Missing;
 
 const KEEP_LEAST: Duration = Duration::from_secs(3600);
 const KEEP_MOST: Duration = Duration::from_secs(3660 * 24 * 3600);
-/// A peer stops its work five seconds before the grace ends, and first asks for its session for five.
+/// The shortest grace. A peer first spends five seconds asking for its session, and stops its work five seconds before the grace ends.
 const STALL_GRACE_MIN: Duration = Duration::from_secs(10);
 const STALL_GRACE_MAX: Duration = Duration::from_secs(600);
 
@@ -123,7 +123,8 @@ impl State {
     fn check_series_limits(&self, wanted: &Settings, errors: &mut ValidationErrors) {
         errors.require(is_within(wanted.series_max, 1000, 16_000_000), "/series_max", "1000 to 16000000");
         errors.require(is_within(wanted.series_per_node, 10, 1_000_000), "/series_per_node", "10 to 1000000");
-        // Near the limit, series that have ended are deleted. A mistyped limit must not cause that.
+        // Refuse a limit that is close to the current number of series. Near the limit, series that have ended are deleted, and a typing
+        // error must not cause that.
         let max = wanted.series_max.map_or(SERIES_MAX, |max| max as usize);
         let needed = self.series.count() * 4 / 3;
         if max < needed.min(self.series.quotas().all) {
@@ -135,7 +136,7 @@ impl State {
         }
     }
 
-    /// The retention that the settings ask for. What is deleted goes by [`State::keep_limits`].
+    /// The retention that the settings ask for. Deletion uses [`State::keep_limits`] instead.
     pub(crate) fn wanted_retention(&self) -> Retention {
         KeepLimits::of(&self.globals.settings).retention()
     }

@@ -24,7 +24,7 @@ tables! {
     derived {
         /// Nodes by cluster.
         nodes: BTreeMap<Name, BTreeSet<Name>>,
-        /// The same with the index of the entry that created the node, so that the oldest node comes first.
+        /// Hosts by cluster, oldest first. Each has the index of the log entry that created it.
         nodes_by_age: BTreeMap<Name, BTreeSet<(u64, Name)>>,
         /// Nodes by host name and port. The port is absent if the node leaves it to its SSH profile.
         nodes_at: BTreeMap<(String, Option<u16>), BTreeSet<Name>>,

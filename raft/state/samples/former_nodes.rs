@@ -16,15 +16,15 @@ use crate::objects::config::Preview;
 use rscaler_model::{FormerNode, Kind, Name, Node, Object, SeriesId, SeriesKey, Timestamp};
 use rscaler_series::split_former;
 
-/// The most series that one tick renames, and the most that it lets give way. Takes about 5 ms.
+/// The most series that one tick renames, and the most that it evicts. Takes about 5 ms.
 const SERIES_MAX: usize = if cfg!(test) { 16 } else { 1_024 };
 
 /// The keys of former nodes by cluster, in the order in which they have left it.
 pub(crate) type ByCluster = BTreeMap<Name, BTreeSet<(Timestamp, Name, u64)>>;
 
 impl State {
-    /// Lets a node that has just come into a cluster get back the series of these departures. Rights for samples follow their
-    /// cluster, so those of another cluster stay where they are, even if that had the same name.
+    /// Gives a host that has just joined a cluster the series of these departures back. Series from another cluster stay where they are,
+    /// even if it had the same name, because permissions for samples follow their cluster.
     pub(crate) fn return_samples(&mut self, node: &Name, departures: &[u64]) {
         let cluster = self
             .node(node)
@@ -72,7 +72,7 @@ impl State {
         }
     }
 
-    /// Returns the number of the departure.
+    /// Records that a host has left a cluster, and returns the number of the departure.
     fn add_former_node(&mut self, name: &Name, object: &Object, cluster: &Name) -> u64 {
         let below = self.series.next_id();
         let number = self.next_departure();

@@ -1,5 +1,5 @@
-//! The descriptions of metrics. The first one of each metric stays as long as its counter: the hosts of a fleet differ in
-//! their wording, and would replace each other's for ever.
+//! The descriptions of metrics. The first description of each metric is kept as long as its counter exists. Hosts differ in their wording,
+//! and would otherwise keep replacing each other's descriptions.
 
 use std::sync::Arc;
 

@@ -67,14 +67,14 @@ impl State {
             }
         }
         for batch in checks {
-            // If the node has moved, its new peer reports.
+            // Ignore a rejection. If the host was assigned to another peer, that peer reports its checks.
             let _ = self.take_checks(batch);
         }
         Ok(Reply::Samples { accepted: taken, dropped: all - taken, full: None })
     }
 
     pub(super) fn take_samples(&mut self, index: u64, actor: &Actor, batch: &SampleBatch) -> Outcome {
-        // Triggers would fire, and could start no run.
+        // Refuse samples during a pause, because triggers would fire but could not start runs.
         self.check_not_paused()?;
         if batch.rows.len() > SampleBatch::ROWS_MAX || batch.keys.len() > SampleBatch::ROWS_MAX {
             return Err(State::too_many(format!("at most {} samples at once", SampleBatch::ROWS_MAX)));
@@ -415,7 +415,7 @@ impl State {
         node.zip(counter).is_some_and(|(node, counter)| self.measures(counter, node))
     }
 
-    /// The same for a caller that has looked both up.
+    /// Like `is_measured`, for a caller that already has the counter and the host.
     pub fn measures(&self, counter: &rscaler_model::Counter, node: &rscaler_model::Node) -> bool {
         versioned::measures(self, counter, node)
     }
@@ -427,7 +427,7 @@ impl State {
             .map(|((_, counter), status)| (counter, status))
     }
 
-    /// The same, including results that deleted and changed objects have left behind.
+    /// Like `checks_of`, but includes results that deleted and changed objects have left behind.
     pub(super) fn checks_at(
         &self,
         node: &Name,
@@ -448,7 +448,7 @@ impl State {
         checks.take_while(move |((node, _), _)| only.as_ref().is_none_or(|only| node == only))
     }
 
-    /// The same without the [calm](CheckStatus::is_calm) ones, at which it does not even look.
+    /// Like `checks_after`, but skips the [calm](CheckStatus::is_calm) checks without reading them.
     pub fn troubled_checks_after(
         &self,
         only: Option<&Name>,

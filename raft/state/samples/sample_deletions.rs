@@ -12,7 +12,7 @@ use rscaler_model::{
 };
 use rscaler_series::At;
 
-/// The most series in a row, which one entry deletes. Takes about 5 ms.
+/// The most series in one row of the deletion queue. Each entry deletes one row, which takes about 5 ms.
 const PART: usize = if cfg!(test) { 16 } else { 1_024 };
 /// The most rows that wait: enough for all series.
 const PARTS_MAX: usize = (2 << 20) / PART;
@@ -90,7 +90,7 @@ impl State {
                 && !self.series.is_former(id)
             {
                 let key = Arc::clone(key);
-                // An alarm goes on in a new series, because deleting its samples is no recovery.
+                // If a trigger tracks the series, move its state to a new series, because deleting samples must not count as a recovery.
                 match self.is_tracked(id, &key).then(|| self.series.begin_anew(at, id)).flatten() {
                     Some(successor) => self.series_replaced(id, successor, &key),
                     None => gone.push((id, Arc::clone(&key))),
@@ -115,8 +115,8 @@ impl State {
         })
     }
 
-    /// Without their last samples, nodes would seem to have been silent for long. So the triggers that fire on missing data
-    /// count it from now on.
+    /// Restarts the timers of the triggers that fire on missing data of these series. Otherwise hosts whose last samples were deleted would
+    /// seem to have been silent for a long time.
     fn await_new_samples(&mut self, deleted: &[(SeriesId, Arc<SeriesKey>)]) {
         let read: BTreeSet<_> = deleted
             .iter()

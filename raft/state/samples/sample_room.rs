@@ -26,7 +26,8 @@ pub struct SampleRoom {
     pub given_way: u64,
     /// When the last of them was deleted.
     pub given_way_at: Option<Timestamp>,
-    /// When an event last told of a cut, and of series that gave way. Both go on all the time, so each is told once a day.
+    /// When an event last reported a cut, and when one last reported evicted series. Both happen continuously, so each is reported once a
+    /// day.
     pub(crate) told: [Option<Timestamp>; 2],
     /// The number of the last former node.
     pub(crate) departures: u64,
@@ -62,7 +63,8 @@ impl State {
         self.room_row().cut_before.filter(|before| *before > self.globals.clock.expiry - longest)
     }
 
-    /// A new control plane can then take the history that another system has collected.
+    /// Extends the time range of the series store to the current retention, so that a new control plane can import older samples from
+    /// another system.
     pub(crate) fn retention_changed(&mut self) {
         versioned::track_oldest_sample(self);
         let retention = self.keep_limits().retention();
@@ -76,7 +78,8 @@ impl State {
 
     /// What [`rscaler_command::Command::CutSamples`] would make of this time. `None` if it would delete nothing more.
     pub fn effective_cut(&self, before: Timestamp) -> Option<Timestamp> {
-        // By the clock of retention, which does not follow a jump at once. Whole minutes, so that it seldom changes.
+        // Use the retention clock, which does not follow a clock jump at once. Round down to whole minutes, so that the result seldom
+        // changes.
         let latest = (self.globals.clock.expiry - ALWAYS_KEPT).0;
         let before = before.0.min(latest - latest.rem_euclid(60_000));
         (before > self.series.kept_since()).then_some(Timestamp(before))

@@ -59,11 +59,11 @@ impl Health {
 /// One server in a reading.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Server {
-    /// What tells it from the other servers of its pack on its node.
+    /// The name that distinguishes it from the other servers of its pack on its host.
     pub name: String,
     /// How its reading has gone.
     pub health: Health,
-    /// For people. Empty if it is up.
+    /// Explains the health in words for people. Empty if the server is up.
     pub reason: String,
     /// The login for which its pack's grant would make it readable. Empty if that would not help.
     pub grant: String,
@@ -150,7 +150,7 @@ pub fn pack_of<'a>(state: &'a State, counter: &Name) -> Option<&'a str> {
     }
 }
 
-/// Whether a counter does what an entry about a single server says. The script of an earlier release does not.
+/// Whether a counter honors configuration entries for single servers. The script of an earlier release does not.
 pub fn follows_names(state: &State, counter: &Name) -> bool {
     match state.counter(counter).map(|spec| &spec.source) {
         Some(CounterSource::Jvm(_)) => true,
@@ -162,7 +162,7 @@ pub fn follows_names(state: &State, counter: &Name) -> bool {
     }
 }
 
-/// The entries that hold on a node. An entry for the node itself replaces that for its whole cluster.
+/// Returns the server entries that apply to a host. An entry for the host itself overrides the one for its whole cluster.
 pub fn named_on<'a>(state: &'a State, node: &Name) -> Vec<&'a NamedServer> {
     let cluster =
         state.node(node).and_then(|host| state.spec(Kind::Cluster, &host.cluster)?.get::<Cluster>());

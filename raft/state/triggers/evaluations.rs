@@ -23,7 +23,7 @@ use rscaler_model::{
 /// How far the time of an evaluation may be ahead of the replicated clock.
 const AHEAD_MAX: Duration = Duration::from_secs(10);
 
-/// The last evaluation of a rule that had news.
+/// The last evaluation of a rule that reported a change.
 #[stored(fields = 6)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -35,9 +35,9 @@ pub struct RuleProgress {
     /// The time for which it was evaluated.
     pub at: Timestamp,
     pub(crate) by: Actor,
-    /// How that went.
+    /// Whether that evaluation succeeded, and why not.
     pub health: RuleHealth,
-    /// Since when it has been like that.
+    /// Since when the rule has had this kind of health.
     pub since: Timestamp,
 }
 
@@ -64,7 +64,7 @@ impl State {
         Ok(Reply::Done)
     }
 
-    /// Returns whether the evaluation counts.
+    /// Stores the time and health of an evaluation. Returns false if it must be ignored, for example because it is outdated.
     fn note_progress(&mut self, actor: &Actor, evaluation: &Evaluation) -> bool {
         let Evaluation { rule, version, at, health, .. } = evaluation;
         let latest = self.globals.clock.wall + AHEAD_MAX;
@@ -73,7 +73,7 @@ impl State {
             .is_some_and(|object| (object.meta.uid, object.meta.version) == *version);
         let is_ready =
             rule.0 == Kind::Counter || rule.0 == Kind::Trigger && self.working_watch(&rule.1).is_some();
-        // A time in the future is from before the clock was set back.
+        // Ignore a stored evaluation from the future. It was made before the clock was set back.
         let last = self.triggers.rules.get(rule).filter(|last| last.at <= latest);
         let is_newer = last.is_none_or(|last| last.at < *at || last.at == *at && last.by == *actor);
         if !(is_current && is_ready && is_newer && *at <= latest) {
@@ -99,7 +99,7 @@ impl State {
         true
     }
 
-    /// Moves on the alerts of a trigger that have a result at `at`, and those that have none.
+    /// Updates the phases of a trigger's alerts. Those in `present` have a result at `at`, and those in `absent` have none.
     pub(super) fn take_results(
         &mut self,
         name: &Name,
@@ -163,7 +163,8 @@ impl State {
         self.triggers.settle_results();
     }
 
-    /// The evaluating peer checks all this, too, and lets the rule fail. Steps must never reach a node of another cluster.
+    /// Whether a result may be stored: it must fit the limits, and its host must be in a cluster that the trigger covers. The evaluating
+    /// peer checks this too, and fails the rule. It is checked again because steps must never reach a host of another cluster.
     fn may_keep(&mut self, name: &Name, id: u64, alert: &Alert) -> bool {
         let has_room = self.triggers.settle_results() < 2 * ALERTS_BYTES;
         let known = self.triggers.results.get(&(name.clone(), id));
@@ -179,7 +180,7 @@ impl State {
             && is_in_place
     }
 
-    /// The last evaluation with news of the present version of a rule.
+    /// Returns the last evaluation that reported a change, if it was of the rule's current version.
     pub fn rule_progress(&self, kind: Kind, name: &Name) -> Option<&Arc<RuleProgress>> {
         let meta = &self.object(kind, name)?.meta;
         self.triggers

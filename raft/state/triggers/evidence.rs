@@ -10,8 +10,8 @@ use rscaler_series::{KeyRef, Owner};
 const OUTLIVED_MS: i64 = 280_000;
 
 impl State {
-    /// For a series without a current sample: whether it may still be in trouble. It is not if its counter or its host was
-    /// removed, or if a complete reading has ended it.
+    /// Whether a series without a current sample may still be in trouble. False if its counter or its host was removed, or if a complete
+    /// reading has ended the series.
     pub fn is_unmeasured(&self, id: SeriesId) -> bool {
         let Some(key) = self.series.key(id).filter(|key| !key.is_set_aside() && !self.series.is_former(id))
         else {
@@ -41,7 +41,7 @@ impl State {
             Owner::FormerNode(..) => return false,
             Owner::None => false,
         };
-        // Another type of counter of the same name never ends the old series.
+        // If the counter was replaced by another type with the same name, no reading will end the old series, so it counts as gone.
         counter.is_labelled() == key.is_labelled()
             && (self.series.live_at(id).is_some_and(|last| !self.is_outlived(id, last))
                 || has_failed
@@ -53,19 +53,20 @@ impl State {
         self.up_of(id).is_some_and(|(_, value)| value == 0.0)
     }
 
-    /// Whether good readings have lacked a series for as long as its last sample counts. One with its own times gets no marker.
+    /// Whether successful readings have lacked a series for about as long as PromQL sees its last sample. This is needed because a series
+    /// with its own timestamps gets no staleness marker.
     fn is_outlived(&self, id: SeriesId, last: i64) -> bool {
         self.series.is_labelled(id)
             && self.up_of(id).is_some_and(|(at, value)| value != 0.0 && at - last > OUTLIVED_MS)
     }
 
-    /// Whether `up` shows no good reading at or after the end of a series. For what an agent sends, that is the only sign.
+    /// Whether `up` shows no good reading at or after the end of a series. For samples from an agent, this is the only sign of a failure.
     fn lacks_good_up(&self, id: SeriesId) -> bool {
         let ended = self.series.latest(id).map_or(i64::MIN, |(at, _)| at);
         self.up_of(id).is_some_and(|(at, value)| value == 0.0 || at < ended)
     }
 
-    /// The last sample of the series `up` beside another one, unless that has ended.
+    /// Returns the last sample of the `up` series of the same target as `id`. `None` if that series has ended.
     fn up_of(&self, id: SeriesId) -> Option<(i64, f64)> {
         let key = self.series.key(id)?.parts();
         let mut set = String::new();
@@ -77,7 +78,7 @@ impl State {
         self.series.latest(up)
     }
 
-    /// Whether a trigger with conditions waits for news of a series.
+    /// Whether a trigger with conditions fires on this series, and so waits for its next sample.
     pub fn has_alert_on(&self, id: SeriesId) -> bool {
         let readers = self.series.key(id).and_then(|key| self.objects.triggers_reading().get(&*key.counter));
         readers
@@ -86,7 +87,7 @@ impl State {
             .any(|name| self.working_watch(name).is_some_and(|watch| watch.fires_on(id)))
     }
 
-    /// Whether this value of a series would end one of those alerts.
+    /// Whether this value of a series would end an alert of a trigger with conditions.
     pub fn would_clear(&self, id: SeriesId, value: f64) -> bool {
         let readers = self.series.key(id).and_then(|key| self.objects.triggers_reading().get(&*key.counter));
         readers.into_iter().flatten().any(|name| self.would_clear_in(name, id, value))
@@ -118,7 +119,7 @@ pub(super) fn unmeasured_since(state: &State, name: &Name, subject: &Subject) ->
 /// What the Nagios plugins behind a trigger with conditions say about a node, each after a colon.
 pub(super) fn words_of_plugins(state: &State, name: &Name, node: Option<&Name>) -> String {
     let read = state.trigger(name).map(|trigger| trigger.when()).unwrap_or_default();
-    // This runs for each alert, and a host in trouble may have dozens of failing checks.
+    // Return early if no condition reads a plugin. This runs for each alert, and a host in trouble may have dozens of failing checks.
     if !read.iter().any(|condition| crate::causes::is_plugin(state, &condition.counter)) {
         return String::new();
     }

@@ -22,7 +22,7 @@ pub(crate) fn detail(
     Detail { node, text, at, series: evidence.first().map(|sample| sample.series.clone()), run }
 }
 
-/// The values that were compared. With a `state`, they are rounded and have the units of their counters.
+/// Describes the values that were compared. If `state` is given, they are rounded and have the units of their counters.
 pub(crate) fn why(
     conditions: &Conditions,
     node: Option<&Name>,
@@ -99,7 +99,7 @@ fn readable(
     condition: Option<&Condition>,
 ) -> String {
     let short = rounded(value);
-    // Otherwise it could read "is 90, > 90".
+    // Use the rounded value only if it still meets the condition. Otherwise the text could read "is 90, > 90".
     let still_holds = condition.is_none_or(|condition| {
         short.parse().is_ok_and(|short| condition.op.holds(short, condition.threshold))
     });

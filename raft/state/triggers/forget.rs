@@ -16,7 +16,7 @@ pub(crate) const FORGOTTEN_MAX: usize = if cfg!(test) { 5 } else { 4_096 };
 /// Every condition of a trigger.
 pub(crate) const ALL_CONDITIONS: u16 = u16::MAX;
 
-/// What still has to be deleted of a trigger.
+/// The tracking data of a trigger that has yet to be deleted.
 #[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Forgetting {

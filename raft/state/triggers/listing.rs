@@ -10,7 +10,7 @@ use crate::State;
 /// The most alerts in a list.
 pub const ALERTS_LISTED_MAX: usize = 100_000;
 
-/// What orders the list. Each page ranks all alerts, so a rank only borrows.
+/// The sort key of an alert in the list. It only borrows, because every page request builds a key for each alert.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Rank<'a> {
     fired: Reverse<Option<i64>>,
@@ -53,7 +53,7 @@ impl State {
     }
 }
 
-/// What would stand at `part` if `all` were sorted, without sorting the rest.
+/// Returns the range `part` of `all` in sorted order, without sorting the rest.
 fn sorted_part<T: Ord>(all: &mut [T], part: Range<usize>) -> &[T] {
     let end = part.end.min(all.len());
     if part.start >= end {

@@ -470,7 +470,8 @@ impl State {
         let cluster = alert.as_ref().and_then(|alert| alert.cluster.as_ref());
         let fact = fact.cluster(cluster).with_text(FactDetail::Summary, &why);
         let started = run.clone().and_then(Result::ok);
-        // Subjects raise their own alerts. But one that has fired and recovered within this entry has left no trace.
+        // Normally each subject raises its own alert. A subject that fired and recovered within this entry has raised none, so it is raised
+        // here.
         if let Some(trigger) = conditions
             && alert.is_none()
         {
@@ -487,7 +488,7 @@ impl State {
         }
     }
 
-    /// Lets subjects begin anew. That is no recovery, so it has no event.
+    /// Resets subjects to `Ok`, so that they can fire again. This is not a recovery, so it records no event.
     pub(crate) fn forget_subjects(&mut self, name: &Name, subjects: impl Iterator<Item = Subject>) {
         let Some(mut watch) = self.triggers.watching.watches.remove(name) else { return };
         let around = Around::new(self);
@@ -506,7 +507,7 @@ impl State {
         self.triggers.settle_results();
         units.retain(|(name, unit)| !self.is_raised(name, unit));
         units.iter().for_each(|alarm| self.forget_due_run(alarm));
-        // On a peer that starts now, the watch would look for missing data at once.
+        // Rebuild the watch, so that it matches the one on a peer that starts now. That watch would look for missing data at once.
         if self.conditions_of(name).is_some() {
             self.triggers.watching.stale.insert(name.clone());
             self.settle_triggers();

@@ -29,7 +29,7 @@ tables! {
         due_runs: Table<EventId, DueRun> = Table::sized(prefix::DUE_RUNS, 320),
         /// The alerts of expressions, by trigger and id. Their phases are in `tracked`.
         results: Table<(Name, u64), Alert> = Table::sized(prefix::RESULTS, 128),
-        /// The last evaluation with news of each rule.
+        /// For each rule, the last evaluation that reported a change.
         rules: Table<(Kind, Name), RuleProgress> = Table::new(prefix::RULES),
         /// When triggers with `give_up` have begun their last runs, in all or for a node.
         repairs: Table<(Name, Option<Name>), Vec<Elapsed>> = Table::new(prefix::REPAIRS),

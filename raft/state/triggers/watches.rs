@@ -175,7 +175,7 @@ impl State {
         if waiting.is_empty() {
             return;
         }
-        // An entry that has changed thousands of objects has taken long enough.
+        // Build nothing in an entry that has already changed many objects, so that it does not take too long.
         let mut left = if self.changes_made > ROWS_MAX / 8 { 0 } else { ROWS_MAX };
         for name in waiting {
             if left > 0 && !self.triggers.forgetting.contains(&name) {
@@ -458,7 +458,7 @@ impl State {
 /// Nodes that an entry has changed, each with the cluster that it was in before.
 pub(crate) type ChangedNodes = BTreeMap<Name, Option<Name>>;
 
-/// The series that a trigger reads on a node that has lost its JVMs or its profile. No reading will ever end them.
+/// Returns the series that a trigger reads on a host that has lost its JVMs or its profile. No reading will ever end them.
 pub(super) fn abandoned_series(state: &State, trigger: &Name, node: &Name) -> Vec<SeriesId> {
     let counters =
         state.counters_read_by(trigger).into_iter().filter(|counter| !state.is_measured(node, counter));

@@ -57,12 +57,12 @@ impl<'a> OpenWindows<'a> {
         OpenWindows { state, open, change }
     }
 
-    /// What holds back the whole firing.
+    /// Returns the window or drain that holds back the whole firing, if there is one.
     pub(crate) fn of_firing(&self, about: WindowTarget<'_>) -> Option<TriggerHold> {
         self.find(about, |only| only.is_none()).or_else(|| self.of_service(None, about.trigger, about.node))
     }
 
-    /// What holds back `part`, alone or with the whole firing.
+    /// Returns the hold on `part`. It may apply to that part alone or to the whole firing.
     pub(crate) fn of_part(&self, part: WindowPart, about: WindowTarget<'_>) -> Option<TriggerHold> {
         self.find(about, |only| only.is_none_or(|only| only == part))
             .or_else(|| self.of_service(Some(part), about.trigger, about.node))
@@ -172,7 +172,8 @@ impl State {
         let node = alert.node.as_ref().and_then(|node| self.object(Kind::Node, node));
         let mut labels = node.map(|node| node.meta.labels.clone()).unwrap_or_default();
         labels.extend(alert.labels.clone());
-        // Rights for a window go by these two, so no other label may stand in for them.
+        // Always overwrite `node` and `cluster` with the alert's own. The permissions for a window depend on them, so no other label may
+        // replace them.
         for (name, value) in [("node", &alert.node), ("cluster", &alert.cluster)] {
             labels.extend(value.as_ref().map(|value| (name.to_string(), value.to_string())));
         }
@@ -187,7 +188,7 @@ impl State {
         Some(WindowTarget { trigger: Some(trigger), cluster, node, alert: self.alert_of_run(run.id) })
     }
 
-    /// Whether nobody is to hear that this run of a trigger has failed.
+    /// Whether a window mutes the message about the failure of this trigger's run.
     pub(crate) fn is_failure_muted(&self, run: &Run) -> bool {
         self.window_target(run).is_some_and(|about| OpenWindows::new(self).holds_only_messages(about))
     }

@@ -124,7 +124,7 @@ pub(super) fn check_call(draft: &Draft<'_>, spec: &Spec, errors: &mut Validation
                 &detail,
             );
         }
-        // A trigger may well watch one cluster and repair another.
+        // A trigger may watch one cluster and repair another, unless the job needs the host of the run.
         Some(_) if spec.kind() == Kind::Trigger && !needs_run_node => {}
         Some(cluster) => {
             let detail = format!("job `{name}` acts only on cluster `{cluster}`");

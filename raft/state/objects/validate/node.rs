@@ -5,7 +5,7 @@ use rscaler_util::encodings::Missing;
 
 const JVMS_MAX: usize = 64;
 
-/// Checks the JVMs of a node, and the way to it.
+/// Checks the JVMs and the jump hosts of a host.
 pub(super) fn check(draft: &Draft<'_>, name: &Name, node: &Node, errors: &mut ValidationErrors) {
     check_jvms(draft, node, errors);
     if let Some(profile) = &node.ssh_profile

@@ -34,7 +34,7 @@ pub(super) fn check_trigger(draft: &Draft<'_>, name: &Name, notify: &Notify, err
     for (pointer, actions) in notify.receivers() {
         check(|action| draft.spec(Kind::Action, action), actions, pointer, errors);
     }
-    // Triggers that depend on each other would all be silent.
+    // Refuse a cycle in `depends_on`, because triggers that depend on each other would all be silent.
     let mut seen = BTreeSet::new();
     let mut next = Vec::from_iter(&notify.depends_on);
     while let Some(other) = next.pop() {

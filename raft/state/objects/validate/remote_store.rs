@@ -10,7 +10,7 @@ pub(super) fn check(draft: &Draft<'_>, store: &RemoteStore, errors: &mut Validat
     }
 }
 
-/// Also true if there is no such counter, which is another mistake.
+/// Whether a counter's samples can be forwarded to a remote store. Also true if there is no such counter, which is a different error.
 pub(crate) fn can_be_forwarded(draft: &Draft<'_>, counter: &Name) -> bool {
     let Some(Spec::Counter(counter)) = draft.spec(Kind::Counter, counter) else { return true };
     counter.is_labelled() && !matches!(counter.source, CounterSource::Peers(_) | CounterSource::Record(_))

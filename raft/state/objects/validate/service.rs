@@ -1,4 +1,4 @@
-//! Checks the balancers and the test of health, which a cluster or its policy has.
+//! Checks the balancers and the health check of a cluster or its scaling policy.
 
 use super::super::config::Draft;
 use rscaler_model::{Action, Cluster, Kind, Name, ScalingPolicy, Service, Spec, ValidationErrors};

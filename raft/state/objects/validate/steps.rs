@@ -11,7 +11,7 @@ use rscaler_model::{
     When,
 };
 
-/// `open` are the parameters whose values come with each start.
+/// Checks steps together with their actions. `open` has the parameters that get their values only when a run starts.
 pub(super) fn check(draft: &Draft<'_>, steps: &[Step], open: &[Parameter], errors: &mut ValidationErrors) {
     let action_named = |name: &Name| draft.spec(Kind::Action, name)?.get::<Action>();
     let mut results = BTreeSet::<&str>::new();
@@ -61,7 +61,7 @@ pub(super) fn check(draft: &Draft<'_>, steps: &[Step], open: &[Parameter], error
             "only a script can have a secret result",
         );
         Parameter::check_arguments(&parameters, &options.with, &at("with"), errors);
-        // Only credentials of objects are sealed again when the keys change.
+        // Refuse sealed values in steps, because only the credentials of objects are sealed again when the keys change.
         errors.require(!options.with.values().any(is_sealed), &at("with"), "write `{secret: NAME}`");
     }
 }
