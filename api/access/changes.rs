@@ -84,12 +84,12 @@ impl Caller {
         if let Some(after) = &after {
             self.may_own(state, name, after)?;
             if kind != Kind::MaintenanceWindow && before.is_none_or(|before| before.spec != after.spec) {
-                self.may_refer(state, before.map(|it| &it.spec), &after.spec)?;
+                self.may_refer(state, before.map(|object| &object.spec), &after.spec)?;
                 self.may_reach(&after.spec)?;
             }
             self.may_change_targets(state, name, before, after)?;
             match kind {
-                Kind::Node => self.may_attract(state, name, before.map(|it| &it.meta), &after.meta)?,
+                Kind::Node => self.may_attract(state, name, before.map(|object| &object.meta), &after.meta)?,
                 // Secrets, profiles and old runs may still name a cluster that was deleted.
                 Kind::Cluster if before.is_none() => self.need(ADMINISTER)?,
                 Kind::Cluster => {
@@ -192,9 +192,9 @@ impl Caller {
     ) -> Result<(), Problem> {
         let (name, cluster) = match &after.spec {
             Spec::Cluster(cluster) => {
-                let old = before.and_then(|it| it.spec.get::<Cluster>());
-                if old.is_some_and(|it| {
-                    it.target_groups == cluster.target_groups && it.follow == cluster.follow
+                let old = before.and_then(|object| object.spec.get::<Cluster>());
+                if old.is_some_and(|old| {
+                    old.target_groups == cluster.target_groups && old.follow == cluster.follow
                 }) {
                     return Ok(());
                 }
@@ -202,13 +202,13 @@ impl Caller {
             }
             Spec::Node(node)
                 if instance_in(after).is_some()
-                    && instance_in(after) != before.and_then(|it| instance_in(it)) =>
+                    && instance_in(after) != before.and_then(|spec| instance_in(spec)) =>
             {
                 (&node.cluster, state.spec(Kind::Cluster, &node.cluster).and_then(Spec::get::<Cluster>))
             }
             _ => return Ok(()),
         };
-        let Some(cluster) = cluster.filter(|it| !it.target_groups.is_empty()) else { return Ok(()) };
+        let Some(cluster) = cluster.filter(|cluster| !cluster.target_groups.is_empty()) else { return Ok(()) };
         let profiles = target_groups::profiles_of(state, name, cluster);
         if profiles.is_empty() {
             return Err(self.lacks(
@@ -274,7 +274,7 @@ impl Caller {
                         !can_attract(state, job, &given, template, node, after)
                     });
                 // With variables, any new value of a label may be the one that a run asks for.
-                let keys = template.into_iter().flat_map(|it| &it.labels.0).map(|(key, _)| key);
+                let keys = template.into_iter().flat_map(|template| &template.labels.0).map(|(key, _)| key);
                 let has_fitted = before.is_some_and(|before| {
                     fits(before) && keys.clone().all(|key| before.labels.get(key) == after.labels.get(key))
                 });
@@ -320,5 +320,5 @@ fn goes_as_before(secret: &Name, before: Option<&Spec>, after: &Spec) -> bool {
         entry.password.as_ref() == Some(secret)
             || matches!(&entry.ca, Some(rscaler_model::Value::Secret(name)) if name == secret)
     });
-    entries.all(|it| it.is_ignored || before.services.contains(it))
+    entries.all(|server| server.is_ignored || before.services.contains(server))
 }

@@ -241,7 +241,7 @@ impl Caller {
                 let mut clusters = state.objects_of(Kind::Cluster).map(|(cluster, _)| cluster);
                 trigger
                     .only_cluster()
-                    .map_or_else(|| clusters.any(|it| trigger.covers(it) && is_seen(it)), is_seen)
+                    .map_or_else(|| clusters.any(|cluster| trigger.covers(cluster) && is_seen(cluster)), is_seen)
             }),
             ResourceRef::Object(Kind::Dashboard, name) => {
                 let dashboard =
@@ -273,7 +273,7 @@ impl Caller {
         let node = alert
             .node
             .as_ref()
-            .filter(|node| state.node(node).map(|it| &it.cluster) == alert.cluster.as_ref());
+            .filter(|node| state.node(node).map(|host| &host.cluster) == alert.cluster.as_ref());
         self.has(right)
             || node.is_some_and(|node| has_for(Kind::Node, node))
             || alert.cluster.as_ref().is_some_and(|cluster| has_for(Kind::Cluster, cluster))
@@ -295,7 +295,7 @@ impl Caller {
             |about| {
                 // The name may have belonged to somebody else's object.
                 let is_same =
-                    |kind, name| state.object(kind, name).is_some_and(|it| it.meta.created <= event.at);
+                    |kind, name| state.object(kind, name).is_some_and(|object| object.meta.created <= event.at);
                 let fits = match &about {
                     ResourceRef::Object(kind, name) => !kind.is_of_access() && is_same(*kind, name),
                     ResourceRef::Run(_) | ResourceRef::Task(_) => true,
@@ -308,7 +308,7 @@ impl Caller {
     /// Whether the caller may see a version of a maintenance window that was stored at `at`, even if the window is gone.
     pub fn sees_window(&self, state: &State, name: &Name, version: &Object, at: Timestamp) -> bool {
         // The name may have belonged to somebody else's host.
-        let is_same = |kind, name| state.object(kind, name).is_some_and(|it| it.meta.created <= at);
+        let is_same = |kind, name| state.object(kind, name).is_some_and(|object| object.meta.created <= at);
         let has_same_scope = match version.spec.get::<MaintenanceWindow>().map(|window| &window.scope) {
             Some(WindowScope::Node(node)) => is_same(Kind::Node, node),
             Some(WindowScope::Cluster(cluster)) => is_same(Kind::Cluster, cluster),
@@ -328,7 +328,7 @@ impl Caller {
             Right::Secrets => "the right `secrets`".to_string(),
         };
         let mut has: Vec<String> =
-            self.grants.iter().take(6).map(|it| rscaler_types::Grant::from(it).to_string()).collect();
+            self.grants.iter().take(6).map(|grant| rscaler_types::Grant::from(grant).to_string()).collect();
         has.extend((self.grants.len() > has.len()).then(|| "more".to_string()));
         let has = if has.is_empty() { "no role".to_string() } else { format!("role {}", has.join("; ")) };
         Problem::forbidden(format!("this needs {needed}{place}; {} has {has}", self.actor))

@@ -109,7 +109,7 @@ pub(crate) fn of_object<'a>(state: &'a State, name: &'a Name, object: &'a Object
 }
 
 fn of_trigger<'a>(state: &'a State, trigger: &'a Trigger) -> Vec<Place<'a>> {
-    trigger.clusters().map(|it| it.map(|name| of_cluster(state, name.as_str())).unwrap_or_default()).collect()
+    trigger.clusters().map(|cluster| cluster.map(|name| of_cluster(state, name.as_str())).unwrap_or_default()).collect()
 }
 
 fn of_window<'a>(state: &'a State, window: &'a MaintenanceWindow) -> Vec<Place<'a>> {

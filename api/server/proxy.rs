@@ -191,7 +191,7 @@ mod tests {
     #[test]
     fn a_base_path_is_plain() {
         let read = |text| checked_base_path(&headers(FORWARDED_PREFIX, &[text])).ok().map(str::to_string);
-        assert_eq!(["/ops/rscaler/", "/", ""].map(|it| read(it).unwrap()), ["/ops/rscaler", "", ""]);
+        assert_eq!(["/ops/rscaler/", "/", ""].map(|prefix| read(prefix).unwrap()), ["/ops/rscaler", "", ""]);
         assert!(checked_base_path(&headers(FORWARDED_PREFIX, &["/ops", "/rscaler"])).is_err());
         for wrong in ["rscaler", "//example.org", "/a/../b", "/a\"b", "/a;b", "https://example.org/a"] {
             assert_eq!(read(wrong), None, "{wrong}");
@@ -226,7 +226,7 @@ mod tests {
     #[test]
     fn only_whole_segments_are_stripped() {
         let strip = |uri: &str| strip_base_path(&uri.parse().unwrap(), "/ops").map(|uri| uri.to_string());
-        assert_eq!(["/ops/a%2Fb?c", "/ops", "/ops?c"].map(|it| strip(it).unwrap()), ["/a%2Fb?c", "/", "/?c"]);
+        assert_eq!(["/ops/a%2Fb?c", "/ops", "/ops?c"].map(|uri| strip(uri).unwrap()), ["/a%2Fb?c", "/", "/?c"]);
         assert_eq!(["/opsx", "/api/v1"].map(strip), [None, None]);
     }
 }

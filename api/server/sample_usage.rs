@@ -22,10 +22,10 @@ pub(crate) struct Census {
 impl Census {
     /// The `last` one if the store, whose status is `now`, has hardly changed since. Otherwise a new one.
     pub(crate) fn recent(last: &Mutex<Option<Census>>, handle: &Handle, now: &StoreStatus) -> Census {
-        let is_good = |it: &Census| {
-            let has_same_series = it.status.series.abs_diff(now.series) < now.series / 50;
-            let has_few_new_samples = it.status.accepted.abs_diff(now.accepted) < 20 * now.series as u64;
-            let is_young = it.taken.elapsed() < CENSUS_AGE_MAX;
+        let is_good = |census: &Census| {
+            let has_same_series = census.status.series.abs_diff(now.series) < now.series / 50;
+            let has_few_new_samples = census.status.accepted.abs_diff(now.accepted) < 20 * now.series as u64;
+            let is_young = census.taken.elapsed() < CENSUS_AGE_MAX;
             now.series > MANY_SERIES && has_same_series && has_few_new_samples && is_young
         };
         let known = last.lock().clone().filter(is_good);

@@ -54,7 +54,7 @@ impl Claims {
 
     /// A claim, unless it is an address that is not verified. With that, people could take the name and the role of a colleague.
     pub(super) fn trusted(&self, name: &str) -> Option<&Value> {
-        let is_true = |claim: &str| self.0.get(claim).is_some_and(|it| *it == true || *it == "true");
+        let is_true = |claim: &str| self.0.get(claim).is_some_and(|flag| *flag == true || *flag == "true");
         let is_trusted = VERIFIED_BY.iter().all(|(claim, verified)| *claim != name || is_true(verified));
         find(&self.0, name).filter(|_| is_trusted)
     }

@@ -17,13 +17,13 @@ use rscaler_types::Problem;
 const BYTES_MIN: u64 = 4096;
 
 pub(super) fn accepts_gzip(headers: &HeaderMap) -> bool {
-    let accepted = headers.get(header::ACCEPT_ENCODING).and_then(|it| it.to_str().ok());
+    let accepted = headers.get(header::ACCEPT_ENCODING).and_then(|encodings| encodings.to_str().ok());
     accepted.is_some_and(|accepted| rscaler_ui::accepts(accepted, "gzip"))
 }
 
 /// Leaves streams as they are, and objects with an ETag, which stands for their exact bytes.
 pub(super) async fn gzip(response: Response) -> Answer {
-    let is_json = response.headers().get(header::CONTENT_TYPE).is_some_and(|it| it == "application/json");
+    let is_json = response.headers().get(header::CONTENT_TYPE).is_some_and(|media_type| media_type == "application/json");
     let is_large = response.body().size_hint().exact().is_some_and(|bytes| bytes >= BYTES_MIN);
     if !is_json || !is_large || response.headers().contains_key(header::ETAG) {
         return Ok(response);

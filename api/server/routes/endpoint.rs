@@ -224,7 +224,7 @@ impl Endpoint {
     /// For the queries of Prometheus's API.
     pub(crate) fn of_prometheus(mut self) -> Endpoint {
         self.operation.parameters.iter_mut().for_each(|all| {
-            all.retain(|it| !matches!(it, RefOr::T(it) if it.name == "Idempotency-Key"));
+            all.retain(|parameter| !matches!(parameter, RefOr::T(inline) if inline.name == "Idempotency-Key"));
         });
         self.operation.responses.responses.remove("default");
         let error = ResponseBuilder::new()

@@ -22,7 +22,7 @@ pub(crate) fn tool_of(path: &Path, content: &mut dyn Read) -> io::Result<Option<
     content.take(START_BYTES).read_to_end(&mut start)?;
     let start = String::from_utf8_lossy(&start);
     let has =
-        |beginnings: &[&str]| start.lines().any(|line| beginnings.iter().any(|it| line.starts_with(it)));
+        |beginnings: &[&str]| start.lines().any(|line| beginnings.iter().any(|beginning| line.starts_with(beginning)));
     if ending == "pp" {
         let only_defines = start.lines().any(|line| {
             line.starts_with("define ")

@@ -286,7 +286,7 @@ async fn push(mut request: Request) -> Answer {
         return Err(Problem::internal(&format!("an unexpected reply: {reply:?}")));
     };
     let seen =
-        |state: &State| state.current_version(&project).filter(|it| it.number >= stored.version).map(drop);
+        |state: &State| state.current_version(&project).filter(|current| current.number >= stored.version).map(drop);
     request.ctx.wait_for(seen).await;
     let changed = stored.effect != Effect::Unchanged;
     let warning = request

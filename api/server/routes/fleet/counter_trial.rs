@@ -105,10 +105,10 @@ fn place(
     asked: &TryCounter,
 ) -> Result<(Name, Option<Name>), Problem> {
     let is_meant =
-        |cluster: &Name| counter.covers(cluster) && asked.cluster.as_ref().is_none_or(|it| it == cluster);
-    let mut clusters = state.objects_of(Kind::Cluster).map(|(cluster, _)| cluster).filter(|it| is_meant(it));
+        |cluster: &Name| counter.covers(cluster) && asked.cluster.as_ref().is_none_or(|wanted| wanted == cluster);
+    let mut clusters = state.objects_of(Kind::Cluster).map(|(cluster, _)| cluster).filter(|cluster| is_meant(cluster));
     if let Some(cluster) =
-        asked.cluster.as_ref().filter(|it| !is_meant(it) || state.object(Kind::Cluster, it).is_none())
+        asked.cluster.as_ref().filter(|cluster| !is_meant(cluster) || state.object(Kind::Cluster, cluster).is_none())
     {
         return Err(Problem::field("/cluster", format!("counter `{name}` covers no cluster `{cluster}`")));
     }
@@ -127,7 +127,7 @@ fn place(
         return Ok((cluster.clone(), None));
     }
     let readable = |node: &Name| {
-        let found = state.node(node).filter(|it| is_meant(&it.cluster) && counter.is_read_on(it))?;
+        let found = state.node(node).filter(|host| is_meant(&host.cluster) && counter.is_read_on(host))?;
         Some((found.cluster.clone(), Some(node.clone())))
     };
     let needs = if reads_jvms(counter) { "a JVM" } else { "an ssh_profile" };

@@ -119,7 +119,7 @@ fn is_read(state: &State, name: &Name, checks: &[&CheckStatus]) -> bool {
     let samples = counters().filter_map(|(counter, _)| newest_sample(state, counter, name));
     let newest = checks.iter().map(|status| status.last).chain(samples).max();
     let is_absent = |(counter, status): (&Name, &std::sync::Arc<CheckStatus>)| {
-        state.counter(counter).is_some_and(|it| rscaler_types::Check::says_absent(it, status))
+        state.counter(counter).is_some_and(|definition| rscaler_types::Check::says_absent(definition, status))
     };
     // A script that has found nothing to read is asked again only after five minutes.
     let is_resting = !checks.is_empty() && state.checks_of(name).all(is_absent);
@@ -130,7 +130,7 @@ fn is_read(state: &State, name: &Name, checks: &[&CheckStatus]) -> bool {
 /// When a counter with labels was last read, if its readings have failed since. The first failure has ended all its series
 /// but `up` and the like.
 fn last_good_reading(state: &State, counter: &Name, node: &Name) -> Option<Timestamp> {
-    let definition = state.counter(counter).filter(|it| it.is_labelled() && !it.is_read_on_clusters())?;
+    let definition = state.counter(counter).filter(|definition| definition.is_labelled() && !definition.is_read_on_clusters())?;
     let store = state.series();
     let all = store.of_counter_on(counter.as_str(), node.as_str());
     let some = all.iter().step_by(all.len().div_ceil(SERIES_LOOKED_AT).max(1));

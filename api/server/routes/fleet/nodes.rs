@@ -172,7 +172,7 @@ fn shown(state: &State, node: Name, counter: Name, status: &CheckStatus) -> Chec
 
 /// The time of the newest sample of a counter on a node.
 pub(crate) fn newest_sample(state: &State, counter: &Name, node: &Name) -> Option<Timestamp> {
-    if let Some(definition) = state.counter(counter).filter(|it| it.is_labelled()) {
+    if let Some(definition) = state.counter(counter).filter(|definition| definition.is_labelled()) {
         return newest_of_targets(
             state,
             counter,
@@ -195,7 +195,7 @@ fn newest_of_targets(state: &State, counter: &Name, node: &Name, is_sent: bool) 
     let store = state.series();
     let first = Target { place, counter, text: Arc::default() };
     let targets =
-        store.targets_from(&first).take_while(|it| it.place == first.place && it.counter == first.counter);
+        store.targets_from(&first).take_while(|target| target.place == first.place && target.counter == first.counter);
     let up = |target: &Target| {
         let key = KeyRef::of_target(target);
         store.target_series(key).id(UP)

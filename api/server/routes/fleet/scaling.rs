@@ -218,7 +218,7 @@ fn report(state: &State, cluster: &Name) -> Option<ClusterScaling> {
     let mut shown = size_and_rules(state, &observed)?;
     shown.warnings = scaling_notes::warnings(state, &observed);
     // A reason that is a trouble is among the warnings.
-    for reason in observed.service.reasons.iter().filter(|it| !it.kind.needs_person()) {
+    for reason in observed.service.reasons.iter().filter(|reason| !reason.kind.needs_person()) {
         shown.explanation += &format!(" {reason}");
     }
     for sentence in shown.warnings.iter().chain(&scaling_notes::remarks(state, cluster)) {
@@ -226,10 +226,10 @@ fn report(state: &State, cluster: &Name) -> Option<ClusterScaling> {
     }
     shown.readable_explanation = readable(&shown.explanation, old_wording::reason);
     shown.readable_decisions =
-        shown.decisions.iter().map(|it| old_wording::scaling_reason(&it.reason)).collect();
+        shown.decisions.iter().map(|decision| old_wording::scaling_reason(&decision.reason)).collect();
     for machine in &mut shown.machines {
         machine.readable_wait =
-            machine.waiting.as_ref().and_then(|it| readable(&it.reason, old_wording::machine_wait));
+            machine.waiting.as_ref().and_then(|wait| readable(&wait.reason, old_wording::machine_wait));
     }
     Some(shown)
 }
@@ -327,7 +327,7 @@ fn size_and_rules(state: &State, observed: &Cluster) -> Option<ClusterScaling> {
         .service
         .reasons
         .iter()
-        .any(|it| it.kind.is_degraded() || it.kind == ReasonKind::KeptForWorse);
+        .any(|reason| reason.kind.is_degraded() || reason.kind == ReasonKind::KeptForWorse);
     if is_steady && is_held_back && verdict.held.is_none() {
         // The planner's reasons follow.
         shown.explanation = format!("It should have {} in good health.", nodes(row.desired));

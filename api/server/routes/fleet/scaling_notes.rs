@@ -22,7 +22,7 @@ pub(super) fn warnings(state: &State, cluster: &Cluster) -> Vec<String> {
         found.insert(0, troubles::Trouble::new(cause).in_cluster(&cluster.name));
     }
     let disowned = Hosts::of(state.disowned_nodes_of(&cluster.name)).map(|hosts| wording::disowned(&hosts));
-    disowned.into_iter().chain(found.iter().map(|it| wording::detail(it, Audience::Restricted))).collect()
+    disowned.into_iter().chain(found.iter().map(|trouble| wording::detail(trouble, Audience::Restricted))).collect()
 }
 
 /// The machines that are being removed although they have never served.
@@ -30,7 +30,7 @@ pub(super) fn given_up(state: &State, cluster: &Name) -> Vec<Name> {
     let leaving = state.machines_of(cluster).filter(|(_, machine)| machine.stage == MachineStage::Leaving);
     leaving
         .map(|(node, _)| node)
-        .filter(|node| state.machine_facts(node).is_some_and(|it| it.never_served))
+        .filter(|node| state.machine_facts(node).is_some_and(|facts| facts.never_served))
         .cloned()
         .collect()
 }
@@ -69,7 +69,7 @@ fn setter(policy: &ScalingPolicy, field: &str, value: u32) -> String {
 /// Whether the new machines of a cluster get what a run has done, if a person may wonder about that.
 pub(crate) fn for_new_machines(state: &State, run: &Run) -> Option<String> {
     let released =
-        run.scope.cluster.iter().find(|cluster| state.releases_of(cluster).iter().any(|it| it.run == run.id));
+        run.scope.cluster.iter().find(|cluster| state.releases_of(cluster).iter().any(|release| release.run == run.id));
     if let Some(cluster) = released {
         if run.state != RunState::Succeeded && release_reuse::kind_of(run) == Some(SourceKind::Rollback) {
             return Some(format!(
@@ -101,7 +101,7 @@ pub(crate) fn for_new_machines(state: &State, run: &Run) -> Option<String> {
     }
     let cluster = run.scope.cluster.as_ref()?;
     let deploy = state.action(&state.policy_of(cluster)?.1.deploy)?;
-    let has_missed = run.left_out.iter().any(|it| it.stage < MachineStage::InService);
+    let has_missed = run.left_out.iter().any(|host| host.stage < MachineStage::InService);
     let mut steps = run
         .steps
         .iter()
@@ -138,7 +138,7 @@ fn partial_release(state: &State, run: &Run, cluster: &Name) -> Option<String> {
 fn gives_other_values(state: &State, step: &RunStep, others: &Arguments) -> bool {
     let action = step.action.as_ref().and_then(|name| state.action(name));
     let is_declared =
-        |name: &String| action.is_some_and(|action| action.parameters.iter().any(|it| it.name == *name));
+        |name: &String| action.is_some_and(|action| action.parameters.iter().any(|parameter| parameter.name == *name));
     step.with
         .iter()
         .any(|(name, value)| others.get(name).map_or_else(|| is_declared(name), |other| other != value))
@@ -150,7 +150,7 @@ fn beside_release(state: &State, run: &Run) -> Option<String> {
         let action = step.action.as_ref()?;
         let first = state.task(step.all_tasks().next()?).and_then(|task| state.node(task.node.as_ref()?));
         let cluster = first.map(|node| &node.cluster).or(run.scope.cluster.as_ref())?;
-        let release = state.releases_of(cluster).iter().find(|it| it.values_for(action).is_some_and(|with| gives_other_values(state, step, with)))?;
+        let release = state.releases_of(cluster).iter().find(|release| release.values_for(action).is_some_and(|with| gives_other_values(state, step, with)))?;
         Some(format!(
             "new hosts of cluster `{cluster}` still get `{action}` with the values of run {}: to change that, run job `{}`",
             release.run, release.job

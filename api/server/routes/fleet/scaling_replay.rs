@@ -97,9 +97,9 @@ impl History {
                 (Some(expression), _) => {
                     (policy.interval().max(Duration::from_millis(STEP_MS.unsigned_abs())), expression)
                 }
-                (None, Some(it)) => (
-                    it.interval,
-                    if let CounterSource::Query(query) = &it.source { &query.query } else { "" },
+                (None, Some(counter)) => (
+                    counter.interval,
+                    if let CounterSource::Query(query) = &counter.source { &query.query } else { "" },
                 ),
                 (None, None) => (Duration::ZERO, ""),
             };

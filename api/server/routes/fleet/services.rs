@@ -41,7 +41,7 @@ async fn list(request: Request) -> Answer {
     let caller = request.caller()?;
     let first = after.split(' ').next().unwrap_or_default();
     let names: Vec<Name> = request.ctx.handle().read(|state| {
-        let is_of = |name: &Name, cluster: &Name| state.node(name).is_some_and(|it| it.cluster == *cluster);
+        let is_of = |name: &Name, cluster: &Name| state.node(name).is_some_and(|node| node.cluster == *cluster);
         let all = state.objects_of(Kind::Node).map(|(name, _)| name);
         all.filter(|name| name.as_str() >= first && node.as_ref().is_none_or(|only| *name == only))
             .filter(|name| cluster.as_ref().is_none_or(|cluster| is_of(name, cluster)))
@@ -54,7 +54,7 @@ async fn list(request: Request) -> Answer {
     for name in names {
         let mut own = request.ctx.handle().read(|state| of_host(state, &name));
         own.sort_by_cached_key(key);
-        items.extend(own.into_iter().filter(|it| key(it) > after));
+        items.extend(own.into_iter().filter(|service| key(service) > after));
         if items.len() > limit {
             break;
         }
@@ -85,10 +85,10 @@ pub(crate) fn of_host(state: &State, name: &Name) -> Vec<ServiceStatus> {
         all.extend(Reading { host, pack, counter, definition, check, named }.services());
     }
     let named = servers::named_on(state, name);
-    let of_entries = named.iter().map(|it| (it.pack.as_str(), it.server.as_deref(), it.is_ignored));
-    let is_named = |jvm: &&Name| named.iter().any(|it| it.server.as_deref() == Some(jvm.as_str()));
+    let of_entries = named.iter().map(|named| (named.pack.as_str(), named.server.as_deref(), named.is_ignored));
+    let is_named = |jvm: &&Name| named.iter().any(|named| named.server.as_deref() == Some(jvm.as_str()));
     let jvms =
-        node.jvms.iter().filter(|it| !is_named(it)).map(|it| (NamedServer::JVM, Some(it.as_str()), false));
+        node.jvms.iter().filter(|jvm| !is_named(jvm)).map(|jvm| (NamedServer::JVM, Some(jvm.as_str()), false));
     for (pack, server, is_ignored) in of_entries.chain(jvms).filter(|(pack, ..)| !read_packs.contains(pack)) {
         let unread = || format!("no counter of the pack `{pack}` reads this host: see `rscaler packs list`");
         all.push(match is_ignored {
@@ -140,9 +140,9 @@ impl Reading<'_> {
         let Host { state, name, .. } = self.host;
         let mut all = self.judged();
         // A sample has the time at which its reading began.
-        let is_absent = self.check.is_some_and(|it| Check::says_absent(self.definition, it));
+        let is_absent = self.check.is_some_and(|check| Check::says_absent(self.definition, check));
         let newest = if is_absent { None } else { newest_sample(state, self.counter, name) };
-        let read_at = newest.or(self.check.map(|it| it.last));
+        let read_at = newest.or(self.check.map(|check| check.last));
         for service in &mut all {
             service.counter = Some(self.counter.clone());
             service.read_at = read_at.map(Into::into);
@@ -157,16 +157,16 @@ impl Reading<'_> {
         }
         let doubt = self.doubt();
         let read = servers::last_read(state, name, self.counter);
-        let mut names: BTreeSet<&str> = read.iter().map(|it| it.name.as_str()).collect();
-        names.extend(self.named.iter().filter_map(|it| it.server.as_deref()));
+        let mut names: BTreeSet<&str> = read.iter().map(|server| server.name.as_str()).collect();
+        names.extend(self.named.iter().filter_map(|named| named.server.as_deref()));
         if let CounterSource::Jvm(counter) = &self.definition.source {
-            names.extend(self.host.node.jvms.iter().filter(|it| counter.reads(it)).map(Name::as_str));
+            names.extend(self.host.node.jvms.iter().filter(|jvm| counter.reads(jvm)).map(Name::as_str));
         }
         let of_server = |server: &str| {
             let service = |state| self.host.service(self.pack, Some(server), state);
             let unknown =
                 |why: &str| ServiceStatus { reason: Some(why.into()), ..service(ServiceState::Unknown) };
-            match (read.iter().find(|it| it.name == server), &doubt) {
+            match (read.iter().find(|reading| reading.name == server), &doubt) {
                 _ if !servers::follows_names(state, self.counter) => {
                     unknown("the counter's script knows no named servers: see `rscaler packs update`")
                 }
@@ -193,7 +193,7 @@ impl Reading<'_> {
             return Some(why.clone());
         }
         let newest = newest_sample(state, self.counter, name).map_or(check.last, |at| at.max(check.last));
-        let has_failed_since = state.checks_of(name).any(|(_, it)| it.failure.is_some() && it.last > newest);
+        let has_failed_since = state.checks_of(name).any(|(_, other)| other.failure.is_some() && other.last > newest);
         // Another counter may have learnt it first.
         if has_failed_since && !is_by_jvm && state.has_unreachable_check(name) {
             return Some("its host does not answer".to_string());
@@ -211,8 +211,8 @@ impl Reading<'_> {
             Health::Up => ServiceState::Up,
         };
         ServiceStatus {
-            reason: Some(server.reason.clone()).filter(|it| !it.is_empty()),
-            temporary: packs::with_servers().any(|it| it == self.pack) && !self.is_remembered(&server.name),
+            reason: Some(server.reason.clone()).filter(|reason| !reason.is_empty()),
+            temporary: packs::with_servers().any(|pack| pack == self.pack) && !self.is_remembered(&server.name),
             grant: grants::for_server(self.pack, &server.name, &server.grant),
             ..self.host.service(self.pack, Some(&server.name), state)
         }

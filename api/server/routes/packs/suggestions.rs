@@ -86,18 +86,18 @@ impl Suggester<'_> {
             "node_memory_MemAvailable_bytes",
             "node_memory_MemTotal_bytes",
         ];
-        let is_linux = |source: &CounterSource| matches!(source, CounterSource::Linux(it) if read.iter().all(|metric| it.filter.accepts(metric)));
+        let is_linux = |source: &CounterSource| matches!(source, CounterSource::Linux(linux) if read.iter().all(|metric| linux.filter.accepts(metric)));
         let counter = self.fitting_counter(is_linux);
         let is_collected = |group: &str| match counter
             .and_then(|name| self.state.counter(name))
-            .map(|it| &it.source)
+            .map(|counter| &counter.source)
         {
-            Some(CounterSource::Linux(linux)) => linux.collect.iter().any(|it| it == group || it == "all"),
+            Some(CounterSource::Linux(linux)) => linux.collect.iter().any(|collected| collected == group || collected == "all"),
             _ => true,
         };
         let mut all = vec![self.counter(&LINUX, counter.is_some())];
-        let possible = LINUX.members().iter().filter(|it| it.needs.as_deref().is_none_or(is_collected));
-        all.extend(possible.filter_map(|it| self.trigger(&LINUX, it)));
+        let possible = LINUX.members().iter().filter(|member| member.needs.as_deref().is_none_or(is_collected));
+        all.extend(possible.filter_map(|member| self.trigger(&LINUX, member)));
         all.extend(self.jvm());
         all.extend(packs.iter().map(|pack| self.pack(pack)));
         all
@@ -106,10 +106,10 @@ impl Suggester<'_> {
     /// A pack is present if its counter is. Then people may have edited or deleted the rest.
     fn pack(&self, pack: &Pack) -> Suggestion {
         let mut counters = self.specs_of_pack(pack, Kind::Counter);
-        let counter = counters.find(|(_, it)| it.get::<Counter>().is_some_and(|it| it.covers(self.cluster)));
+        let counter = counters.find(|(_, spec)| spec.get::<Counter>().is_some_and(|counter| counter.covers(self.cluster)));
         let counter = counter.map(|(name, _)| name.to_string());
         let missing = if counter.is_some() { Vec::new() } else { pack.documents() };
-        let missing = missing.into_iter().filter_map(|it| self.of_pack(pack, it));
+        let missing = missing.into_iter().filter_map(|document| self.of_pack(pack, document));
         let description = description_of(pack.members().first());
         Suggestion { pack: true, counter, ..suggestion(pack.name, pack.title, description, missing) }
     }
@@ -117,7 +117,7 @@ impl Suggester<'_> {
     fn specs_of_pack(&self, pack: &Pack, kind: Kind) -> impl Iterator<Item = (&Name, &Spec)> {
         let labelled = self.state.objects_of(kind);
         let labelled =
-            labelled.filter(|(_, it)| it.meta.labels.get(packs::LABEL).is_some_and(|it| it == pack.name));
+            labelled.filter(|(_, object)| object.meta.labels.get(packs::LABEL).is_some_and(|label| label == pack.name));
         labelled.map(|(name, object)| (name, &object.spec))
     }
 
@@ -132,8 +132,8 @@ impl Suggester<'_> {
             }
             kind => {
                 let mut dashboards =
-                    self.specs_of_pack(pack, kind).filter_map(|(_, it)| it.get::<Dashboard>());
-                if dashboards.any(|it| it.cluster.as_ref().is_none_or(|its| its == self.cluster)) {
+                    self.specs_of_pack(pack, kind).filter_map(|(_, spec)| spec.get::<Dashboard>());
+                if dashboards.any(|dashboard| dashboard.cluster.as_ref().is_none_or(|its| its == self.cluster)) {
                     return None;
                 }
                 let wanted = if self.is_admin { id } else { format!("{id}-{}", self.cluster) };
@@ -152,9 +152,9 @@ impl Suggester<'_> {
         if nodes.all(|node| node.jvms.is_empty()) {
             return Vec::new();
         }
-        let reads_all = |source: &CounterSource| matches!(source, CounterSource::Jvm(it) if it.jvms.is_empty() && it.filter.accepts("jvm_memory_used_bytes"));
+        let reads_all = |source: &CounterSource| matches!(source, CounterSource::Jvm(jvm) if jvm.jvms.is_empty() && jvm.filter.accepts("jvm_memory_used_bytes"));
         let counter = self.counter(&JVM, self.fitting_counter(reads_all).is_some());
-        [counter].into_iter().chain(JVM.members().iter().filter_map(|it| self.trigger(&JVM, it))).collect()
+        [counter].into_iter().chain(JVM.members().iter().filter_map(|member| self.trigger(&JVM, member))).collect()
     }
 
     /// The triggers that were made from an offer, each with whether it watches the cluster.
@@ -162,9 +162,9 @@ impl Suggester<'_> {
         let made = self
             .state
             .objects_of(Kind::Trigger)
-            .filter(move |(_, it)| it.meta.labels.get(TRIGGER_LABEL).is_some_and(|it| it == id));
+            .filter(move |(_, object)| object.meta.labels.get(TRIGGER_LABEL).is_some_and(|label| label == id));
         made.map(|(name, object)| {
-            (name, object.spec.get::<Trigger>().is_some_and(|it| it.covers(self.cluster)))
+            (name, object.spec.get::<Trigger>().is_some_and(|trigger| trigger.covers(self.cluster)))
         })
     }
 
@@ -184,10 +184,10 @@ impl Suggester<'_> {
     /// Names the action of a trigger's step after the trigger. Returns the action, unless such a one exists already.
     fn place_thread_dump(&self, pack: &Pack, name: &str, trigger: &mut Value) -> Option<Value> {
         let named = trigger.pointer_mut("/steps/0/action")?;
-        let mut action = pack.members().iter().find(|it| *named == it.name())?.document.clone();
+        let mut action = pack.members().iter().find(|member| *named == member.name())?.document.clone();
         let wanted = format!("{name:.44}-thread-dump");
         let stored = Name::new(&wanted).ok().and_then(|name| self.state.action(&name));
-        if stored.is_some_and(|it| matches!(&it.kind, ActionKind::JmxInvoke(it) if action["mbean"] == it.mbean.as_str() && it.jvm.is_none())) {
+        if stored.is_some_and(|stored| matches!(&stored.kind, ActionKind::JmxInvoke(invoke) if action["mbean"] == invoke.mbean.as_str() && invoke.jvm.is_none())) {
             *named = json!(wanted);
             return None;
         }
@@ -220,7 +220,7 @@ impl Suggester<'_> {
     /// The counter of a pack whose triggers are offered one by one.
     fn counter(&self, pack: &Pack, is_present: bool) -> Suggestion {
         let member = pack.members().first();
-        let mut document = if is_present { None } else { member.map(|it| it.document.clone()) };
+        let mut document = if is_present { None } else { member.map(|member| member.document.clone()) };
         if let Some(document) = &mut document {
             self.place_counter(pack.name, document);
         }
@@ -254,7 +254,7 @@ fn suggestion(
 }
 
 fn description_of(member: Option<&Member>) -> &str {
-    member.and_then(|it| it.document["description"].as_str()).unwrap_or_default()
+    member.and_then(|member| member.document["description"].as_str()).unwrap_or_default()
 }
 
 fn find_counter(state: &State, fits: impl Fn(&Counter) -> bool) -> Option<&Name> {

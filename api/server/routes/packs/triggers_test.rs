@@ -10,7 +10,7 @@ use rscaler_promql::{Memory, Options, Query, Value};
 fn holds_after(id: &str, series: &[(&str, f64)], fall: f64) -> bool {
     let mut memory = Memory::default();
     for (at, (labels, value)) in series.iter().enumerate() {
-        let labels = labels.split(' ').filter_map(|it| it.split_once('=')).chain([("node", "web01")]);
+        let labels = labels.split(' ').filter_map(|label| label.split_once('=')).chain([("node", "web01")]);
         let before = if at == 0 { value + fall } else { *value };
         memory.add(rscaler_labels::Labels::new(labels), [(-60_000, before), (0, *value)]);
     }
@@ -24,7 +24,7 @@ fn holds_after(id: &str, series: &[(&str, f64)], fall: f64) -> bool {
             [(0, 1.0)],
         );
     }
-    let trigger = LINUX.members().iter().chain(JVM.members()).find(|it| it.name() == id).unwrap();
+    let trigger = LINUX.members().iter().chain(JVM.members()).find(|member| member.name() == id).unwrap();
     let query = Query::parse(trigger.document["expr"].as_str().unwrap()).unwrap();
     let answer = query.instant(&memory, 0, &Options::default()).unwrap();
     matches!(answer.value, Value::Vector(_, found) if !found.is_empty())
@@ -110,7 +110,7 @@ fn the_cache_of_zfs_counts_as_available_down_to_its_minimum() {
 
 #[test]
 fn a_kill_for_memory_is_left_to_the_pack_of_containers_only_if_that_reports_it() {
-    let trigger = LINUX.members().iter().find(|it| it.name() == "oom-kill").unwrap();
+    let trigger = LINUX.members().iter().find(|member| member.name() == "oom-kill").unwrap();
     let query = Query::parse(trigger.document["expr"].as_str().unwrap()).unwrap();
     // Each series has a value for each minute up to now.
     let none: &[f64] = &[];

@@ -110,7 +110,7 @@ async fn confirm_recovery_key(mut request: Request) -> Answer {
 
 fn public_half(text: &str) -> Result<[u8; 32], Problem> {
     let recipient = text.parse::<Recipient>();
-    recipient.map(|it| it.0).map_err(|error| Problem::field("/public_key", error.to_string()))
+    recipient.map(|recipient| recipient.0).map_err(|error| Problem::field("/public_key", error.to_string()))
 }
 
 async fn resume(request: Request) -> Answer {

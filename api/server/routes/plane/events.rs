@@ -272,7 +272,7 @@ async fn list(request: Request) -> Answer {
         });
         let shown = show(&event)?;
         bytes +=
-            shown.changes.iter().flat_map(|it| it.before.iter().chain(&it.after)).map(weight).sum::<usize>();
+            shown.changes.iter().flat_map(|change| change.before.iter().chain(&change.after)).map(weight).sum::<usize>();
         items.push(shown);
     }
     let next = items.last().filter(|_| items.len() < found.len()).map(|last| last.id.to_string());

@@ -123,7 +123,7 @@ impl Scope {
         let recorded = event.fact.as_ref().and_then(|fact| fact.cluster.as_ref()).map(Name::as_str);
         match recorded.or_else(|| cluster_of_place(&evidence.first()?.series.node)) {
             Some(own) => self.has_cluster(|cluster| cluster.as_str() == own),
-            None => self.has_cluster(|cluster| state.trigger(trigger).is_some_and(|it| it.covers(cluster))),
+            None => self.has_cluster(|cluster| state.trigger(trigger).is_some_and(|definition| definition.covers(cluster))),
         }
     }
 }
@@ -154,7 +154,7 @@ fn mark_of(state: &State, event: &Event, scope: &Scope) -> Option<Mark> {
 }
 
 fn release(state: &State, event: &Event, run: &Run, scope: &Scope) -> Option<Mark> {
-    let released = state.cluster_released_by(run).filter(|it| scope.has_cluster(|cluster| cluster == *it))?;
+    let released = state.cluster_released_by(run).filter(|released| scope.has_cluster(|cluster| cluster == *released))?;
     let job = state.job_of(run.id)?;
     let values = job.with.iter().filter_map(|(name, value)| match value {
         Argument::Text(text) => Some(format!(" {name}={text}")),

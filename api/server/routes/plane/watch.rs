@@ -219,7 +219,7 @@ impl Watcher {
             if caller.has(VIEW) {
                 changes
             } else {
-                changes.into_iter().filter_map(|it| seen(state, &caller, it)).collect()
+                changes.into_iter().filter_map(|change| seen(state, &caller, change)).collect()
             }
         })
     }

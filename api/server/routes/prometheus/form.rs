@@ -92,7 +92,7 @@ impl Form {
 }
 
 fn in_ms(seconds: &str) -> Option<i64> {
-    let seconds: f64 = seconds.parse().ok().filter(|it: &f64| it.is_finite())?;
+    let seconds: f64 = seconds.parse().ok().filter(|seconds: &f64| seconds.is_finite())?;
     Some((seconds * 1000.0).round().clamp(-TIME_MAX_MS, TIME_MAX_MS) as i64)
 }
 

@@ -92,7 +92,7 @@ fn open_answer(answer: Answer, limit: usize) -> Result<String, Problem> {
     out.push('}');
     warnings.extend(is_truncated.then(|| TRUNCATED.to_string()));
     for (name, texts) in
-        [("warnings", warnings), ("infos", infos)].into_iter().filter(|(_, it)| !it.is_empty())
+        [("warnings", warnings), ("infos", infos)].into_iter().filter(|(_, texts)| !texts.is_empty())
     {
         let _ = write!(out, r#","{name}":"#);
         array(texts.iter().map(String::as_str), usize::MAX, &mut out, text)?;

@@ -45,37 +45,37 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         ("time", "The time of the evaluation: RFC 3339, or seconds since the Unix epoch. Default: now.");
     let step = ("step", "The time between two evaluations: a duration such as `1m`, or seconds.");
     let all: [(&str, &str, Parameters<'_>, Handler); 11] = [
-        ("query", "Evaluates a PromQL expression at one time", &[expression, time, timeout], |it| {
-            Box::pin(instant(it))
+        ("query", "Evaluates a PromQL expression at one time", &[expression, time, timeout], |request| {
+            Box::pin(instant(request))
         }),
         (
             "query_range",
             "Evaluates a PromQL expression at each step of a time range",
             &[expression, start, end, step, timeout],
-            |it| Box::pin(range(it)),
+            |request| Box::pin(range(request)),
         ),
         (
             "query_graph",
             "Evaluates a PromQL expression for a graph: fills in `$__rate_interval`, and adds the extremes between the steps",
             &[expression, start, end, step, ("extremes", "`false` leaves out the extremes."), timeout],
-            |it| Box::pin(graph(it)),
+            |request| Box::pin(graph(request)),
         ),
-        ("series", "Lists the labels of series", &[selector, start, end], |it| Box::pin(series(it))),
-        ("labels", "Lists the names of labels", &[selector, start, end], |it| {
-            Box::pin(label_texts(it, None))
+        ("series", "Lists the labels of series", &[selector, start, end], |request| Box::pin(series(request))),
+        ("labels", "Lists the names of labels", &[selector, start, end], |request| {
+            Box::pin(label_texts(request, None))
         }),
-        ("label/{label}/values", "Lists the values of a label", &[selector, start, end], |it| {
-            let label = form::label_name(it.param(0));
-            Box::pin(label_texts(it, Some(label)))
+        ("label/{label}/values", "Lists the values of a label", &[selector, start, end], |request| {
+            let label = form::label_name(request.param(0));
+            Box::pin(label_texts(request, Some(label)))
         }),
         (
             "metadata",
             "Lists the types and descriptions of metrics",
             &[("metric", "Only this metric.")],
-            |it| Box::pin(metadata(it)),
+            |request| Box::pin(metadata(request)),
         ),
-        ("status/buildinfo", "Shows which version of Prometheus's API this is", &[], |it| {
-            Box::pin(build_info(it))
+        ("status/buildinfo", "Shows which version of Prometheus's API this is", &[], |request| {
+            Box::pin(build_info(request))
         }),
         (
             "rules",
@@ -86,9 +86,9 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
                 ("rule_group[]", "Only this group. May be given several times."),
                 ("exclude_alerts", "`true` leaves out the alerts of each rule."),
             ],
-            |it| Box::pin(rules::rules(it)),
+            |request| Box::pin(rules::rules(request)),
         ),
-        ("alerts", "Lists the alerts that fire or are pending", &[], |it| Box::pin(rules::alerts(it))),
+        ("alerts", "Lists the alerts that fire or are pending", &[], |request| Box::pin(rules::alerts(request))),
         ("query_exemplars", "Returns an empty list, because rscaler stores no exemplars", &[], |_| {
             Box::pin(nothing(json!([])))
         }),
@@ -100,7 +100,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             "Like GET, but the parameters may be in the body, as `application/x-www-form-urlencoded`.",
         );
         [Endpoint::get(&path, access, summary, handler), post].map(|endpoint| {
-            let described = parameters.iter().fold(endpoint, |it, (name, text)| it.query(name, text));
+            let described = parameters.iter().fold(endpoint, |endpoint, (name, text)| endpoint.query(name, text));
             described.of_prometheus().answers_as(
                 200,
                 "The answer, as Prometheus gives it.",
@@ -245,20 +245,20 @@ async fn metadata(mut request: Request) -> Answer {
             let clusters: Vec<_> =
                 state.objects_of(Kind::Cluster).map(|(name, _)| name).filter(sees).collect();
             let is_own = |name: &Name| {
-                state.counter(name).is_some_and(|it| clusters.iter().any(|cluster| it.covers(cluster)))
+                state.counter(name).is_some_and(|counter| clusters.iter().any(|cluster| counter.covers(cluster)))
             };
             let mut verdicts = BTreeMap::new();
             let own = state
                 .metric_metadata()
-                .filter(|(it, _)| sees_all || *verdicts.entry(*it).or_insert_with(|| is_own(it)));
+                .filter(|(counter, _)| sees_all || *verdicts.entry(*counter).or_insert_with(|| is_own(counter)));
             own.map(|(_, metadata)| Arc::clone(metadata)).collect()
         });
         let asked = form.text("metric");
         let mut found = BTreeMap::<&str, Vec<_>>::new();
-        for it in all.iter().filter(|it| asked.is_none_or(|asked| asked == it.metric) && is_seen(&it.metric))
+        for metadata in all.iter().filter(|metadata| asked.is_none_or(|asked| asked == metadata.metric) && is_seen(&metadata.metric))
         {
-            let described = json!({"type": it.kind, "help": it.help, "unit": it.unit});
-            let known = found.entry(&it.metric).or_default();
+            let described = json!({"type": metadata.kind, "help": metadata.help, "unit": metadata.unit});
+            let known = found.entry(&metadata.metric).or_default();
             if !known.contains(&described) {
                 known.push(described);
             }
@@ -327,9 +327,9 @@ pub(crate) fn querier_for(request: &Request, deadline: Instant) -> Result<(Queri
                     Owner::Cluster(name) => {
                         caller.has_for(state, VIEW, &ResourceRef::Object(Kind::Cluster, name.clone()))
                     }
-                    Owner::Rule(clusters) => clusters.iter().all(|it| {
-                        it.name().is_some_and(|it| {
-                            caller.has_for(state, VIEW, &ResourceRef::Object(Kind::Cluster, it.clone()))
+                    Owner::Rule(clusters) => clusters.iter().all(|cluster| {
+                        cluster.name().is_some_and(|name| {
+                            caller.has_for(state, VIEW, &ResourceRef::Object(Kind::Cluster, name.clone()))
                         })
                     }),
                     Owner::Nobody => false,

@@ -22,7 +22,7 @@ const FILE: &str = "rscaler";
 pub(super) async fn alerts(request: Request) -> Answer {
     let caller = request.caller()?;
     let alerts: Vec<Value> =
-        of_each_trigger(&request, |state, it| visible(state, caller, it)).iter().map(alert).collect();
+        of_each_trigger(&request, |state, trigger| visible(state, caller, trigger)).iter().map(alert).collect();
     reply::ok(&json!({"status": "success", "data": {"alerts": alerts}}))
 }
 
@@ -34,7 +34,7 @@ pub(super) async fn rules(mut request: Request) -> Answer {
         Some("record") => &[Kind::Counter],
         Some(_) => return Err(form::invalid("type", "give `alert` or `record`")),
     };
-    let is_asked = |key, name: &str| form.all(key).next().is_none() || form.all(key).any(|it| it == name);
+    let is_asked = |key, name: &str| form.all(key).next().is_none() || form.all(key).any(|asked| asked == name);
     let selectors: Result<Vec<_>, _> = form.all("match[]").map(rscaler_promql::parse_selector).collect();
     let selectors = selectors.map_err(|error| form::invalid("match[]", error.to_string()))?;
     let caller = request.caller()?;
@@ -42,7 +42,7 @@ pub(super) async fn rules(mut request: Request) -> Answer {
     let objects: Vec<_> = handle.read(|state| {
         let all = kinds
             .iter()
-            .flat_map(|kind| state.objects_of(*kind).map(|(name, it)| (*kind, name.clone(), Arc::clone(it))));
+            .flat_map(|kind| state.objects_of(*kind).map(|(name, object)| (*kind, name.clone(), Arc::clone(object))));
         all.filter(|(kind, name, _)| {
             caller.has_for(state, rscaler_access::VIEW, &ResourceRef::Object(*kind, name.clone()))
         })
@@ -55,7 +55,7 @@ pub(super) async fn rules(mut request: Request) -> Answer {
         let group = rule.rule.group.as_deref().unwrap_or(name.as_str());
         let labels = rule.series_labels();
         let fits = |matchers: &Vec<Matcher>| {
-            matchers.iter().all(|it| it.matches(labels.get(it.name()).map_or("", String::as_str)))
+            matchers.iter().all(|matcher| matcher.matches(labels.get(matcher.name()).map_or("", String::as_str)))
         };
         let is_selected = selectors.is_empty() || selectors.iter().any(fits);
         if is_selected
@@ -101,7 +101,7 @@ fn show(
     labels.retain(|name, _| name != rscaler_model::ALERT_NAME || rule.trigger.is_none());
     let mut shown = json!({"name": rule.name, "query": rule.rule.expr, "labels": labels, "type": "recording", "health": "ok",
         "evaluationTime": 0, "lastEvaluation": Time(now)});
-    match progress.as_ref().map(|it| &it.health) {
+    match progress.as_ref().map(|progress| &progress.health) {
         None => shown["health"] = "unknown".into(),
         Some(RuleHealth::Failed(why)) => {
             (shown["health"], shown["lastError"]) = ("err".into(), why.as_str().into())
@@ -109,7 +109,7 @@ fn show(
         Some(RuleHealth::Ok | RuleHealth::Unmatched(_) | RuleHealth::Partial(_)) => {}
     }
     let Some((trigger, expression)) = rule.trigger else { return Ok(shown) };
-    let worst = alerts.iter().map(|it| it.phase).max_by_key(|phase| phase.is_active());
+    let worst = alerts.iter().map(|active| active.phase).max_by_key(|phase| phase.is_active());
     shown["type"] = "alerting".into();
     shown["state"] = worst.map_or("inactive", state).into();
     shown["duration"] = trigger.hold.as_secs().into();

@@ -88,7 +88,7 @@ pub(super) fn warnings(state: &State, changes: &[Change]) -> Vec<Vec<String>> {
 /// The warning for a new content of a file or a project that a release uses.
 pub(crate) fn unreleased(state: &State, kind: Kind, name: &Name) -> Option<String> {
     let (cluster, job) = state.unpinned_user(kind, name)?;
-    let advice = if state.job(job).is_some_and(|it| it.pins_files) {
+    let advice = if state.job(job).is_some_and(|job| job.pins_files) {
         "Its `pin_files` holds from its next run on"
     } else {
         "With `pin_files: true` in the job, they get the version of its last run"
@@ -102,9 +102,9 @@ pub(crate) fn unreleased(state: &State, kind: Kind, name: &Name) -> Option<Strin
 fn dropped_servers((before, after): (&Cluster, &Cluster)) -> Option<String> {
     let dropped =
         before.services.iter().filter(|old| !after.services.iter().any(|new| old.is_about_same(new)));
-    let name = |it: &NamedServer| match &it.server {
-        Some(server) => format!("`{}:{server}`", it.pack),
-        None => format!("`{}`", it.pack),
+    let name = |named: &NamedServer| match &named.server {
+        Some(server) => format!("`{}:{server}`", named.pack),
+        None => format!("`{}`", named.pack),
     };
     let names = Vec::from_iter(dropped.map(name));
     let first = names.first()?;
@@ -172,7 +172,7 @@ impl<'a> Future<'a> {
             return None;
         }
         let clusters =
-            self.lost(|cluster| self.state.releases_of(cluster).iter().any(|it| it.job == *job))?;
+            self.lost(|cluster| self.state.releases_of(cluster).iter().any(|release| release.job == *job))?;
         Some(format!("new hosts of {clusters} no longer get its release"))
     }
 
@@ -181,7 +181,7 @@ impl<'a> Future<'a> {
         let stays =
             |cluster: &&Name| self.state.nodes_of(cluster).any(|node| self.spec(Kind::Node, node).is_some());
         let clusters =
-            self.state.objects_of(Kind::Cluster).map(|(name, _)| name).filter(|it| is_lost(it)).filter(stays);
+            self.state.objects_of(Kind::Cluster).map(|(name, _)| name).filter(|cluster| is_lost(cluster)).filter(stays);
         let lost: BTreeSet<&str> = clusters.map(Name::as_str).collect();
         let more = and_more(lost.len().saturating_sub(NAMED_MAX));
         let named: Vec<&str> = lost.into_iter().take(NAMED_MAX).collect();
@@ -190,10 +190,10 @@ impl<'a> Future<'a> {
 
     fn unread(&self, before: &Counter, after: Option<&Counter>) -> Option<String> {
         let has_successor = |cluster: &Name| {
-            let is_alike = |it: &Counter| {
-                it.covers(cluster) && (it.source == before.source || is_linux(it) && is_linux(before))
+            let is_alike = |other: &Counter| {
+                other.covers(cluster) && (other.source == before.source || is_linux(other) && is_linux(before))
             };
-            after.is_some_and(|it| it.covers(cluster) && (is_linux(it) || !is_linux(before)))
+            after.is_some_and(|after| after.covers(cluster) && (is_linux(after) || !is_linux(before)))
                 || self.put(Kind::Counter).filter_map(|(_, spec)| spec.get()).any(is_alike)
         };
         let lost = self.lost(|cluster| before.covers(cluster) && !has_successor(cluster))?;
@@ -205,12 +205,12 @@ impl<'a> Future<'a> {
     /// A trigger that is turned off or deleted is missed only where it was the last one.
     fn unwatched(&self, before: &Trigger, after: Option<&Trigger>) -> Option<String> {
         let watches = |trigger: &Trigger, cluster: &Name| trigger.enabled && trigger.covers(cluster);
-        if let Some(after) = after.filter(|it| it.enabled) {
+        if let Some(after) = after.filter(|trigger| trigger.enabled) {
             let lost = self.lost(|cluster| watches(before, cluster) && !watches(after, cluster))?;
             return Some(format!("it no longer watches the hosts of these clusters: {lost}"));
         }
         let has_other =
-            |cluster: &Name| self.all(Kind::Trigger).filter_map(Spec::get).any(|it| watches(it, cluster));
+            |cluster: &Name| self.all(Kind::Trigger).filter_map(Spec::get).any(|trigger| watches(trigger, cluster));
         let lost = self.lost(|cluster| watches(before, cluster) && !has_other(cluster))?;
         Some(format!("no trigger watches the hosts of these clusters any more: {lost}"))
     }
@@ -220,16 +220,16 @@ impl<'a> Future<'a> {
         let own = self.spec(Kind::Cluster, cluster)?.get::<Cluster>()?.service();
         let policies = self.all(Kind::ScalingPolicy).filter_map(Spec::get::<ScalingPolicy>);
         let of_policy = policies
-            .filter(|it| it.cluster == *cluster)
+            .filter(|policy| policy.cluster == *cluster)
             .map(ScalingPolicy::service)
             .next()
             .unwrap_or_default();
         let is_lost =
             |has: fn(&Service<'_>) -> bool| has(&before) && ![after, own, of_policy].iter().any(has);
         let lost = [
-            is_lost(|it| !it.balancers.is_empty())
+            is_lost(|policy| !policy.balancers.is_empty())
                 .then_some("without `balancers`, the load balancers keep their last list permanently"),
-            is_lost(|it| it.unhealthy.is_some())
+            is_lost(|policy| policy.unhealthy.is_some())
                 .then_some("without `unhealthy`, hosts that don't work count as in service"),
         ];
         let lost: Vec<&str> = lost.into_iter().flatten().collect();
@@ -242,21 +242,21 @@ impl<'a> Future<'a> {
             |counter: &Counter, node: &Node| counter.is_measured_on(node) && !counter.passes_over(node);
         let watches = |trigger: &Trigger, node: &Node| trigger.enabled && trigger.covers(&node.cluster);
         let present = |kind| self.state.objects_of(kind).map(|(_, object)| &object.spec);
-        if present(Kind::Counter).filter_map(Spec::get).any(|it| reads(it, before))
-            && !self.all(Kind::Counter).filter_map(Spec::get).any(|it| reads(it, after))
+        if present(Kind::Counter).filter_map(Spec::get).any(|counter| reads(counter, before))
+            && !self.all(Kind::Counter).filter_map(Spec::get).any(|counter| reads(counter, after))
         {
             return Some("no counter is read on it any more".to_string());
         }
         let mut counters = self.all(Kind::Counter).filter_map(Spec::get::<Counter>);
         if after.ssh_profile.is_none()
             && before.ssh_profile.is_some()
-            && counters.any(|it| it.covers(&after.cluster) && is_linux(it))
+            && counters.any(|counter| counter.covers(&after.cluster) && is_linux(counter))
         {
             return Some("without an SSH profile, its counter of type linux can't be read".to_string());
         }
         let is_unwatched = before.cluster != after.cluster
-            && present(Kind::Trigger).filter_map(Spec::get).any(|it| watches(it, before))
-            && !self.all(Kind::Trigger).filter_map(Spec::get).any(|it| watches(it, after));
+            && present(Kind::Trigger).filter_map(Spec::get).any(|trigger| watches(trigger, before))
+            && !self.all(Kind::Trigger).filter_map(Spec::get).any(|trigger| watches(trigger, after));
         is_unwatched.then(|| format!("no trigger watches it in cluster `{}`", after.cluster))
     }
 
@@ -265,11 +265,11 @@ impl<'a> Future<'a> {
         policy.rules.iter().zip(1..).find_map(|(rule, number)| {
             let ScalingRule::Target { measure, .. } = rule else { return None };
             let counter = measure.source.counter().and_then(|name| self.spec(Kind::Counter, name)?.get::<Counter>());
-            let (text, is_foreign) = match counter.map(|it| &it.source) {
+            let (text, is_foreign) = match counter.map(|counter| &counter.source) {
                 Some(CounterSource::Query(query)) => (query.query.as_str(), query.scope == QueryScope::All),
                 _ => (measure.source.expression()?, false),
             };
-            let has_hosts = Query::parse(text).ok()?.inputs().selectors.iter().any(|it| it.is_tied_by("node"));
+            let has_hosts = Query::parse(text).ok()?.inputs().selectors.iter().any(|selector| selector.is_tied_by("node"));
             let reading = if is_share(text) { "a value for each host" } else { "a total" };
             (measure.aggregate == Aggregate::Avg && (is_foreign || !has_hosts)).then(|| {
                 format!(
@@ -305,7 +305,7 @@ fn overridden(state: &State, before: &ScalingPolicy, after: &ScalingPolicy) -> O
 fn hostless_test(spec: &Spec) -> Option<String> {
     let service = spec.get().map(Cluster::service).or_else(|| spec.get().map(ScalingPolicy::service))?;
     let inputs = Query::parse(service.unhealthy?).ok()?.inputs();
-    let has_hosts = inputs.selectors.iter().any(|it| it.is_tied_by("node") || it.is_tied_by("instance"));
+    let has_hosts = inputs.selectors.iter().any(|selector| selector.is_tied_by("node") || selector.is_tied_by("instance"));
     (!has_hosts).then(|| {
         "the results of `unhealthy` name no host: keep the label `node`, as in `sum by (node) (...)`"
             .to_string()

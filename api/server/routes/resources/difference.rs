@@ -107,7 +107,7 @@ fn compare(pointer: &str, before: &Value, after: &Value, out: &mut Vec<Differenc
         }
         // The lists of a dashboard are too long to show. Programs expect all others whole.
         (Value::Array(old), Value::Array(new))
-            if ["/rows", "/variables"].iter().any(|it| pointer.starts_with(it)) =>
+            if ["/rows", "/variables"].iter().any(|prefix| pointer.starts_with(prefix)) =>
         {
             (0..old.len().max(new.len()))
                 .for_each(|at| compare_part(at.to_string(), old.get(at), new.get(at)));

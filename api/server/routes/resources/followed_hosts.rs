@@ -33,7 +33,7 @@ pub(super) fn spare(state: &State, changes: &mut Vec<Change>) {
     let spared: BTreeSet<Name> =
         deleted(changes, Kind::Node).filter(|host| is_spared(host) == Some(true)).cloned().collect();
     changes
-        .retain(|it| !matches!(it, Change::Delete { kind: Kind::Node, name, .. } if spared.contains(name)));
+        .retain(|change| !matches!(change, Change::Delete { kind: Kind::Node, name, .. } if spared.contains(name)));
 }
 
 /// The hosts that must go with the clusters that these changes delete, each with its deletion.
@@ -52,7 +52,7 @@ pub(super) fn going_along(state: &State, changes: &[Change]) -> Vec<(Name, Chang
         let Some(cluster) = state.spec(Kind::Cluster, name).and_then(Spec::get::<Cluster>) else { continue };
         for host in state.nodes_of(name).filter(|host| !named.contains(host)) {
             if let Some(object) =
-                state.object(Kind::Node, host).filter(|it| is_followed(cluster, &it.meta.labels))
+                state.object(Kind::Node, host).filter(|object| is_followed(cluster, &object.meta.labels))
             {
                 let expect = Expect::Version(object.meta.version);
                 all.push((host.clone(), Change::Delete { kind: Kind::Node, name: host.clone(), expect }));

@@ -21,14 +21,14 @@ impl RemovedHosts {
             let was_listed = key.is_some_and(|key| key != "true");
             // Machines are named after their cluster. Other documents need not be read twice.
             let was_launched =
-                body["cluster"].as_str().is_some_and(|it| name.as_str().starts_with(&format!("{it}-")));
+                body["cluster"].as_str().is_some_and(|cluster| name.as_str().starts_with(&format!("{cluster}-")));
             let may_be = *kind == Kind::Node && body["version"] != 0 && (was_listed || was_launched);
             let draft = may_be.then(|| convert::read(*kind, body.clone()).ok()).flatten();
             let Some(Fields::Ready(Spec::Node(node))) = draft.map(|draft| draft.spec) else { return None };
             let cluster = ResourceRef::Object(Kind::Cluster, node.cluster.clone());
             request.ctx.handle().read(|state| {
                 let spec = state.spec(Kind::Cluster, &node.cluster).and_then(Spec::get::<Cluster>);
-                let follows = spec.is_some_and(|it| it.inventory.is_some());
+                let follows = spec.is_some_and(|cluster| cluster.inventory.is_some());
                 let why = if state.was_removed(name, &node) {
                     Some("scaling has removed it")
                 } else {
@@ -41,7 +41,7 @@ impl RemovedHosts {
         let removed: Vec<_> = documents
             .iter()
             .enumerate()
-            .filter_map(|(at, it)| Some((at, why_removed(it)?, it.name.clone())))
+            .filter_map(|(at, document)| Some((at, why_removed(document)?, document.name.clone())))
             .collect();
         removed.iter().rev().for_each(|(at, ..)| drop(documents.remove(*at)));
         Ok(RemovedHosts(removed))

@@ -30,7 +30,7 @@ pub(super) fn warnings(
 
 fn dropped_group(before: &Cluster, after: &Cluster) -> Option<String> {
     let dropped =
-        before.target_groups.iter().find(|old| after.target_groups.iter().all(|it| it.arn != old.arn))?;
+        before.target_groups.iter().find(|old| after.target_groups.iter().all(|group| group.arn != old.arn))?;
     Some(format!(
         "target group {} keeps its present targets. A host that is out of it now returns once it is in service",
         dropped.arn
@@ -48,7 +48,7 @@ fn unusable_group(future: &Future<'_>, name: &Name, cluster: &Cluster) -> Option
     };
     let region = &future.spec(Kind::Ec2Profile, profile)?.get::<Ec2Profile>()?.region;
     let elsewhere =
-        cluster.target_groups.iter().find(|it| it.arn.split(':').nth(3) != Some(region.as_str()))?;
+        cluster.target_groups.iter().find(|group| group.arn.split(':').nth(3) != Some(region.as_str()))?;
     Some(format!("target group {} is not in {region}, the region of ec2-profile `{profile}`", elsewhere.arn))
 }
 

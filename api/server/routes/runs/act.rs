@@ -144,7 +144,7 @@ async fn anywhere(mut request: Request) -> Answer {
         match state
             .action(&name)
             .filter(|action| action.kind.content().needs_node())
-            .map(|it| it.why_needs_target())
+            .map(|action| action.why_needs_target())
         {
             None => Ok(Target::Nowhere),
             Some(None) => Ok(Target::Script),

@@ -97,7 +97,7 @@ pub(super) async fn plan_of(request: &Request, start: &StartJob) -> Result<JobPl
     plan.warnings.extend(scripts::check_start(request.ctx.handle(), start).await?);
     plan.warnings.extend(request.ctx.handle().read(|state| job_warnings::of_start(state, start, &steps)));
     plan.batch_steps =
-        (0..).zip(&steps).filter(|(_, it)| it.step.part != StepPart::Once).map(|(index, _)| index).collect();
+        (0..).zip(&steps).filter(|(_, planned)| planned.step.part != StepPart::Once).map(|(index, _)| index).collect();
     plan.steps = steps.into_iter().map(planned_step).collect();
     plan.warnings.extend(rollout_warnings::unreachable_hosts(request.ctx.handle(), &plan.steps));
     Ok(plan)
@@ -155,14 +155,14 @@ pub(super) fn prepare(
         // Once a value is sealed, nobody can check it against the patterns of the actions.
         let actions = job.steps.iter().filter_map(|step| Some((step, state.action_of_step(step)?)));
         let reached = actions.flat_map(|(step, action)| {
-            let is_reached = |it: &&Parameter| !step.options.with.contains_key(&it.name);
+            let is_reached = |parameter: &&Parameter| !step.options.with.contains_key(&parameter.name);
             state.parameters_of(action).into_iter().filter(is_reached)
         });
-        let secret = reached.filter(|it| it.secret && job.parameters.iter().any(|own| own.name == it.name));
+        let secret = reached.filter(|parameter| parameter.secret && job.parameters.iter().any(|own| own.name == parameter.name));
         Some((job.parameters.len(), job.parameters.iter().chain(secret).cloned().collect::<Vec<_>>()))
     });
     let (own, parameters) = parameters.ok_or_else(|| missing(Kind::Job, name))?;
-    if let Some(unknown) = given.keys().find(|given| parameters.iter().all(|it| it.name != **given)) {
+    if let Some(unknown) = given.keys().find(|given| parameters.iter().all(|parameter| parameter.name != **given)) {
         let detail = Parameter::unknown_to(Kind::Job, &Vec::from_iter(&parameters[..own]), unknown);
         return Err(Problem::field(format!("/with/{unknown}"), detail));
     }

@@ -220,7 +220,7 @@ impl RunRows {
         let asking = u32::try_from(state.questions_in(run.id)).unwrap_or(u32::MAX);
         let projects =
             state.used_versions(run.id).into_iter().map(|(name, used)| UsedProject::new(name, &used));
-        let alert = run.cause.trigger().and(state.alerts_of_run(run).0.first()).map(|it| it.alert.summary());
+        let alert = run.cause.trigger().and(state.alerts_of_run(run).0.first()).map(|first| first.alert.summary());
         RunRows {
             run: Arc::clone(run),
             asking,

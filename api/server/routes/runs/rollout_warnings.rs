@@ -18,7 +18,7 @@ pub(super) fn unreachable_hosts(handle: &Handle, steps: &[PlannedStep]) -> Optio
     let planned: BTreeSet<&Name> =
         steps.iter().filter(|step| !step.skipped).flat_map(|step| &step.nodes).collect();
     let is_down = |node: &Name| {
-        handle.read(|state| stand(state, node.clone())).is_some_and(|it| it.state == "unreachable")
+        handle.read(|state| stand(state, node.clone())).is_some_and(|status| status.state == "unreachable")
     };
     let down: Vec<&str> = planned.into_iter().filter(|node| is_down(node)).map(Name::as_str).collect();
     let named = down[..down.len().min(NAMED_MAX)].join(", ");
@@ -67,7 +67,7 @@ pub(super) async fn unknown_metrics(handle: &Handle, steps: &[StepPreview]) -> V
         let now = handle.read(|state| state.clock().wall);
         let of_step = |(number, verify, node): (u32, VerifyAction, Name)| {
             let mut conditions = verify.expressions().map(|condition| with_any_numbers(condition));
-            let metric = conditions.find_map(|it| missing_metric(&handle, &it, &node, now))?;
+            let metric = conditions.find_map(|condition| missing_metric(&handle, &condition, &node, now))?;
             Some(format!(
                 "step {number} verifies `{metric}`, but `{node}` has no such metric: unless the job brings it, the step fails"
             ))

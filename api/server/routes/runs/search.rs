@@ -42,7 +42,7 @@ pub(super) struct Search {
 impl Search {
     pub(super) fn read(query: &mut Query) -> Result<Search, Problem> {
         let causes = query.text("cause");
-        if let Some(wrong) = causes.iter().flat_map(|it| it.split(',')).find(|it| !CAUSES.contains(it)) {
+        if let Some(wrong) = causes.iter().flat_map(|list| list.split(',')).find(|cause| !CAUSES.contains(cause)) {
             return Err(Problem::malformed(format!(
                 "parameter `cause`: `{wrong}` is none of {}",
                 CAUSES.join(", ")
@@ -80,7 +80,7 @@ impl Search {
             && (self.action.is_none() || run.steps.iter().any(|step| step.action == self.action))
             && self.from.is_none_or(|from| from.0 <= run.created)
             && self.to.is_none_or(|to| run.created < to.0)
-            && self.causes.as_ref().is_none_or(|causes| causes.split(',').any(|it| it == run.cause.as_str()))
+            && self.causes.as_ref().is_none_or(|causes| causes.split(',').any(|cause| cause == run.cause.as_str()))
             && self.node.as_ref().is_none_or(|wanted| is_about(run, wanted))
             && (!self.held
                 || run.is_paused
@@ -94,7 +94,7 @@ impl Search {
         let is_in = |name: &Name| name.as_str().contains(wanted);
         let is_in_step = |step: &RunStep| {
             let is_in_plan =
-                || state.plan(&step.plan).is_some_and(|it| has(&it.summary()) || has(script(it)));
+                || state.plan(&step.plan).is_some_and(|plan| has(&plan.summary()) || has(script(plan)));
             let nodes = match &step.target {
                 Target::These(nodes) => &nodes[..],
                 Target::Named(node) => std::slice::from_ref(node),

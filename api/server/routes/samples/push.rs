@@ -124,7 +124,7 @@ impl PushedSample<'_> {
         Labels::new(
             labels
                 .filter(|(name, _)| *name != "jvm")
-                .chain(self.instance.as_deref().map(|it| ("instance", it))),
+                .chain(self.instance.as_deref().map(|instance| ("instance", instance))),
         )
     }
 
@@ -136,7 +136,7 @@ impl PushedSample<'_> {
             if text.is_some() && label(field).is_some() {
                 return Err(("labels", format!("`{field}` is given twice: as a field and as a label")));
             }
-            if text.as_deref().or(label(field)).is_some_and(|it| !fits(it) || field == "jvm" && is_target(it))
+            if text.as_deref().or(label(field)).is_some_and(|given| !fits(given) || field == "jvm" && is_target(given))
             {
                 return Err((field, format!("1 to {INSTANCE_BYTES_MAX} bytes")));
             }
@@ -168,7 +168,7 @@ impl PushedSample<'_> {
         if !self.labels.is_empty() {
             let labels = self.own_labels();
             self.jvm =
-                self.jvm.take().or(self.labels.remove("jvm").filter(|it| !it.is_empty()).map(Cow::Owned));
+                self.jvm.take().or(self.labels.remove("jvm").filter(|jvm| !jvm.is_empty()).map(Cow::Owned));
             self.instance = match labels.iter().collect::<Vec<_>>()[..] {
                 [] => None,
                 [("instance", alone)] => Some(alone.to_string().into()),

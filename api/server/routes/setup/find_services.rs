@@ -43,7 +43,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
 async fn find(request: Request) -> Answer {
     request.query()?.finish()?;
     let node = request.name(0, Kind::Node)?;
-    let cluster = request.ctx.handle().read(|state| state.node(&node).map(|it| it.cluster.clone()));
+    let cluster = request.ctx.handle().read(|state| state.node(&node).map(|host| host.cluster.clone()));
     let cluster = cluster.ok_or_else(|| missing(Kind::Node, &node))?;
     let counter = Name::new("find-services").map_err(|error| Problem::internal(&error))?;
     let trial = Activity::CounterTrial { counter: counter.clone(), what: format!("on host `{node}`") };
@@ -70,10 +70,10 @@ impl Search<'_> {
         let mut has_tls = false;
         for pack in packs::ALL {
             let documents = pack.documents();
-            let Some(script) = documents.first().and_then(|it| it["script"].as_str()) else { continue };
+            let Some(script) = documents.first().and_then(|document| document["script"].as_str()) else { continue };
             let trial = self.look(script).await?;
             // Without an exit code, the script has not run to its end.
-            let Some(output) = trial.output.filter(|it| it.exit_code.is_some()) else {
+            let Some(output) = trial.output.filter(|output| output.exit_code.is_some()) else {
                 found.failure = trial.failure;
                 break;
             };

@@ -106,7 +106,7 @@ impl Jvm {
                 || profile["url"].as_str().is_some_and(|url| url.contains(&format!(":{port}/")))
         };
         self.agent.as_ref().is_some_and(has_port)
-            || profile["process"].as_str().is_some_and(|it| self.matches(it))
+            || profile["process"].as_str().is_some_and(|process| self.matches(process))
     }
 
     /// The fields of the profiles that may read it, the best one first.
@@ -185,7 +185,7 @@ pub(super) fn parse_all(output: &str) -> Vec<Jvm> {
             [own_unit, jvm.main.as_deref().and_then(any_version), jvm.main.clone(), jvm.unit.clone()]
                 .into_iter()
                 .flatten();
-        choices.find(|process| jvms.iter().filter(|it| it.matches(process)).count() == 1)
+        choices.find(|process| jvms.iter().filter(|jvm| jvm.matches(process)).count() == 1)
     };
     let processes: Vec<_> = jvms.iter().map(process).collect();
     jvms.iter_mut().zip(processes).for_each(|(jvm, process)| jvm.process = process);
@@ -206,7 +206,7 @@ fn name_of(main: &str) -> String {
         None => main.rsplit('.').next().unwrap_or_default().to_string(),
     };
     Some(format!("{:.40}", name.to_lowercase()))
-        .filter(|it| Name::new(it).is_ok())
+        .filter(|name| Name::new(name).is_ok())
         .unwrap_or_else(|| "java".to_string())
 }
 
@@ -258,7 +258,7 @@ mod tests {
             ("once.service", "a.Once"),
             ("nightly.service", "%port=1 %ssl=false %authenticate=false a.Report"),
         ]);
-        let processes = Vec::from_iter(jvms.iter().flat_map(Jvm::profiles).map(|it| it["process"].clone()));
+        let processes = Vec::from_iter(jvms.iter().flat_map(Jvm::profiles).map(|profile| profile["process"].clone()));
         assert_eq!(processes, ["shop.service", "daemon.service"]);
         assert!(jvms[3].status().contains("a job of nightly.service has started it"));
     }
@@ -305,7 +305,7 @@ mod tests {
             let found =
                 Vec::from_iter(profiles.iter().map(|fields| fields["transport"].as_str().unwrap())).join(" ");
             assert_eq!(
-                (jvm.name().as_str(), jvm.agent.map(|it| it.port), found.as_str()),
+                (jvm.name().as_str(), jvm.agent.map(|agent| agent.port), found.as_str()),
                 (name, port, transports)
             );
         }

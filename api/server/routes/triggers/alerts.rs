@@ -35,19 +35,19 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
 /// The alerts of a trigger that the caller may see.
 pub(crate) fn visible(state: &State, caller: &Caller, trigger: &Name) -> Vec<ActiveAlert> {
     let all = state.alerts_of(trigger).take(rscaler_model::Alert::PER_TRIGGER_MAX);
-    all.filter(|it| caller.has_for_alert(state, VIEW, trigger, &it.alert)).collect()
+    all.filter(|active| caller.has_for_alert(state, VIEW, trigger, &active.alert)).collect()
 }
 
 /// Alerts of one trigger as the API shows them.
 pub(super) fn show(state: &State, trigger: &Name, alerts: &[ActiveAlert]) -> Vec<Alert> {
-    let reports = holds::of_messages(state, trigger, alerts.iter().map(|it| &*it.alert));
+    let reports = holds::of_messages(state, trigger, alerts.iter().map(|active| &*active.alert));
     let show = |(active, report): (&ActiveAlert, Option<HoldReport>)| {
-        let muted_by = report.as_ref().map(|it| holds::window_name(&it.hold));
+        let muted_by = report.as_ref().map(|report| holds::window_name(&report.hold));
         let mut shown = Alert::new(trigger, active.phase, &active.alert, muted_by);
         shown.hold = report.map(Into::into);
         shown.incident = state.incident_of_alert(trigger, &active.alert).filter(|_| active.phase.is_active());
         let acknowledged = shown.incident.and_then(|id| state.incident(id)?.acknowledged.as_ref());
-        shown.acknowledged_by = acknowledged.map(|it| it.by.to_string());
+        shown.acknowledged_by = acknowledged.map(|acknowledgement| acknowledgement.by.to_string());
         shown
     };
     alerts.iter().zip(reports).map(show).collect()
@@ -73,16 +73,16 @@ async fn list(request: Request) -> Answer {
     let handle = request.ctx.handle();
     let mut triggers: Vec<Name> = handle.read(|state| state.watching_triggers().cloned().collect());
     triggers.retain(|name| only.as_ref().is_none_or(|only| only == name));
-    let is_wanted = |standing: rscaler_model::Standing| wanted.is_none_or(|it| it == standing.into());
+    let is_wanted = |standing: rscaler_model::Standing| wanted.is_none_or(|wanted| wanted == standing.into());
     let mut items = Vec::new();
     let mut part = before..before.saturating_add((limit + 1).max(SHOWN_AT_ONCE));
     while items.len() <= limit {
         let looked_at = handle.read(|state| {
             let listed = state.listed_alerts(&triggers, &is_wanted, part.clone());
             for (position, (trigger, subject)) in part.clone().zip(&listed) {
-                let is_chosen = |it: &ActiveAlert| {
-                    caller.has_for_alert(state, VIEW, trigger, &it.alert)
-                        && selector.iter().all(|selector| selector.matches(&state.matched_labels(&it.alert)))
+                let is_chosen = |active: &ActiveAlert| {
+                    caller.has_for_alert(state, VIEW, trigger, &active.alert)
+                        && selector.iter().all(|selector| selector.matches(&state.matched_labels(&active.alert)))
                 };
                 let found = state.active_alert(trigger, subject).filter(is_chosen);
                 items.extend(

@@ -80,7 +80,7 @@ impl ComputedPast {
                 .stays
                 .iter()
                 .find(was_there)
-                .map(|it| (it.place.as_str().into(), Arc::clone(it.node.as_arc())))?,
+                .map(|stay| (stay.place.as_str().into(), Arc::clone(stay.node.as_arc())))?,
         };
         let (_, jvm, instance) = results::key(node, &self.cluster, labels);
         Some(SeriesKey { counter: Arc::clone(self.name.as_arc()), node: place, jvm, instance })

@@ -51,7 +51,7 @@ pub(super) async fn test(
         let mut all = Vec::new();
         for (position, (_, samples)) in past.series.iter().enumerate() {
             let own = firings(hold, expression.keep_firing, samples, past.steps, to.0).into_iter();
-            all.extend(own.filter(|it| it.recovered.is_none_or(|at| at >= from.0)).map(|it| (position, it)));
+            all.extend(own.filter(|firing| firing.recovered.is_none_or(|at| at >= from.0)).map(|firing| (position, firing)));
         }
         all.sort_by_key(|(position, firing)| (firing.at, *position));
         let truncated = all.len() > FIRINGS_MAX;
@@ -79,7 +79,7 @@ pub(super) async fn test(
                 counter: Arc::clone(name.as_arc()),
                 node: alert.node.as_ref().map_or("", Name::as_str).into(),
                 jvm: None,
-                instance: Some(alert.own_labels()).filter(|it| !it.is_empty()).map(Into::into),
+                instance: Some(alert.own_labels()).filter(|labels| !labels.is_empty()).map(Into::into),
             };
             let evidence = Evidence { series, at: Timestamp(firing.at), value: Some(firing.value) };
             let recovered = firing.recovered.map(|at| Timestamp(at).into());

@@ -78,8 +78,8 @@ async fn acknowledge(mut request: Request) -> Answer {
     let Acknowledge { note } = request.json_or_default().await?;
     let caller = request.caller()?;
     let command = request.ctx.handle().read(|state| {
-        let open = state.current_incidents_of(&trigger).filter(|(_, it)| it.end.is_none());
-        let own = open.filter(|(_, it)| caller.has_for_alert(state, OPERATE, &trigger, &it.alert));
+        let open = state.current_incidents_of(&trigger).filter(|(_, incident)| incident.end.is_none());
+        let own = open.filter(|(_, incident)| caller.has_for_alert(state, OPERATE, &trigger, &incident.alert));
         let ids: Vec<u64> = own.map(|(id, _)| id).collect();
         match caller.need_for(state, OPERATE, &ResourceRef::Object(Kind::Trigger, trigger.clone())) {
             Ok(()) => Ok(Command::Acknowledge { trigger: trigger.clone(), note }),
@@ -121,7 +121,7 @@ async fn states(request: Request) -> Answer {
     }
     let caller = request.caller()?;
     let names: Vec<Name> = request.ctx.handle().read(|state| {
-        let is_of = |name: &Name, cluster: &Name| state.trigger(name).is_some_and(|it| it.covers(cluster));
+        let is_of = |name: &Name, cluster: &Name| state.trigger(name).is_some_and(|trigger| trigger.covers(cluster));
         let triggers = state.objects_of(Kind::Trigger).map(|(name, _)| name);
         let triggers = triggers.filter(|name| after.as_ref().is_none_or(|after| *name > after));
         let triggers =
@@ -189,8 +189,8 @@ impl TriggerRows {
         // The reason may quote the series of others.
         let problem = problem_of(state, name)
             .map(|why| if sees_all { why } else { "its expression may miss alerts".to_string() });
-        let is_per_series = state.trigger(name).is_some_and(|it| it.per == Per::Series);
-        let steps = state.trigger(name).map(|it| state.steps_behind(&it.steps, it.job.as_ref()));
+        let is_per_series = state.trigger(name).is_some_and(|trigger| trigger.per == Per::Series);
+        let steps = state.trigger(name).map(|trigger| state.steps_behind(&trigger.steps, trigger.job.as_ref()));
         let step_titles = super::runs::step_titles(state, steps.unwrap_or_default());
         Some(TriggerRows { report, runs, holds, notified, acknowledged, problem, is_per_series, step_titles })
     }
@@ -224,24 +224,24 @@ fn firing_holds(state: &State, trigger: &Name, report: &TriggerReport) -> Vec<Fi
 
 /// The report without what is about others' nodes and clusters.
 fn own_part(state: &State, caller: &Caller, name: &Name, mut report: TriggerReport) -> TriggerReport {
-    report.subjects.retain(|it| match &it.node {
+    report.subjects.retain(|subject| match &subject.node {
         Some(node) => caller.sees_node(state, node),
         None => state
-            .active_alert(name, &it.subject)
-            .is_some_and(|it| caller.has_for_alert(state, VIEW, name, &it.alert)),
+            .active_alert(name, &subject.subject)
+            .is_some_and(|active| caller.has_for_alert(state, VIEW, name, &active.alert)),
     });
-    report.alarms.retain(|it| it.node.as_ref().is_some_and(|node| caller.sees_node(state, node)));
+    report.alarms.retain(|alarm| alarm.node.as_ref().is_some_and(|node| caller.sees_node(state, node)));
     report.more_nodes.retain(|node, _| caller.sees_node(state, node));
     report.more = report.more_nodes.len();
     let worst = report.subjects.first();
-    report.phase = worst.map_or(Phase::Ok, |it| it.phase);
+    report.phase = worst.map_or(Phase::Ok, |subject| subject.phase);
     report.data = worst.map_or(
-        if state.trigger(name).is_some_and(|it| it.conditions().is_some()) {
+        if state.trigger(name).is_some_and(|trigger| trigger.conditions().is_some()) {
             Data::Awaited
         } else {
             report.data
         },
-        |it| it.data,
+        |subject| subject.data,
     );
     report
 }
@@ -322,5 +322,5 @@ pub(super) fn acknowledgement_for<'a>(
     caller: &Caller,
     trigger: &Name,
 ) -> Option<&'a rscaler_model::Acknowledgement> {
-    state.acknowledgement_among(trigger, |it| caller.has_for_alert(state, VIEW, trigger, &it.alert))
+    state.acknowledgement_among(trigger, |active| caller.has_for_alert(state, VIEW, trigger, &active.alert))
 }

@@ -124,7 +124,7 @@ async fn later_fields_are_kept_checked_and_refused_while_a_peer_could_not_read_t
     );
 
     let (peer, peer_addr) =
-        fixture.handle.read(|state| state.peers().map(|(id, it)| (id, it.peer_addr.clone())).next()).unwrap();
+        fixture.handle.read(|state| state.peers().map(|(id, peer)| (id, peer.peer_addr.clone())).next()).unwrap();
     let older = Command::AnnouncePeer { peer, peer_addr, feature_level: level::MANY_SERIES };
     fixture.handle.submit(Actor::System, older).await.unwrap();
     let refused = fixture.put("/api/v1/dashboards/newer", document("job", 1)).await;

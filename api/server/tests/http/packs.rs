@@ -16,7 +16,7 @@ const COUNTER: &str = "/api/v1/counters/certificates";
 fn old_pack() -> Vec<Value> {
     let lines = include_str!("../../../documents/packs/follow/0.3.0.jsonl").lines();
     let documents = lines.map(|line| serde_json::from_str::<Value>(line).unwrap());
-    documents.filter(|it| it["labels"]["pack"] == "certificates").collect()
+    documents.filter(|document| document["labels"]["pack"] == "certificates").collect()
 }
 
 async fn before_the_upgrade() -> Fixture {
@@ -40,8 +40,8 @@ async fn upgraded() -> Fixture {
 
 async fn outdated(fixture: &Fixture) -> Vec<Value> {
     let troubles = fixture.get("/api/v1/troubles").await.json();
-    let of_packs = troubles["items"].as_array().unwrap().iter().filter(|it| it["check"] == "packs");
-    of_packs.map(|it| it["object"].clone()).collect()
+    let of_packs = troubles["items"].as_array().unwrap().iter().filter(|trouble| trouble["check"] == "packs");
+    of_packs.map(|trouble| trouble["object"].clone()).collect()
 }
 
 #[tokio::test]
@@ -64,7 +64,7 @@ async fn an_upgrade_fixes_a_script_in_the_history_and_an_old_file_does_not_bring
     );
 
     let applied = fixture.post("/api/v1/apply", json!(old_pack())).await.json();
-    assert!(applied["changes"].as_array().unwrap().iter().all(|it| it["effect"] == "unchanged"), "{applied}");
+    assert!(applied["changes"].as_array().unwrap().iter().all(|change| change["effect"] == "unchanged"), "{applied}");
     assert!(applied["changes"][0]["warnings"].to_string().contains("rscaler/pinned"), "{applied}");
     assert_eq!(fixture.put(COUNTER, old_pack().remove(0)).await.json(), now);
 }
@@ -129,7 +129,7 @@ async fn a_trigger_gets_a_thread_dump_and_never_another_action_of_that_name() {
         ("jvm-gc", "jvm-gc-thread-dump", false),
         ("jvm-heap", "jvm-heap-thread-dump-2", true),
     ] {
-        let documents = offered.iter().find(|it| it[0]["name"] == trigger).unwrap();
+        let documents = offered.iter().find(|documents| documents[0]["name"] == trigger).unwrap();
         assert_eq!(documents[0]["steps"][0]["action"], action);
         assert_eq!(documents[1]["name"], json!(is_new.then_some(action)));
     }

@@ -52,7 +52,7 @@ async fn a_trigger_is_tested_on_a_query_before_either_is_saved() {
         let answer = test(query).await.json();
         let firings = answer["firings"].as_array().unwrap_or_else(|| panic!("{answer}"));
         let firings: Vec<_> =
-            firings.iter().map(|it| (it["node"].as_str().unwrap(), it["recovered"].is_string())).collect();
+            firings.iter().map(|firing| (firing["node"].as_str().unwrap(), firing["recovered"].is_string())).collect();
         assert_eq!(firings, [("web01", true), ("web02", false)], "{query}");
     }
     assert_eq!(test("sum(").await.pointers(), ["/counters/0/query"]);
@@ -69,7 +69,7 @@ async fn a_tested_expression_fires_only_on_hosts_of_its_clusters() {
         let body = json!({"since": "1h", "trigger": {"expr": expr, "clusters": [cluster]}});
         let answer = fixture.post("/api/v1/triggers/new/test", body).await.json();
         let firings = answer["firings"].as_array().unwrap_or_else(|| panic!("{answer}"));
-        assert_eq!(Vec::from_iter(firings.iter().map(|it| &it["node"])), [&host], "{answer}");
+        assert_eq!(Vec::from_iter(firings.iter().map(|firing| &firing["node"])), [&host], "{answer}");
     }
 }
 

@@ -46,7 +46,7 @@ pub(crate) async fn read(
     let turn = tokio::time::timeout_at(deadline.into(), turn).await;
     let turn = turn.map_err(|_| Problem::unavailable("too many queries are waiting: try again"))??;
     let (querier, _cancel) = querier_for(request, deadline)?;
-    let created = request.ctx.handle().read(|state| state.object(Kind::Node, host).map(|it| it.meta.created));
+    let created = request.ctx.handle().read(|state| state.object(Kind::Node, host).map(|object| object.meta.created));
     // A change shows only beside the sample before it, and a reboot only in a sample after it.
     let margin = DAY.as_millis() as i64;
     let times_ms =
@@ -156,7 +156,7 @@ fn label<'a>(labels: &'a Labels, name: &str) -> Option<&'a str> {
 /// The samples, and the two ends of each rollup. Rollups of earlier releases know no ends.
 fn points_of(samples: &Samples) -> Vec<Point> {
     let rollups = samples.rollups.iter().filter(|rollup| !rollup.is_estimated);
-    let ends = rollups.flat_map(|it| [(it.first_ms, it.first), (it.last_ms, it.last)]);
+    let ends = rollups.flat_map(|rollup| [(rollup.first_ms, rollup.first), (rollup.last_ms, rollup.last)]);
     let raw = samples.times.iter().copied().zip(samples.values.iter().copied());
     ends.chain(raw)
         .filter(|(_, value)| value.is_finite())

@@ -177,13 +177,13 @@ impl<'a> History<'a> {
     pub(crate) fn was_left_out_by(&self, run: RunId) -> bool {
         self.sources
             .values()
-            .any(|it| matches!(it, Source::Elsewhere(_, Absence::Never)) && it.run() == Some(run))
+            .any(|source| matches!(source, Source::Elsewhere(_, Absence::Never)) && source.run() == Some(run))
     }
 
     /// Adds those of the runs that the state no longer has.
     pub(crate) fn add_deleted_runs(&mut self, runs: &'a [HostRun]) {
         let state = self.state;
-        self.add(runs.iter().filter(|it| state.run(it.run).is_none()).map(Source::DeletedRun));
+        self.add(runs.iter().filter(|record| state.run(record.run).is_none()).map(Source::DeletedRun));
     }
 
     pub(crate) fn remove_run(&mut self, run: RunId) {
@@ -303,7 +303,7 @@ fn title_of_move(event: &Event) -> Option<String> {
 fn may_still_reach(run: &Run, host: &Name) -> bool {
     run.state == RunState::Running
         && run.job.as_ref().is_some_and(|job| job.choices.hosts.name_filter()(host))
-        && run.left_out.iter().all(|it| it.node != *host)
+        && run.left_out.iter().all(|left_out| left_out.node != *host)
 }
 
 fn change_by(state: &State, reached: &ReachedRun<'_>) -> Change {

@@ -218,7 +218,7 @@ mod tests {
         }
         assert!(!folded.add(Timestamp(HOUR), run("other", RunState::Succeeded)));
         assert_eq!(
-            Vec::from_iter(folded.finish().into_iter().map(|it| it.text)),
+            Vec::from_iter(folded.finish().into_iter().map(|change| change.text)),
             [
                 "schedule/s ran `tidy`, 3 times in 27 hours",
                 "schedule/s ran `sync`",

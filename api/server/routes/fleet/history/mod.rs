@@ -57,7 +57,7 @@ async fn list(request: Request) -> Answer {
         (is_known || !history.is_empty()).then(|| history.page(Position::first_at(from)..before, limit))
     });
     let page = page.ok_or_else(|| missing(Kind::Node, &host))?;
-    reply::ok(&List { items: page.changes, next: page.next.map(|it| it.to_string()) })
+    reply::ok(&List { items: page.changes, next: page.next.map(|cursor| cursor.to_string()) })
 }
 
 /// Each entry has its own rights besides, because the name may have belonged to somebody else's host.

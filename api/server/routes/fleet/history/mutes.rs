@@ -34,7 +34,7 @@ impl<'a> Mute<'a> {
     /// `None` if the edit changes nothing for the subject, like the deletion of a window that is over.
     pub(super) fn of(state: &'a State, event: &'a Event, subject: &Subject<'_>) -> Option<Mute<'a>> {
         let (before, after) = versions_of(state, event)?;
-        if before.map(|it| &it.spec) == after.map(|it| &it.spec) {
+        if before.map(|object| &object.spec) == after.map(|object| &object.spec) {
             return None;
         }
         for (version, is_unmute) in [(after, false), (before, true)] {
@@ -62,8 +62,8 @@ impl<'a> Mute<'a> {
             };
         }
         let title = match recurrence {
-            Some(it) => {
-                format!("set a recurring mute of {muted}, for {} each time", duration_in_words(it.length))
+            Some(recurrence) => {
+                format!("set a recurring mute of {muted}, for {} each time", duration_in_words(recurrence.length))
             }
             None if is_planned => {
                 format!("planned a mute of {muted} for {} from {}", length_of(*from, *to), Time::from(*from))

@@ -41,9 +41,9 @@ async fn all(ctx: &Context) -> Vec<Trouble> {
 /// The troubles that the planner finds. They include this peer's lost samples, even if it has not reported them yet.
 fn of_planner(handle: &Handle, lost_samples: PeerReport) -> Vec<Trouble> {
     let mut observed = rscaler_observe::troubles::observe(handle);
-    let local = handle.read(|state| state.peer(handle.local()).map(|it| it.name.clone()));
-    if let Some(peer) = observed.peers.iter_mut().find(|it| Some(&it.name) == local.as_ref()) {
-        peer.reports.retain(|it| !matches!(it, PeerReport::LostSamples(_)));
+    let local = handle.read(|state| state.peer(handle.local()).map(|peer| peer.name.clone()));
+    if let Some(peer) = observed.peers.iter_mut().find(|peer| Some(&peer.name) == local.as_ref()) {
+        peer.reports.retain(|report| !matches!(report, PeerReport::LostSamples(_)));
         peer.reports.push(lost_samples);
     }
     troubles::find(&observed).troubles
@@ -76,7 +76,7 @@ mod tests {
         for (overlap, expected) in [(Overlap::Skip, 1), (Overlap::Queue, 1), (Overlap::Allow, 0)] {
             let mut driver = Driver::with_peers(1);
             driver.fleet(&["web01"]);
-            driver.put("often", schedule(|it| (it.times, it.overlap) = (Times::Every(secs(10)), overlap)));
+            driver.put("often", schedule(|schedule| (schedule.times, schedule.overlap) = (Times::Every(secs(10)), overlap)));
             let meta = &driver.state.object(Kind::Schedule, &name("often")).unwrap().meta;
             let version = (meta.uid, meta.version);
             for (second, expected) in [(10, 0), (20, expected)] {

@@ -13,7 +13,7 @@ const TASKS_SEARCHED: usize = 50_000;
 fn receivers(state: &State) -> BTreeSet<&Name> {
     let all = state
         .objects_of(Kind::Action)
-        .filter(|(_, it)| it.spec.get::<Action>().is_some_and(|it| it.kind.content().is_message()));
+        .filter(|(_, object)| object.spec.get::<Action>().is_some_and(|action| action.kind.content().is_message()));
     all.map(|(name, _)| name).collect()
 }
 
@@ -29,7 +29,7 @@ pub(super) fn deliveries(state: &State) -> Vec<Trouble> {
     };
     for task in state.tasks_before(None).take(TASKS_SEARCHED).map(|task| &**task).filter(was_tried) {
         let action = state.run(task.run).and_then(|run| run.steps.get(task.step as usize)?.action.as_ref());
-        action.filter(|it| receivers.contains(it)).inspect(|action| _ = last.entry(action).or_insert(task));
+        action.filter(|action| receivers.contains(action)).inspect(|action| _ = last.entry(action).or_insert(task));
         if last.len() == receivers.len() {
             break;
         }
@@ -61,7 +61,7 @@ pub(super) fn silent_triggers(state: &State) -> Vec<Trouble> {
         |trigger: &Trigger| settings.notify.is_empty() && trigger.enabled && trigger.notify.to.is_none();
     let silent: Vec<&Name> = state
         .objects_of(Kind::Trigger)
-        .filter(|(_, it)| it.spec.get().is_some_and(is_silent))
+        .filter(|(_, object)| object.spec.get().is_some_and(is_silent))
         .map(|(name, _)| name)
         .collect();
     if !silent.is_empty() {
@@ -85,10 +85,10 @@ pub(super) fn silent_triggers(state: &State) -> Vec<Trouble> {
 pub(super) fn withheld_hosts(state: &State) -> Vec<Trouble> {
     let mut found = Vec::new();
     for (name, _) in state.objects_of(Kind::Trigger) {
-        let Some(expression) = state.trigger(name).and_then(|it| it.expression()) else { continue };
+        let Some(expression) = state.trigger(name).and_then(|trigger| trigger.expression()) else { continue };
         let hosts: BTreeSet<Name> = state
             .alerts_of(name)
-            .filter_map(|it| withheld_host(state, &expression.clusters, &it.alert))
+            .filter_map(|active| withheld_host(state, &expression.clusters, &active.alert))
             .collect();
         if !hosts.is_empty() {
             found.push(
@@ -103,11 +103,11 @@ pub(super) fn withheld_hosts(state: &State) -> Vec<Trouble> {
 pub(super) fn unwatched_clusters(state: &State) -> Vec<Trouble> {
     let triggers: Vec<&Trigger> = state
         .objects_of(Kind::Trigger)
-        .filter_map(|(_, it)| it.spec.get::<Trigger>())
-        .filter(|it| it.enabled)
+        .filter_map(|(_, object)| object.spec.get::<Trigger>())
+        .filter(|trigger| trigger.enabled)
         .collect();
     let is_read = |cluster: &Name| state.nodes_of(cluster).any(|node| state.checks_of(node).next().is_some());
     let clusters = state.objects_of(Kind::Cluster).map(|(name, _)| name);
-    let unwatched = clusters.filter(|it| !triggers.iter().any(|trigger| trigger.covers(it)) && is_read(it));
+    let unwatched = clusters.filter(|cluster| !triggers.iter().any(|trigger| trigger.covers(cluster)) && is_read(cluster));
     unwatched.map(|cluster| Trouble::new(Cause::ClusterUnwatched).in_cluster(cluster)).collect()
 }

@@ -26,18 +26,18 @@ pub(crate) async fn run(ctx: &Context) {
 pub(super) fn lost_samples(ctx: &Context) -> PeerReport {
     let losses = ctx.lost_samples().present().into_iter();
     PeerReport::LostSamples(
-        losses.map(|(sender, it)| SampleLoss { sender, why: it.why, is_unwanted: it.is_unwanted }).collect(),
+        losses.map(|(sender, loss)| SampleLoss { sender, why: loss.why, is_unwanted: loss.is_unwanted }).collect(),
     )
 }
 
 /// Reports what a peer has found on its own machine. This replaces its earlier findings.
 pub async fn report_findings(handle: &Handle, mut findings: Vec<DiagnosisFinding>) {
-    findings.retain(|it| it.status >= DiagnosisStatus::Warning);
-    let faults = Vec::from_iter(findings.into_iter().map(|it| MachineFault {
-        check: it.check,
-        is_critical: it.status == DiagnosisStatus::Failed,
-        message: it.message,
-        advice: it.advice.unwrap_or_default(),
+    findings.retain(|finding| finding.status >= DiagnosisStatus::Warning);
+    let faults = Vec::from_iter(findings.into_iter().map(|finding| MachineFault {
+        check: finding.check,
+        is_critical: finding.status == DiagnosisStatus::Failed,
+        message: finding.message,
+        advice: finding.advice.unwrap_or_default(),
     }));
     report(handle, PeerReport::Machine(faults)).await;
 }

@@ -28,11 +28,11 @@ async fn list(request: Request) -> Answer {
     let is_all = query.flag("all")?;
     let caller = request.caller()?;
     let mut found = super::all(&request.ctx).await;
-    found.retain(|it| is_all || it.cause.status() >= DiagnosisStatus::Warning);
-    request.ctx.handle().read(|state| found.retain(|it| may_see(caller, state, it)));
-    found.sort_by_key(|it| std::cmp::Reverse((it.cause.status(), it.trigger.is_some())));
+    found.retain(|trouble| is_all || trouble.cause.status() >= DiagnosisStatus::Warning);
+    request.ctx.handle().read(|state| found.retain(|trouble| may_see(caller, state, trouble)));
+    found.sort_by_key(|trouble| std::cmp::Reverse((trouble.cause.status(), trouble.trigger.is_some())));
     let audience = if caller.has(VIEW) { Audience::Global } else { Audience::Restricted };
-    reply::paged(query, found.into_iter().map(|it| show(it, audience)))
+    reply::paged(query, found.into_iter().map(|trouble| show(trouble, audience)))
 }
 
 fn may_see(caller: &Caller, state: &State, trouble: &troubles::Trouble) -> bool {

@@ -68,7 +68,7 @@ async fn list(request: Request) -> Answer {
         }
         let entry = entry(&request, event)?;
         bytes +=
-            entry.diff.iter().flat_map(|it| it.before.iter().chain(&it.after)).map(weight).sum::<usize>();
+            entry.diff.iter().flat_map(|change| change.before.iter().chain(&change.after)).map(weight).sum::<usize>();
         items.push(entry);
     }
     let next = items.last().filter(|_| items.len() < found.len()).map(|last| last.event.to_string());

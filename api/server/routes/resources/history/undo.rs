@@ -82,7 +82,7 @@ pub(super) async fn undo(mut request: Request) -> Answer {
         objects.push(format!("{} `{host}`", Kind::Node));
     }
     let of_packs: Vec<Option<String>> =
-        request.ctx.handle().read(|state| changes.iter_mut().map(|it| admit_undo(state, it)).collect());
+        request.ctx.handle().read(|state| changes.iter_mut().map(|change| admit_undo(state, change)).collect());
     request.authorize(&mut changes)?;
     let mut applied = Vec::new();
     if !changes.is_empty() {
@@ -101,7 +101,7 @@ pub(super) async fn undo(mut request: Request) -> Answer {
 /// Says why the changes are refused. Its pointers are replaced by objects, because the caller has sent no documents.
 fn explain(mut problem: Problem, objects: &[String], left: &[Applied], change: Option<u64>) -> Problem {
     let describe = |error: FieldError| {
-        let position = error.pointer.split('/').nth(1).and_then(|it| it.parse::<usize>().ok());
+        let position = error.pointer.split('/').nth(1).and_then(|index| index.parse::<usize>().ok());
         let object = position.and_then(|position| objects.get(position));
         object.map_or(error.detail.clone(), |object| format!("{object}: {}", error.detail))
     };
@@ -120,12 +120,12 @@ fn explain(mut problem: Problem, objects: &[String], left: &[Applied], change: O
 fn visible_event(request: &Request, id: EventId) -> Result<Arc<Event>, Problem> {
     let caller = request.caller()?;
     let found =
-        request.ctx.handle().read(|state| state.event(id).filter(|it| caller.sees_event(state, it)).cloned());
+        request.ctx.handle().read(|state| state.event(id).filter(|event| caller.sees_event(state, event)).cloned());
     found.ok_or_else(|| Problem::not_found("change", id))
 }
 
 fn unchanged(request: &Request, kind: Kind, name: &Name, why: &str) -> Applied {
-    let version = request.ctx.handle().read(|state| state.object(kind, name).map(|it| it.meta.version));
+    let version = request.ctx.handle().read(|state| state.object(kind, name).map(|object| object.meta.version));
     Applied {
         kind: kind.as_str().to_string(),
         name: name.to_string(),
@@ -228,7 +228,7 @@ fn reverse(state: &State, kind: Kind, name: &Name, event: &Arc<Event>) -> Result
     }
     match (before, present) {
         (Some(before), _) => put_back(state, name, before, std::slice::from_ref(event)),
-        (None, Some(created)) if after.is_some_and(|it| versioned::can_come_back(state, name, it)) => {
+        (None, Some(created)) if after.is_some_and(|object| versioned::can_come_back(state, name, object)) => {
             let expect = Expect::Version(created.meta.version);
             Ok(Reversed { change: Change::Delete { kind, name: name.clone(), expect }, uid: None })
         }
@@ -291,7 +291,7 @@ fn put_back(state: &State, name: &Name, earlier: &Object, since: &[Arc<Event>]) 
         && Revision::is_summary(content)
     {
         let mut versions = state.file_versions(name);
-        let found = versions.find(|(version, _)| *version == earlier.meta.version).map(|(_, it)| it.content);
+        let found = versions.find(|(version, _)| *version == earlier.meta.version).map(|(_, file)| file.content);
         let found = found.filter(|found| Revision::summary_of(found).as_bytes() == &content[..]);
         *content = found.ok_or("its earlier content was too large to be kept")?;
     }

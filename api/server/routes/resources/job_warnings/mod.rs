@@ -111,13 +111,13 @@ impl<'a> Future<'a> {
     /// The step would fail only after a host has changed.
     fn unknown_parameter(&self, job: &'a Job, position: usize, action: &Action) -> Option<String> {
         let ActionKind::Verify(verify) = &action.kind else { return None };
-        let earlier = job.steps[..position].iter().filter(|it| !it.options.has_secret_result);
-        let results = earlier.filter_map(|it| it.result_in(|name| self.stored_action(name)));
+        let earlier = job.steps[..position].iter().filter(|step| !step.options.has_secret_result);
+        let results = earlier.filter_map(|step| step.result_in(|name| self.stored_action(name)));
         let known =
-            Vec::from_iter(job.parameters.iter().filter(|it| !it.secret).map(|it| &it.name).chain(results));
-        let value_of = |name: &str| known.iter().any(|it| *it == name).then(|| Ok(name.to_string()));
+            Vec::from_iter(job.parameters.iter().filter(|parameter| !parameter.secret).map(|parameter| &parameter.name).chain(results));
+        let value_of = |name: &str| known.iter().any(|variable| *variable == name).then(|| Ok(name.to_string()));
         let mut conditions = verify.expressions().map(|condition| with_any_numbers(condition));
-        let error = conditions.find_map(|it| rscaler_promql::with_values(&it, value_of).err())?;
+        let error = conditions.find_map(|condition| rscaler_promql::with_values(&condition, value_of).err())?;
         Some(format!("`verify` will fail: {error}"))
     }
 

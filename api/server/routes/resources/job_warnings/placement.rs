@@ -289,7 +289,7 @@ impl<'a> PlacedJob<'a> {
         for (key, argument) in &step.options.with {
             let Argument::Text(text) = argument else { continue };
             for (range, variable) in target_template::variables_in(text) {
-                if self.job.parameters.iter().any(|it| variable == Variable::Parameter(&it.name)) {
+                if self.job.parameters.iter().any(|parameter| variable == Variable::Parameter(&parameter.name)) {
                     return Some(format!(
                         "`{key}` gets the text `{}`: `with` does not replace variables",
                         &text[range]
@@ -339,8 +339,8 @@ pub(crate) fn unstopped_batches(action: &Action) -> Option<String> {
 
 /// The text of a playbook or a Fabric script, which is empty if a file has it. `None` for other actions.
 fn tool_source(action: &Action) -> Option<&str> {
-    let playbook = action.kind.playbook().map(|it| &it.playbook);
-    match playbook.or(action.kind.fabric().map(|it| &it.fabfile))? {
+    let playbook = action.kind.playbook().map(|ansible| &ansible.playbook);
+    match playbook.or(action.kind.fabric().map(|fabric| &fabric.fabfile))? {
         Value::Inline(text) => Some(text.as_str()),
         _ => Some(""),
     }

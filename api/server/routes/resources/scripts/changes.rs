@@ -127,7 +127,7 @@ fn of_starts<'a>(future: &Future<'a>, spec: &'a Spec) -> Vec<Question> {
     let mut questions = hazards::empty_parameters(future, job, &Arguments::new());
     questions.retain(|question| {
         let webhook_lacks_it =
-            job.webhook.as_ref().is_some_and(|it| !it.with.contains_key(&question.variable));
+            job.webhook.as_ref().is_some_and(|webhook| !webhook.with.contains_key(&question.variable));
         // No start is refused for the script of a saved action.
         webhook_lacks_it || question.script.saved_action.is_some()
     });

@@ -68,7 +68,7 @@ struct ScriptStep<'a> {
 
 impl ScriptStep<'_> {
     fn declared(&self, name: &str) -> Option<&Parameter> {
-        self.script.action.parameters.iter().find(|it| it.name == name)
+        self.script.action.parameters.iter().find(|parameter| parameter.name == name)
     }
 
     fn has_own_value(&self, name: &str) -> bool {

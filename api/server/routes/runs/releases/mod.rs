@@ -149,7 +149,7 @@ async fn list(request: Request) -> Answer {
         }
         let page = history
             .into_iter()
-            .filter(|it| before.is_none_or(|before| it.release.number < before))
+            .filter(|record| before.is_none_or(|before| record.release.number < before))
             .take(limit);
         page.map(|entry| show(state, &cluster, &entry)).collect()
     });
@@ -257,7 +257,7 @@ fn changed_inputs(
 fn show(state: &State, cluster: &Name, entry: &HistoryEntry) -> ReleaseEntry {
     let release = &entry.release;
     let is_wanted =
-        releases::wanted(state, cluster, &release.job).is_some_and(|it| it.number == release.number);
+        releases::wanted(state, cluster, &release.job).is_some_and(|wanted| wanted.number == release.number);
     let mut shown = ReleaseEntry {
         number: release.number,
         job: release.job.clone(),
@@ -290,7 +290,7 @@ fn show(state: &State, cluster: &Name, entry: &HistoryEntry) -> ReleaseEntry {
         shown.open_runs.extend(releases::open_runs(state, cluster, &release.job).map(|run| run.id.0));
     }
     for host in state.nodes_of(cluster) {
-        let Some(installed) = state.releases_on(host).get(&release.job).filter(|it| it.run == release.run)
+        let Some(installed) = state.releases_on(host).get(&release.job).filter(|installed| installed.run == release.run)
         else {
             continue;
         };

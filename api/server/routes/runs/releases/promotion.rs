@@ -84,7 +84,7 @@ fn newest<'a>(
     cluster: &Name,
 ) -> Result<&'a Arc<HistoryEntry>, Problem> {
     if let Some(run) =
-        history.first().and_then(|it| releases::open_runs(state, cluster, &it.release.job).next())
+        history.first().and_then(|newest| releases::open_runs(state, cluster, &newest.release.job).next())
     {
         return Err(Problem::conflict(format!(
             "run {} is still releasing to cluster `{cluster}`: wait for it, or give an earlier release with --release",

@@ -52,7 +52,7 @@ pub(super) fn warnings(state: &State, cluster: &Name, entry: &HistoryEntry) -> V
         }
     }
     if let Some(other) =
-        state.releases_of(cluster).iter().find(|it| release_reuse::may_overwrite(state, release, it))
+        state.releases_of(cluster).iter().find(|other| release_reuse::may_overwrite(state, release, other))
     {
         warnings.push(format!(
             "release {} of job `{}` is newer: if both jobs install the same application, this rollback undoes that one, too",
@@ -60,7 +60,7 @@ pub(super) fn warnings(state: &State, cluster: &Name, entry: &HistoryEntry) -> V
         ));
     }
     // The caller may not know that the job has rolled its failed release back by itself.
-    if let Some(newest) = releases::history(state, cluster).iter().find(|it| it.release.job == release.job)
+    if let Some(newest) = releases::history(state, cluster).iter().find(|record| record.release.job == release.job)
         && newest.status != ReleaseStatus::Accepted
         && newest.source.as_ref().is_none_or(|source| source.kind == SourceKind::Promotion)
         && let Some(wanted) = releases::wanted(state, cluster, &release.job)

@@ -150,7 +150,7 @@ fn asks_for_deletions(webhook: &JobWebhook, event: Option<&str>) -> bool {
         webhook.conditions.keys().chain(webhook.with.values()).any(|path| is_field(path, "deleted"));
     let mut commits =
         webhook.conditions.iter().filter(|(path, _)| is_field(path, "after")).flat_map(|(_, all)| all);
-    let names_event = event == Some("delete") && webhook.events.iter().any(|it| it == "delete");
+    let names_event = event == Some("delete") && webhook.events.iter().any(|event| event == "delete");
     names_field || names_event || commits.any(|pattern| pattern.starts_with('0'))
 }
 
@@ -203,7 +203,7 @@ impl Fields<'_> {
         for (name, path) in &webhook.with {
             match self.text(path)? {
                 Some(text) => _ = with.insert(name.clone(), Argument::Text(text)),
-                None if job.parameters.iter().any(|it| it.name == *name && it.default.is_some()) => {}
+                None if job.parameters.iter().any(|parameter| parameter.name == *name && parameter.default.is_some()) => {}
                 None => return Err(lacking(path, &format!("the value of `{name}`"))),
             }
         }
@@ -226,7 +226,7 @@ impl Fields<'_> {
         });
         match found {
             None if path == "ref_name" => Ok(self.body["ref"].as_str().map(short_ref)),
-            None if parts == ["deleted"] => Ok(deletes_ref(self.body).map(|it| it.to_string())),
+            None if parts == ["deleted"] => Ok(deletes_ref(self.body).map(|is_deleted| is_deleted.to_string())),
             None | Some(Value::Null) => Ok(None),
             Some(Value::String(text)) => Ok(Some(text.clone())),
             // The version 1.10 has become 1.1 by now.

@@ -53,7 +53,7 @@ fn home(
             let (name, own) = own_node(state, asker, host)?;
             // Otherwise the admin of a cluster could name a node so that it gets the series of another cluster.
             let is_named =
-                Name::new(cluster).is_ok_and(|it| it != own && state.object(Kind::Cluster, &it).is_some());
+                Name::new(cluster).is_ok_and(|name| name != own && state.object(Kind::Cluster, &name).is_some());
             let mut namesakes = state.nodes_at_host(host).filter_map(|other| state.node(other));
             if is_named || host != node && namesakes.any(|other| other.cluster != own) {
                 return Err("its labels fit more than one cluster");
@@ -76,7 +76,7 @@ fn home(
     write_target(&mut labels, &mut target);
     let node = found.ok();
     let host = node.as_ref().and_then(|(name, _)| state.node(name));
-    let hostname = host.map(|it| it.hostname.clone()).unwrap_or_default();
+    let hostname = host.map(|host| host.hostname.clone()).unwrap_or_default();
     Ok(Home { node, hostname, target, exported })
 }
 
@@ -229,7 +229,7 @@ impl Takers {
                 }
             };
             // A series that was sent for no host is taken from no cluster.
-            let is_hostless = sender.is_none_or(|it| it.node.is_none());
+            let is_hostless = sender.is_none_or(|sender| sender.node.is_none());
             let has_claim = covers_sender || is_hostless || self.names_host(sent, position, place.home);
             match &fallback {
                 None if has_claim => return Ok(place),
@@ -291,7 +291,7 @@ impl Takers {
                 let Some(route) = &self.routes[same[0].taker] else { continue };
                 let mut batch = Batch::new(now_ms, AGENT_DELAY_MS).sent_by(client);
                 for place in same {
-                    batch.add(place.source(), &place.set, place.samples.iter().map(|it| (it.at, it.value)));
+                    batch.add(place.source(), &place.set, place.samples.iter().map(|sample| (sample.at, sample.value)));
                 }
                 route.send(&batch);
             }
@@ -306,10 +306,10 @@ impl Takers {
             return Ok(());
         }
         for (name, counter) in &self.counters {
-            let kept: Vec<_> = sent.rest.metadata.iter().filter(|it| keeps(counter, &it.metric)).collect();
+            let kept: Vec<_> = sent.rest.metadata.iter().filter(|metadata| keeps(counter, &metadata.metric)).collect();
             let metrics: Vec<_> = request.ctx.handle().read(|state| {
-                let missing = kept.iter().filter(|it| state.wants_metadata(name, &it.metric));
-                missing.take(MetricMetadata::AT_ONCE_MAX).map(|it| it.shortened()).collect()
+                let missing = kept.iter().filter(|metadata| state.wants_metadata(name, &metadata.metric));
+                missing.take(MetricMetadata::AT_ONCE_MAX).map(|metadata| metadata.shortened()).collect()
             });
             if !metrics.is_empty() {
                 request.submit(part, Command::DescribeMetrics { counter: name.clone(), metrics }).await?;
@@ -331,7 +331,7 @@ impl Home {
             };
             [host, short]
                 .iter()
-                .any(|it| it.eq_ignore_ascii_case(node.as_str()) || it.eq_ignore_ascii_case(&self.hostname))
+                .any(|name| name.eq_ignore_ascii_case(node.as_str()) || name.eq_ignore_ascii_case(&self.hostname))
         })
     }
 

@@ -87,7 +87,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
 async fn receive(mut request: Request) -> Answer {
     request.query()?.finish()?;
     // With this status, agents keep their samples until the control plane is resumed.
-    request.ctx.handle().read(State::check_not_paused).map_err(|it| Problem::unavailable(it.message))?;
+    request.ctx.handle().read(State::check_not_paused).map_err(|refusal| Problem::unavailable(refusal.message))?;
     // Without this header, the body is read as it is.
     let is_snappy =
         request.headers.remove(header::CONTENT_ENCODING).is_some_and(|encoding| encoding == "snappy");
@@ -137,7 +137,7 @@ fn takes_all(state: &State) -> bool {
 }
 
 fn is_sent_by(request: &Request, program: &str) -> bool {
-    request.headers.get(header::USER_AGENT).is_some_and(|it| it.as_bytes().starts_with(program.as_bytes()))
+    request.headers.get(header::USER_AGENT).is_some_and(|agent| agent.as_bytes().starts_with(program.as_bytes()))
 }
 
 async fn store(request: &Request, sent: &Sent) -> Result<Tally, Problem> {
@@ -157,7 +157,7 @@ async fn store(request: &Request, sent: &Sent) -> Result<Tally, Problem> {
     let mut rows = Vec::with_capacity(sent.rest.samples.len());
     pushed.add_rows(sent, &mut keys, &mut rows, &mut tally);
     for place in placed.iter().filter(|place| place.is_kept) {
-        rows.extend(place.samples.iter().map(|it| Row { series: keys.len(), at: it.at, value: it.value }));
+        rows.extend(place.samples.iter().map(|sample| Row { series: keys.len(), at: sample.at, value: sample.value }));
         keys.push(place.key());
     }
     let sender = if is_sent_by(request, "Prometheus") { Sender::OrderedAgent } else { Sender::Agent };

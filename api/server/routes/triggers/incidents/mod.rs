@@ -62,18 +62,18 @@ async fn list(request: Request) -> Answer {
     let handle = request.ctx.handle();
     let mut found = search.find(&request)?;
     let caused_by = handle.read(causes::of_incidents);
-    found.sort_by_cached_key(|(id, it)| {
-        let severity = it.alert.severity();
+    found.sort_by_cached_key(|(id, incident)| {
+        let severity = incident.alert.severity();
         Reverse((
-            it.end.is_none().then_some((!caused_by.contains_key(id), severity, it.acknowledged.is_none())),
+            incident.end.is_none().then_some((!caused_by.contains_key(id), severity, incident.acknowledged.is_none())),
             *id,
         ))
     });
     let page: Vec<_> = found.into_iter().skip(before).take(limit + 1).collect();
     let open: BTreeSet<&Name> =
-        page.iter().filter(|(_, it)| it.end.is_none()).map(|(_, it)| &it.trigger).collect();
+        page.iter().filter(|(_, incident)| incident.end.is_none()).map(|(_, incident)| &incident.trigger).collect();
     let ids: BTreeSet<u64> = page.iter().map(|(id, _)| *id).collect();
-    let nodes: BTreeSet<Option<Name>> = page.iter().map(|(_, it)| it.alert.node.clone()).collect();
+    let nodes: BTreeSet<Option<Name>> = page.iter().map(|(_, incident)| incident.alert.node.clone()).collect();
     let mut firing: BTreeMap<u64, Vec<ActiveAlert>> = BTreeMap::new();
     for trigger in open {
         let own = handle.read(|state| firing_alerts(state, trigger, |node| nodes.contains(node)));
@@ -83,9 +83,9 @@ async fn list(request: Request) -> Answer {
     }
     let items = handle.read(|state| {
         page.iter()
-            .map(|(id, it)| Incident {
+            .map(|(id, incident)| Incident {
                 caused_by: caused_by.get(id).copied(),
-                ..summary(state, *id, it, firing.get(id).map_or(&[], Vec::as_slice))
+                ..summary(state, *id, incident, firing.get(id).map_or(&[], Vec::as_slice))
             })
             .collect()
     });
@@ -102,25 +102,25 @@ fn firing_alerts(
         .alert_phases_of(trigger)
         .filter(|(subject, phase)| phase.is_active() && is_meant(&state.node_of_subject(subject)));
     let alerts = subjects.filter_map(|(subject, _)| state.active_alert(trigger, subject));
-    alerts.filter_map(|it| Some((state.incident_of_alert(trigger, &it.alert)?, it))).collect()
+    alerts.filter_map(|active| Some((state.incident_of_alert(trigger, &active.alert)?, active))).collect()
 }
 
 /// An incident without its timeline. `firing` are its alerts.
 fn summary(state: &State, id: u64, stored: &Stored, firing: &[ActiveAlert]) -> Incident {
     let Stored { trigger, alert, began, fired, end, .. } = stored;
-    let gaps: Option<Vec<Timestamp>> = firing.iter().map(|it| it.alert.unmeasured_since).collect();
+    let gaps: Option<Vec<Timestamp>> = firing.iter().map(|active| active.alert.unmeasured_since).collect();
     let reports: Option<Vec<_>> =
-        holds::of_messages(state, trigger, firing.iter().map(|it| &*it.alert)).into_iter().collect();
+        holds::of_messages(state, trigger, firing.iter().map(|active| &*active.alert)).into_iter().collect();
     let report = reports.and_then(|mut all| all.pop());
     let sent = stored
         .entries_of(EntryKind::Message)
-        .filter(|it| it.outcome.is_none_or(|it| it == RunState::Succeeded));
-    let told: BTreeSet<Name> = sent.filter_map(|it| Name::new(&it.text).ok()).collect();
+        .filter(|message| message.outcome.is_none_or(|outcome| outcome == RunState::Succeeded));
+    let told: BTreeSet<Name> = sent.filter_map(|message| Name::new(&message.text).ok()).collect();
     let repair = stored.entries_of(EntryKind::Repair).next_back();
     let mut selector = selector(stored);
     // A shared incident may be left with one check. Its mute must not silence the next check that fails.
     if stored.is_of_check || firing.len() == 1 && causes::has_own_incident(state, trigger, &firing[0].alert) {
-        selector.0.extend(conditions_of_check(firing.first().map_or(alert, |it| &*it.alert)));
+        selector.0.extend(conditions_of_check(firing.first().map_or(alert, |active| &*active.alert)));
     }
     Incident {
         id,
@@ -146,15 +146,15 @@ fn summary(state: &State, id: u64, stored: &Stored, firing: &[ActiveAlert]) -> I
         )
         .into(),
         unmeasured_since: gaps.and_then(|all| all.into_iter().max()).map(Into::into),
-        missing: firing.iter().find_map(|it| it.alert.missing.clone()),
+        missing: firing.iter().find_map(|active| active.alert.missing.clone()),
         calm_since: calm_since(stored, firing).map(Into::into),
         caused_by: None,
         acknowledged: stored.acknowledged.as_ref().map(Into::into),
-        muted_by: report.as_ref().map(|it| holds::window_name(&it.hold)),
+        muted_by: report.as_ref().map(|report| holds::window_name(&report.hold)),
         hold: report.map(Into::into),
         told: told.into_iter().collect(),
         why_not_notified: why_not_notified(state, stored),
-        repair: repair.map(|it| it.outcome.unwrap_or(RunState::Running).into()),
+        repair: repair.map(|repair| repair.outcome.unwrap_or(RunState::Running).into()),
         timeline: Vec::new(),
         alerts: Vec::new(),
         measures: Vec::new(),
@@ -168,10 +168,10 @@ fn calm_since(stored: &Stored, firing: &[ActiveAlert]) -> Option<Timestamp> {
     }
     if firing.is_empty() {
         let last =
-            stored.entries.iter().rfind(|it| matches!(it.kind, EntryKind::Fired | EntryKind::Recovered))?;
+            stored.entries.iter().rfind(|entry| matches!(entry.kind, EntryKind::Fired | EntryKind::Recovered))?;
         return (last.kind == EntryKind::Recovered).then_some(last.at);
     }
-    let passing: Option<Vec<Timestamp>> = firing.iter().map(|it| it.alert.passing_since).collect();
+    let passing: Option<Vec<Timestamp>> = firing.iter().map(|active| active.alert.passing_since).collect();
     passing?.into_iter().max()
 }
 
@@ -180,7 +180,7 @@ fn selector(Stored { trigger, alert, .. }: &Stored) -> LabelSelector {
     let is = |value: &str| LabelCondition::Is(value.to_string());
     let mut conditions = vec![(ALERT_NAME, is(alert.label(ALERT_NAME)))];
     let severity = alert.labels.get("severity").filter(|_| alert.label(ALERT_NAME) != trigger.as_str());
-    conditions.extend(severity.map(|it| ("severity", is(it))));
+    conditions.extend(severity.map(|severity| ("severity", is(severity))));
     for (label, place) in [("cluster", &alert.cluster), ("node", &alert.node)] {
         match (place, alert.labels.get(label)) {
             (Some(name), _) => conditions.push((label, is(name.as_str()))),
@@ -204,13 +204,13 @@ fn conditions_of_check(alert: &rscaler_model::Alert) -> Vec<(String, LabelCondit
         }
         let exact = LabelSelector(vec![(label.to_string(), LabelCondition::Is(value.clone()))]);
         if value.len() <= VALUE_BYTES_MAX
-            && exact.to_string().parse::<LabelSelector>().is_ok_and(|it| it == exact)
+            && exact.to_string().parse::<LabelSelector>().is_ok_and(|parsed| parsed == exact)
         {
             conditions.extend(exact.0);
             continue;
         }
         // A selector can't spell every URL, such as one with a comma.
-        let plain = value.chars().map(|it| if it.is_ascii_alphanumeric() { it } else { '.' });
+        let plain = value.chars().map(|letter| if letter.is_ascii_alphanumeric() { letter } else { '.' });
         let pattern: String = plain.take(VALUE_BYTES_MAX).collect();
         let rest = if pattern.len() == VALUE_BYTES_MAX { ".*" } else { "" };
         conditions.extend(format!("{label}=~{pattern}{rest}").parse::<LabelSelector>().unwrap_or_default().0);

@@ -68,8 +68,8 @@ impl Search {
         let mut found: Vec<(u64, Arc<Incident>)> = request.ctx.handle().read(|state| {
             let past = self.from.into_iter().flat_map(|from| state.incidents_ended_since(from));
             let all = state.current_incidents().chain(past);
-            all.filter(|(_, it)| self.covers(it) && caller.has_for_alert(state, VIEW, &it.trigger, &it.alert))
-                .map(|(id, it)| (id, Arc::clone(it)))
+            all.filter(|(_, incident)| self.covers(incident) && caller.has_for_alert(state, VIEW, &incident.trigger, &incident.alert))
+                .map(|(id, incident)| (id, Arc::clone(incident)))
                 .collect()
         });
         // Texts are searched while the state is not locked.
@@ -83,7 +83,7 @@ impl Search {
     }
 
     fn covers(&self, incident: &Incident) -> bool {
-        let is = |asked: &Option<Name>, own: Option<&Name>| asked.as_ref().is_none_or(|it| Some(it) == own);
+        let is = |asked: &Option<Name>, own: Option<&Name>| asked.as_ref().is_none_or(|name| Some(name) == own);
         incident.end.is_none_or(|(ended, _)| self.from.is_some_and(|from| ended >= from))
             && self.to.is_none_or(|to| incident.began < to)
             && is(&self.trigger, Some(&incident.trigger))
@@ -103,7 +103,7 @@ fn searched_text(Incident { trigger, alert, acknowledged, .. }: &Incident) -> St
     let mut parts = vec![trigger.to_string(), alert.summary()];
     parts.extend(alert.node.iter().chain(&alert.cluster).map(Name::to_string));
     parts.extend(alert.labels.iter().map(|(name, value)| format!("{name}={value}")));
-    parts.extend(acknowledged.iter().map(|it| it.note.clone()));
+    parts.extend(acknowledged.iter().map(|acknowledgement| acknowledgement.note.clone()));
     parts.join(" ").to_lowercase()
 }
 
@@ -120,13 +120,13 @@ pub(super) async fn count(request: Request) -> Answer {
         .map(|(trigger, own)| IncidentCount {
             trigger,
             incidents: own.len() as u32,
-            open: own.iter().filter(|it| it.end.is_none()).count() as u32,
-            hosts: BTreeSet::from_iter(own.iter().filter_map(|it| it.alert.node.as_ref())).len() as u32,
-            seconds: own.iter().map(|it| search.ms_of(it)).sum::<u64>() / 1000,
-            last: own.iter().map(|it| it.began).max().unwrap_or_default().into(),
+            open: own.iter().filter(|incident| incident.end.is_none()).count() as u32,
+            hosts: BTreeSet::from_iter(own.iter().filter_map(|incident| incident.alert.node.as_ref())).len() as u32,
+            seconds: own.iter().map(|incident| search.ms_of(incident)).sum::<u64>() / 1000,
+            last: own.iter().map(|incident| incident.began).max().unwrap_or_default().into(),
         })
         .collect();
-    triggers.sort_by_key(|it| Reverse((it.incidents, it.seconds)));
+    triggers.sort_by_key(|summary| Reverse((summary.incidents, summary.seconds)));
     let kept_since = request.ctx.handle().read(incidents_kept_since);
     // The two clocks differ a little, and `-90d` is within what is kept.
     let is_cut = search.from.is_some_and(|from| kept_since.since(from).as_secs() > 60);

@@ -136,7 +136,7 @@ pub(super) fn of(
     entries.sort_by_key(|entry| (entry.at, place(entry.kind)));
     all.extend(entries.into_iter().map(|entry| shown(state, caller, incident, &entry)));
     if let Some(since) = unmeasured {
-        let series = missing.map(|it| format!(": {it} is missing")).unwrap_or_default();
+        let series = missing.map(|series| format!(": {series} is missing")).unwrap_or_default();
         all.push(line(since, "unmeasured", format!("not measured since then, so it stays open{series}")));
     }
     if incident.left_out > 0
@@ -218,7 +218,7 @@ fn shown(
     };
     let failure = match (entry.kind, entry.outcome) {
         (EntryKind::Message, Some(RunState::Failed | RunState::Cancelled)) => {
-            Undelivered::read(&output).map(|it| it.reason.to_string())
+            Undelivered::read(&output).map(|undelivered| undelivered.reason.to_string())
         }
         _ => None,
     };
@@ -242,9 +242,9 @@ fn may_read_output(
 ) -> bool {
     let stays_on_host = || {
         let trigger = state.trigger(&incident.trigger);
-        trigger.is_some_and(|it| {
+        trigger.is_some_and(|trigger| {
             state
-                .steps_behind(&it.steps, it.job.as_ref())
+                .steps_behind(&trigger.steps, trigger.job.as_ref())
                 .iter()
                 .all(|step| step.target == Target::FiringNode)
         })

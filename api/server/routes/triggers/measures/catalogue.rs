@@ -96,8 +96,8 @@ fn of_triggers() -> impl Iterator<Item = Known> {
 }
 
 fn of_names() -> impl Iterator<Item = Known> {
-    measures::titled().filter_map(|it| {
-        Known::new(&measures::expand(&format!("${}", it.name), ANY_WINDOW), it.title, it.unit)
+    measures::titled().filter_map(|measure| {
+        Known::new(&measures::expand(&format!("${}", measure.name), ANY_WINDOW), measure.title, measure.unit)
     })
 }
 
@@ -138,7 +138,7 @@ fn items_of(value: &Value) -> &[Value] {
 fn metrics_in(expr: &str) -> Result<String, Error> {
     let selectors = rscaler_promql::selectors(expr)?;
     let mut names: Vec<&str> = Vec::new();
-    for name in selectors.iter().flatten().filter(|it| it.name() == NAME).filter_map(|it| it.exact()) {
+    for name in selectors.iter().flatten().filter(|matcher| matcher.name() == NAME).filter_map(|matcher| matcher.exact()) {
         if !names.contains(&name) {
             names.push(name);
         }

@@ -43,7 +43,7 @@ impl IncidentCriterion {
             criterion: incident.criterion.clone().or(today),
             since,
             alert: incident.alert.clone(),
-            added_labels: object.iter().flat_map(|it| it.meta.labels.keys()).cloned().collect(),
+            added_labels: object.iter().flat_map(|object| object.meta.labels.keys()).cloned().collect(),
         }
     }
 
@@ -51,10 +51,10 @@ impl IncidentCriterion {
     pub(super) fn measures(&self) -> Vec<TriggerMeasure> {
         let Some(criterion) = &self.criterion else { return Vec::new() };
         let narrowed =
-            drafts_of(criterion).and_then(|all| all.into_iter().map(|it| self.narrowed(it)).collect());
+            drafts_of(criterion).and_then(|all| all.into_iter().map(|draft| self.narrowed(draft)).collect());
         let mut measures: Vec<TriggerMeasure> = narrowed.unwrap_or_default();
         // Of several counters, that of the alert comes first.
-        measures.sort_by_key(|it| it.title != self.alert.label("counter"));
+        measures.sort_by_key(|measure| measure.title != self.alert.label("counter"));
         measures
     }
 
@@ -129,7 +129,7 @@ fn of_expression(criterion: &Criterion, measure: Measure) -> Result<Draft, Error
 
 /// The expression as the trigger evaluates it. Series without a cluster stay, such as `rscaler_counter_info`.
 fn within_clusters(criterion: &Criterion, expr: &str) -> Result<String, Error> {
-    let names: Option<Vec<&Name>> = criterion.clusters.iter().map(|it| it.name()).collect();
+    let names: Option<Vec<&Name>> = criterion.clusters.iter().map(|cluster| cluster.name()).collect();
     let Some(names) = names else { return Ok(expr.to_string()) };
     let pattern: String = names.iter().map(|name| name.as_str().replace('.', r"\.") + "|").collect();
     outline::within(expr, &format!("cluster=~{}", quoted(&pattern)))
@@ -140,7 +140,7 @@ fn of_thresholds(criterion: &Criterion, when: &[Condition], aggregate: Aggregate
     let mut drafts: Vec<Draft> = Vec::new();
     for condition in when {
         let draft = of_condition(criterion, condition, aggregate);
-        match drafts.iter_mut().find(|it| it.unguarded == draft.unguarded) {
+        match drafts.iter_mut().find(|other| other.unguarded == draft.unguarded) {
             Some(same) => same.shown.limits.extend(draft.shown.limits),
             None => drafts.push(draft),
         }
@@ -150,7 +150,7 @@ fn of_thresholds(criterion: &Criterion, when: &[Condition], aggregate: Aggregate
 
 fn of_condition(criterion: &Criterion, condition: &Condition, aggregate: Aggregate) -> Draft {
     let Condition { counter, instance, op, threshold, recover } = condition;
-    let clusters = criterion.clusters.iter().filter_map(|it| it.name());
+    let clusters = criterion.clusters.iter().filter_map(|cluster| cluster.name());
     let mut matchers = vec![quoted(counter.as_str())];
     matchers.extend(clusters.map(|cluster| format!("cluster={}", quoted(cluster.as_str()))));
     matchers.extend(instance.iter().map(|instance| format!("instance={}", quoted(instance))));

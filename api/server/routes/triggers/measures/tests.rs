@@ -24,7 +24,7 @@ fn of_incident(expr: &str, labels: &[(&str, &str)]) -> Vec<TriggerMeasure> {
 }
 
 fn shipped(name: &str) -> &'static str {
-    let member = packs::shipped().flat_map(|pack| pack.members()).find(|it| it.name() == name).unwrap();
+    let member = packs::shipped().flat_map(|pack| pack.members()).find(|member| member.name() == name).unwrap();
     member.document["expr"].as_str().unwrap()
 }
 
@@ -37,11 +37,11 @@ fn values(memory: &Memory, expr: &str) -> Vec<f64> {
 #[test]
 fn each_shipped_trigger_has_measures_with_a_short_title_and_a_limit() {
     let members = packs::shipped().flat_map(|pack| pack.members());
-    for member in members.filter(|it| it.document["kind"] == "trigger") {
+    for member in members.filter(|member| member.document["kind"] == "trigger") {
         let name = member.name();
         let found = of_incident(shipped(name), &[]);
-        let headings = Vec::from_iter(found.iter().map(|it| (&it.title, &it.unit)));
-        let declared = Vec::from_iter(member.measures.iter().map(|it| (&it.title, &it.unit)));
+        let headings = Vec::from_iter(found.iter().map(|measure| (&measure.title, &measure.unit)));
+        let declared = Vec::from_iter(member.measures.iter().map(|measure| (&measure.title, &measure.unit)));
         assert!(!found.is_empty(), "{name} has no measure");
         assert_eq!(
             headings, declared,
@@ -51,7 +51,7 @@ fn each_shipped_trigger_has_measures_with_a_short_title_and_a_limit() {
             assert!(title.len() <= 48 && !title.contains(['_', '{', '(']), "{name}: {title}");
             assert!(!limits.is_empty(), "{name} must compare {title} with a limit");
             for query in
-                [expr, own_expr.unwrap()].into_iter().chain(limits.into_iter().filter_map(|it| it.expr))
+                [expr, own_expr.unwrap()].into_iter().chain(limits.into_iter().filter_map(|limit| limit.expr))
             {
                 assert!(Query::parse(&query).is_ok(), "{name}: {query}");
             }

@@ -27,7 +27,7 @@ async fn fleet() -> (Fixture, i64) {
 /// Sends a sample a minute. The minutes count from `zero`.
 async fn send(fixture: &Fixture, labels: &[(&str, &str)], zero: i64, parts: &[(Range<i64>, f64)]) {
     let samples =
-        parts.iter().flat_map(|(minutes, value)| minutes.clone().map(|it| (zero + it * MINUTE, *value)));
+        parts.iter().flat_map(|(minutes, value)| minutes.clone().map(|minute| (zero + minute * MINUTE, *value)));
     let answer = write_series(fixture, labels, &Vec::from_iter(samples)).await;
     assert_eq!(answer.status, 200, "{}", answer.text());
 }
@@ -47,7 +47,7 @@ async fn rows(fixture: &Fixture, token: &str, query: &str) -> Vec<Value> {
 /// The name of each host, and the texts of these cells.
 fn texts(rows: &[Value], columns: &[&str]) -> Vec<String> {
     let line = |row: &Value| {
-        let cells = columns.iter().map(|it| row["cells"][it]["text"].as_str().unwrap_or("-"));
+        let cells = columns.iter().map(|column| row["cells"][column]["text"].as_str().unwrap_or("-"));
         format!("{}: {}", row["node"].as_str().unwrap(), Vec::from_iter(cells).join(", "))
     };
     rows.iter().map(line).collect()

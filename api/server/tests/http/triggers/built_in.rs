@@ -278,8 +278,8 @@ async fn assert_upgrade_changes_nothing(fixture: &Fixture, trigger: &str) {
     let snapshot = |state: &State| {
         let alerts = state
             .alerts_of(&trigger)
-            .map(|it| (it.subject, it.phase, it.alert.labels.clone(), it.alert.cluster.clone()));
-        let incidents = state.current_incidents_of(&trigger).map(|(id, it)| (id, it.end.is_some()));
+            .map(|active| (active.subject, active.phase, active.alert.labels.clone(), active.alert.cluster.clone()));
+        let incidents = state.current_incidents_of(&trigger).map(|(id, incident)| (id, incident.end.is_some()));
         (Vec::from_iter(alerts), Vec::from_iter(incidents), messages(state))
     };
     assert!(fixture.handle.read(State::level_in_log) < level::PLANS);
