@@ -68,7 +68,8 @@ impl Caller {
         let is_granted = state.job_of(run.id).is_some_and(|job| {
             self.is_granted(state, &job.name) || jobs::may_repeat_in_cluster(self, state, &job.name, run)
         });
-        for step in run.steps.iter().filter(|_| is_by_hand && !is_granted) {
+        if !is_by_hand || is_granted { return Ok(()); }
+for step in &run.steps {
             state.plan(&step.plan).map_or(Ok(()), |action| self.may_use(state, OPERATE, action))?;
             self.may_pass(state, &step.with)?;
         }
@@ -87,15 +88,17 @@ impl Caller {
     /// Refuses to run a schedule by hand if its steps get secrets of others. It may be disabled, so they might never get them otherwise.
     pub fn may_run_schedule(&self, state: &State, name: &Name) -> Result<(), Problem> {
         let schedule = state.spec(Kind::Schedule, name).and_then(|spec| spec.get::<Schedule>());
-        let Some(schedule) = schedule.filter(|_| !self.has(OPERATE)) else { return Ok(()) };
+        let Some(schedule) = schedule else { return Ok(()) };
+if self.has(OPERATE) { return Ok(()); }
         self.may_use_steps(state, OPERATE, state.steps_behind(&schedule.steps, schedule.job.as_ref()))?;
         schedule.job.as_ref().map_or(Ok(()), |call| self.may_pass(state, &call.with))
     }
 
     /// The same for a job, unless a grant names it: an admin has then vouched for its steps.
     pub fn may_run_job(&self, state: &State, name: &Name) -> Result<(), Problem> {
-        let job = state.job(name).filter(|_| !self.has(OPERATE) && !self.is_granted(state, name));
-        job.map_or(Ok(()), |job| self.may_use_steps(state, OPERATE, &job.steps))
+        let Some(job) = state.job(name) else { return Ok(()) };
+if self.has(OPERATE) || self.is_granted(state, name) { return Ok(()); }
+self.may_use_steps(state, OPERATE, &job.steps)
     }
 
     pub(super) fn is_granted(&self, state: &State, job: &Name) -> bool {

@@ -127,7 +127,8 @@ pub(crate) fn forgotten_prefix<B>(
     let is_forwarded =
         request.version() == Version::HTTP_10 || PROXY_HEADERS.iter().any(|name| headers.contains_key(*name));
     let has_base = strip_base_path(request.uri(), base).is_some();
-    HeaderValue::from_str(base).ok().filter(|_| is_public || is_forwarded && has_base)
+    let came_through_proxy = is_public || is_forwarded && has_base;
+if came_through_proxy { HeaderValue::from_str(base).ok() } else { None }
 }
 
 fn port_of(url: &Uri) -> u16 {
@@ -136,7 +137,8 @@ fn port_of(url: &Uri) -> u16 {
 
 /// The address without the base path. `None` if it has none, because the proxy has removed it.
 pub(crate) fn strip_base_path(uri: &Uri, base: &str) -> Option<Uri> {
-    let rest = uri.path_and_query()?.as_str().strip_prefix(base).filter(|_| !base.is_empty())?;
+    if base.is_empty() { return None; }
+let rest = uri.path_and_query()?.as_str().strip_prefix(base)?;
     match rest.as_bytes().first() {
         Some(b'/') => rest.parse().ok(),
         Some(b'?') | None => format!("/{rest}").parse().ok(),

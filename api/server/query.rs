@@ -110,8 +110,8 @@ pub(crate) fn unescape(text: &str) -> Result<String, Problem> {
             b'%' => {
                 let pair = text.get(at + 1..at + 3).ok_or_else(malformed)?;
                 // `from_str_radix` would accept a sign.
-                let digits = pair.bytes().all(|byte| byte.is_ascii_hexdigit());
-                out.push(u8::from_str_radix(pair, 16).ok().filter(|_| digits).ok_or_else(malformed)?);
+                if !pair.bytes().all(|byte| byte.is_ascii_hexdigit()) { return Err(malformed()); }
+out.push(u8::from_str_radix(pair, 16).map_err(|_| malformed())?);
                 at += 2;
             }
             byte => out.push(byte),

@@ -56,7 +56,7 @@ impl Claims {
     pub(super) fn trusted(&self, name: &str) -> Option<&Value> {
         let is_true = |claim: &str| self.0.get(claim).is_some_and(|flag| *flag == true || *flag == "true");
         let is_trusted = VERIFIED_BY.iter().all(|(claim, verified)| *claim != name || is_true(verified));
-        find(&self.0, name).filter(|_| is_trusted)
+        if is_trusted { find(&self.0, name) } else { None }
     }
 
     /// Whether the provider says that this claim has to be fetched elsewhere. Entra ID does that with more than 200 groups.

@@ -37,7 +37,7 @@ pub(crate) fn paged<T: Serialize>(mut query: Query, items: impl IntoIterator<Ite
 pub(crate) fn page<T: Serialize>(mut items: Vec<T>, limit: usize, after: impl Fn(&T) -> String) -> Answer {
     let more = items.len() > limit;
     items.truncate(limit);
-    let next = items.last().filter(|_| more).map(after);
+    let next = if more { items.last().map(after) } else { None };
     ok(&List { items, next })
 }
 

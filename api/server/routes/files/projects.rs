@@ -289,11 +289,7 @@ async fn push(mut request: Request) -> Answer {
         |state: &State| state.current_version(&project).filter(|current| current.number >= stored.version).map(drop);
     request.ctx.wait_for(seen).await;
     let changed = stored.effect != Effect::Unchanged;
-    let warning = request
-        .ctx
-        .handle()
-        .read(|state| consequences::unreleased(state, Kind::Project, &project))
-        .filter(|_| changed);
+    let warning = if changed { request.ctx.handle().read(|state| consequences::unreleased(state, Kind::Project, &project)) } else { None };
     let pushed = ProjectPushed { missing: Vec::new(), version: Some(stored.version), changed };
     Ok(reply::warning(reply::ok(&pushed)?, warning.as_slice()))
 }

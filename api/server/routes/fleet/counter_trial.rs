@@ -50,11 +50,11 @@ async fn try_counter(mut request: Request) -> Answer {
         Activity::CounterTrial { counter: name.clone(), what: in_words(&counter, &cluster, node.as_ref()) };
     request.record_at(trial, &cluster, node.as_ref()).await?;
     let worker = request.ctx.handle().read(|state| match &node {
-        Some(node) => {
-            let jvms = state.node(node).into_iter().flat_map(|node| &node.jvms);
-            let read = jvms.filter(|_| reads_jvms(&counter));
-            worker_of(state, node, &read.flat_map(|jvm| state.needs_of_jvm(jvm)).collect())
-        }
+        Some(node) if reads_jvms(&counter) => {
+let jvms = state.node(node).into_iter().flat_map(|node| &node.jvms);
+worker_of(state, node, &jvms.flat_map(|jvm| state.needs_of_jvm(jvm)).collect())
+}
+Some(node) => worker_of(state, node, &Needs::new()),
         None => peer_with(state, &Needs::new()),
     });
     let document =

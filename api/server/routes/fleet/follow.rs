@@ -62,17 +62,17 @@ fn deletions(state: &State, cluster: &Name, hosts: &BTreeSet<Name>) -> Result<Ve
     if hosts.is_empty() {
         return Err(Problem::field("/hosts", "name the hosts that are `missing`"));
     }
-    let deletion = |host: &Name| -> Result<Change, Problem> {
-        let object = state.object(Kind::Node, host).filter(|_| lacking.contains(host)).ok_or_else(|| {
-            Problem::conflict(format!("host `{host}` is not missing from the inventory by now: look again"))
-        })?;
-        Ok(Change::Delete {
-            kind: Kind::Node,
-            name: host.clone(),
-            expect: Expect::Version(object.meta.version),
-        })
-    };
-    hosts.iter().map(deletion).collect()
+    let mut changes = Vec::new();
+for host in hosts {
+match state.object(Kind::Node, host) {
+Some(object) if lacking.contains(host) => {
+let expect = Expect::Version(object.meta.version);
+changes.push(Change::Delete { kind: Kind::Node, name: host.clone(), expect });
+}
+_ => return Err(Problem::conflict(format!("host `{host}` is not missing from the inventory by now: look again"))),
+}
+}
+Ok(changes)
 }
 
 fn required(state: &State, cluster: &Name) -> Result<FollowState, Problem> {

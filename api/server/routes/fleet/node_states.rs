@@ -91,13 +91,17 @@ pub(crate) fn stand(state: &State, name: Name) -> Option<NodeState> {
         let read = state.checks_of(&name).filter_map(|(counter, _)| last_good_reading(state, counter, &name));
         last_contact = last_contact.max(read.max());
     }
-    Some(NodeState {
-        state: stands.to_string(),
+    let failure = match refused.or(failures.first()) {
+Some(failure) => Some(failure.clone()),
+None if stands == "failing" => worst,
+None => None,
+};
+Some(NodeState { state: stands.to_string(),
         counters: checks.len() as u32,
         failing: failures.len() as u32,
         plugin_alerts: (!alerts.is_empty()).then_some(alerts.len() as u32),
         last_contact: last_contact.map(Into::into),
-        failure: refused.or(failures.first()).cloned().or(worst.filter(|_| stands == "failing")),
+        failure,
         stage: state.machine(&name).map(|machine| machine.stage.into()),
         out_of_service: super::service::absences(state, &name),
         releases: super::service::releases(state, &node.cluster, &name),

@@ -304,8 +304,9 @@ fn size_and_rules(state: &State, observed: &Cluster) -> Option<ClusterScaling> {
         .saturating_sub(u32::try_from(scaling_notes::given_up(state, cluster).len()).unwrap_or(u32::MAX));
     (shown.explanation, shown.cooldown_until) =
         explain_scaling(ClusterSize { leaving, ..size }, &row, &verdict, retry);
-    let failure = row.failure.as_ref().filter(|_| size.staying() < row.desired);
-    shown.failed_run = failure.and_then(|failure| failure.run).map(|run| run.0);
+    if size.staying() < row.desired {
+shown.failed_run = row.failure.as_ref().and_then(|failure| failure.run).map(|run| run.0);
+}
     let (min, max) = scale::bounds(policy, &row);
     (shown.min, shown.max, shown.desired) = (Some(min), Some(max), Some(row.desired));
     (shown.policy, shown.dry_run) = (Some(name.clone()), policy.dry_run);

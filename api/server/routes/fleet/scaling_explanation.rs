@@ -29,7 +29,7 @@ pub fn explain_scaling(
             parts.push(format!("{missing} missing"));
         }
         let text = format!("It should have {}: {}.", nodes(desired), parts.join(", "));
-        let Some(failure) = row.failure.as_ref().filter(|_| missing > 0) else { return (text, None) };
+        let failure = match &row.failure { Some(failure) if missing > 0 => failure, _ => return (text, None), };
         let run = failure.run.map_or_else(String::new, |run| format!(" in run {run}"));
         let why = failure.reason.trim_end_matches('.');
         return (

@@ -343,11 +343,12 @@ fn simulate(name: Name, history: &History, to: Timestamp) -> Option<ScalingTest>
         let past = Past { at: Timestamp(at), nodes: history.nodes_at(at), readings, due };
         let nodes = simulation.step(&past);
         let real_nodes = past.nodes;
-        match sizes.last_mut().filter(|_| (at - first) % each != 0) {
-            Some(size) => {
-                (size.nodes, size.real_nodes) = (size.nodes.max(nodes), size.real_nodes.max(real_nodes))
-            }
-            None => sizes.push(TestedSize { at: past.at.into(), nodes, real_nodes }),
+        match sizes.last_mut() {
+Some(size) if (at - first) % each != 0 => {
+size.nodes = size.nodes.max(nodes);
+size.real_nodes = size.real_nodes.max(real_nodes);
+}
+_ => sizes.push(TestedSize { at: past.at.into(), nodes, real_nodes }),
         }
     }
     let (replayed, shortage) = simulation.finish();

@@ -102,11 +102,12 @@ pub(crate) async fn verified(request: &Request, name: &Name, password: String) -
         Some(Spec::User(user)) => Some(user.clone()),
         _ => None,
     });
-    let right = verify_password(ctx, name, password, user.as_ref().map(|user| &user.password)).await?;
-    let Some(user) = user.filter(|_| right) else {
-        ctx.login_failures().count(request.address, Some(name));
-        return Err(Problem::unauthenticated("the user or the password is wrong"));
-    };
+    let is_password_right = verify_password(ctx, name, password, user.as_ref().map(|user| &user.password)).await?;
+    let user = match user {
+Some(user) if is_password_right => user,
+_ => { ctx.login_failures().count(request.address, Some(name));
+        return Err(Problem::unauthenticated("the user or the password is wrong")); }
+};
     Ok(Basis {
         actor: Actor::User(name.clone()),
         federated: None,

@@ -107,7 +107,9 @@ async fn begin(mut request: Request) -> Answer {
 async fn show(request: Request) -> Answer {
     request.query()?.finish()?;
     let has_header = request.headers.contains_key(header::AUTHORIZATION);
-    described(&request.ctx, request.caller()?, auth::session_cookie(&request.headers).filter(|_| !has_header))
+    let caller = request.caller()?;
+let cookie = if has_header { None } else { auth::session_cookie(&request.headers) };
+described(&request.ctx, caller, cookie)
 }
 
 fn described(ctx: &Context, caller: &Caller, cookie: Option<&str>) -> Answer {

@@ -275,7 +275,8 @@ async fn list(request: Request) -> Answer {
             shown.changes.iter().flat_map(|change| change.before.iter().chain(&change.after)).map(weight).sum::<usize>();
         items.push(shown);
     }
-    let next = items.last().filter(|_| items.len() < found.len()).map(|last| last.id.to_string());
+    let has_more = items.len() < found.len();
+let next = if has_more { items.last().map(|last| last.id.to_string()) } else { None };
     reply::ok(&List { items, next })
 }
 

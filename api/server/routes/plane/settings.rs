@@ -73,7 +73,7 @@ pub(crate) fn coming_deletions(state: &State) -> BTreeMap<&'static str, String> 
             sentences.insert(setting, sentence(what, setting, Span::from(held).to_string()));
         }
     }
-    if let Some(bytes) = wanted.bytes.filter(|_| wanted.bytes != held.bytes) {
+    if let Some(bytes) = wanted.bytes && wanted.bytes != held.bytes {
         let what = format!("the oldest samples that do not fit into {}", Size(bytes));
         let before = held.bytes.map_or_else(String::new, |bytes| Size(bytes).to_string());
         sentences.insert("keep_bytes", sentence(what, "keep_bytes", before));

@@ -115,7 +115,7 @@ fn show(
     shown["duration"] = trigger.hold.as_secs().into();
     shown["keepFiringFor"] = expression.keep_firing.as_secs().into();
     shown["annotations"] = json!(expression.annotations);
-    shown["alerts"] = alerts.iter().filter(|_| !excludes_alerts).map(alert).collect();
+    shown["alerts"] = if excludes_alerts { json!([]) } else { alerts.iter().map(alert).collect() };
     Ok(shown)
 }
 

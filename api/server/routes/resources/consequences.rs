@@ -58,7 +58,7 @@ pub(super) fn warnings(state: &State, changes: &[Change]) -> Vec<Vec<String>> {
         });
         let guess = after.and_then(Spec::get).and_then(|policy| future.guess(policy));
         let of_namesake =
-            after.filter(|_| before.is_none()).and_then(|spec| release_of_namesake(state, name, spec));
+            match (before, after) { (None, Some(spec)) => release_of_namesake(state, name, spec), _ => None, };
         let of_servers = before.and_then(Spec::get).zip(after.and_then(Spec::get)).and_then(dropped_servers);
         let all = [
             of_edit,
@@ -115,7 +115,8 @@ fn dropped_servers((before, after): (&Cluster, &Cluster)) -> Option<String> {
 /// The warning for a new job that has the name of a release which was deleted a short while ago.
 fn release_of_namesake(state: &State, name: &Name, spec: &Spec) -> Option<String> {
     let Spec::Job(job) = spec else { return None };
-    let (cluster, release) = state.shelved_releases(name).last().filter(|_| job.is_release)?;
+    if !job.is_release { return None; }
+let (cluster, release) = state.shelved_releases(name).last()?;
     Some(format!(
         "new hosts of cluster `{cluster}` get nothing of it until you run it. Only an undo of the deletion brings back the \
          release of run {}: see `rscaler history job {name}`",
@@ -287,7 +288,8 @@ fn is_linux(counter: &Counter) -> bool {
 
 /// An edited bound in whose place a schedule has set another one.
 fn overridden(state: &State, before: &ScalingPolicy, after: &ScalingPolicy) -> Option<String> {
-    let row = state.scaling(&after.cluster).filter(|_| before.rules == after.rules)?;
+    let row = state.scaling(&after.cluster)?;
+if before.rules != after.rules { return None; }
     if let Some((nodes, _)) = row.hold.filter(|(nodes, _)| !(after.min..=after.max).contains(nodes)) {
         return Some(format!(
             "the size of {nodes} is held all the same, until its time is over or you run `rscaler scale {} N`",
@@ -295,10 +297,12 @@ fn overridden(state: &State, before: &ScalingPolicy, after: &ScalingPolicy) -> O
         ));
     }
     let bounds = [("min", before.min != after.min, row.min), ("max", before.max != after.max, row.max)];
-    bounds.into_iter().find_map(|(field, is_edited, set)| {
-        let set = set.filter(|_| is_edited)?;
-        Some(format!("the last schedule has set `{field}` to {set}, which holds until the next one: edit the schedule, too"))
-    })
+    for (field, is_edited, set) in bounds {
+if is_edited && let Some(set) = set {
+return Some(format!("the last schedule has set `{field}` to {set}, which holds until the next one: edit the schedule, too"));
+}
+}
+None
 }
 
 /// A test of health that sums over all hosts names none of them.

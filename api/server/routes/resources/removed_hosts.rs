@@ -29,13 +29,8 @@ impl RemovedHosts {
             request.ctx.handle().read(|state| {
                 let spec = state.spec(Kind::Cluster, &node.cluster).and_then(Spec::get::<Cluster>);
                 let follows = spec.is_some_and(|cluster| cluster.inventory.is_some());
-                let why = if state.was_removed(name, &node) {
-                    Some("scaling has removed it")
-                } else {
-                    (was_listed && follows && state.node(name).is_none())
-                        .then_some("its cluster's inventory decides whether it exists")
-                };
-                why.filter(|_| caller.has_for(state, VIEW, &cluster))
+                let why = if state.was_removed(name, &node) { "scaling has removed it" } else if was_listed && follows && state.node(name).is_none() { "its cluster's inventory decides whether it exists" } else { return None; };
+caller.has_for(state, VIEW, &cluster).then_some(why)
             })
         };
         let removed: Vec<_> = documents

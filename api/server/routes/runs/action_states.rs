@@ -58,7 +58,7 @@ fn count_some(
         let is_seen = caller.sees(state, &ResourceRef::Run(run.id));
         for step in &run.steps {
             work += 1 + step.task_count();
-            if let Some(tally) = step.action.as_ref().filter(|_| is_seen).and_then(|action| tallies.get_mut(action)) {
+            if is_seen && let Some(action) = &step.action && let Some(tally) = tallies.get_mut(action) {
                 tally.add(state, run, step);
             }
         }

@@ -92,7 +92,7 @@ pub(super) async fn plan_of(request: &Request, start: &StartJob) -> Result<JobPl
     plan.warnings = rollout_warnings::unknown_metrics(request.ctx.handle(), &steps).await;
     plan.warnings.extend(request.ctx.handle().read(|state| {
         let drains = state.job(&start.job)?.pace?.drains && !start.choices.check;
-        rollout_warnings::last_server(state, &plan.batches).filter(|_| drains)
+        if drains { rollout_warnings::last_server(state, &plan.batches) } else { None }
     }));
     plan.warnings.extend(scripts::check_start(request.ctx.handle(), start).await?);
     plan.warnings.extend(request.ctx.handle().read(|state| job_warnings::of_start(state, start, &steps)));
@@ -197,7 +197,8 @@ async fn list(request: Request) -> Answer {
         let names = names.filter(|name| caller.sees(state, &ResourceRef::Object(Kind::Job, (*name).clone())));
         names.take(limit).map(show).collect()
     });
-    let next = items.last().filter(|_| items.len() == limit).map(|last| last.name.to_string());
+    let is_full = items.len() == limit;
+let next = if is_full { items.last().map(|last| last.name.to_string()) } else { None };
     reply::ok(&List { items, next })
 }
 

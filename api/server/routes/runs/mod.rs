@@ -308,7 +308,7 @@ async fn retry_run(mut request: Request) -> Answer {
     let reply = request.submit(0, Command::RetryRun(RetryRun { run: id, failed_only, with })).await?;
     let risk = request.ctx.handle().read(|state| state.risk_of_mixed_results(state.run(id)?));
     let warning =
-        risk.filter(|_| failed_only).map(|risk| format!("{risk}: if it does, repeat all of that run"));
+        match risk { Some(risk) if failed_only => Some(format!("{risk}: if it does, repeat all of that run")), _ => None, };
     let warnings = Vec::from_iter(warning.into_iter().chain(conflicts));
     Ok(reply::warning(act::started(&request, &reply).await?, &warnings))
 }

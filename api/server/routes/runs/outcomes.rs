@@ -23,7 +23,8 @@ pub(super) fn of(state: &State, run: &Run) -> Option<String> {
 /// What the automatic rollback of a failed release has done. `None` if it has none.
 pub(super) fn automatic_rollback(state: &State, run: &Run) -> Option<AutomaticRollback> {
     let rollbacks = rollbacks_of(state, run);
-    let first = rollbacks.first().filter(|_| undone_run(run).is_none())?;
+    let first = rollbacks.first()?;
+if undone_run(run).is_some() { return None; }
     let mut hosts = Vec::from_iter(chosen_hosts(first));
     hosts.retain(|host| match &first.rollout {
         Some(rollout) => rollout.hosts.get(host).is_some_and(|progress| progress.state == HostState::Done),

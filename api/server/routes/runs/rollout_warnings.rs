@@ -58,7 +58,8 @@ pub(crate) fn with_any_numbers(condition: &str) -> String {
 pub(super) async fn unknown_metrics(handle: &Handle, steps: &[StepPreview]) -> Vec<String> {
     let conditions = Vec::from_iter((1..).zip(steps).filter_map(|(number, preview)| {
         let ActionKind::Verify(verify) = &preview.action.kind else { return None };
-        let nodes = preview.nodes.as_ref().ok().filter(|_| !preview.is_skipped)?;
+        if preview.is_skipped { return None; }
+let nodes = preview.nodes.as_ref().ok()?;
         let node = handle.read(|state| nodes.iter().find(|node| state.is_in_service(node)).cloned())?;
         Some((number, verify.clone(), node))
     }));

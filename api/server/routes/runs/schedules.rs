@@ -124,7 +124,8 @@ async fn list(request: Request) -> Answer {
             names.filter(|name| caller.sees(state, &ResourceRef::Object(Kind::Schedule, (*name).clone())));
         names.take(limit).filter_map(|name| ScheduleRows::new(state, name)).collect()
     });
-    let next = found.last().filter(|_| found.len() == limit).map(|last| last.state.name.to_string());
+    let is_full = found.len() == limit;
+let next = if is_full { found.last().map(|last| last.state.name.to_string()) } else { None };
     reply::ok(&List { items: found.into_iter().map(ScheduleRows::show).collect::<Vec<_>>(), next })
 }
 

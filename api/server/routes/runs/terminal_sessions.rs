@@ -74,7 +74,7 @@ async fn list(request: Request) -> Answer {
         let runs = state.runs_before(before).map(|run| {
             let is_wanted = node.is_none() || run.scope.node == node;
             let found = if is_wanted { session(state, run) } else { None };
-            (run.id.0, found.filter(|_| caller.sees(state, &ResourceRef::Run(run.id))))
+            match found { Some(found) if caller.sees(state, &ResourceRef::Run(run.id)) => (run.id.0, Some(found)), _ => (run.id.0, None), }
         });
         page(runs, limit, Option::is_some)
     });

@@ -241,7 +241,7 @@ impl<'s, 'a> Places<'s, 'a> {
                 let name = name.ok_or_else(|| {
                     (if kind == Kind::Node { "node" } else { "cluster" }, unknown(kind, text))
                 })?;
-                let of_node = self.state.node(&name).filter(|_| kind == Kind::Node);
+                let of_node = if kind == Kind::Node { self.state.node(&name) } else { None };
                 (owner, of_node.map_or(name, |node| node.cluster.clone()))
             }
         };

@@ -135,7 +135,7 @@ async fn delete(request: Request) -> Answer {
         tokio::task::yield_now().await;
     }
     deleted.series = series.len();
-    if let Some(last) = series.last().copied().filter(|_| !asked.dry_run) {
+    if let Some(last) = series.last().copied() && !asked.dry_run {
         request.submit(0, Command::DeleteSamples { series, what: asked.in_words() }).await?;
         let is_gone = |state: &State| state.series().key(last).is_none().then_some(());
         deleted.pending = request.ctx.wait_for(is_gone).await.is_none();
@@ -177,10 +177,8 @@ fn places(state: &State, caller: &Caller, asked: &DeleteSamples) -> Result<(Vec<
         }
     }
     let mut places = Vec::new();
-    for node in present.into_iter().filter(|_| !asked.former) {
-        caller.need_for(state, ADMINISTER, &ResourceRef::Object(Kind::Node, node.clone()))?;
-        places.push(node.to_string());
-    }
+    if !asked.former { for node in present { caller.need_for(state, ADMINISTER, &ResourceRef::Object(Kind::Node, node.clone()))?;
+        places.push(node.to_string()); } }
     for former in former {
         if !caller.has_for_former(state, ADMINISTER, former) {
             let place = format!(" for the former host `{}` of cluster `{}`", former.name, former.cluster);

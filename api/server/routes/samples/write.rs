@@ -169,7 +169,7 @@ impl Writer<'_> {
                 continue;
             }
             // Afterwards, a sample that is sent again can't be told from one that was stored.
-            if let Some(id) = id.filter(|_| self.sender == Sender::Json && out.late.is_none()) {
+            if let Some(id) = id && self.sender == Sender::Json && out.late.is_none() {
                 out.late = why_late(store, id, row.at, &mut looked_up)
                     .map(|why| format!("{} {why}", self.name(row)));
             }

@@ -252,7 +252,7 @@ fn show(trigger: Name, rows: TriggerRows) -> TriggerState {
     let firing =
         |(report, run): (rscaler_model::AlarmReport, Option<Arc<rscaler_model::Run>>)| TriggerFiring {
             // With `per: series`, an alarm that has recovered no longer knows its node.
-            node: report.node.or_else(|| run.as_ref().filter(|_| is_per_series)?.scope.node.clone()),
+            node: match (report.node, &run) { (None, Some(run)) if is_per_series => run.scope.node.clone(), (node, _) => node, },
             active: report.alarm.raised,
             fired: report.alarm.fired.map(Into::into),
             run: report.alarm.run.map(|run| run.0),
@@ -302,7 +302,7 @@ fn subject(report: SubjectReport) -> TriggerSubject {
     };
     TriggerSubject {
         node: report.node,
-        counter: series.filter(|_| condition.is_some()).map(|key: &SeriesKey| key.counter.to_string()),
+        counter: if condition.is_some() { series.map(|key: &SeriesKey| key.counter.to_string()) } else { None },
         jvm: jvm.as_deref().map(str::to_string),
         instance: instance.as_deref().map(str::to_string),
         condition,

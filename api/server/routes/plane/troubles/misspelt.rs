@@ -19,8 +19,8 @@ pub(super) fn files_and_units(state: &State) -> Vec<Trouble> {
         let options = linux.options();
         let readings = Readings { state, counter: name.as_str() };
         let mut warn = |cause: Cause| found.push(Trouble::new(cause).about(Kind::Counter, name));
-        for log in options.logs.iter().filter(|_| linux.filter.accepts(UNREAD_BYTES)) {
-            if let Some(file) = log.file.as_ref().filter(|file| readings.lack_file(log, file)) {
+        for log in &options.logs {
+if linux.filter.accepts(UNREAD_BYTES) && let Some(file) = &log.file && readings.lack_file(log, file) {
                 warn(Cause::LogMissing { log: log.name.clone(), file: file.clone() });
             }
         }

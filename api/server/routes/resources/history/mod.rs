@@ -71,7 +71,8 @@ async fn list(request: Request) -> Answer {
             entry.diff.iter().flat_map(|change| change.before.iter().chain(&change.after)).map(weight).sum::<usize>();
         items.push(entry);
     }
-    let next = items.last().filter(|_| items.len() < found.len()).map(|last| last.event.to_string());
+    let has_more = items.len() < found.len();
+let next = if has_more { items.last().map(|last| last.event.to_string()) } else { None };
     reply::ok(&List { items, next })
 }
 

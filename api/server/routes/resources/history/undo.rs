@@ -208,7 +208,7 @@ fn versions(
 /// The change that reverses an event, unless it would also reverse what was done later.
 fn reverse(state: &State, kind: Kind, name: &Name, event: &Arc<Event>) -> Result<Reversed, String> {
     let is_deletion = matches!(event.kind, EventKind::Deleted(..));
-    let deleted = state.deleted_object(kind, name, event.at).filter(|_| is_deletion);
+    let deleted = if is_deletion { state.deleted_object(kind, name, event.at) } else { None };
     let (before, after) = match (&event.revision, deleted) {
         // Two objects of one name may have been deleted within a tick.
         (Some(Revision::Object(Some(before), _)), Some(whole)) if before.meta.uid == whole.meta.uid => {

@@ -151,7 +151,8 @@ impl<'a> Future<'a> {
     fn idle_drain(&self, job: &'a Job, before: Option<&Job>) -> Option<String> {
         let drains = |job: &Job| job.pace.is_some_and(|pace| pace.drains);
         let is_new = !before.is_some_and(|before| drains(before) && before.cluster == job.cluster);
-        let cluster = job.cluster.as_ref().filter(|_| drains(job) && is_new)?;
+        if !drains(job) || !is_new { return None; }
+let cluster = job.cluster.as_ref()?;
         (!self.has_balancers(cluster)).then(|| {
             format!("cluster `{cluster}` has no `balancers`, so `drain` only holds back alerts: its hosts keep getting requests")
         })

@@ -70,7 +70,7 @@ async fn terminal(request: Request) -> Answer {
     let key = request.headers.get(SEC_WEBSOCKET_KEY).map(HeaderValue::as_bytes);
     let is_known = request.headers.get(SEC_WEBSOCKET_VERSION).is_some_and(|version| version == "13");
     let key =
-        key.filter(|_| is_known).ok_or_else(|| Problem::malformed("this takes WebSockets of version 13"))?;
+        match key { Some(key) if is_known => key, _ => return Err(Problem::malformed("this takes WebSockets of version 13")), };
     let accept = HeaderValue::from_str(&web::accept(key)).map_err(|error| Problem::internal(&error))?;
     let visitor = visitor(&request, None).await?;
     let stream_permit = reserve(&request)?;

@@ -14,8 +14,8 @@ const KEPT_FOR: Duration = Duration::from_secs(24 * 3600);
 /// The caller's node for a full name, with its cluster. `None` if no node is named like its first part.
 pub(super) fn node_of(state: &State, (caller, guessed): Asker<'_>, host: &str) -> Option<Found<Name>> {
     let is_address = |host: &str| host.parse::<IpAddr>().is_ok();
-    let (first, _) =
-        host.split_once('.').filter(|_| !is_address(host) && state.nodes_at_host(host).next().is_none())?;
+    let (first, _) = host.split_once('.')?;
+if is_address(host) || state.nodes_at_host(host).next().is_some() { return None; }
     let (node, cluster) = own_node_exactly(state, caller, first).ok()?;
     let hostname = state.node(&node)?.hostname.to_string();
     if !is_address(&hostname) && hostname.contains('.') {

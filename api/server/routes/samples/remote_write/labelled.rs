@@ -286,7 +286,8 @@ impl Takers {
     }
 
     pub(super) async fn forward(&self, client: &str, now_ms: i64, placed: &[Placed<'_>]) {
-        for some in placed.chunks(SampleBatch::ROWS_MAX).filter(|_| self.routes.iter().any(Option::is_some)) {
+        if self.routes.iter().all(Option::is_none) { return; }
+for some in placed.chunks(SampleBatch::ROWS_MAX) {
             for same in some.chunk_by(|one, next| one.taker == next.taker) {
                 let Some(route) = &self.routes[same[0].taker] else { continue };
                 let mut batch = Batch::new(now_ms, AGENT_DELAY_MS).sent_by(client);

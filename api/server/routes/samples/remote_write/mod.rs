@@ -113,7 +113,7 @@ async fn receive(mut request: Request) -> Answer {
         losses.note_stored(sender.clone());
     }
     let why = total.not_kept.as_ref().or(total.too_far_ahead.as_ref()).or(total.no_new_series.as_ref());
-    if let Some(why) = why.filter(|_| lost > 0) {
+    if let Some(why) = why && lost > 0 {
         losses.note_loss(sender.clone(), why);
         if request.ctx.may_warn_of_agent(sender) {
             tracing::warn!(sender = %caller.actor, ?why, "samples of remote write were left out");
@@ -121,7 +121,7 @@ async fn receive(mut request: Request) -> Answer {
     } else if let Some(why) = &contested {
         losses.note_loss(sender, why);
     } else if let Some(why) =
-        unwanted.as_ref().filter(|_| total.accepted == 0 && !request.ctx.handle().read(takes_all))
+        &unwanted && total.accepted == 0 && !request.ctx.handle().read( takes_all)
     {
         losses.note_unwanted(sender, why);
     }
@@ -213,8 +213,9 @@ fn own_node(state: &State, asker @ (caller, _): Asker<'_>, host: &str) -> Found<
 
 fn own_node_exactly(state: &State, caller: &Caller, host: &str) -> Found<Name> {
     let own = |name: &Name| {
-        let may = || caller.has_for(state, OPERATE, &ResourceRef::Object(Kind::Node, name.clone()));
-        state.node(name).filter(|_| may()).map(|node| (name.clone(), node.cluster.clone()))
+        let node = state.node(name)?;
+let may_operate = caller.has_for(state, OPERATE, &ResourceRef::Object(Kind::Node, name.clone()));
+may_operate.then(|| (name.clone(), node.cluster.clone()))
     };
     if let Some(named) = Name::new(host).ok().as_ref().and_then(own) {
         return Ok(named);

@@ -179,8 +179,7 @@ fn calm_since(stored: &Stored, firing: &[ActiveAlert]) -> Option<Timestamp> {
 fn selector(Stored { trigger, alert, .. }: &Stored) -> LabelSelector {
     let is = |value: &str| LabelCondition::Is(value.to_string());
     let mut conditions = vec![(ALERT_NAME, is(alert.label(ALERT_NAME)))];
-    let severity = alert.labels.get("severity").filter(|_| alert.label(ALERT_NAME) != trigger.as_str());
-    conditions.extend(severity.map(|severity| ("severity", is(severity))));
+    if let Some(severity) = alert.labels.get("severity") && alert.label(ALERT_NAME) != trigger.as_str() { conditions.push(("severity", is(severity))); }
     for (label, place) in [("cluster", &alert.cluster), ("node", &alert.node)] {
         match (place, alert.labels.get(label)) {
             (Some(name), _) => conditions.push((label, is(name.as_str()))),
