@@ -68,8 +68,10 @@ impl Caller {
         let is_granted = state.job_of(run.id).is_some_and(|job| {
             self.is_granted(state, &job.name) || jobs::may_repeat_in_cluster(self, state, &job.name, run)
         });
-        if !is_by_hand || is_granted { return Ok(()); }
-for step in &run.steps {
+        if !is_by_hand || is_granted {
+            return Ok(());
+        }
+        for step in &run.steps {
             state.plan(&step.plan).map_or(Ok(()), |action| self.may_use(state, OPERATE, action))?;
             self.may_pass(state, &step.with)?;
         }
@@ -89,7 +91,9 @@ for step in &run.steps {
     pub fn may_run_schedule(&self, state: &State, name: &Name) -> Result<(), Problem> {
         let schedule = state.spec(Kind::Schedule, name).and_then(|spec| spec.get::<Schedule>());
         let Some(schedule) = schedule else { return Ok(()) };
-if self.has(OPERATE) { return Ok(()); }
+        if self.has(OPERATE) {
+            return Ok(());
+        }
         self.may_use_steps(state, OPERATE, state.steps_behind(&schedule.steps, schedule.job.as_ref()))?;
         schedule.job.as_ref().map_or(Ok(()), |call| self.may_pass(state, &call.with))
     }
@@ -97,8 +101,10 @@ if self.has(OPERATE) { return Ok(()); }
     /// The same for a job, unless a grant names it: an admin has then vouched for its steps.
     pub fn may_run_job(&self, state: &State, name: &Name) -> Result<(), Problem> {
         let Some(job) = state.job(name) else { return Ok(()) };
-if self.has(OPERATE) || self.is_granted(state, name) { return Ok(()); }
-self.may_use_steps(state, OPERATE, &job.steps)
+        if self.has(OPERATE) || self.is_granted(state, name) {
+            return Ok(());
+        }
+        self.may_use_steps(state, OPERATE, &job.steps)
     }
 
     pub(super) fn is_granted(&self, state: &State, job: &Name) -> bool {

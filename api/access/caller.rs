@@ -60,8 +60,7 @@ pub fn caller(state: &State, name: &Name) -> Option<Caller> {
     let labels = &state.object(Kind::Token, name)?.meta.labels;
     let token = state.valid_token(name)?;
     let found = |actor, rights: &Rights, login| {
-        let group = |name: &Name| Some(&state.spec(Kind::Group, name)?.get::<Group>()?.rights);
-        let grants = rights.grants(group).cloned().collect();
+        let grants = rights.grants(|group| rights_of_group(state, group)).cloned().collect();
         Caller { actor, grants, token: name.clone(), expires: token.expires, login, hash: token.hash }
     };
     let mark = labels.get(PASSWORD_LABEL);
@@ -85,6 +84,10 @@ pub fn caller(state: &State, name: &Name) -> Option<Caller> {
     let user_name = Name::new(login).ok()?;
     let user: &User = state.spec(Kind::User, &user_name)?.get()?;
     (mark == Some(&password_mark(user))).then(|| found(Actor::User(user_name), &user.rights, true))
+}
+
+pub(super) fn rights_of_group<'a>(state: &'a State, name: &Name) -> Option<&'a Rights> {
+    Some(&state.spec(Kind::Group, name)?.get::<Group>()?.rights)
 }
 
 /// Changes with every change of an identity provider. Its logins then end, because their groups may no longer be right.

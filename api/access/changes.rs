@@ -89,7 +89,9 @@ impl Caller {
             }
             self.may_change_targets(state, name, before, after)?;
             match kind {
-                Kind::Node => self.may_attract(state, name, before.map(|object| &object.meta), &after.meta)?,
+                Kind::Node => {
+                    self.may_attract(state, name, before.map(|object| &object.meta), &after.meta)?
+                }
                 // Secrets, profiles and old runs may still name a cluster that was deleted.
                 Kind::Cluster if before.is_none() => self.need(ADMINISTER)?,
                 Kind::Cluster => {
@@ -208,7 +210,9 @@ impl Caller {
             }
             _ => return Ok(()),
         };
-        let Some(cluster) = cluster.filter(|cluster| !cluster.target_groups.is_empty()) else { return Ok(()) };
+        let Some(cluster) = cluster.filter(|cluster| !cluster.target_groups.is_empty()) else {
+            return Ok(());
+        };
         let profiles = target_groups::profiles_of(state, name, cluster);
         if profiles.is_empty() {
             return Err(self.lacks(

@@ -18,7 +18,7 @@ use std::borrow::Cow;
 
 use rscaler_model::{
     Alert, Event, EventKind, Grant, Kind, MaintenanceWindow, Name, Object, Place, Revision, Right, Role,
-    Timestamp, WindowScope,
+    Timestamp, Trigger, WindowScope,
 };
 use rscaler_state::State;
 
@@ -160,8 +160,10 @@ impl Permit {
             On::Run => parameter.parse().ok().map(ResourceRef::Run),
             On::Task => parameter.parse().ok().map(ResourceRef::Task),
         };
-        let missing = || Problem::not_found(on.as_str(), parameter.chars().take(80).collect::<String>());
-        caller.need_for(state, *right, &about.ok_or_else(missing)?)
+        let Some(about) = about else {
+            return Err(Problem::not_found(on.as_str(), parameter.chars().take(80).collect::<String>()));
+        };
+        caller.need_for(state, *right, &about)
     }
 
     /// Like [`Permit::check`], with the rights that the token has by now.
@@ -235,14 +237,9 @@ impl Caller {
             }
             ResourceRef::Object(Kind::Job, job) => !jobs::granted_clusters(self, state, job).is_empty(),
             // Its alerts on the caller's nodes would make no sense without it.
-            ResourceRef::Object(Kind::Trigger, name) => state.trigger(name).is_some_and(|trigger| {
-                let is_seen =
-                    |cluster: &Name| self.sees(state, &ResourceRef::Object(Kind::Cluster, cluster.clone()));
-                let mut clusters = state.objects_of(Kind::Cluster).map(|(cluster, _)| cluster);
-                trigger
-                    .only_cluster()
-                    .map_or_else(|| clusters.any(|cluster| trigger.covers(cluster) && is_seen(cluster)), is_seen)
-            }),
+            ResourceRef::Object(Kind::Trigger, name) => {
+                state.trigger(name).is_some_and(|trigger| self.sees_any_cluster_of(state, trigger))
+            }
             ResourceRef::Object(Kind::Dashboard, name) => {
                 let dashboard =
                     state.spec(Kind::Dashboard, name).and_then(|spec| spec.get::<rscaler_model::Dashboard>());
@@ -252,6 +249,16 @@ impl Caller {
                 self.sees_shared() || self.used_by_jobs(state).contains(&(*kind, name.clone()))
             }
             ResourceRef::Object(..) | ResourceRef::Run(_) | ResourceRef::Task(_) => false,
+        }
+    }
+
+    fn sees_any_cluster_of(&self, state: &State, trigger: &Trigger) -> bool {
+        let is_seen = |cluster: &Name| self.sees(state, &ResourceRef::Object(Kind::Cluster, cluster.clone()));
+        match trigger.only_cluster() {
+            Some(cluster) => is_seen(cluster),
+            None => state
+                .objects_of(Kind::Cluster)
+                .any(|(cluster, _)| trigger.covers(cluster) && is_seen(cluster)),
         }
     }
 
@@ -293,11 +300,10 @@ impl Caller {
         let of_node = event.node_of_trigger().map(|node| ResourceRef::Object(Kind::Node, node));
         ResourceRef::of_event(&event.kind).into_iter().chain(of_node).chain(cluster_of_alert(event)).any(
             |about| {
-                // The name may have belonged to somebody else's object.
-                let is_same =
-                    |kind, name| state.object(kind, name).is_some_and(|object| object.meta.created <= event.at);
                 let fits = match &about {
-                    ResourceRef::Object(kind, name) => !kind.is_of_access() && is_same(*kind, name),
+                    ResourceRef::Object(kind, name) => {
+                        !kind.is_of_access() && existed_at(state, *kind, name, event.at)
+                    }
                     ResourceRef::Run(_) | ResourceRef::Task(_) => true,
                 };
                 fits && self.has_for(state, VIEW, &about)
@@ -307,12 +313,10 @@ impl Caller {
 
     /// Whether the caller may see a version of a maintenance window that was stored at `at`, even if the window is gone.
     pub fn sees_window(&self, state: &State, name: &Name, version: &Object, at: Timestamp) -> bool {
-        // The name may have belonged to somebody else's host.
-        let is_same = |kind, name| state.object(kind, name).is_some_and(|object| object.meta.created <= at);
         let has_same_scope = match version.spec.get::<MaintenanceWindow>().map(|window| &window.scope) {
-            Some(WindowScope::Node(node)) => is_same(Kind::Node, node),
-            Some(WindowScope::Cluster(cluster)) => is_same(Kind::Cluster, cluster),
-            Some(WindowScope::Trigger(trigger)) => is_same(Kind::Trigger, trigger),
+            Some(WindowScope::Node(node)) => existed_at(state, Kind::Node, node, at),
+            Some(WindowScope::Cluster(cluster)) => existed_at(state, Kind::Cluster, cluster, at),
+            Some(WindowScope::Trigger(trigger)) => existed_at(state, Kind::Trigger, trigger, at),
             Some(WindowScope::Labels(_) | WindowScope::Alerts(_)) => true,
             None => false,
         };
@@ -333,6 +337,12 @@ impl Caller {
         let has = if has.is_empty() { "no role".to_string() } else { format!("role {}", has.join("; ")) };
         Problem::forbidden(format!("this needs {needed}{place}; {} has {has}", self.actor))
     }
+}
+
+/// Whether the object that has this name now already existed at that time. If not, the name may have belonged to
+/// somebody else's object then.
+fn existed_at(state: &State, kind: Kind, name: &Name, at: Timestamp) -> bool {
+    state.object(kind, name).is_some_and(|object| object.meta.created <= at)
 }
 
 /// The cluster of a firing or a recovery that is about no single host.

@@ -82,11 +82,7 @@ pub(crate) fn of_object<'a>(state: &'a State, name: &'a Name, object: &'a Object
         }
         Spec::MaintenanceWindow(window) => return of_window(state, window),
         Spec::Counter(counter) => {
-            let place = |selector: &'a ClusterSelector| match selector {
-                ClusterSelector::All => Place::default(),
-                ClusterSelector::Named(name) => cluster(name),
-            };
-            return counter.clusters.iter().map(place).collect();
+            return counter.clusters.iter().map(|selector| of_selector(state, selector)).collect();
         }
         Spec::Secret(_)
         | Spec::SshProfile(_)
@@ -108,8 +104,18 @@ pub(crate) fn of_object<'a>(state: &'a State, name: &'a Name, object: &'a Object
     vec![place]
 }
 
+fn of_selector<'a>(state: &'a State, selector: &'a ClusterSelector) -> Place<'a> {
+    match selector {
+        ClusterSelector::All => Place::default(),
+        ClusterSelector::Named(name) => of_cluster(state, name.as_str()),
+    }
+}
+
 fn of_trigger<'a>(state: &'a State, trigger: &'a Trigger) -> Vec<Place<'a>> {
-    trigger.clusters().map(|cluster| cluster.map(|name| of_cluster(state, name.as_str())).unwrap_or_default()).collect()
+    trigger
+        .clusters()
+        .map(|cluster| cluster.map(|name| of_cluster(state, name.as_str())).unwrap_or_default())
+        .collect()
 }
 
 fn of_window<'a>(state: &'a State, window: &'a MaintenanceWindow) -> Vec<Place<'a>> {
@@ -192,15 +198,13 @@ pub(crate) struct Site<'a> {
 
 impl<'a> Site<'a> {
     pub(crate) fn new(state: &'a State, scope: &'a Scope, at: Timestamp) -> Site<'a> {
-        let of_node = || Some(&state.node(scope.node.as_ref()?)?.cluster);
-        Site { state, cluster: scope.cluster.as_ref().or_else(of_node), node: scope.node.as_ref(), at }
+        let node = scope.node.as_ref();
+        let cluster = scope.cluster.as_ref().or_else(|| Some(&state.node(node?)?.cluster));
+        Site { state, cluster, node, at }
     }
 
     pub(crate) fn places(&self, action: Option<&'a Action>, target: &'a Target) -> Vec<Place<'a>> {
-        let in_cluster = |name: Option<&'a Name>| {
-            name.map(|name| of_cluster(self.state, name.as_str())).unwrap_or_default()
-        };
-        let cluster = || in_cluster(self.cluster);
+        let cluster = || self.place_of_cluster(self.cluster);
         let node = |name: &'a Name| of_node(self.state, name, self.at);
         let changes_nodes = action.is_some_and(|action| action.kind.changes_nodes());
         let mut places = match target {
@@ -214,7 +218,7 @@ impl<'a> Site<'a> {
             Target::Named(name) => vec![node(name).unwrap_or_default()],
             Target::These(names) => names.iter().map(|name| node(name).unwrap_or_else(cluster)).collect(),
             Target::Selected(selector) => {
-                vec![in_cluster(selector.cluster.as_ref()).selected(&selector.labels)]
+                vec![self.place_of_cluster(selector.cluster.as_ref()).selected(&selector.labels)]
             }
         };
         places.extend(changes_nodes.then(cluster));
@@ -224,5 +228,9 @@ impl<'a> Site<'a> {
             .filter_map(|step| step.target.as_ref());
         places.extend(elsewhere.flat_map(|target| self.places(None, target)));
         places
+    }
+
+    fn place_of_cluster(&self, name: Option<&'a Name>) -> Place<'a> {
+        name.map(|name| of_cluster(self.state, name.as_str())).unwrap_or_default()
     }
 }

@@ -1,6 +1,6 @@
 //! The rights of the person or program that has started a run, while it runs.
 
-use rscaler_model::{Actor, Grant, Group, Kind, Name, Origin, Right, Role, RunId, User};
+use rscaler_model::{Actor, Grant, Kind, Name, Origin, Place, Right, Role, RunId, User};
 use rscaler_state::State;
 
 use super::caller;
@@ -22,19 +22,23 @@ pub fn may_operate_in(state: &State, origin: &Origin, node: &Name, run: Option<R
     if let Some(run) = run {
         places = places::in_job_of(state, run, places);
     }
-    let covers = |grant: &Grant| {
-        grant.gives(Right::Role(Role::Operator)) && places.iter().all(|place| grant.covers(place))
-    };
     // A run goes on after its person has logged out.
     let token = match &origin.actor {
         Actor::User(name) => {
-            let group = |name: &Name| Some(&state.spec(Kind::Group, name)?.get::<Group>()?.rights);
             let user = state.spec(Kind::User, name).and_then(|spec| spec.get::<User>());
-            return user.is_some_and(|user| user.rights.grants(group).any(covers));
+            return user.is_some_and(|user| {
+                user.rights
+                    .grants(|group| caller::rights_of_group(state, group))
+                    .any(|grant| lets_operate(grant, &places))
+            });
         }
         Actor::Token(name) => Some(name),
         _ => origin.token_name(),
     };
     let caller = token.and_then(|token| caller::caller(state, token));
-    caller.is_some_and(|caller| caller.grants.iter().any(covers))
+    caller.is_some_and(|caller| caller.grants.iter().any(|grant| lets_operate(grant, &places)))
+}
+
+fn lets_operate(grant: &Grant, places: &[Place<'_>]) -> bool {
+    grant.gives(Right::Role(Role::Operator)) && places.iter().all(|place| grant.covers(place))
 }

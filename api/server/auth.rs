@@ -11,6 +11,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
+use rscaler_model::TokenHash;
 use rscaler_model::secrets::sha256;
 use warp::http::header::{AUTHORIZATION, COOKIE, HOST, ORIGIN};
 use warp::http::{HeaderMap, HeaderValue, Method};
@@ -184,13 +185,7 @@ pub(crate) async fn identify(
 /// Finds the caller to whom the token text belongs.
 pub(crate) async fn find_caller(ctx: &Context, token: &str, address: IpAddr) -> Result<Caller, Problem> {
     let hashes = ctx.handle().keyring().token_hashes(token);
-    let known = || {
-        ctx.handle().read(|state| {
-            let (name, _) = hashes.iter().find_map(|hash| state.token_by_hash(hash))?;
-            caller(state, name)
-        })
-    };
-    match known() {
+    match known_caller(ctx, &hashes) {
         // Without a leader, the replicated clock stands still and would not let the token expire.
         Some(caller) if ctx.is_over(caller.expires) => Err(Problem::unauthenticated(INVALID_TOKEN)),
         Some(caller) => Ok(caller),
@@ -203,9 +198,17 @@ pub(crate) async fn find_caller(ctx: &Context, token: &str, address: IpAddr) -> 
                     "this peer does not know the token, but has not caught up with the other peers: try again",
                 ));
             }
-            known().ok_or_else(|| Problem::unauthenticated(INVALID_TOKEN))
+            known_caller(ctx, &hashes).ok_or_else(|| Problem::unauthenticated(INVALID_TOKEN))
         }
     }
+}
+
+/// Finds the caller for the hashes of a token, in the state that this peer has applied so far.
+fn known_caller(ctx: &Context, hashes: &[TokenHash]) -> Option<Caller> {
+    ctx.handle().read(|state| {
+        let (name, _) = hashes.iter().find_map(|hash| state.token_by_hash(hash))?;
+        caller(state, name)
+    })
 }
 
 #[cfg(test)]

@@ -100,9 +100,7 @@ impl Ring {
         }
         drop(kept);
         self.newest.send_replace(committed.index);
-        let is_credential =
-            |notice: &Notice| matches!(notice, Notice::Object(kind, _) if kind.is_of_access());
-        if committed.notices.iter().any(is_credential) {
+        if committed.notices.iter().any(is_about_credential) {
             self.credentials.send_replace(committed.index);
         }
     }
@@ -151,15 +149,11 @@ impl Ring {
     }
 }
 
+fn is_about_credential(notice: &Notice) -> bool {
+    matches!(notice, Notice::Object(kind, _) if kind.is_of_access())
+}
+
 fn change(notice: &Notice) -> Option<Change> {
-    let named = |kind: &str, name: &rscaler_model::Name| Change {
-        kind: kind.to_string(),
-        name: Some(name.clone()),
-        id: None,
-        counter: None,
-    };
-    let numbered =
-        |kind: &str, id: u64| Change { kind: kind.to_string(), name: None, id: Some(id), counter: None };
     Some(match notice {
         Notice::Object(kind, name) => named(kind.as_str(), name),
         Notice::Run(id) => numbered("run", id.0),
@@ -178,6 +172,14 @@ fn change(notice: &Notice) -> Option<Change> {
         Notice::Event(id) => numbered("event", id.0),
         Notice::Everything => return None,
     })
+}
+
+fn named(kind: &str, name: &rscaler_model::Name) -> Change {
+    Change { kind: kind.to_string(), name: Some(name.clone()), id: None, counter: None }
+}
+
+fn numbered(kind: &str, id: u64) -> Change {
+    Change { kind: kind.to_string(), name: None, id: Some(id), counter: None }
 }
 
 #[cfg(test)]

@@ -37,11 +37,13 @@ impl LoginFailures {
 
     /// Records failures until `closing` is cancelled.
     pub(crate) async fn run(&self, handle: &Handle, closing: &CancellationToken) {
-        let take = || {
-            let failed = std::mem::take(&mut *self.tally.lock()).into_places();
-            (!failed.is_empty()).then_some(Command::RecordFailedLogins(failed)).into_iter().collect()
-        };
-        record_in_windows(handle, closing, &self.more, WINDOW, take).await;
+        record_in_windows(handle, closing, &self.more, WINDOW, || self.take_commands()).await;
+    }
+
+    /// Empties the tally, and returns the command that records it if there were failures.
+    fn take_commands(&self) -> Vec<Command> {
+        let failed = std::mem::take(&mut *self.tally.lock()).into_places();
+        if failed.is_empty() { Vec::new() } else { vec![Command::RecordFailedLogins(failed)] }
     }
 }
 
@@ -105,8 +107,12 @@ impl Tally {
             self.others = self.others.saturating_add(more.count);
             return;
         };
-        let first = || FailedLogins { address: more.address, count: 0, users: Vec::new(), more_users: false };
-        let failed = self.places.entry(place).or_insert_with(first);
+        let failed = self.places.entry(place).or_insert_with(|| FailedLogins {
+            address: more.address,
+            count: 0,
+            users: Vec::new(),
+            more_users: false,
+        });
         failed.count = failed.count.saturating_add(more.count);
         failed.more_users |= more.more_users;
         for user in more.users {

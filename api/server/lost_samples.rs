@@ -56,7 +56,11 @@ impl LostSamples {
     pub(crate) fn present(&self) -> Vec<(String, Loss)> {
         let mut all = self.0.lock();
         all.retain(|_, sender| {
-            sender.stored.into_iter().chain(sender.loss.as_ref().map(|loss| loss.at)).any(|at| at.elapsed() < COUNTS_MAX)
+            sender
+                .stored
+                .into_iter()
+                .chain(sender.loss.as_ref().map(|loss| loss.at))
+                .any(|at| at.elapsed() < COUNTS_MAX)
         });
         let losses = all.iter().filter_map(|(sender, own)| Some((sender.clone(), own.loss.clone()?)));
         losses.filter(|(_, loss)| loss.at.elapsed() < loss.counts_for).collect()

@@ -241,17 +241,15 @@ impl Metrics {
     /// Returns all metrics in the OpenMetrics text format, with the present values of the control plane.
     pub fn render(&self, handle: &Handle) -> String {
         let inner = &self.inner;
-        let level = |number: usize| i64::try_from(number).unwrap_or(i64::MAX);
-        let count = |number: u64| i64::try_from(number).unwrap_or(i64::MAX);
         let leadership = *handle.leadership().borrow();
         inner.is_leader.set(i64::from(leadership.is_local()));
         inner.has_leader.set(i64::from(leadership.leader.is_some()));
-        inner.term.set(i64::try_from(leadership.term).unwrap_or(i64::MAX));
-        inner.applied.set(i64::try_from(handle.applied()).unwrap_or(i64::MAX));
+        inner.term.set(saturate(leadership.term));
+        inner.applied.set(saturate(handle.applied()));
         handle.read(|state| {
-            inner.sessions.set(level(state.sessions().count()));
-            inner.peers.set(level(state.peers().count()));
-            inner.open_tasks.set(level(state.open_tasks().count()));
+            inner.sessions.set(saturate(state.sessions().count()));
+            inner.peers.set(saturate(state.peers().count()));
+            inner.open_tasks.set(saturate(state.open_tasks().count()));
             for kind in Kind::ALL {
                 let labels = KindLabels { kind: kind.as_str().to_string() };
                 inner.objects.get_or_create(&labels).set(state.objects_of(kind).count() as u64);
@@ -268,48 +266,48 @@ impl Metrics {
                         && state.assignment(name).is_none()
                 })
                 .count();
-            inner.series_max.set(level(state.series().quotas().all));
-            inner.series_index_reserved.set(count(state.series().index_reserved_bytes()));
-            inner.series_watched.set(level(state.watched_series()));
-            inner.nodes_unassigned.set(level(unassigned));
+            inner.series_max.set(saturate(state.series().quotas().all));
+            inner.series_index_reserved.set(saturate(state.series().index_reserved_bytes()));
+            inner.series_watched.set(saturate(state.watched_series()));
+            inner.nodes_unassigned.set(saturate(unassigned));
             let missing = state.objects_of(Kind::Cluster).filter_map(|(cluster, _)| {
                 Some(state.scaling(cluster)?.desired.saturating_sub(state.size_of(cluster).serving))
             });
             inner.nodes_missing.set(missing.map(i64::from).sum());
             let verdicts =
                 state.objects_of(Kind::Cluster).filter_map(|(cluster, _)| state.scaling_verdict(cluster));
-            let blind = verdicts
+            let without_data = verdicts
                 .flat_map(|(verdict, _)| verdict.wants)
                 .filter(|want| *want == rscaler_model::Want::NoData);
-            inner.rules_without_data.set(level(blind.count()));
+            inner.rules_without_data.set(saturate(without_data.count()));
             let failures =
                 state.objects_of(Kind::Cluster).filter_map(|(cluster, _)| state.balancing_failure(cluster));
-            inner.balancers_failing.set(level(failures.count()));
+            inner.balancers_failing.set(saturate(failures.count()));
             inner.clock_ahead.set(state.clock_error(leadership.local).unwrap_or(0) / 1000);
         });
         handle.read(|state| inner.fleet.update(state));
         let (series, _) = handle.read(|state| state.series().begin_status());
         let Census { status: counted, used, .. } = Census::recent(&inner.census, handle, &series);
-        inner.series.set(level(series.series));
-        inner.series_memory.set(count(series.memory_bytes));
-        inner.series_memory_max.set(count(handle.read(|state| state.series().memory_max())));
-        inner.series_blocks.set(level(counted.blocks));
-        inner.series_block_bytes.set(count(counted.block_bytes));
-        inner.series_blocks_obsolete.set(level(series.deletions));
-        inner.series_sealing.set(level(series.sealing));
-        inner.resident_memory.set(count(rscaler_util::memory::resident().unwrap_or(0)));
-        inner.series_open_samples.set(count(series.open_samples));
-        inner.series_heads.set(level(counted.head_bytes));
-        inner.series_index.set(count(used.index_bytes()));
-        inner.series_index_max.set(count(handle.read(|state| state.series().index_max())));
+        inner.series.set(saturate(series.series));
+        inner.series_memory.set(saturate(series.memory_bytes));
+        inner.series_memory_max.set(saturate(handle.read(|state| state.series().memory_max())));
+        inner.series_blocks.set(saturate(counted.blocks));
+        inner.series_block_bytes.set(saturate(counted.block_bytes));
+        inner.series_blocks_obsolete.set(saturate(series.deletions));
+        inner.series_sealing.set(saturate(series.sealing));
+        inner.resident_memory.set(saturate(rscaler_util::memory::resident().unwrap_or(0)));
+        inner.series_open_samples.set(saturate(series.open_samples));
+        inner.series_heads.set(saturate(counted.head_bytes));
+        inner.series_index.set(saturate(used.index_bytes()));
+        inner.series_index_max.set(saturate(handle.read(|state| state.series().index_max())));
         let usage = crate::sample_usage::sample_usage(handle, &used);
-        inner.series_former.set(level(usage.former_series));
-        inner.series_given_way.set(count(usage.given_way));
-        inner.samples_bytes.set(count(usage.bytes));
-        inner.samples_bytes_max.set(count(usage.bytes_max.unwrap_or(0)));
+        inner.series_former.set(saturate(usage.former_series));
+        inner.series_given_way.set(saturate(usage.given_way));
+        inner.samples_bytes.set(saturate(usage.bytes));
+        inner.samples_bytes_max.set(saturate(usage.bytes_max.unwrap_or(0)));
         inner.samples_cut.set(usage.cut_before.map_or(0, |before| before.0.0 / 1000));
-        inner.samples_accepted.set(count(series.accepted));
-        inner.samples_refused.set(count(series.refused.total()));
+        inner.samples_accepted.set(saturate(series.accepted));
+        inner.samples_refused.set(saturate(series.refused.total()));
         let mut text = String::new();
         if prometheus_client::encoding::text::encode(&mut text, &inner.registry.lock()).is_err() {
             text.clear();
@@ -317,4 +315,9 @@ impl Metrics {
         }
         text
     }
+}
+
+/// Converts a number to the type of a gauge. A number that is too large becomes the largest value.
+fn saturate(number: impl TryInto<i64>) -> i64 {
+    number.try_into().unwrap_or(i64::MAX)
 }

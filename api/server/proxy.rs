@@ -28,17 +28,16 @@ impl FromStr for TrustedProxies {
 
     /// Reads addresses and networks, separated by commas.
     fn from_str(text: &str) -> Result<TrustedProxies, String> {
-        let network = |word: &str| {
-            let network = word.parse().or_else(|_| word.parse::<IpAddr>().map(IpNet::from));
-            match network {
-                Ok(network) if network.prefix_len() > 0 => Ok(network),
-                Ok(_) => {
-                    Err(format!("with `{word}`, every client could claim any address: name the proxies"))
-                }
-                Err(_) => Err(format!("`{word}` is neither an address nor a network such as 10.0.0.0/24")),
-            }
-        };
-        text.split(',').map(str::trim).map(network).collect::<Result<_, _>>().map(TrustedProxies)
+        text.split(',').map(str::trim).map(parse_network).collect::<Result<_, _>>().map(TrustedProxies)
+    }
+}
+
+fn parse_network(word: &str) -> Result<IpNet, String> {
+    let network = word.parse().or_else(|_| word.parse::<IpAddr>().map(IpNet::from));
+    match network {
+        Ok(network) if network.prefix_len() > 0 => Ok(network),
+        Ok(_) => Err(format!("with `{word}`, every client could claim any address: name the proxies")),
+        Err(_) => Err(format!("`{word}` is neither an address nor a network such as 10.0.0.0/24")),
     }
 }
 
@@ -92,14 +91,15 @@ pub(crate) fn checked_base_path(headers: &HeaderMap) -> Result<&str, Problem> {
 
 /// The path without a last slash, if it is one that a base path may be.
 fn plain_path(path: &str) -> Option<&str> {
-    let is_segment = |segment: &str| {
-        let is_plain = |c: char| c.is_ascii_alphanumeric() || "-._~".contains(c);
-        !["", ".", ".."].contains(&segment) && segment.chars().all(is_plain)
-    };
     let path = path.strip_suffix('/').unwrap_or(path);
     let mut segments = path.split('/');
-    (path.len() <= PREFIX_BYTES_MAX && segments.next() == Some("") && segments.all(is_segment))
+    (path.len() <= PREFIX_BYTES_MAX && segments.next() == Some("") && segments.all(is_plain_segment))
         .then_some(path)
+}
+
+fn is_plain_segment(segment: &str) -> bool {
+    !["", ".", ".."].contains(&segment)
+        && segment.chars().all(|c| c.is_ascii_alphanumeric() || "-._~".contains(c))
 }
 
 /// The header `X-Forwarded-Prefix` that a proxy has forgotten: the path of the setting `public_url`. `None` for a request that has
@@ -128,7 +128,7 @@ pub(crate) fn forgotten_prefix<B>(
         request.version() == Version::HTTP_10 || PROXY_HEADERS.iter().any(|name| headers.contains_key(*name));
     let has_base = strip_base_path(request.uri(), base).is_some();
     let came_through_proxy = is_public || is_forwarded && has_base;
-if came_through_proxy { HeaderValue::from_str(base).ok() } else { None }
+    if came_through_proxy { HeaderValue::from_str(base).ok() } else { None }
 }
 
 fn port_of(url: &Uri) -> u16 {
@@ -137,8 +137,10 @@ fn port_of(url: &Uri) -> u16 {
 
 /// The address without the base path. `None` if it has none, because the proxy has removed it.
 pub(crate) fn strip_base_path(uri: &Uri, base: &str) -> Option<Uri> {
-    if base.is_empty() { return None; }
-let rest = uri.path_and_query()?.as_str().strip_prefix(base)?;
+    if base.is_empty() {
+        return None;
+    }
+    let rest = uri.path_and_query()?.as_str().strip_prefix(base)?;
     match rest.as_bytes().first() {
         Some(b'/') => rest.parse().ok(),
         Some(b'?') | None => format!("/{rest}").parse().ok(),
@@ -228,7 +230,10 @@ mod tests {
     #[test]
     fn only_whole_segments_are_stripped() {
         let strip = |uri: &str| strip_base_path(&uri.parse().unwrap(), "/ops").map(|uri| uri.to_string());
-        assert_eq!(["/ops/a%2Fb?c", "/ops", "/ops?c"].map(|uri| strip(uri).unwrap()), ["/a%2Fb?c", "/", "/?c"]);
+        assert_eq!(
+            ["/ops/a%2Fb?c", "/ops", "/ops?c"].map(|uri| strip(uri).unwrap()),
+            ["/a%2Fb?c", "/", "/?c"]
+        );
         assert_eq!(["/opsx", "/api/v1"].map(strip), [None, None]);
     }
 }

@@ -100,7 +100,6 @@ impl Query {
 
 /// Decodes percent-encoding, and `+` as a space.
 pub(crate) fn unescape(text: &str) -> Result<String, Problem> {
-    let malformed = || Problem::malformed("the URL has invalid percent-encoding");
     let bytes = text.as_bytes();
     let mut out = Vec::with_capacity(bytes.len());
     let mut at = 0;
@@ -108,17 +107,23 @@ pub(crate) fn unescape(text: &str) -> Result<String, Problem> {
         match bytes[at] {
             b'+' => out.push(b' '),
             b'%' => {
-                let pair = text.get(at + 1..at + 3).ok_or_else(malformed)?;
+                let pair = text.get(at + 1..at + 3).ok_or_else(invalid_encoding)?;
                 // `from_str_radix` would accept a sign.
-                if !pair.bytes().all(|byte| byte.is_ascii_hexdigit()) { return Err(malformed()); }
-out.push(u8::from_str_radix(pair, 16).map_err(|_| malformed())?);
+                if !pair.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+                    return Err(invalid_encoding());
+                }
+                out.push(u8::from_str_radix(pair, 16).map_err(|_| invalid_encoding())?);
                 at += 2;
             }
             byte => out.push(byte),
         }
         at += 1;
     }
-    String::from_utf8(out).map_err(|_| malformed())
+    String::from_utf8(out).map_err(|_| invalid_encoding())
+}
+
+fn invalid_encoding() -> Problem {
+    Problem::malformed("the URL has invalid percent-encoding")
 }
 
 #[cfg(test)]

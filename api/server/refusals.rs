@@ -32,10 +32,7 @@ impl RefusedRequests {
         text.truncate(text.floor_char_boundary(Refusals::TEXT_BYTES_MAX));
         let mut waiting = self.waiting.lock();
         let own = waiting.entry(origin.actor.clone()).or_default();
-        let is_same = |known: &Refusals| {
-            known.text.as_ref().is_none_or(|known_text| *known_text == text && known.origin == origin)
-        };
-        match own.iter().position(is_same) {
+        match own.iter().position(|known| counts_as(known, &origin, &text)) {
             Some(known) => own[known].count = own[known].count.saturating_add(1),
             None => own.push(Refusals { origin, count: 1, text: (own.len() < NAMED_MAX).then_some(text) }),
         }
@@ -51,6 +48,11 @@ impl RefusedRequests {
         let all: Vec<Refusals> = std::mem::take(&mut *self.waiting.lock()).into_values().flatten().collect();
         all.chunks(Refusals::ITEMS_MAX).map(|some| Command::RecordRefusals(some.to_vec())).collect()
     }
+}
+
+/// Whether a refusal is counted in `known`. An entry without a text counts all refusals that have no entry before it.
+fn counts_as(known: &Refusals, origin: &Origin, text: &str) -> bool {
+    known.text.as_ref().is_none_or(|known_text| known_text == text && known.origin == *origin)
 }
 
 #[cfg(test)]

@@ -115,8 +115,13 @@ impl Request {
     /// Checks that the caller may make these changes, and makes them depend on what was checked.
     pub(crate) fn authorize(&self, changes: &mut [Change]) -> Result<(), Problem> {
         let caller = self.caller()?;
-        let check = |change: &mut Change| self.ctx.handle().read(|state| caller.may_change(state, change));
-        if caller.has(ADMINISTER) { Ok(()) } else { changes.iter_mut().try_for_each(check) }
+        if caller.has(ADMINISTER) {
+            return Ok(());
+        }
+        for change in changes {
+            self.ctx.handle().read(|state| caller.may_change(state, change))?;
+        }
+        Ok(())
     }
 
     /// The caller, its login and its address.
@@ -303,10 +308,8 @@ impl Request {
 
     /// The same also without a token, for a body whose signature authenticates it.
     pub(crate) async fn bytes_of_anybody(&mut self, bytes_max: usize) -> Result<Bytes, Problem> {
-        let too_large =
-            || Problem::too_large(format!("the body is too large: at most {} here", size_text(bytes_max)));
         if self.declared_bytes().is_some_and(|bytes| bytes > bytes_max as u64) {
-            return Err(too_large());
+            return Err(body_too_large(bytes_max));
         }
         // Compressed bodies are refused, so that no body can be larger in memory than it was on the wire.
         if let Some(encoding) = self.header(header::CONTENT_ENCODING)?.map(str::trim)
@@ -325,7 +328,7 @@ impl Request {
                 let chunk =
                     chunk.map_err(|error| Problem::malformed(format!("the body is incomplete: {error}")))?;
                 if whole.len() + chunk.len() > bytes_max {
-                    return Err(too_large());
+                    return Err(body_too_large(bytes_max));
                 }
                 self.reserve(whole.len() + chunk.len())?;
                 whole.extend_from_slice(&chunk);
@@ -409,6 +412,10 @@ impl Request {
     }
 }
 
+fn body_too_large(bytes_max: usize) -> Problem {
+    Problem::too_large(format!("the body is too large: at most {} here", size_text(bytes_max)))
+}
+
 /// Parses a body as JSON. Duplicate fields are errors.
 pub(crate) fn json_of(body: &[u8]) -> Result<serde_json::Value, Problem> {
     let UniqueFields(value) = serde_json::from_slice(body)
@@ -441,21 +448,25 @@ pub(crate) fn missing(kind: Kind, name: &Name) -> Problem {
 /// The labels to store: those of the document, and the present ones that only the API may set. The document may contain
 /// the latter unchanged, so that an object can be sent back as it was read.
 pub(crate) fn labels(
-    mut said: BTreeMap<String, String>,
+    mut given: BTreeMap<String, String>,
     existing: Option<&Object>,
 ) -> Result<BTreeMap<String, String>, FieldError> {
-    let own = |key: &str| key.starts_with(caller::OWN_LABELS) && !rscaler_model::pack_labels::contains(key);
-    let there = existing.map(|object| &object.meta.labels);
-    for (key, value) in said.iter().filter(|(key, _)| own(key)) {
-        if there.and_then(|labels| labels.get(key)) != Some(value) {
+    let stored = existing.map(|object| &object.meta.labels);
+    for (key, value) in given.iter().filter(|(key, _)| is_reserved_label(key)) {
+        if stored.and_then(|labels| labels.get(key)) != Some(value) {
             let detail = format!("`{key}`: labels that begin with `rscaler/` are set by rscaler alone");
             return Err(FieldError::new("/labels", detail));
         }
     }
-    for (key, value) in there.into_iter().flatten().filter(|(key, _)| own(key)) {
-        said.insert(key.clone(), value.clone());
+    for (key, value) in stored.into_iter().flatten().filter(|(key, _)| is_reserved_label(key)) {
+        given.insert(key.clone(), value.clone());
     }
-    Ok(said)
+    Ok(given)
+}
+
+/// Whether only the API may set this label.
+fn is_reserved_label(key: &str) -> bool {
+    key.starts_with(caller::OWN_LABELS) && !rscaler_model::pack_labels::contains(key)
 }
 
 /// The request id for logs and answers.

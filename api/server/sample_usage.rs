@@ -22,17 +22,18 @@ pub(crate) struct Census {
 impl Census {
     /// The `last` one if the store, whose status is `now`, has hardly changed since. Otherwise a new one.
     pub(crate) fn recent(last: &Mutex<Option<Census>>, handle: &Handle, now: &StoreStatus) -> Census {
-        let is_good = |census: &Census| {
-            let has_same_series = census.status.series.abs_diff(now.series) < now.series / 50;
-            let has_few_new_samples = census.status.accepted.abs_diff(now.accepted) < 20 * now.series as u64;
-            let is_young = census.taken.elapsed() < CENSUS_AGE_MAX;
-            now.series > MANY_SERIES && has_same_series && has_few_new_samples && is_young
-        };
-        let known = last.lock().clone().filter(is_good);
+        let known = last.lock().clone().filter(|census| census.is_reusable(now));
         known.unwrap_or_else(|| {
             let new = Census::take(handle);
             last.lock().insert(new).clone()
         })
+    }
+
+    fn is_reusable(&self, now: &StoreStatus) -> bool {
+        let has_same_series = self.status.series.abs_diff(now.series) < now.series / 50;
+        let has_few_new_samples = self.status.accepted.abs_diff(now.accepted) < 20 * now.series as u64;
+        let is_young = self.taken.elapsed() < CENSUS_AGE_MAX;
+        now.series > MANY_SERIES && has_same_series && has_few_new_samples && is_young
     }
 
     fn take(handle: &Handle) -> Census {

@@ -63,8 +63,9 @@ impl Limiter {
         key: &K,
     ) -> Result<(), Problem> {
         self.sweep();
-        let limited = |until: governor::NotUntil<_>| until.wait_time_from(self.clock.now());
-        limiter.check_key(key).map_err(|until| Problem::rate_limited(seconds(limited(until))))
+        let Err(until) = limiter.check_key(key) else { return Ok(()) };
+        let wait = until.wait_time_from(self.clock.now());
+        Err(Problem::rate_limited(seconds(wait)))
     }
 
     pub(crate) fn check_request(&self, token: &Name) -> Result<(), Problem> {

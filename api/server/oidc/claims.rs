@@ -54,9 +54,12 @@ impl Claims {
 
     /// A claim, unless it is an address that is not verified. With that, people could take the name and the role of a colleague.
     pub(super) fn trusted(&self, name: &str) -> Option<&Value> {
-        let is_true = |claim: &str| self.0.get(claim).is_some_and(|flag| *flag == true || *flag == "true");
-        let is_trusted = VERIFIED_BY.iter().all(|(claim, verified)| *claim != name || is_true(verified));
+        let is_trusted = VERIFIED_BY.iter().all(|(claim, verified)| *claim != name || self.is_true(verified));
         if is_trusted { find(&self.0, name) } else { None }
+    }
+
+    fn is_true(&self, claim: &str) -> bool {
+        self.0.get(claim).is_some_and(|flag| *flag == true || *flag == "true")
     }
 
     /// Whether the provider says that this claim has to be fetched elsewhere. Entra ID does that with more than 200 groups.
@@ -66,11 +69,8 @@ impl Claims {
 
     /// `offers_groups`: whether the provider has a scope `groups`.
     pub(super) fn person(&self, provider: &IdentityProvider, offers_groups: bool) -> Result<Person, Error> {
-        let fits = |name: &&str| {
-            (1..=FederatedLogin::USER_BYTES_MAX).contains(&name.len()) && !name.contains(misleads)
-        };
         let names = self.trusted(&provider.user_claim).into_iter().chain(self.0.get("sub"));
-        let name = names.filter_map(Value::as_str).find(fits);
+        let name = names.filter_map(Value::as_str).find(|name| is_usable_name(name));
         let name =
             name.ok_or_else(|| Error::Unusable("it has sent no usable name for the person".to_string()))?;
         let groups = self.trusted(&provider.groups_claim).map(groups).filter(|groups| !groups.is_empty());
@@ -101,11 +101,17 @@ impl Claims {
     }
 }
 
+fn is_usable_name(name: &str) -> bool {
+    (1..=FederatedLogin::USER_BYTES_MAX).contains(&name.len()) && !name.contains(misleads)
+}
+
 /// Names of claims may be addresses with dots, so the whole name is tried first.
 fn find<'a>(claims: &'a Map<String, Value>, name: &str) -> Option<&'a Value> {
-    let nested =
-        || name.split_once('.').and_then(|(first, rest)| find(claims.get(first)?.as_object()?, rest));
-    claims.get(name).or_else(nested)
+    if let Some(claim) = claims.get(name) {
+        return Some(claim);
+    }
+    let (first, rest) = name.split_once('.')?;
+    find(claims.get(first)?.as_object()?, rest)
 }
 
 fn groups(claim: &Value) -> Vec<String> {

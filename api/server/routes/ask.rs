@@ -67,8 +67,7 @@ pub(super) fn peer_name(state: &State, peer: PeerId) -> String {
 
 /// Any peer that meets `needs`. One that is cut off from a host or a site is the last choice.
 pub(super) fn peer_with(state: &State, needs: &Needs) -> Option<PeerId> {
-    let able = |session: &Session| session.capabilities.count(needs) == needs.len();
-    let peers = state.sessions().filter(|(_, session)| able(session)).map(|(peer, _)| peer);
+    let peers = state.sessions().filter(|(_, session)| meets(session, needs)).map(|(peer, _)| peer);
     peers.min_by_key(|peer| opinions::is_cut_off(state, *peer))
 }
 
@@ -77,9 +76,15 @@ pub(super) fn peer_with(state: &State, needs: &Needs) -> Option<PeerId> {
 pub(super) fn worker_of(state: &State, node: &Name, needs: &Needs) -> Option<PeerId> {
     let labels = state.node(node).map(|node| node.peer_labels.clone()).unwrap_or_default();
     let needs = &(needs | &labels);
-    let able = |peer: PeerId| {
-        state.session(peer).is_some_and(|session| session.capabilities.count(needs) == needs.len())
-    };
     let collector = state.assignment(node).map(|assignment| assignment.peer);
-    collector.filter(|peer| able(*peer)).or_else(|| peer_with(state, needs)).or(collector)
+    if let Some(peer) = collector
+        && state.session(peer).is_some_and(|session| meets(session, needs))
+    {
+        return collector;
+    }
+    peer_with(state, needs).or(collector)
+}
+
+fn meets(session: &Session, needs: &Needs) -> bool {
+    session.capabilities.count(needs) == needs.len()
 }

@@ -23,7 +23,10 @@ pub(super) fn accepts_gzip(headers: &HeaderMap) -> bool {
 
 /// Leaves streams as they are, and objects with an ETag, which stands for their exact bytes.
 pub(super) async fn gzip(response: Response) -> Answer {
-    let is_json = response.headers().get(header::CONTENT_TYPE).is_some_and(|media_type| media_type == "application/json");
+    let is_json = response
+        .headers()
+        .get(header::CONTENT_TYPE)
+        .is_some_and(|media_type| media_type == "application/json");
     let is_large = response.body().size_hint().exact().is_some_and(|bytes| bytes >= BYTES_MIN);
     if !is_json || !is_large || response.headers().contains_key(header::ETAG) {
         return Ok(response);

@@ -65,10 +65,9 @@ pub(super) fn asset(ctx: &Context, path: &str, headers: &HeaderMap) -> Option<Re
     if path == "api" || path.starts_with("api/") {
         return None;
     }
-    let said = |name| headers.get(name).and_then(|value: &HeaderValue| value.to_str().ok()).unwrap_or("");
-    let found = rscaler_ui::asset(path, said(header::ACCEPT_ENCODING));
-    let is_start_page =
-        ["", START_PAGE].contains(&path) || found.is_none() && said(header::ACCEPT).contains("text/html");
+    let found = rscaler_ui::asset(path, header_text(headers, header::ACCEPT_ENCODING));
+    let is_start_page = ["", START_PAGE].contains(&path)
+        || found.is_none() && header_text(headers, header::ACCEPT).contains("text/html");
     let (file, shown) = if is_start_page { (start_page(headers)?, START_PAGE) } else { (found?, path) };
     let mut response = reply::text(media_type(shown), file.content.into_owned()).ok()?;
     let headers = response.headers_mut();
@@ -84,6 +83,11 @@ pub(super) fn asset(ctx: &Context, path: &str, headers: &HeaderMap) -> Option<Re
         headers.insert(header::REFERRER_POLICY, HeaderValue::from_static("same-origin"));
     }
     Some(response)
+}
+
+/// Returns the value of a header, or an empty text if it is missing or is not text.
+fn header_text(headers: &HeaderMap, name: header::HeaderName) -> &str {
+    headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or("")
 }
 
 /// It is not compressed, because its links depend on the request.
@@ -114,9 +118,12 @@ fn page_policy(ctx: &Context) -> String {
 fn origin(url: &str) -> Option<String> {
     let (scheme, rest) = url.split_once("://")?;
     let host = rest.split('/').next()?;
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || ".-:[]".contains(c);
-    let is_origin = ["http", "https"].contains(&scheme) && !host.is_empty() && host.chars().all(is_plain);
+    let is_origin = ["http", "https"].contains(&scheme) && !host.is_empty() && host.chars().all(is_host_char);
     is_origin.then(|| format!("{scheme}://{host}"))
+}
+
+fn is_host_char(c: char) -> bool {
+    c.is_ascii_alphanumeric() || ".-:[]".contains(c)
 }
 
 fn media_type(path: &str) -> &'static str {

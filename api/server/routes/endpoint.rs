@@ -224,7 +224,9 @@ impl Endpoint {
     /// For the queries of Prometheus's API.
     pub(crate) fn of_prometheus(mut self) -> Endpoint {
         self.operation.parameters.iter_mut().for_each(|all| {
-            all.retain(|parameter| !matches!(parameter, RefOr::T(inline) if inline.name == "Idempotency-Key"));
+            all.retain(
+                |parameter| !matches!(parameter, RefOr::T(inline) if inline.name == "Idempotency-Key"),
+            );
         });
         self.operation.responses.responses.remove("default");
         let error = ResponseBuilder::new()
@@ -459,23 +461,29 @@ async fn consistent(ctx: &Context, query: &str) -> Result<(), Problem> {
 
 /// The schema of a parameter. Parameters of the same name have the same schema everywhere.
 fn parameter_schema(name: &str, place: ParameterIn) -> ObjectBuilder {
-    let text = || ObjectBuilder::new().schema_type(Type::String);
-    let number = || ObjectBuilder::new().schema_type(Type::Integer).minimum(Some(0));
     match (place, name) {
-        (ParameterIn::Path, "id") => number(),
-        (ParameterIn::Path, "label") => text(),
-        (ParameterIn::Path, _) => text().pattern(Some(rscaler_types::NAME_PATTERN)),
-        (_, "consistency") => text().enum_values(Some(["local", "linearizable"])),
-        (_, "limit") => number().minimum(Some(1)).maximum(Some(1000)),
+        (ParameterIn::Path, "id") => number_schema(),
+        (ParameterIn::Path, "label") => text_schema(),
+        (ParameterIn::Path, _) => text_schema().pattern(Some(rscaler_types::NAME_PATTERN)),
+        (_, "consistency") => text_schema().enum_values(Some(["local", "linearizable"])),
+        (_, "limit") => number_schema().minimum(Some(1)).maximum(Some(1000)),
         (_, "dry_run" | "prune" | "failing" | "follow" | "held" | "audit") => {
             ObjectBuilder::new().schema_type(Type::Boolean)
         }
-        (_, "version" | "run" | "peer" | "after") => number(),
-        (_, "columns" | "rows") => number().minimum(Some(1)).maximum(Some(1000)),
-        (_, "Idempotency-Key") => text().min_length(Some(1)).max_length(Some(255)),
-        (_, "If-Match") => text().pattern(Some(r#"^(\*|(W/)?"[0-9]{1,18}")$"#)),
-        _ => text(),
+        (_, "version" | "run" | "peer" | "after") => number_schema(),
+        (_, "columns" | "rows") => number_schema().minimum(Some(1)).maximum(Some(1000)),
+        (_, "Idempotency-Key") => text_schema().min_length(Some(1)).max_length(Some(255)),
+        (_, "If-Match") => text_schema().pattern(Some(r#"^(\*|(W/)?"[0-9]{1,18}")$"#)),
+        _ => text_schema(),
     }
+}
+
+fn text_schema() -> ObjectBuilder {
+    ObjectBuilder::new().schema_type(Type::String)
+}
+
+fn number_schema() -> ObjectBuilder {
+    ObjectBuilder::new().schema_type(Type::Integer).minimum(Some(0))
 }
 
 fn tag(path: &str) -> String {

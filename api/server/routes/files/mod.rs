@@ -97,11 +97,17 @@ async fn put(mut request: Request) -> Answer {
     let put = FilePut { name: name.clone(), file: File { content: content[..].into() }, expect };
     let Stored { effect, version } = store(&request, put).await.map_err(|problem| unmet(problem, expect))?;
     // Wait until this peer has applied the change, so that the next read here returns it.
-    let seen =
-        |state: &State| state.object(Kind::File, &name).filter(|file| file.meta.version >= version).map(drop);
-    request.ctx.wait_for(seen).await;
-    let unreleased = |state: &State| consequences::unreleased(state, Kind::File, &name);
-    let warning = (effect == Effect::Updated).then(|| request.ctx.handle().read(unreleased)).flatten();
+    request
+        .ctx
+        .wait_for(|state: &State| {
+            state.object(Kind::File, &name).filter(|file| file.meta.version >= version).map(drop)
+        })
+        .await;
+    let warning = if effect == Effect::Updated {
+        request.ctx.handle().read(|state| consequences::unreleased(state, Kind::File, &name))
+    } else {
+        None
+    };
     let mut response = reply::warning(reply::tagged(reply::no_content()?, version), warning.as_slice());
     if effect == Effect::Created {
         *response.status_mut() = StatusCode::CREATED;

@@ -21,14 +21,12 @@ pub(crate) fn tool_of(path: &Path, content: &mut dyn Read) -> io::Result<Option<
     let mut start = Vec::new();
     content.take(START_BYTES).read_to_end(&mut start)?;
     let start = String::from_utf8_lossy(&start);
-    let has =
-        |beginnings: &[&str]| start.lines().any(|line| beginnings.iter().any(|beginning| line.starts_with(beginning)));
     if ending == "pp" {
         let only_defines = start.lines().any(|line| {
             line.starts_with("define ")
                 || line.strip_prefix("class ").is_some_and(|rest| !rest.starts_with('{'))
         });
-        return Ok((has(&["node "]) || !only_defines).then_some("puppet"));
+        return Ok((has_line_starting_with(&start, &["node "]) || !only_defines).then_some("puppet"));
     }
     let plays = [
         "- hosts:",
@@ -38,7 +36,12 @@ pub(crate) fn tool_of(path: &Path, content: &mut dyn Read) -> io::Result<Option<
         "- ansible.builtin.import_playbook:",
     ];
     // An inventory has `hosts`, too, but is no list.
-    Ok((has(&["- "]) && has(&plays)).then_some("ansible"))
+    Ok((has_line_starting_with(&start, &["- "]) && has_line_starting_with(&start, &plays))
+        .then_some("ansible"))
+}
+
+fn has_line_starting_with(text: &str, beginnings: &[&str]) -> bool {
+    text.lines().any(|line| beginnings.iter().any(|beginning| line.starts_with(beginning)))
 }
 
 #[cfg(test)]

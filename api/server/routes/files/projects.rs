@@ -285,11 +285,19 @@ async fn push(mut request: Request) -> Answer {
     let Some(stored) = (if let Reply::Configured(changed) = &reply { changed.first() } else { None }) else {
         return Err(Problem::internal(&format!("an unexpected reply: {reply:?}")));
     };
-    let seen =
-        |state: &State| state.current_version(&project).filter(|current| current.number >= stored.version).map(drop);
-    request.ctx.wait_for(seen).await;
+    request
+        .ctx
+        .wait_for(|state| {
+            let current = state.current_version(&project)?;
+            (current.number >= stored.version).then_some(())
+        })
+        .await;
     let changed = stored.effect != Effect::Unchanged;
-    let warning = if changed { request.ctx.handle().read(|state| consequences::unreleased(state, Kind::Project, &project)) } else { None };
+    let warning = if changed {
+        request.ctx.handle().read(|state| consequences::unreleased(state, Kind::Project, &project))
+    } else {
+        None
+    };
     let pushed = ProjectPushed { missing: Vec::new(), version: Some(stored.version), changed };
     Ok(reply::warning(reply::ok(&pushed)?, warning.as_slice()))
 }
@@ -297,14 +305,7 @@ async fn push(mut request: Request) -> Answer {
 async fn sync(request: Request) -> Answer {
     let project = request.name(0, Kind::Project)?;
     request.query()?.finish()?;
-    let has_repository = |state: &State| match state.project(&project).map(|project| &project.git) {
-        Some(Some(_)) => Ok(()),
-        Some(None) => Err(Problem::conflict(format!(
-            "project `{project}` has no repository: upload its files with `rscaler projects push`"
-        ))),
-        None => Err(missing(Kind::Project, &project)),
-    };
-    request.referred(has_repository).await?;
+    request.referred(|state| check_has_repository(state, &project)).await?;
     let kind = ActionKind::SyncProject(SyncProjectAction { project });
     let timeout: Duration = kind.content().timeout_default();
     let what = act::inline(
@@ -317,4 +318,14 @@ async fn sync(request: Request) -> Answer {
     let reply =
         request.submit(0, Command::StartRun(StartRun { scope: Scope::default(), steps: vec![step] })).await?;
     act::started(&request, &reply).await
+}
+
+fn check_has_repository(state: &State, project: &Name) -> Result<(), Problem> {
+    match state.project(project).map(|project| &project.git) {
+        Some(Some(_)) => Ok(()),
+        Some(None) => Err(Problem::conflict(format!(
+            "project `{project}` has no repository: upload its files with `rscaler projects push`"
+        ))),
+        None => Err(missing(Kind::Project, project)),
+    }
 }

@@ -197,24 +197,27 @@ fn take_put(read: &mut BytesMut) -> Result<Option<FilePut>, Problem> {
 /// For `crate::fuzz`: however the body is cut into pieces, the same puts must be found, and none may be too large.
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) fn fuzz_puts(data: &[u8]) {
-    let take_all = |piece: usize| {
-        let mut read = BytesMut::new();
-        let mut puts = Vec::new();
-        for chunk in data.chunks(piece) {
-            read.extend_from_slice(chunk);
-            loop {
-                match take_put(&mut read) {
-                    Ok(Some(put)) => puts.push((put.name, put.file.content)),
-                    Ok(None) => break,
-                    Err(_) => return (puts, None),
-                }
+    let whole = take_in_pieces(data, data.len().max(1));
+    assert!(whole.0.iter().all(|(_, content)| content.len() <= SMALL_BYTES_MAX));
+    assert_eq!(whole, take_in_pieces(data, 7));
+}
+
+/// Reads `data` in pieces of `piece` bytes. Returns the puts, and the number of bytes that are left over unless there was an error.
+#[cfg(any(test, feature = "fuzz"))]
+fn take_in_pieces(data: &[u8], piece: usize) -> (Vec<(Name, std::sync::Arc<[u8]>)>, Option<usize>) {
+    let mut read = BytesMut::new();
+    let mut puts = Vec::new();
+    for chunk in data.chunks(piece) {
+        read.extend_from_slice(chunk);
+        loop {
+            match take_put(&mut read) {
+                Ok(Some(put)) => puts.push((put.name, put.file.content)),
+                Ok(None) => break,
+                Err(_) => return (puts, None),
             }
         }
-        (puts, Some(read.len()))
-    };
-    let whole = take_all(data.len().max(1));
-    assert!(whole.0.iter().all(|(_, content)| content.len() <= SMALL_BYTES_MAX));
-    assert_eq!(whole, take_all(7));
+    }
+    (puts, Some(read.len()))
 }
 
 fn line(lines: &mut String, stored: Result<Stored, Problem>) {

@@ -51,10 +51,10 @@ async fn try_counter(mut request: Request) -> Answer {
     request.record_at(trial, &cluster, node.as_ref()).await?;
     let worker = request.ctx.handle().read(|state| match &node {
         Some(node) if reads_jvms(&counter) => {
-let jvms = state.node(node).into_iter().flat_map(|node| &node.jvms);
-worker_of(state, node, &jvms.flat_map(|jvm| state.needs_of_jvm(jvm)).collect())
-}
-Some(node) => worker_of(state, node, &Needs::new()),
+            let jvms = state.node(node).into_iter().flat_map(|node| &node.jvms);
+            worker_of(state, node, &jvms.flat_map(|jvm| state.needs_of_jvm(jvm)).collect())
+        }
+        Some(node) => worker_of(state, node, &Needs::new()),
         None => peer_with(state, &Needs::new()),
     });
     let document =
@@ -65,16 +65,13 @@ Some(node) => worker_of(state, node, &Needs::new()),
 
 /// The counter to try, which the caller could save.
 fn definition(request: &Request, asked: &TryCounter) -> Result<(Name, rscaler_model::Counter), Problem> {
-    let under = |errors: Vec<FieldError>| {
-        let under = |error: FieldError| FieldError::new(format!("/counter{}", error.pointer), error.detail);
-        Problem::invalid(errors.into_iter().map(under).collect())
-    };
     let (name, counter) = match (&asked.counter, &asked.name) {
         (Some(document), None) => {
             let document = rscaler_documents::parse_json_body(document.to_string().as_bytes())?;
-            let draft = read_document::<Counter>(document.to_document_of(Kind::Counter)).map_err(under)?;
+            let draft =
+                read_document::<Counter>(document.to_document_of(Kind::Counter)).map_err(invalid_counter)?;
             let name = draft.name.ok_or_else(|| Problem::field("/counter/name", "this field is needed"))?;
-            (name, draft.spec.try_into().map_err(under)?)
+            (name, draft.spec.try_into().map_err(invalid_counter)?)
         }
         (None, Some(name)) => {
             let saved = request.ctx.handle().read(|state| state.counter(name).cloned());
@@ -93,8 +90,15 @@ fn definition(request: &Request, asked: &TryCounter) -> Result<(Name, rscaler_mo
     match request.ctx.handle().read(|state| state.preview(&changes)) {
         Ok(_) => Ok((name, counter)),
         Err(rejection) if rejection.fields.is_empty() => Err(rejection.into()),
-        Err(rejection) => Err(under(rejection.fields.into_iter().map(Into::into).collect())),
+        Err(rejection) => Err(invalid_counter(rejection.fields.into_iter().map(Into::into).collect())),
     }
+}
+
+/// Reports the errors of a document with pointers below the field `counter` of the request.
+fn invalid_counter(errors: Vec<FieldError>) -> Problem {
+    let errors =
+        errors.into_iter().map(|error| FieldError::new(format!("/counter{}", error.pointer), error.detail));
+    Problem::invalid(errors.collect())
 }
 
 /// The cluster for which the counter is read, and the node, unless it is read for the whole cluster.
@@ -104,11 +108,15 @@ fn place(
     counter: &rscaler_model::Counter,
     asked: &TryCounter,
 ) -> Result<(Name, Option<Name>), Problem> {
-    let is_meant =
-        |cluster: &Name| counter.covers(cluster) && asked.cluster.as_ref().is_none_or(|wanted| wanted == cluster);
-    let mut clusters = state.objects_of(Kind::Cluster).map(|(cluster, _)| cluster).filter(|cluster| is_meant(cluster));
-    if let Some(cluster) =
-        asked.cluster.as_ref().filter(|cluster| !is_meant(cluster) || state.object(Kind::Cluster, cluster).is_none())
+    let is_meant = |cluster: &Name| {
+        counter.covers(cluster) && asked.cluster.as_ref().is_none_or(|wanted| wanted == cluster)
+    };
+    let mut clusters =
+        state.objects_of(Kind::Cluster).map(|(cluster, _)| cluster).filter(|cluster| is_meant(cluster));
+    if let Some(cluster) = asked
+        .cluster
+        .as_ref()
+        .filter(|cluster| !is_meant(cluster) || state.object(Kind::Cluster, cluster).is_none())
     {
         return Err(Problem::field("/cluster", format!("counter `{name}` covers no cluster `{cluster}`")));
     }

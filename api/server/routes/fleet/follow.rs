@@ -63,16 +63,20 @@ fn deletions(state: &State, cluster: &Name, hosts: &BTreeSet<Name>) -> Result<Ve
         return Err(Problem::field("/hosts", "name the hosts that are `missing`"));
     }
     let mut changes = Vec::new();
-for host in hosts {
-match state.object(Kind::Node, host) {
-Some(object) if lacking.contains(host) => {
-let expect = Expect::Version(object.meta.version);
-changes.push(Change::Delete { kind: Kind::Node, name: host.clone(), expect });
-}
-_ => return Err(Problem::conflict(format!("host `{host}` is not missing from the inventory by now: look again"))),
-}
-}
-Ok(changes)
+    for host in hosts {
+        match state.object(Kind::Node, host) {
+            Some(object) if lacking.contains(host) => {
+                let expect = Expect::Version(object.meta.version);
+                changes.push(Change::Delete { kind: Kind::Node, name: host.clone(), expect });
+            }
+            _ => {
+                return Err(Problem::conflict(format!(
+                    "host `{host}` is not missing from the inventory by now: look again"
+                )));
+            }
+        }
+    }
+    Ok(changes)
 }
 
 fn required(state: &State, cluster: &Name) -> Result<FollowState, Problem> {

@@ -1,6 +1,5 @@
 //! The health of all nodes, judged by the last reading of each of their counters.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use rscaler_labels::is_stale;
@@ -47,36 +46,37 @@ async fn states(request: Request) -> Answer {
     let names: Vec<Name> = request.ctx.handle().read(|state| {
         let nodes = state.objects_of(Kind::Node).map(|(name, _)| name);
         let nodes = nodes.filter(|name| after.as_ref().is_none_or(|after| *name > after));
-        let is_of = |name: &Name, cluster: &Name| state.node(name).is_some_and(|one| one.cluster == *cluster);
         nodes
             .filter(|name| node.as_ref().is_none_or(|node| *name == node))
-            .filter(|name| cluster.as_ref().is_none_or(|cluster| is_of(name, cluster)))
+            .filter(|name| cluster.as_ref().is_none_or(|cluster| is_in_cluster(state, name, cluster)))
             .filter(|name| caller.sees_node(state, name))
             .take(limit + 1)
             .cloned()
             .collect()
     });
     // Locks the state for each node separately, because the state cannot change while it is locked.
-    let items = names.into_iter().filter_map(|name| request.ctx.handle().read(|state| stand(state, name)));
+    let items =
+        names.into_iter().filter_map(|name| request.ctx.handle().read(|state| host_status(state, name)));
     reply::page(items.collect(), limit, |last| last.node.to_string())
 }
 
-pub(crate) fn stand(state: &State, name: Name) -> Option<NodeState> {
+pub(super) fn is_in_cluster(state: &State, name: &Name, cluster: &Name) -> bool {
+    state.node(name).is_some_and(|node| node.cluster == *cluster)
+}
+
+pub(crate) fn host_status(state: &State, name: Name) -> Option<NodeState> {
     let node = state.node(&name)?;
     let now = state.clock().wall;
     let checks: Vec<&CheckStatus> = state.checks_of(&name).map(|(_, status)| &**status).collect();
     let failures: Vec<CheckFailure> =
         checks.iter().filter_map(|status| CheckFailure::of(status, now)).collect();
     let refused = failures.iter().find(|failure| failure.is_of_host());
-    let alert = |(counter, status): (&Name, &Arc<CheckStatus>)| {
-        Some((counter.clone(), PluginAlert::of(state.counter(counter), status)?))
-    };
-    let alerts: Vec<(Name, PluginAlert)> = state.checks_of(&name).filter_map(alert).collect();
+    let alerts = plugin_alerts(state, &name);
     let worst = alerts.iter().min_by_key(|(_, alert)| alert.rank()).map(|(counter, alert)| CheckFailure {
         code: "plugin".to_string(),
         detail: format!("{counter} is {}: {}", alert.state, alert.text),
     });
-    let stands = match refused {
+    let health = match refused {
         _ if failures.is_empty() && !is_read(state, &name, &checks) => "not-read",
         _ if failures.is_empty() && alerts.is_empty() => "ok",
         Some(_) if failures.len() == checks.len() => "unreachable",
@@ -92,11 +92,12 @@ pub(crate) fn stand(state: &State, name: Name) -> Option<NodeState> {
         last_contact = last_contact.max(read.max());
     }
     let failure = match refused.or(failures.first()) {
-Some(failure) => Some(failure.clone()),
-None if stands == "failing" => worst,
-None => None,
-};
-Some(NodeState { state: stands.to_string(),
+        Some(failure) => Some(failure.clone()),
+        None if health == "failing" => worst,
+        None => None,
+    };
+    Some(NodeState {
+        state: health.to_string(),
         counters: checks.len() as u32,
         failing: failures.len() as u32,
         plugin_alerts: (!alerts.is_empty()).then_some(alerts.len() as u32),
@@ -107,6 +108,16 @@ Some(NodeState { state: stands.to_string(),
         releases: super::service::releases(state, &node.cluster, &name),
         node: name,
     })
+}
+
+fn plugin_alerts(state: &State, node: &Name) -> Vec<(Name, PluginAlert)> {
+    let mut alerts = Vec::new();
+    for (counter, status) in state.checks_of(node) {
+        if let Some(alert) = PluginAlert::of(state.counter(counter), status) {
+            alerts.push((counter.clone(), alert));
+        }
+    }
+    alerts
 }
 
 /// Whether anything was read within three intervals. If no peer reads the node, there are no failures either. A node without
@@ -122,19 +133,23 @@ fn is_read(state: &State, name: &Name, checks: &[&CheckStatus]) -> bool {
     let shortest = counters().map(|(_, counter)| counter.interval).min().unwrap_or_default();
     let samples = counters().filter_map(|(counter, _)| newest_sample(state, counter, name));
     let newest = checks.iter().map(|status| status.last).chain(samples).max();
-    let is_absent = |(counter, status): (&Name, &std::sync::Arc<CheckStatus>)| {
-        state.counter(counter).is_some_and(|definition| rscaler_types::Check::says_absent(definition, status))
-    };
     // A script that has found nothing to read is asked again only after five minutes.
-    let is_resting = !checks.is_empty() && state.checks_of(name).all(is_absent);
+    let is_resting = !checks.is_empty()
+        && state.checks_of(name).all(|(counter, status)| has_found_nothing(state, counter, status));
     let shortest = if is_resting { shortest.max(Duration::from_secs(300)) } else { shortest };
     newest.is_some_and(|at| state.clock().wall.since(at) <= (shortest * 3).max(REPORTED_WITHIN))
+}
+
+fn has_found_nothing(state: &State, counter: &Name, status: &CheckStatus) -> bool {
+    state.counter(counter).is_some_and(|definition| rscaler_types::Check::says_absent(definition, status))
 }
 
 /// When a counter with labels was last read, if its readings have failed since. The first failure has ended all its series
 /// but `up` and the like.
 fn last_good_reading(state: &State, counter: &Name, node: &Name) -> Option<Timestamp> {
-    let definition = state.counter(counter).filter(|definition| definition.is_labelled() && !definition.is_read_on_clusters())?;
+    let definition = state
+        .counter(counter)
+        .filter(|definition| definition.is_labelled() && !definition.is_read_on_clusters())?;
     let store = state.series();
     let all = store.of_counter_on(counter.as_str(), node.as_str());
     let some = all.iter().step_by(all.len().div_ceil(SERIES_LOOKED_AT).max(1));

@@ -194,18 +194,15 @@ fn newest_of_targets(state: &State, counter: &Name, node: &Name, is_sent: bool) 
     let counter = Arc::clone(counter.as_arc());
     let store = state.series();
     let first = Target { place, counter, text: Arc::default() };
-    let targets =
-        store.targets_from(&first).take_while(|target| target.place == first.place && target.counter == first.counter);
-    let up = |target: &Target| {
-        let key = KeyRef::of_target(target);
-        store.target_series(key).id(UP)
-    };
+    let targets = store
+        .targets_from(&first)
+        .take_while(|target| target.place == first.place && target.counter == first.counter);
     // An agent may send no `up`, and any of its series may have ended.
     let sent = if is_sent { store.of_counter_on(&first.counter, &first.place) } else { Vec::new() };
     let spread = sent.iter().rev().step_by(sent.len().div_ceil(SERIES_LOOKED_AT * 2).max(1)).copied();
     targets
         .take(LOOKED_AT_MAX)
-        .filter_map(up)
+        .filter_map(|target| store.target_series(KeyRef::of_target(target)).id(UP))
         .chain(spread)
         .filter_map(|id| last_sign_of_life(state, id))
         .max()
@@ -231,28 +228,11 @@ async fn search(request: Request) -> Answer {
     let only = query.value::<Name>("node")?;
     let counter = query.value::<Name>("counter")?;
     query.finish()?;
-    let (has_cluster, has_counter) = request.ctx.handle().read(|state| {
-        let exists =
-            |kind, name: &Option<Name>| name.as_ref().is_none_or(|name| state.object(kind, name).is_some());
-        (exists(Kind::Cluster, &cluster), exists(Kind::Counter, &counter))
-    });
-    match (&cluster, &counter) {
-        (Some(cluster), _) if !has_cluster => return Err(missing(Kind::Cluster, cluster)),
-        (_, Some(counter)) if !has_counter => return Err(missing(Kind::Counter, counter)),
-        _ => {}
-    }
-    let after = match after.as_deref().map(|after| after.split_once('/')) {
-        None => None,
-        Some(Some((node, counter))) => match (Name::new(node), Name::new(counter)) {
-            (Ok(node), Ok(counter)) => Some((node, counter)),
-            _ => {
-                return Err(Problem::malformed("parameter `cursor` must be the `next` of the previous page"));
-            }
-        },
-        Some(None) => {
-            return Err(Problem::malformed("parameter `cursor` must be the `next` of the previous page"));
-        }
-    };
+    request.ctx.handle().read(|state| {
+        check_exists(state, Kind::Cluster, cluster.as_ref())?;
+        check_exists(state, Kind::Counter, counter.as_ref())
+    })?;
+    let after = after.as_deref().map(parse_check_cursor).transpose()?;
     let caller = request.caller()?;
     let is_wanted = |state: &State, node: &Name, of: &Name, status: &CheckStatus| {
         counter.as_ref().is_none_or(|wanted| of == wanted)
@@ -272,21 +252,20 @@ async fn search(request: Request) -> Answer {
     let mut from = after;
     loop {
         from = request.ctx.handle().read(|state| {
-            let mut looked_at = 0;
             let mut last = None::<&(Name, Name)>;
             let checks: Box<dyn Iterator<Item = _>> = if failing {
                 Box::new(state.troubled_checks_after(only.as_ref(), from.as_ref()))
             } else {
                 Box::new(state.checks_after(only.as_ref(), from.as_ref()))
             };
-            for (key, status) in checks {
+            for (looked_at, (key, status)) in checks.enumerate() {
                 if looked_at == LOOKED_AT_ONCE || rows.len() > SEARCHED_MAX {
                     return last.cloned();
                 }
                 if is_wanted(state, &key.0, &key.1, status) {
                     rows.push((key.0.clone(), key.1.clone(), Arc::clone(status)));
                 }
-                (looked_at, last) = (looked_at + 1, Some(key));
+                last = Some(key);
             }
             None
         });
@@ -316,8 +295,32 @@ async fn search(request: Request) -> Answer {
     reply::ok(&List { items, next })
 }
 
+fn check_exists(state: &State, kind: Kind, name: Option<&Name>) -> Result<(), Problem> {
+    match name {
+        Some(name) if state.object(kind, name).is_none() => Err(missing(kind, name)),
+        _ => Ok(()),
+    }
+}
+
+/// Reads a cursor of the form `HOST/COUNTER`.
+fn parse_check_cursor(cursor: &str) -> Result<(Name, Name), Problem> {
+    if let Some((node, counter)) = cursor.split_once('/')
+        && let Ok(node) = Name::new(node)
+        && let Ok(counter) = Name::new(counter)
+    {
+        return Ok((node, counter));
+    }
+    Err(Problem::malformed("parameter `cursor` must be the `next` of the previous page"))
+}
+
 fn holds(status: &CheckStatus, text: &str) -> bool {
-    let in_bytes = |bytes: &[u8]| String::from_utf8_lossy(bytes).contains(text);
     status.failure.as_ref().is_some_and(|(_, reason)| reason.contains(text))
-        || status.output.as_ref().is_some_and(|output| in_bytes(&output.stdout) || in_bytes(&output.stderr))
+        || status
+            .output
+            .as_ref()
+            .is_some_and(|output| bytes_contain(&output.stdout, text) || bytes_contain(&output.stderr, text))
+}
+
+fn bytes_contain(bytes: &[u8], text: &str) -> bool {
+    String::from_utf8_lossy(bytes).contains(text)
 }

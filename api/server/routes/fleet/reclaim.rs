@@ -37,7 +37,8 @@ async fn reclaim(mut request: Request) -> Answer {
     let mut answer = handle.read(|state| describe(state, state.disowned_machines()));
     let owners = handle.read(State::disowned_owners);
     if !dry_run && !owners.is_empty() {
-        let own: BTreeSet<RunId> = handle.read(|state| state.machines().map(|(_, machine)| machine.made_by).collect());
+        let own: BTreeSet<RunId> =
+            handle.read(|state| state.machines().map(|(_, machine)| machine.made_by).collect());
         let decided = handle.read(|state| state.clock().wall);
         request.submit(0, Command::ReclaimMachines { forget }).await?;
         request.ctx.wait_for(|state| state.disowned_owners().is_empty().then_some(())).await;
@@ -45,7 +46,8 @@ async fn reclaim(mut request: Request) -> Answer {
             await_answers(&request).await;
             answer = handle.read(|state| {
                 let taken = state.machines().filter(|(_, machine)| {
-                    machine.made_by == UNKNOWN_RUN || machine.created < decided && !own.contains(&machine.made_by)
+                    machine.made_by == UNKNOWN_RUN
+                        || machine.created < decided && !own.contains(&machine.made_by)
                 });
                 describe(state, taken)
             });
@@ -60,13 +62,15 @@ async fn reclaim(mut request: Request) -> Answer {
 
 /// Gives the providers some time. The machines of a slower one are taken when it answers.
 async fn await_answers(request: &Request) {
-    let is_done =
-        |state: &State| ownership::inquiries(state).values().all(|inquiry| inquiry.failure.is_some()).then_some(());
     for _ in 0..WAITS_MAX {
-        if request.ctx.wait_for(is_done).await.is_some() {
+        if request.ctx.wait_for(|state| is_no_answer_pending(state).then_some(())).await.is_some() {
             return;
         }
     }
+}
+
+fn is_no_answer_pending(state: &State) -> bool {
+    ownership::inquiries(state).values().all(|inquiry| inquiry.failure.is_some())
 }
 
 fn describe<'a>(
@@ -80,7 +84,9 @@ fn describe<'a>(
             answer.launched_since.push(node.clone());
         }
     }
-    for (source, inquiry) in ownership::inquiries(state).into_iter().filter(|(_, inquiry)| !inquiry.is_answered) {
+    for (source, inquiry) in
+        ownership::inquiries(state).into_iter().filter(|(_, inquiry)| !inquiry.is_answered)
+    {
         let provider = wording::provider(source);
         let why = inquiry
             .failure

@@ -147,17 +147,11 @@ async fn check(mut request: Request) -> Answer {
     request.query()?.finish()?;
     let profile = act::existing(&request, Kind::MachineProfile).await?;
     let CheckMachines { cluster, ssh_profile, .. } = request.json().await?;
-    let is_there = |state: &State| {
-        state
-            .object(Kind::SshProfile, &ssh_profile)
-            .map(drop)
-            .ok_or_else(|| missing(Kind::SshProfile, &ssh_profile))
-    };
-    request.referred(is_there).await?;
-    let unknown = |state: &State| {
+    request.referred(|state| check_ssh_profile_exists(state, &ssh_profile)).await?;
+    let unknown_hosts = request.ctx.handle().read(|state| {
         if state.needs_recorded_keys(&ssh_profile) { state.unknown_hosts(&profile) } else { 0 }
-    };
-    let count = request.ctx.handle().read(unknown).clamp(1, CHECKED_MAX);
+    });
+    let count = unknown_hosts.clamp(1, CHECKED_MAX);
     let what = What::Inline(Arc::new(rscaler_state::profile_check(profile, ssh_profile)));
     let on_failure = if count > 1 { OnFailure::Continue } else { OnFailure::Stop };
     let steps = vec![StartStep { what, target: Target::Cluster, on_failure, with: Arguments::new() }; count];
@@ -165,6 +159,10 @@ async fn check(mut request: Request) -> Answer {
     let caller = request.caller()?;
     request.ctx.handle().read(|state| caller.may_start(state, &start))?;
     act::started(&request, &request.submit(0, Command::StartRun(start)).await?).await
+}
+
+fn check_ssh_profile_exists(state: &State, name: &Name) -> Result<(), Problem> {
+    state.object(Kind::SshProfile, name).map(drop).ok_or_else(|| missing(Kind::SshProfile, name))
 }
 
 async fn changed(request: &Request, cluster: Name, command: Command) -> Answer {
@@ -305,8 +303,8 @@ fn size_and_rules(state: &State, observed: &Cluster) -> Option<ClusterScaling> {
     (shown.explanation, shown.cooldown_until) =
         explain_scaling(ClusterSize { leaving, ..size }, &row, &verdict, retry);
     if size.staying() < row.desired {
-shown.failed_run = row.failure.as_ref().and_then(|failure| failure.run).map(|run| run.0);
-}
+        shown.failed_run = row.failure.as_ref().and_then(|failure| failure.run).map(|run| run.0);
+    }
     let (min, max) = scale::bounds(policy, &row);
     (shown.min, shown.max, shown.desired) = (Some(min), Some(max), Some(row.desired));
     (shown.policy, shown.dry_run) = (Some(name.clone()), policy.dry_run);

@@ -29,7 +29,10 @@ pub fn explain_scaling(
             parts.push(format!("{missing} missing"));
         }
         let text = format!("It should have {}: {}.", nodes(desired), parts.join(", "));
-        let failure = match &row.failure { Some(failure) if missing > 0 => failure, _ => return (text, None), };
+        let failure = match &row.failure {
+            Some(failure) if missing > 0 => failure,
+            _ => return (text, None),
+        };
         let run = failure.run.map_or_else(String::new, |run| format!(" in run {run}"));
         let why = failure.reason.trim_end_matches('.');
         return (

@@ -22,7 +22,10 @@ pub(super) fn warnings(state: &State, cluster: &Cluster) -> Vec<String> {
         found.insert(0, troubles::Trouble::new(cause).in_cluster(&cluster.name));
     }
     let disowned = Hosts::of(state.disowned_nodes_of(&cluster.name)).map(|hosts| wording::disowned(&hosts));
-    disowned.into_iter().chain(found.iter().map(|trouble| wording::detail(trouble, Audience::Restricted))).collect()
+    disowned
+        .into_iter()
+        .chain(found.iter().map(|trouble| wording::detail(trouble, Audience::Restricted)))
+        .collect()
 }
 
 /// The machines that are being removed although they have never served.
@@ -68,8 +71,11 @@ fn setter(policy: &ScalingPolicy, field: &str, value: u32) -> String {
 
 /// Whether the new machines of a cluster get what a run has done, if a person may wonder about that.
 pub(crate) fn for_new_machines(state: &State, run: &Run) -> Option<String> {
-    let released =
-        run.scope.cluster.iter().find(|cluster| state.releases_of(cluster).iter().any(|release| release.run == run.id));
+    let released = run
+        .scope
+        .cluster
+        .iter()
+        .find(|cluster| state.releases_of(cluster).iter().any(|release| release.run == run.id));
     if let Some(cluster) = released {
         if run.state != RunState::Succeeded && release_reuse::kind_of(run) == Some(SourceKind::Rollback) {
             return Some(format!(
@@ -137,11 +143,12 @@ fn partial_release(state: &State, run: &Run, cluster: &Name) -> Option<String> {
 /// Whether a step gives its action a value that differs from `others`. The steps of a job also get values that are meant for others.
 fn gives_other_values(state: &State, step: &RunStep, others: &Arguments) -> bool {
     let action = step.action.as_ref().and_then(|name| state.action(name));
-    let is_declared =
-        |name: &String| action.is_some_and(|action| action.parameters.iter().any(|parameter| parameter.name == *name));
-    step.with
-        .iter()
-        .any(|(name, value)| others.get(name).map_or_else(|| is_declared(name), |other| other != value))
+    step.with.iter().any(|(name, value)| match others.get(name) {
+        Some(other) => other != value,
+        None => {
+            action.is_some_and(|action| action.parameters.iter().any(|parameter| parameter.name == *name))
+        }
+    })
 }
 
 /// A warning if a run has given an action of a release other values than the release has.

@@ -90,23 +90,6 @@ impl History {
             state.scaling(cluster).into_iter().flat_map(|row| &row.decisions).filter(|one| !one.dry_run);
         let former =
             state.former_nodes_of(cluster, from).filter(|former| caller.has_for_former(state, VIEW, former));
-        let track = |rule: &ScalingRule| {
-            let source = rule.measure().map(|measure| &measure.source);
-            let counter = source.and_then(|source| state.counter(source.counter()?));
-            let (interval, expression) = match (source.and_then(MeasureSource::expression), counter) {
-                (Some(expression), _) => {
-                    (policy.interval().max(Duration::from_millis(STEP_MS.unsigned_abs())), expression)
-                }
-                (None, Some(counter)) => (
-                    counter.interval,
-                    if let CounterSource::Query(query) = &counter.source { &query.query } else { "" },
-                ),
-                (None, None) => (Duration::ZERO, ""),
-            };
-            let is_average =
-                matches!(rule, ScalingRule::Target { measure, .. } if measure.aggregate == Aggregate::Avg);
-            Track { values: Vec::new(), interval, has_totals: is_average && !is_share(expression) }
-        };
         Ok(History {
             policy: policy.clone(),
             present: u32::try_from(state.nodes_of(cluster).count()).unwrap_or(u32::MAX),
@@ -118,7 +101,7 @@ impl History {
             decisions: decisions.cloned().collect(),
             raw_since: state.clock().wall - state.settings().keep_raw,
             sizes: Track { interval: Duration::from_millis(STEP_MS.unsigned_abs()), ..Track::default() },
-            rules: policy.rules.iter().map(track).collect(),
+            rules: policy.rules.iter().map(|rule| empty_track(state, policy, rule)).collect(),
         })
     }
 
@@ -139,6 +122,25 @@ impl History {
         }
         of_nodes
     }
+}
+
+/// The track for the values of a rule, before any value is read.
+fn empty_track(state: &State, policy: &ScalingPolicy, rule: &ScalingRule) -> Track {
+    let source = rule.measure().map(|measure| &measure.source);
+    let counter = source.and_then(|source| state.counter(source.counter()?));
+    let (interval, expression) = match (source.and_then(MeasureSource::expression), counter) {
+        (Some(expression), _) => {
+            (policy.interval().max(Duration::from_millis(STEP_MS.unsigned_abs())), expression)
+        }
+        (None, Some(counter)) => (
+            counter.interval,
+            if let CounterSource::Query(query) = &counter.source { &query.query } else { "" },
+        ),
+        (None, None) => (Duration::ZERO, ""),
+    };
+    let is_average =
+        matches!(rule, ScalingRule::Target { measure, .. } if measure.aggregate == Aggregate::Avg);
+    Track { values: Vec::new(), interval, has_totals: is_average && !is_share(expression) }
 }
 
 /// Reads one part of the time.
@@ -236,12 +238,11 @@ impl Reader<'_> {
             let _turn = turn;
             rscaler_promql::Query::parse(&text)?.range(&querier, from.min(to), to, step, &querier.options())
         });
-        let refused = |error| {
+        let answer = answer.await.map_err(|error| Problem::internal(&error))?;
+        let answer = answer.map_err(|error| {
             Problem::field("/since", format!("rule {} can't be evaluated for this time: {error}", rule + 1))
-        };
-        let Value::Matrix(series) =
-            answer.await.map_err(|error| Problem::internal(&error))?.map_err(refused)?.value
-        else {
+        })?;
+        let Value::Matrix(series) = answer.value else {
             return Ok(Values::new());
         };
         let [of_nodes, whole] = [true, false].map(|is_of_node| {
@@ -325,9 +326,8 @@ fn simulate(name: Name, history: &History, to: Timestamp) -> Option<ScalingTest>
     let policy = &history.policy;
     let mut simulation = Simulation::new(policy.clone());
     simulation.set_bounds(&last_schedules(policy, Timestamp(first)));
-    let after = |calendar: &Calendar, at: i64| calendar.after(Timestamp(at)).next();
     let mut schedules: Vec<_> =
-        calendars(policy).map(|(rule, calendar)| (rule, after(&calendar, first), calendar)).collect();
+        calendars(policy).map(|(rule, calendar)| (rule, next_time(&calendar, first), calendar)).collect();
     // Few enough sizes to draw them.
     let each = ((last - first) / STEP_MS / SIZES_MAX + 1) * STEP_MS;
     let mut sizes: Vec<TestedSize> = Vec::new();
@@ -337,27 +337,25 @@ fn simulate(name: Name, history: &History, to: Timestamp) -> Option<ScalingTest>
             schedules.iter_mut().filter(|(_, next, _)| next.is_some_and(|next| next.0 <= at))
         {
             due.push(*rule);
-            *next = after(calendar, at);
+            *next = next_time(calendar, at);
         }
         let readings = history.rules.iter().map(|track| track.at(at, history.raw_since)).collect();
         let past = Past { at: Timestamp(at), nodes: history.nodes_at(at), readings, due };
         let nodes = simulation.step(&past);
         let real_nodes = past.nodes;
         match sizes.last_mut() {
-Some(size) if (at - first) % each != 0 => {
-size.nodes = size.nodes.max(nodes);
-size.real_nodes = size.real_nodes.max(real_nodes);
-}
-_ => sizes.push(TestedSize { at: past.at.into(), nodes, real_nodes }),
+            Some(size) if (at - first) % each != 0 => {
+                size.nodes = size.nodes.max(nodes);
+                size.real_nodes = size.real_nodes.max(real_nodes);
+            }
+            _ => sizes.push(TestedSize { at: past.at.into(), nodes, real_nodes }),
         }
     }
     let (replayed, shortage) = simulation.finish();
-    let hours = |ms: i64| (ms as f64 / HOUR_MS as f64 * 10.0).round() / 10.0;
     let has_target = policy.rules.iter().any(|rule| matches!(rule, ScalingRule::Target { .. }));
-    let minutes = |ms: i64| has_target.then(|| (ms as f64 / 6000.0).round() / 10.0);
     let tested = ScalingTest {
-        minutes_above_target: minutes(shortage.ms),
-        real_minutes_above_target: minutes(shortage.real_ms),
+        minutes_above_target: has_target.then(|| minutes(shortage.ms)),
+        real_minutes_above_target: has_target.then(|| minutes(shortage.real_ms)),
         policy: name,
         from: Timestamp(first).into(),
         to: to.into(),
@@ -368,6 +366,20 @@ _ => sizes.push(TestedSize { at: past.at.into(), nodes, real_nodes }),
         forecast: Forecast::next_day(&replayed.demand, to),
     };
     Some(tested)
+}
+
+fn next_time(calendar: &Calendar, at: i64) -> Option<Timestamp> {
+    calendar.after(Timestamp(at)).next()
+}
+
+/// Converts ms to hours, with one decimal.
+fn hours(ms: i64) -> f64 {
+    (ms as f64 / HOUR_MS as f64 * 10.0).round() / 10.0
+}
+
+/// Converts ms to minutes, with one decimal.
+fn minutes(ms: i64) -> f64 {
+    (ms as f64 / 6000.0).round() / 10.0
 }
 
 /// The schedules of a policy, with the positions of their rules.

@@ -46,7 +46,7 @@ async fn changed(request: &Request, node: Name, command: Command) -> Answer {
     request.submit(0, command).await?;
     // This peer may not have applied the change yet. If it can't catch up, the change is made all the same.
     let _ = request.ctx.handle().linearize().await;
-    let found = request.ctx.handle().read(|state| node_states::stand(state, node.clone()));
+    let found = request.ctx.handle().read(|state| node_states::host_status(state, node.clone()));
     reply::ok(&found.ok_or_else(|| missing(Kind::Node, &node))?)
 }
 
@@ -60,38 +60,8 @@ pub(super) fn checked_length(Span(length): Span) -> Result<std::time::Duration, 
 }
 
 pub(crate) fn absences(state: &State, node: &Name) -> Vec<Absence> {
-    let show = |why: Why<'_>| {
-        let detail = match why {
-            Why::Cordoned(cordon) => {
-                let why =
-                    if cordon.reason.is_empty() { String::new() } else { format!(": {}", cordon.reason) };
-                let progress = if target_groups::is_draining(state, node) {
-                    "; AWS has not finished draining it"
-                } else {
-                    ""
-                };
-                format!("cordoned by {}{why}{progress}", cordon.by.in_words())
-            }
-            Why::Drained(run) => format!("it is in the present batch of run {run}"),
-            Why::Stranded(run, job) => format!(
-                "run {run} has left it broken; it returns when job `{job}` succeeds there, or with `rscaler uncordon {node}`"
-            ),
-            Why::SettingUp => "it is being set up".to_string(),
-            Why::Untried => "it is new, and waits for a healthy reading".to_string(),
-            Why::Leaving => "it is being removed".to_string(),
-            Why::Outdated(None) => "it has missed a release, and gets that before it serves".to_string(),
-            Why::Outdated(Some(why)) => format!("{why}; this is repeated"),
-            Why::Failed => "its provider finds that it does not work, or no peer reaches it".to_string(),
-            Why::Unhealthy => {
-                "it has failed the health check, and has had no healthy reading since".to_string()
-            }
-            Why::Silent => "it has stopped answering, and has had no healthy reading since".to_string(),
-            Why::Unproven => "it returns with its next healthy reading".to_string(),
-        };
-        let until = if let Why::Cordoned(cordon) = why { cordon.until.map(Into::into) } else { None };
-        Absence { reason: reason_of(why).to_string(), detail, until }
-    };
-    let mut all: Vec<Absence> = state.absences(node).into_iter().map(show).collect();
+    let mut all: Vec<Absence> =
+        state.absences(node).into_iter().map(|why| show_absence(state, node, why)).collect();
     if rscaler_state::clusters::is_kept(state, node)
         && state.cordon(node).is_none()
         && state.is_set_up(node)
@@ -102,14 +72,46 @@ pub(crate) fn absences(state: &State, node: &Name) -> Vec<Absence> {
     all
 }
 
-pub(super) fn releases(state: &State, cluster: &Name, node: &Name) -> Vec<HostRelease> {
-    let show = |(job, has): (&Name, &rscaler_state::HostRelease)| HostRelease {
-        job: job.clone(),
-        run: has.run.0,
-        values: has.values.clone(),
-        whole: has.is_whole,
-        unconfirmed: rscaler_state::releases::unconfirmed(state, node, job).map(|why| why.to_string()),
-        current: state.releases_of(cluster).iter().any(|release| release.run == has.run),
+fn show_absence(state: &State, node: &Name, why: Why<'_>) -> Absence {
+    let detail = match why {
+        Why::Cordoned(cordon) => {
+            let why = if cordon.reason.is_empty() { String::new() } else { format!(": {}", cordon.reason) };
+            let progress = if target_groups::is_draining(state, node) {
+                "; AWS has not finished draining it"
+            } else {
+                ""
+            };
+            format!("cordoned by {}{why}{progress}", cordon.by.in_words())
+        }
+        Why::Drained(run) => format!("it is in the present batch of run {run}"),
+        Why::Stranded(run, job) => format!(
+            "run {run} has left it broken; it returns when job `{job}` succeeds there, or with `rscaler uncordon {node}`"
+        ),
+        Why::SettingUp => "it is being set up".to_string(),
+        Why::Untried => "it is new, and waits for a healthy reading".to_string(),
+        Why::Leaving => "it is being removed".to_string(),
+        Why::Outdated(None) => "it has missed a release, and gets that before it serves".to_string(),
+        Why::Outdated(Some(why)) => format!("{why}; this is repeated"),
+        Why::Failed => "its provider finds that it does not work, or no peer reaches it".to_string(),
+        Why::Unhealthy => "it has failed the health check, and has had no healthy reading since".to_string(),
+        Why::Silent => "it has stopped answering, and has had no healthy reading since".to_string(),
+        Why::Unproven => "it returns with its next healthy reading".to_string(),
     };
-    state.releases_on(node).iter().map(show).collect()
+    let until = if let Why::Cordoned(cordon) = why { cordon.until.map(Into::into) } else { None };
+    Absence { reason: reason_of(why).to_string(), detail, until }
+}
+
+pub(super) fn releases(state: &State, cluster: &Name, node: &Name) -> Vec<HostRelease> {
+    let mut shown = Vec::new();
+    for (job, installed) in state.releases_on(node).iter() {
+        shown.push(HostRelease {
+            job: job.clone(),
+            run: installed.run.0,
+            values: installed.values.clone(),
+            whole: installed.is_whole,
+            unconfirmed: rscaler_state::releases::unconfirmed(state, node, job).map(|why| why.to_string()),
+            current: state.releases_of(cluster).iter().any(|release| release.run == installed.run),
+        });
+    }
+    shown
 }

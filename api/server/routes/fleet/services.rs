@@ -10,6 +10,7 @@ use rscaler_state::servers::{self, Health, REMEMBERED, Server};
 use rscaler_state::{State, causes};
 use rscaler_types::{Check, CheckFailure, List, ServiceState, ServiceStatus};
 
+use super::node_states::is_in_cluster;
 use super::nodes::newest_sample;
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
@@ -41,10 +42,9 @@ async fn list(request: Request) -> Answer {
     let caller = request.caller()?;
     let first = after.split(' ').next().unwrap_or_default();
     let names: Vec<Name> = request.ctx.handle().read(|state| {
-        let is_of = |name: &Name, cluster: &Name| state.node(name).is_some_and(|node| node.cluster == *cluster);
         let all = state.objects_of(Kind::Node).map(|(name, _)| name);
         all.filter(|name| name.as_str() >= first && node.as_ref().is_none_or(|only| *name == only))
-            .filter(|name| cluster.as_ref().is_none_or(|cluster| is_of(name, cluster)))
+            .filter(|name| cluster.as_ref().is_none_or(|cluster| is_in_cluster(state, name, cluster)))
             .filter(|name| caller.sees_node(state, name))
             .cloned()
             .collect()
@@ -85,18 +85,22 @@ pub(crate) fn of_host(state: &State, name: &Name) -> Vec<ServiceStatus> {
         all.extend(Reading { host, pack, counter, definition, check, named }.services());
     }
     let named = servers::named_on(state, name);
-    let of_entries = named.iter().map(|named| (named.pack.as_str(), named.server.as_deref(), named.is_ignored));
+    let of_entries =
+        named.iter().map(|named| (named.pack.as_str(), named.server.as_deref(), named.is_ignored));
     let is_named = |jvm: &&Name| named.iter().any(|named| named.server.as_deref() == Some(jvm.as_str()));
-    let jvms =
-        node.jvms.iter().filter(|jvm| !is_named(jvm)).map(|jvm| (NamedServer::JVM, Some(jvm.as_str()), false));
+    let jvms = node
+        .jvms
+        .iter()
+        .filter(|jvm| !is_named(jvm))
+        .map(|jvm| (NamedServer::JVM, Some(jvm.as_str()), false));
     for (pack, server, is_ignored) in of_entries.chain(jvms).filter(|(pack, ..)| !read_packs.contains(pack)) {
-        let unread = || format!("no counter of the pack `{pack}` reads this host: see `rscaler packs list`");
-        all.push(match is_ignored {
-            true => host.service(pack, server, ServiceState::Ignored),
-            false => {
-                ServiceStatus { reason: Some(unread()), ..host.service(pack, server, ServiceState::Unknown) }
-            }
-        });
+        if is_ignored {
+            all.push(host.service(pack, server, ServiceState::Ignored));
+        } else {
+            let reason =
+                Some(format!("no counter of the pack `{pack}` reads this host: see `rscaler packs list`"));
+            all.push(ServiceStatus { reason, ..host.service(pack, server, ServiceState::Unknown) });
+        }
     }
     all
 }
@@ -162,25 +166,31 @@ impl Reading<'_> {
         if let CounterSource::Jvm(counter) = &self.definition.source {
             names.extend(self.host.node.jvms.iter().filter(|jvm| counter.reads(jvm)).map(Name::as_str));
         }
-        let of_server = |server: &str| {
-            let service = |state| self.host.service(self.pack, Some(server), state);
-            let unknown =
-                |why: &str| ServiceStatus { reason: Some(why.into()), ..service(ServiceState::Unknown) };
-            match (read.iter().find(|reading| reading.name == server), &doubt) {
-                _ if !servers::follows_names(state, self.counter) => {
-                    unknown("the counter's script knows no named servers: see `rscaler packs update`")
-                }
-                _ if servers::is_ignored(&self.named, Some(server)) => service(ServiceState::Ignored),
-                (_, Some(why)) => unknown(why),
-                (Some(server), None) => self.of_read(server),
-                (None, None) => service(ServiceState::Pending),
-            }
-        };
-        let mut all = Vec::from_iter(names.into_iter().map(of_server));
+        let mut all =
+            Vec::from_iter(names.into_iter().map(|server| self.of_server(server, &read, doubt.as_deref())));
         if read.is_empty() && (all.is_empty() || !servers::follows_names(state, self.counter)) {
             all.extend(self.of_whole_host(doubt));
         }
         all
+    }
+
+    /// The status of one server. `read` has the servers of the last reading.
+    fn of_server(&self, server: &str, read: &[Server], doubt: Option<&str>) -> ServiceStatus {
+        let service = |state| self.host.service(self.pack, Some(server), state);
+        if !servers::follows_names(self.host.state, self.counter) {
+            let why = "the counter's script knows no named servers: see `rscaler packs update`";
+            return ServiceStatus { reason: Some(why.into()), ..service(ServiceState::Unknown) };
+        }
+        if servers::is_ignored(&self.named, Some(server)) {
+            return service(ServiceState::Ignored);
+        }
+        if let Some(why) = doubt {
+            return ServiceStatus { reason: Some(why.into()), ..service(ServiceState::Unknown) };
+        }
+        match read.iter().find(|reading| reading.name == server) {
+            Some(reading) => self.of_read(reading),
+            None => service(ServiceState::Pending),
+        }
     }
 
     /// Why the last samples may no longer be true.
@@ -193,7 +203,8 @@ impl Reading<'_> {
             return Some(why.clone());
         }
         let newest = newest_sample(state, self.counter, name).map_or(check.last, |at| at.max(check.last));
-        let has_failed_since = state.checks_of(name).any(|(_, other)| other.failure.is_some() && other.last > newest);
+        let has_failed_since =
+            state.checks_of(name).any(|(_, other)| other.failure.is_some() && other.last > newest);
         // Another counter may have learnt it first.
         if has_failed_since && !is_by_jvm && state.has_unreachable_check(name) {
             return Some("its host does not answer".to_string());
@@ -212,7 +223,8 @@ impl Reading<'_> {
         };
         ServiceStatus {
             reason: Some(server.reason.clone()).filter(|reason| !reason.is_empty()),
-            temporary: packs::with_servers().any(|pack| pack == self.pack) && !self.is_remembered(&server.name),
+            temporary: packs::with_servers().any(|pack| pack == self.pack)
+                && !self.is_remembered(&server.name),
             grant: grants::for_server(self.pack, &server.name, &server.grant),
             ..self.host.service(self.pack, Some(&server.name), state)
         }

@@ -102,12 +102,15 @@ pub(crate) async fn verified(request: &Request, name: &Name, password: String) -
         Some(Spec::User(user)) => Some(user.clone()),
         _ => None,
     });
-    let is_password_right = verify_password(ctx, name, password, user.as_ref().map(|user| &user.password)).await?;
+    let is_password_right =
+        verify_password(ctx, name, password, user.as_ref().map(|user| &user.password)).await?;
     let user = match user {
-Some(user) if is_password_right => user,
-_ => { ctx.login_failures().count(request.address, Some(name));
-        return Err(Problem::unauthenticated("the user or the password is wrong")); }
-};
+        Some(user) if is_password_right => user,
+        _ => {
+            ctx.login_failures().count(request.address, Some(name));
+            return Err(Problem::unauthenticated("the user or the password is wrong"));
+        }
+    };
     Ok(Basis {
         actor: Actor::User(name.clone()),
         federated: None,
@@ -168,18 +171,13 @@ pub(crate) async fn issue(
 /// The deletion of expired logins, and of those with the same user or base token as `labels` that exceed the limit.
 fn to_clear(state: &State, labels: &BTreeMap<String, String>) -> Vec<Change> {
     let now = state.clock().expiry;
-    let remove = |name: &Name, object: &Object| Change::Delete {
-        kind: Kind::Token,
-        name: name.clone(),
-        expect: Expect::Version(object.meta.version),
-    };
     let mut cleared = Vec::new();
     let mut own = Vec::new();
     for (name, object) in state.objects_of(Kind::Token).filter(|(_, object)| caller::is_login(object)) {
         let Spec::Token(token) = &object.spec else { continue };
         if token.expires.is_some_and(|expires| expires <= now) {
             if cleared.len() < CLEARED_MAX {
-                cleared.push(remove(name, object));
+                cleared.push(token_deletion(name, object));
             }
         } else if [LOGIN_LABEL, SESSION_LABEL]
             .iter()
@@ -190,8 +188,12 @@ fn to_clear(state: &State, labels: &BTreeMap<String, String>) -> Vec<Change> {
     }
     own.sort_by_key(|(expires, _, _)| *expires);
     let too_many = (own.len() + 1).saturating_sub(LOGINS_MAX);
-    cleared.extend(own.iter().take(too_many).map(|(_, name, object)| remove(name, object)));
+    cleared.extend(own.iter().take(too_many).map(|(_, name, object)| token_deletion(name, object)));
     cleared
+}
+
+fn token_deletion(name: &Name, object: &Object) -> Change {
+    Change::Delete { kind: Kind::Token, name: name.clone(), expect: Expect::Version(object.meta.version) }
 }
 
 async fn logout(request: Request) -> Answer {

@@ -70,9 +70,6 @@ async fn begin(request: Request) -> Answer {
 /// Asks the provider who has logged in.
 pub(crate) async fn finish(request: &Request, answer: ProviderAnswer) -> Result<Basis, Problem> {
     let ctx = &request.ctx;
-    let not_begun = || {
-        Problem::unauthenticated("this login was not begun in this browser, or too long ago: log in again")
-    };
     let basis = async {
         let cookie = auth::cookie(&request.headers, COOKIE).ok_or_else(not_begun)?;
         let name = cookie.split_once('/').and_then(|(name, _)| Name::new(name).ok()).ok_or_else(not_begun)?;
@@ -97,6 +94,10 @@ pub(crate) async fn finish(request: &Request, answer: ProviderAnswer) -> Result<
     })
 }
 
+fn not_begun() -> Problem {
+    Problem::unauthenticated("this login was not begun in this browser, or too long ago: log in again")
+}
+
 fn basis(
     request: &Request,
     name: Name,
@@ -110,8 +111,7 @@ fn basis(
     if groups.is_empty() {
         let why = match &person.groups {
             Ok(theirs) => {
-                let shown = |group: &String| format!("`{:.80}`", group.replace(misleads, " "));
-                let named: Vec<String> = theirs.iter().take(10).map(shown).collect();
+                let named: Vec<String> = theirs.iter().take(10).map(|group| quoted_group(group)).collect();
                 format!("identity-provider `{name}` lists none of the groups {}", named.join(", "))
             }
             Err(why) => why.clone(),
@@ -133,6 +133,10 @@ fn basis(
         }),
         actor,
     })
+}
+
+fn quoted_group(group: &str) -> String {
+    format!("`{:.80}`", group.replace(misleads, " "))
 }
 
 /// The provider with its [`rscaler_access::caller::provider_mark`].

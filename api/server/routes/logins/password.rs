@@ -43,9 +43,8 @@ async fn change(mut request: Request) -> Answer {
         caller::refreshed(state, caller)
             .map(|_| object(Kind::User, &name).zip(object(Kind::Token, &caller.token)))
     })?;
-    let ended = || Problem::unauthenticated("this login has ended: log in again");
-    let (user, login) = objects.ok_or_else(ended)?;
-    let present: &User = user.spec.get().ok_or_else(ended)?;
+    let (user, login) = objects.ok_or_else(login_ended)?;
+    let present: &User = user.spec.get().ok_or_else(login_ended)?;
     if !verify_password(ctx, &name, password, Some(&present.password)).await? {
         ctx.login_failures().count(request.address, Some(&name));
         // 401 would tell the client that its login has ended.
@@ -61,9 +60,16 @@ async fn change(mut request: Request) -> Answer {
     let changes = vec![replace(&name, user), replace(&caller.token, login)];
     // Not with the caller's `Idempotency-Key`: that would store a fast hash of the body, with both passwords.
     ctx.handle().submit(request.origin()?, Command::Configure(changes)).await?;
-    let has_mark = |user: &User| (password_mark(user) == mark).then_some(());
-    ctx.wait_for(|state| has_mark(state.spec(Kind::User, &name)?.get()?)).await;
+    ctx.wait_for(|state| {
+        let stored: &User = state.spec(Kind::User, &name)?.get()?;
+        (password_mark(stored) == mark).then_some(())
+    })
+    .await;
     reply::no_content()
+}
+
+fn login_ended() -> Problem {
+    Problem::unauthenticated("this login has ended: log in again")
 }
 
 fn own_name(actor: &Actor) -> Result<Name, Problem> {

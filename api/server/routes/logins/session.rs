@@ -108,8 +108,8 @@ async fn show(request: Request) -> Answer {
     request.query()?.finish()?;
     let has_header = request.headers.contains_key(header::AUTHORIZATION);
     let caller = request.caller()?;
-let cookie = if has_header { None } else { auth::session_cookie(&request.headers) };
-described(&request.ctx, caller, cookie)
+    let cookie = if has_header { None } else { auth::session_cookie(&request.headers) };
+    described(&request.ctx, caller, cookie)
 }
 
 fn described(ctx: &Context, caller: &Caller, cookie: Option<&str>) -> Answer {
@@ -161,14 +161,18 @@ fn basis_labels(
     name: &Name,
     token: &rscaler_model::Token,
 ) -> (BTreeMap<String, String>, String) {
-    let kept = |key: &str| Some((key.to_string(), object.meta.labels.get(key)?.clone()));
-    let own = [LOGIN_LABEL, SESSION_LABEL, PASSWORD_LABEL, BEGUN_LABEL];
-    let mut labels: BTreeMap<_, _> = own.into_iter().filter_map(kept).collect();
+    let mut labels = BTreeMap::new();
+    for key in [LOGIN_LABEL, SESSION_LABEL, PASSWORD_LABEL, BEGUN_LABEL] {
+        if let Some(value) = object.meta.labels.get(key) {
+            labels.insert(key.to_string(), value.clone());
+        }
+    }
     if let Some(user) = labels.get(LOGIN_LABEL) {
         let whose = format!("user {user}");
         // The new session depends on the first login, even if the session in between is deleted.
-        let begun = || format!("{name}/{}", caller::token_mark(token));
-        labels.entry(BEGUN_LABEL.to_string()).or_insert_with(begun);
+        labels
+            .entry(BEGUN_LABEL.to_string())
+            .or_insert_with(|| format!("{name}/{}", caller::token_mark(token)));
         return (labels, whose);
     }
     if let Some(base) = labels.get(SESSION_LABEL) {
@@ -215,25 +219,31 @@ fn parse(ticket: &str) -> Option<(Name, i64, u32, Vec<u8>)> {
 
 /// Checks a ticket and returns the name of its session.
 async fn opened(ctx: &Context, ticket: &str) -> Result<Name, Problem> {
-    let wrong = || Problem::unauthenticated("this ticket is not valid or has expired: log in");
-    let (name, until, key_id, mac) = parse(ticket).ok_or_else(wrong)?;
+    let (name, until, key_id, mac) = parse(ticket).ok_or_else(invalid_ticket)?;
     if until <= ctx.now().0 {
-        return Err(wrong());
+        return Err(invalid_ticket());
     }
-    let known = |state: &State| {
-        let object = state.object(Kind::Token, &name)?;
-        let Spec::Token(token) = &object.spec else { return None };
-        Some((caller::is_login(object), token.hash))
-    };
     // The session may be newer than what this peer has applied.
-    let (is_session, hash) = ctx.wait_for(known).await.ok_or_else(wrong)?;
+    let (is_session, hash) =
+        ctx.wait_for(|state| find_token(state, &name)).await.ok_or_else(invalid_ticket)?;
     let signed = signed(&name, until, &hash);
     if !is_session
         || !ctx.handle().keyring().verify_mac(Purpose::SessionTicket, key_id, signed.as_bytes(), &mac)
     {
-        return Err(wrong());
+        return Err(invalid_ticket());
     }
     // This peer may not know yet that the key is being replaced.
     ctx.handle().linearize().await.map_err(Problem::from)?;
-    if signs(ctx, key_id) { Ok(name) } else { Err(wrong()) }
+    if signs(ctx, key_id) { Ok(name) } else { Err(invalid_ticket()) }
+}
+
+/// Returns whether the token is a login, and its hash.
+fn find_token(state: &State, name: &Name) -> Option<(bool, TokenHash)> {
+    let object = state.object(Kind::Token, name)?;
+    let Spec::Token(token) = &object.spec else { return None };
+    Some((caller::is_login(object), token.hash))
+}
+
+fn invalid_ticket() -> Problem {
+    Problem::unauthenticated("this ticket is not valid or has expired: log in")
 }

@@ -78,35 +78,33 @@ struct Suggester<'a> {
 
 impl Suggester<'_> {
     fn all(&self, packs: &[Pack]) -> Vec<Suggestion> {
-        // With a counter that drops one of these, the most needed triggers would never fire.
-        let read = [
-            "node_filesystem_size_bytes",
-            "node_filesystem_free_bytes",
-            "node_filesystem_avail_bytes",
-            "node_memory_MemAvailable_bytes",
-            "node_memory_MemTotal_bytes",
-        ];
-        let is_linux = |source: &CounterSource| matches!(source, CounterSource::Linux(linux) if read.iter().all(|metric| linux.filter.accepts(metric)));
-        let counter = self.fitting_counter(is_linux);
-        let is_collected = |group: &str| match counter
-            .and_then(|name| self.state.counter(name))
-            .map(|counter| &counter.source)
-        {
-            Some(CounterSource::Linux(linux)) => linux.collect.iter().any(|collected| collected == group || collected == "all"),
-            _ => true,
-        };
+        let counter = self.fitting_counter(reads_basic_linux_metrics);
         let mut all = vec![self.counter(&LINUX, counter.is_some())];
-        let possible = LINUX.members().iter().filter(|member| member.needs.as_deref().is_none_or(is_collected));
+        let possible = LINUX
+            .members()
+            .iter()
+            .filter(|member| member.needs.as_deref().is_none_or(|group| self.is_collected(counter, group)));
         all.extend(possible.filter_map(|member| self.trigger(&LINUX, member)));
         all.extend(self.jvm());
         all.extend(packs.iter().map(|pack| self.pack(pack)));
         all
     }
 
+    /// Whether a Linux counter collects this group of metrics. Without such a counter, every group counts as collected.
+    fn is_collected(&self, counter: Option<&Name>, group: &str) -> bool {
+        match counter.and_then(|name| self.state.counter(name)).map(|counter| &counter.source) {
+            Some(CounterSource::Linux(linux)) => {
+                linux.collect.iter().any(|collected| collected == group || collected == "all")
+            }
+            _ => true,
+        }
+    }
+
     /// A pack is present if its counter is. Then people may have edited or deleted the rest.
     fn pack(&self, pack: &Pack) -> Suggestion {
         let mut counters = self.specs_of_pack(pack, Kind::Counter);
-        let counter = counters.find(|(_, spec)| spec.get::<Counter>().is_some_and(|counter| counter.covers(self.cluster)));
+        let counter = counters
+            .find(|(_, spec)| spec.get::<Counter>().is_some_and(|counter| counter.covers(self.cluster)));
         let counter = counter.map(|(name, _)| name.to_string());
         let missing = if counter.is_some() { Vec::new() } else { pack.documents() };
         let missing = missing.into_iter().filter_map(|document| self.of_pack(pack, document));
@@ -116,8 +114,9 @@ impl Suggester<'_> {
 
     fn specs_of_pack(&self, pack: &Pack, kind: Kind) -> impl Iterator<Item = (&Name, &Spec)> {
         let labelled = self.state.objects_of(kind);
-        let labelled =
-            labelled.filter(|(_, object)| object.meta.labels.get(packs::LABEL).is_some_and(|label| label == pack.name));
+        let labelled = labelled.filter(|(_, object)| {
+            object.meta.labels.get(packs::LABEL).is_some_and(|label| label == pack.name)
+        });
         labelled.map(|(name, object)| (name, &object.spec))
     }
 
@@ -133,7 +132,9 @@ impl Suggester<'_> {
             kind => {
                 let mut dashboards =
                     self.specs_of_pack(pack, kind).filter_map(|(_, spec)| spec.get::<Dashboard>());
-                if dashboards.any(|dashboard| dashboard.cluster.as_ref().is_none_or(|its| its == self.cluster)) {
+                if dashboards
+                    .any(|dashboard| dashboard.cluster.as_ref().is_none_or(|its| its == self.cluster))
+                {
                     return None;
                 }
                 let wanted = if self.is_admin { id } else { format!("{id}-{}", self.cluster) };
@@ -152,17 +153,18 @@ impl Suggester<'_> {
         if nodes.all(|node| node.jvms.is_empty()) {
             return Vec::new();
         }
-        let reads_all = |source: &CounterSource| matches!(source, CounterSource::Jvm(jvm) if jvm.jvms.is_empty() && jvm.filter.accepts("jvm_memory_used_bytes"));
-        let counter = self.counter(&JVM, self.fitting_counter(reads_all).is_some());
-        [counter].into_iter().chain(JVM.members().iter().filter_map(|member| self.trigger(&JVM, member))).collect()
+        let counter = self.counter(&JVM, self.fitting_counter(reads_all_jvms).is_some());
+        [counter]
+            .into_iter()
+            .chain(JVM.members().iter().filter_map(|member| self.trigger(&JVM, member)))
+            .collect()
     }
 
     /// The triggers that were made from an offer, each with whether it watches the cluster.
     fn made_of(&self, id: &str) -> impl Iterator<Item = (&Name, bool)> {
-        let made = self
-            .state
-            .objects_of(Kind::Trigger)
-            .filter(move |(_, object)| object.meta.labels.get(TRIGGER_LABEL).is_some_and(|label| label == id));
+        let made = self.state.objects_of(Kind::Trigger).filter(move |(_, object)| {
+            object.meta.labels.get(TRIGGER_LABEL).is_some_and(|label| label == id)
+        });
         made.map(|(name, object)| {
             (name, object.spec.get::<Trigger>().is_some_and(|trigger| trigger.covers(self.cluster)))
         })
@@ -233,6 +235,23 @@ impl Suggester<'_> {
         counter["name"] = json!(free_name(self.state, Kind::Counter, &wanted));
         counter["clusters"] = json!([if self.covers_all { "*" } else { self.cluster.as_str() }]);
     }
+}
+
+fn reads_basic_linux_metrics(source: &CounterSource) -> bool {
+    // With a counter that drops one of these, the most needed triggers would never fire.
+    let needed = [
+        "node_filesystem_size_bytes",
+        "node_filesystem_free_bytes",
+        "node_filesystem_avail_bytes",
+        "node_memory_MemAvailable_bytes",
+        "node_memory_MemTotal_bytes",
+    ];
+    matches!(source, CounterSource::Linux(linux) if needed.iter().all(|metric| linux.filter.accepts(metric)))
+}
+
+fn reads_all_jvms(source: &CounterSource) -> bool {
+    let CounterSource::Jvm(counter) = source else { return false };
+    counter.jvms.is_empty() && counter.filter.accepts("jvm_memory_used_bytes")
 }
 
 fn suggestion(

@@ -29,39 +29,40 @@ const LOOKED_AT_ONCE: usize = 2_000;
 const EXPORTED_AT_ONCE: usize = 32;
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
-    let filtered = |endpoint: Endpoint| {
-        endpoint
-            .query("fact", "Only events whose `fact.type` is one of these, with commas between them, such as `incident-closed`.")
-            .query("host", "Only events whose fact names this host.")
-            .query("cluster", "Only events of this cluster and its hosts.")
-            .query("run", "Only events whose fact names this run.")
-            .query("incident", "Only events of this incident.")
-            .query("type", "Only events of this type.")
-            .query("actor", "Only what this actor did: `user/NAME`, `token/NAME`, `oidc/PROVIDER/NAME`, `peer/ID`, `system`.")
-            .query("address", "Only events that were caused from this IP address.")
-            .query("token", "Only what was requested with the token, login or browser session of this name.")
-            .query("object", "Only events about this kind of object, such as `node`.")
-            .query(
-                "name",
-                "Only events about the object with this name. With `object`, also those of the kept runs that were started for this host \
-                 or cluster, or with this action.",
-            )
-            .query(
-                "from",
-                "Only events since this time: RFC 3339, ms since the Unix epoch, or relative to now, such as `-1h`.",
-            )
-            .query("to", "Only events before this time.")
-    };
     vec![
-        filtered(Endpoint::get("/api/v1/events", Access::VIEWER.somewhere(), "Lists events, newest first", list))
+        with_filters(Endpoint::get("/api/v1/events", Access::VIEWER.somewhere(), "Lists events, newest first", list))
             .pages()
             .query("audit", "`true`: only the audit trail, which has what people and their programs did.")
             .answers::<List<Event>>(200, "One page of the list."),
-        filtered(Endpoint::get("/api/v1/events/export", Access::VIEWER, "Exports the audit trail, oldest first", export))
+        with_filters(Endpoint::get("/api/v1/events/export", Access::VIEWER, "Exports the audit trail, oldest first", export))
             .describe("One event on each line, up to the newest one at the time of the request. The hash chain is complete only if you give no filters.")
             .query("after", "Only events whose `audit.number` is greater, to continue an earlier export.")
             .answers_as(200, "JSON lines.", "application/x-ndjson"),
     ]
+}
+
+fn with_filters(endpoint: Endpoint) -> Endpoint {
+    endpoint
+        .query("fact", "Only events whose `fact.type` is one of these, with commas between them, such as `incident-closed`.")
+        .query("host", "Only events whose fact names this host.")
+        .query("cluster", "Only events of this cluster and its hosts.")
+        .query("run", "Only events whose fact names this run.")
+        .query("incident", "Only events of this incident.")
+        .query("type", "Only events of this type.")
+        .query("actor", "Only what this actor did: `user/NAME`, `token/NAME`, `oidc/PROVIDER/NAME`, `peer/ID`, `system`.")
+        .query("address", "Only events that were caused from this IP address.")
+        .query("token", "Only what was requested with the token, login or browser session of this name.")
+        .query("object", "Only events about this kind of object, such as `node`.")
+        .query(
+            "name",
+            "Only events about the object with this name. With `object`, also those of the kept runs that were started for this host \
+             or cluster, or with this action.",
+        )
+        .query(
+            "from",
+            "Only events since this time: RFC 3339, ms since the Unix epoch, or relative to now, such as `-1h`.",
+        )
+        .query("to", "Only events before this time.")
 }
 
 /// The parameters that select by an event's fact.
@@ -119,7 +120,6 @@ struct Filter {
 
 impl Filter {
     fn read(query: &mut Query, now: i64) -> Result<Filter, Problem> {
-        let unknown = || Problem::malformed("parameter `object` must be a kind of object, such as `node`");
         Ok(Filter {
             fact: FactFilter::read(query)?,
             old_events: OldEvents::default(),
@@ -127,7 +127,7 @@ impl Filter {
             actor: query.text("actor"),
             address: query.value("address")?,
             token: query.value("token")?,
-            object: query.text("object").map(|word| Kind::meant_by(&word).ok_or_else(unknown)).transpose()?,
+            object: query.text("object").map(|word| parse_kind(&word)).transpose()?,
             name: query.value("name")?,
             times: moment(query, "from", now)?.unwrap_or(i64::MIN)
                 ..moment(query, "to", now)?.unwrap_or(i64::MAX),
@@ -188,6 +188,11 @@ impl Filter {
             _ => false,
         }
     }
+}
+
+fn parse_kind(word: &str) -> Result<Kind, Problem> {
+    Kind::meant_by(word)
+        .ok_or_else(|| Problem::malformed("parameter `object` must be a kind of object, such as `node`"))
 }
 
 /// Whether a step of the run acts on the node's whole cluster, or on labels that the node has now.
@@ -271,12 +276,16 @@ async fn list(request: Request) -> Answer {
             redact_event(caller, state, &filter.old_events.complete(state, event)).into_owned()
         });
         let shown = show(&event)?;
-        bytes +=
-            shown.changes.iter().flat_map(|change| change.before.iter().chain(&change.after)).map(weight).sum::<usize>();
+        bytes += shown
+            .changes
+            .iter()
+            .flat_map(|change| change.before.iter().chain(&change.after))
+            .map(weight)
+            .sum::<usize>();
         items.push(shown);
     }
     let has_more = items.len() < found.len();
-let next = if has_more { items.last().map(|last| last.id.to_string()) } else { None };
+    let next = if has_more { items.last().map(|last| last.id.to_string()) } else { None };
     reply::ok(&List { items, next })
 }
 

@@ -58,26 +58,28 @@ async fn list(request: Request) -> Answer {
     .await?;
     let old_events = OldEvents::default();
     let marks: Vec<Mark> = handle.read(|state| {
-        let with_incident = |event: &Event| {
-            let mut mark = mark_of(state, event, &scope)?;
+        let mut marks = Vec::new();
+        for event in &events {
+            let Some(mut mark) = mark_of(state, event, &scope) else { continue };
             if mark.kind == MarkType::Firing {
                 mark.incident = facts::of(&old_events.complete(state, event)).incident;
             }
-            Some(mark)
-        };
-        events.iter().filter_map(|event| with_incident(event)).collect()
+            marks.push(mark);
+        }
+        marks
     });
     reply::page(marks, limit, |mark| mark.id.to_string())
 }
 
 fn types(query: &mut Query) -> Result<Vec<MarkType>, Problem> {
     let text = query.text("type").unwrap_or_else(|| "firing,release,scaling".to_string());
-    let read = |word: &str| {
-        serde_json::from_value(word.into()).map_err(|_| {
-            Problem::malformed("parameter `type` is `firing`, `release` or `scaling`, or several with commas")
-        })
-    };
-    text.split(',').map(read).collect()
+    text.split(',').map(parse_type).collect()
+}
+
+fn parse_type(word: &str) -> Result<MarkType, Problem> {
+    serde_json::from_value(word.into()).map_err(|_| {
+        Problem::malformed("parameter `type` is `firing`, `release` or `scaling`, or several with commas")
+    })
 }
 
 /// The clusters and nodes whose marks are wanted. `None` stands for all.
@@ -89,14 +91,10 @@ struct Scope {
 impl Scope {
     /// The texts are values of labels. A value that names no cluster or node has no marks.
     fn resolve(state: &State, clusters: Option<&str>, nodes: Option<&str>) -> Scope {
-        let named = |text: &str| Name::new(text).ok();
-        let nodes_for = |text: &str| match named(text).filter(|name| cluster_of(state, name).is_some()) {
-            Some(name) => vec![name],
-            None => state.nodes_at_host(text).cloned().collect(),
-        };
-        let nodes: Option<BTreeSet<Name>> = nodes.map(|list| list.split(',').flat_map(nodes_for).collect());
+        let nodes: Option<BTreeSet<Name>> =
+            nodes.map(|list| list.split(',').flat_map(|text| nodes_called(state, text)).collect());
         let clusters = match (clusters, &nodes) {
-            (Some(list), _) => Some(list.split(',').filter_map(named).collect()),
+            (Some(list), _) => Some(list.split(',').filter_map(|text| Name::new(text).ok()).collect()),
             (None, Some(nodes)) => {
                 Some(nodes.iter().filter_map(|node| cluster_of(state, node)).cloned().collect())
             }
@@ -114,8 +112,9 @@ impl Scope {
             return match &self.nodes {
                 Some(nodes) => nodes.contains(&node),
                 None => {
-                    let only_cluster = || state.trigger(trigger)?.only_cluster();
-                    let own = only_cluster().or_else(|| cluster_of(state, &node));
+                    let only_cluster =
+                        state.trigger(trigger).and_then(|definition| definition.only_cluster());
+                    let own = only_cluster.or_else(|| cluster_of(state, &node));
                     self.has_cluster(|cluster| own == Some(cluster))
                 }
             };
@@ -123,8 +122,18 @@ impl Scope {
         let recorded = event.fact.as_ref().and_then(|fact| fact.cluster.as_ref()).map(Name::as_str);
         match recorded.or_else(|| cluster_of_place(&evidence.first()?.series.node)) {
             Some(own) => self.has_cluster(|cluster| cluster.as_str() == own),
-            None => self.has_cluster(|cluster| state.trigger(trigger).is_some_and(|definition| definition.covers(cluster))),
+            None => self.has_cluster(|cluster| {
+                state.trigger(trigger).is_some_and(|definition| definition.covers(cluster))
+            }),
         }
+    }
+}
+
+/// The host with this name, or else the hosts with this hostname.
+fn nodes_called(state: &State, text: &str) -> Vec<Name> {
+    match Name::new(text).ok().filter(|name| cluster_of(state, name).is_some()) {
+        Some(name) => vec![name],
+        None => state.nodes_at_host(text).cloned().collect(),
     }
 }
 
@@ -154,7 +163,9 @@ fn mark_of(state: &State, event: &Event, scope: &Scope) -> Option<Mark> {
 }
 
 fn release(state: &State, event: &Event, run: &Run, scope: &Scope) -> Option<Mark> {
-    let released = state.cluster_released_by(run).filter(|released| scope.has_cluster(|cluster| cluster == *released))?;
+    let released = state
+        .cluster_released_by(run)
+        .filter(|released| scope.has_cluster(|cluster| cluster == *released))?;
     let job = state.job_of(run.id)?;
     let values = job.with.iter().filter_map(|(name, value)| match value {
         Argument::Text(text) => Some(format!(" {name}={text}")),

@@ -117,7 +117,8 @@ async fn list(request: Request) -> Answer {
                 *tasks.entry(executor.peer).or_default() += 1;
             }
         }
-        let show = |(id, peer): (PeerId, &std::sync::Arc<rscaler_model::Peer>)| {
+        let mut items = Vec::new();
+        for (id, peer) in state.peers() {
             let member = members.get(&id);
             let session = state.session(id);
             let applied = if id == leadership.local {
@@ -132,7 +133,7 @@ async fn list(request: Request) -> Answer {
             };
             let last_log = member.and_then(|member| member.last_log);
             let work = session.into_iter().flat_map(|session| &session.capabilities.work);
-            Peer {
+            items.push(Peer {
                 id: id.0,
                 name: peer.name.clone(),
                 api: peer.api_url.clone(),
@@ -163,9 +164,9 @@ async fn list(request: Request) -> Answer {
                 joined: peer.joined.into(),
                 as_of: (id == leadership.local).then(|| state.clock().wall.into()),
                 labels: work.filter(|work| rscaler_model::Capabilities::is_label(work)).cloned().collect(),
-            }
-        };
-        state.peers().map(show).collect()
+            });
+        }
+        items
     });
     reply::paged(query, items)
 }
@@ -232,14 +233,13 @@ async fn remove(request: Request) -> Answer {
     let mut query = request.query()?;
     let dry_run = query.flag("dry_run")?;
     query.finish()?;
-    let is_there = || request.ctx.handle().read(|state| state.peer(peer).is_some());
-    if !is_there() {
+    if !is_known(&request, peer) {
         // The peer may have joined so recently that this one does not know it yet.
         request.ctx.handle().linearize().await?;
     }
     // If the peer is already gone, this may be a repeated request that removed it the first time. `submit` then returns
     // the first answer.
-    if dry_run || is_there() {
+    if dry_run || is_known(&request, peer) {
         refuse_needed(&request, peer).await?;
         let actor = &request.caller()?.actor;
         request.ctx.handle().read(|state| state.check_removal(actor, peer))?;
@@ -250,6 +250,10 @@ async fn remove(request: Request) -> Answer {
     }
     request.submit(1, Command::RemovePeer(peer)).await?;
     reply::no_content()
+}
+
+fn is_known(request: &Request, peer: PeerId) -> bool {
+    request.ctx.handle().read(|state| state.peer(peer).is_some())
 }
 
 /// Waits until a peer that is to be removed has no vote any more. Its machine may be stopped as soon as the peer is

@@ -57,9 +57,6 @@ pub(crate) fn coming_deletions(state: &State) -> BTreeMap<&'static str, String> 
     let held = state.keep_limits();
     let wanted = KeepLimits::of(state.settings());
     let minutes = delay.as_secs().div_ceil(60);
-    let sentence = |what: String, setting: &str, value: String| {
-        format!("in {minutes} min, {what} will be deleted. To keep them, set {setting}={value} before that")
-    };
     let retentions = [
         ("single samples", "keep_raw", held.raw, wanted.raw),
         ("values per 5 minutes", "keep_five_minutes", held.five_minutes, wanted.five_minutes),
@@ -70,15 +67,22 @@ pub(crate) fn coming_deletions(state: &State) -> BTreeMap<&'static str, String> 
     for (what, setting, held, wanted) in retentions {
         if wanted < held {
             let what = format!("the {what} older than {}", Span::from(wanted));
-            sentences.insert(setting, sentence(what, setting, Span::from(held).to_string()));
+            sentences
+                .insert(setting, deletion_notice(minutes, &what, setting, &Span::from(held).to_string()));
         }
     }
-    if let Some(bytes) = wanted.bytes && wanted.bytes != held.bytes {
+    if let Some(bytes) = wanted.bytes
+        && wanted.bytes != held.bytes
+    {
         let what = format!("the oldest samples that do not fit into {}", Size(bytes));
         let before = held.bytes.map_or_else(String::new, |bytes| Size(bytes).to_string());
-        sentences.insert("keep_bytes", sentence(what, "keep_bytes", before));
+        sentences.insert("keep_bytes", deletion_notice(minutes, &what, "keep_bytes", &before));
     }
     sentences
+}
+
+fn deletion_notice(minutes: u64, what: &str, setting: &str, value: &str) -> String {
+    format!("in {minutes} min, {what} will be deleted. To keep them, set {setting}={value} before that")
 }
 
 /// All lower limits begin together, so `now` must not be given without thinking of an earlier one.
@@ -125,8 +129,9 @@ async fn change(mut request: Request) -> Answer {
             request.ctx.handle().read(|state| state.settings_command(wanted.clone().into(), version));
         match request.submit(tried, command).await {
             Ok(Reply::Settings { version }) => {
-                let seen = |state: &State| (state.settings_version() >= version).then_some(());
-                let is_seen = request.ctx.wait_for(seen).await.is_some();
+                let applied =
+                    request.ctx.wait_for(|state| (state.settings_version() >= version).then_some(()));
+                let is_seen = applied.await.is_some();
                 let is_delayed = request.ctx.handle().read(|state| state.deletion_delay().is_some());
                 if deletes_now && (is_delayed || !is_seen) {
                     request.submit(TRIES_MAX, Command::EndDeletionDelay).await?;

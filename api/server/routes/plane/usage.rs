@@ -3,7 +3,9 @@
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
+use rscaler_access::caller::Caller;
 use rscaler_access::{Access, VIEW};
+use rscaler_state::State;
 use rscaler_types::ResourceRef;
 use rscaler_types::{Counts, Kind, List, Usage};
 
@@ -27,28 +29,27 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
 
 async fn show(request: Request) -> Answer {
     let usage = request.ctx.handle().read(|state| state.usage());
-    let show = |rscaler_state::Usage { what, count, bytes, bytes_max }| Usage {
-        what: what.to_string(),
-        count: count as u64,
-        bytes,
-        bytes_max,
-    };
-    reply::paged(request.query()?, usage.into_iter().map(show))
+    reply::paged(request.query()?, usage.into_iter().map(show_usage))
+}
+
+fn show_usage(usage: rscaler_state::Usage) -> Usage {
+    let rscaler_state::Usage { what, count, bytes, bytes_max } = usage;
+    Usage { what: what.to_string(), count: count as u64, bytes, bytes_max }
 }
 
 async fn count(request: Request) -> Answer {
     request.query()?.finish()?;
     let caller = request.caller()?;
-    let sees_all = caller.has(VIEW);
-    reply::ok(&request.ctx.handle().read(|state| {
-        let seen = |kind| {
-            state
-                .objects_of(kind)
-                .filter(|(name, _)| {
-                    sees_all || caller.sees(state, &ResourceRef::Object(kind, (*name).clone()))
-                })
-                .count()
-        };
-        Counts { clusters: seen(Kind::Cluster), nodes: seen(Kind::Node) }
+    reply::ok(&request.ctx.handle().read(|state| Counts {
+        clusters: count_visible(state, caller, Kind::Cluster),
+        nodes: count_visible(state, caller, Kind::Node),
     }))
+}
+
+fn count_visible(state: &State, caller: &Caller, kind: Kind) -> usize {
+    let sees_all = caller.has(VIEW);
+    let objects = state.objects_of(kind);
+    objects
+        .filter(|(name, _)| sees_all || caller.sees(state, &ResourceRef::Object(kind, (*name).clone())))
+        .count()
 }

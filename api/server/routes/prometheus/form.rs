@@ -98,21 +98,18 @@ fn in_ms(seconds: &str) -> Option<i64> {
 
 /// The name of a label in a path. Clients write one with other characters as `U__a_2e_b` for `a.b`, and `__` for `_`.
 pub(super) fn label_name(text: &str) -> String {
-    let unescaped = |mut rest: &str| {
-        let mut name = String::new();
-        while let Some((plain, after)) = rest.split_once('_') {
-            let (code, after) = after.split_once('_')?;
-            name += plain;
-            name.push(if code.is_empty() {
-                '_'
-            } else {
-                char::from_u32(u32::from_str_radix(code, 16).ok()?)?
-            });
-            rest = after;
-        }
-        Some(name + rest)
-    };
-    text.strip_prefix("U__").and_then(unescaped).unwrap_or_else(|| text.to_string())
+    text.strip_prefix("U__").and_then(unescape_label).unwrap_or_else(|| text.to_string())
+}
+
+fn unescape_label(mut rest: &str) -> Option<String> {
+    let mut name = String::new();
+    while let Some((plain, after)) = rest.split_once('_') {
+        let (code, after) = after.split_once('_')?;
+        name += plain;
+        name.push(if code.is_empty() { '_' } else { char::from_u32(u32::from_str_radix(code, 16).ok()?)? });
+        rest = after;
+    }
+    Some(name + rest)
 }
 
 #[cfg(test)]

@@ -10,9 +10,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use rscaler_labels::{Labels, Matcher, NAME};
-use rscaler_model::{Kind, Name, Timestamp};
+use rscaler_model::{Kind, MetricMetadata, Name, Timestamp};
 use rscaler_promql::{Error, GraphQuery, Query, Storage, StorageError};
 use rscaler_querier::{Owner, Querier};
+use rscaler_state::State;
 use serde_json::json;
 use warp::http::StatusCode;
 
@@ -21,6 +22,7 @@ use super::endpoint::{Answer, Endpoint};
 use super::reply;
 use crate::blocking;
 use crate::request::Request;
+use rscaler_access::caller::Caller;
 use rscaler_access::{Access, VIEW};
 use rscaler_types::{Problem, ResourceRef, Time};
 
@@ -60,7 +62,9 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             &[expression, start, end, step, ("extremes", "`false` leaves out the extremes."), timeout],
             |request| Box::pin(graph(request)),
         ),
-        ("series", "Lists the labels of series", &[selector, start, end], |request| Box::pin(series(request))),
+        ("series", "Lists the labels of series", &[selector, start, end], |request| {
+            Box::pin(series(request))
+        }),
         ("labels", "Lists the names of labels", &[selector, start, end], |request| {
             Box::pin(label_texts(request, None))
         }),
@@ -88,27 +92,32 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             ],
             |request| Box::pin(rules::rules(request)),
         ),
-        ("alerts", "Lists the alerts that fire or are pending", &[], |request| Box::pin(rules::alerts(request))),
+        ("alerts", "Lists the alerts that fire or are pending", &[], |request| {
+            Box::pin(rules::alerts(request))
+        }),
         ("query_exemplars", "Returns an empty list, because rscaler stores no exemplars", &[], |_| {
             Box::pin(nothing(json!([])))
         }),
     ];
-    let both = |(path, summary, parameters, handler): (&str, &str, Parameters<'_>, Handler)| {
+    let mut endpoints = Vec::new();
+    for (path, summary, parameters, handler) in all {
         let path = format!("/prometheus/api/v1/{path}");
         let access = Access::VIEWER.somewhere();
         let post = Endpoint::post(&path, access, summary, handler).describe(
             "Like GET, but the parameters may be in the body, as `application/x-www-form-urlencoded`.",
         );
-        [Endpoint::get(&path, access, summary, handler), post].map(|endpoint| {
-            let described = parameters.iter().fold(endpoint, |endpoint, (name, text)| endpoint.query(name, text));
-            described.of_prometheus().answers_as(
+        for mut endpoint in [Endpoint::get(&path, access, summary, handler), post] {
+            for (name, text) in parameters {
+                endpoint = endpoint.query(name, text);
+            }
+            endpoints.push(endpoint.of_prometheus().answers_as(
                 200,
                 "The answer, as Prometheus gives it.",
                 "application/json",
-            )
-        })
-    };
-    all.into_iter().flat_map(both).collect()
+            ));
+        }
+    }
+    endpoints
 }
 
 async fn instant(mut request: Request) -> Answer {
@@ -154,7 +163,6 @@ struct Steps {
 }
 
 fn steps_of(form: &Form) -> Result<Steps, Problem> {
-    let needed = |key, value: Option<i64>| value.ok_or_else(|| form::invalid(key, "it is needed"));
     let start = needed("start", form.time("start")?)?;
     let end = needed("end", form.time("end")?)?;
     let step = needed("step", form.duration("step")?)?;
@@ -165,6 +173,10 @@ fn steps_of(form: &Form) -> Result<Steps, Problem> {
         return Err(Problem::malformed("a series can have at most 11,000 points: choose a longer `step`"));
     }
     Ok(Steps { start, end, step })
+}
+
+fn needed(key: &str, value: Option<i64>) -> Result<i64, Problem> {
+    value.ok_or_else(|| form::invalid(key, "it is needed"))
 }
 
 /// A warning if a query has asked for samples that are no longer kept.
@@ -235,28 +247,13 @@ async fn metadata(mut request: Request) -> Answer {
         if !sees_all {
             querier.label_texts(&[], (0, i64::MAX), Some(NAME), LISTED_MAX, &mut names).map_err(unlisted)?;
         }
-        let is_seen = |metric: &str| {
-            let endings = ["", "_total", "_bucket", "_count", "_info"];
-            sees_all || endings.iter().any(|ending| names.contains(&format!("{metric}{ending}")))
-        };
-        let all: Vec<_> = handle.read(|state| {
-            let sees =
-                |cluster: &&Name| caller.sees(state, &ResourceRef::Object(Kind::Cluster, (*cluster).clone()));
-            let clusters: Vec<_> =
-                state.objects_of(Kind::Cluster).map(|(name, _)| name).filter(sees).collect();
-            let is_own = |name: &Name| {
-                state.counter(name).is_some_and(|counter| clusters.iter().any(|cluster| counter.covers(cluster)))
-            };
-            let mut verdicts = BTreeMap::new();
-            let own = state
-                .metric_metadata()
-                .filter(|(counter, _)| sees_all || *verdicts.entry(*counter).or_insert_with(|| is_own(counter)));
-            own.map(|(_, metadata)| Arc::clone(metadata)).collect()
-        });
+        let all = handle.read(|state| visible_metadata(state, &caller));
         let asked = form.text("metric");
         let mut found = BTreeMap::<&str, Vec<_>>::new();
-        for metadata in all.iter().filter(|metadata| asked.is_none_or(|asked| asked == metadata.metric) && is_seen(&metadata.metric))
-        {
+        for metadata in all.iter().filter(|metadata| {
+            asked.is_none_or(|asked| asked == metadata.metric)
+                && (sees_all || has_series(&names, &metadata.metric))
+        }) {
             let described = json!({"type": metadata.kind, "help": metadata.help, "unit": metadata.unit});
             let known = found.entry(&metadata.metric).or_default();
             if !known.contains(&described) {
@@ -269,6 +266,36 @@ async fn metadata(mut request: Request) -> Answer {
     .await
 }
 
+/// The metadata of the counters that cover a cluster which the caller may see.
+fn visible_metadata(state: &State, caller: &Caller) -> Vec<Arc<MetricMetadata>> {
+    let sees_all = caller.has(VIEW);
+    let clusters: Vec<_> = state
+        .objects_of(Kind::Cluster)
+        .map(|(name, _)| name)
+        .filter(|cluster| caller.sees(state, &ResourceRef::Object(Kind::Cluster, (*cluster).clone())))
+        .collect();
+    let mut is_visible_by_counter = BTreeMap::new();
+    let mut visible = Vec::new();
+    for (counter, metadata) in state.metric_metadata() {
+        let is_visible = sees_all
+            || *is_visible_by_counter.entry(counter).or_insert_with(|| covers_any(state, counter, &clusters));
+        if is_visible {
+            visible.push(Arc::clone(metadata));
+        }
+    }
+    visible
+}
+
+fn covers_any(state: &State, counter: &Name, clusters: &[&Name]) -> bool {
+    state.counter(counter).is_some_and(|counter| clusters.iter().any(|cluster| counter.covers(cluster)))
+}
+
+/// Whether `names` has the name of a series of this metric. That name may have an ending, such as `_total`.
+fn has_series(names: &BTreeSet<String>, metric: &str) -> bool {
+    let endings = ["", "_total", "_bucket", "_count", "_info"];
+    endings.iter().any(|ending| names.contains(&format!("{metric}{ending}")))
+}
+
 async fn build_info(_: Request) -> Answer {
     let revision = concat!("rscaler ", env!("CARGO_PKG_VERSION"));
     let data = json!({"version": FOLLOWS, "revision": revision, "branch": "", "buildUser": "", "buildDate": "", "goVersion": ""});
@@ -278,9 +305,12 @@ async fn build_info(_: Request) -> Answer {
 /// The selectors in `match[]`, or one that matches everything. Each is parsed when it is needed, because its patterns may take
 /// megabytes.
 fn selectors(form: &Form) -> impl Iterator<Item = Result<Vec<Matcher>, Problem>> {
-    let parse = |text| rscaler_promql::parse_selector(text).map_err(|error| form::invalid("match[]", error));
     let everything = form.all("match[]").next().is_none().then_some(Ok(Vec::new()));
-    form.all("match[]").map(parse).chain(everything)
+    form.all("match[]").map(parse_selector).chain(everything)
+}
+
+fn parse_selector(text: &str) -> Result<Vec<Matcher>, Problem> {
+    rscaler_promql::parse_selector(text).map_err(|error| form::invalid("match[]", error))
 }
 
 /// Grafana asks for these, and shows an error if the route is missing.

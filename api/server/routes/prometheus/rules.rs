@@ -21,8 +21,10 @@ const FILE: &str = "rscaler";
 
 pub(super) async fn alerts(request: Request) -> Answer {
     let caller = request.caller()?;
-    let alerts: Vec<Value> =
-        of_each_trigger(&request, |state, trigger| visible(state, caller, trigger)).iter().map(alert).collect();
+    let alerts: Vec<Value> = of_each_trigger(&request, |state, trigger| visible(state, caller, trigger))
+        .iter()
+        .map(alert)
+        .collect();
     reply::ok(&json!({"status": "success", "data": {"alerts": alerts}}))
 }
 
@@ -34,15 +36,14 @@ pub(super) async fn rules(mut request: Request) -> Answer {
         Some("record") => &[Kind::Counter],
         Some(_) => return Err(form::invalid("type", "give `alert` or `record`")),
     };
-    let is_asked = |key, name: &str| form.all(key).next().is_none() || form.all(key).any(|asked| asked == name);
     let selectors: Result<Vec<_>, _> = form.all("match[]").map(rscaler_promql::parse_selector).collect();
     let selectors = selectors.map_err(|error| form::invalid("match[]", error.to_string()))?;
     let caller = request.caller()?;
     let handle = request.ctx.handle();
     let objects: Vec<_> = handle.read(|state| {
-        let all = kinds
-            .iter()
-            .flat_map(|kind| state.objects_of(*kind).map(|(name, object)| (*kind, name.clone(), Arc::clone(object))));
+        let all = kinds.iter().flat_map(|kind| {
+            state.objects_of(*kind).map(|(name, object)| (*kind, name.clone(), Arc::clone(object)))
+        });
         all.filter(|(kind, name, _)| {
             caller.has_for(state, rscaler_access::VIEW, &ResourceRef::Object(*kind, name.clone()))
         })
@@ -54,14 +55,12 @@ pub(super) async fn rules(mut request: Request) -> Answer {
         let Some(rule) = StoredRule::of(name, object) else { continue };
         let group = rule.rule.group.as_deref().unwrap_or(name.as_str());
         let labels = rule.series_labels();
-        let fits = |matchers: &Vec<Matcher>| {
-            matchers.iter().all(|matcher| matcher.matches(labels.get(matcher.name()).map_or("", String::as_str)))
-        };
-        let is_selected = selectors.is_empty() || selectors.iter().any(fits);
+        let is_selected =
+            selectors.is_empty() || selectors.iter().any(|matchers| matches_all(matchers, &labels));
         if is_selected
-            && is_asked("rule_name[]", rule.name)
-            && is_asked("rule_group[]", group)
-            && is_asked("file[]", FILE)
+            && is_asked(&form, "rule_name[]", rule.name)
+            && is_asked(&form, "rule_group[]", group)
+            && is_asked(&form, "file[]", FILE)
         {
             let shown = show(&request, *kind, name, &rule, form.text("exclude_alerts") == Some("true"), now);
             groups.entry((group, rule.interval)).or_default().push((
@@ -79,6 +78,15 @@ pub(super) async fn rules(mut request: Request) -> Answer {
             "evaluationTime": 0, "lastEvaluation": Time(now)})
     });
     reply::ok(&json!({"status": "success", "data": {"groups": Vec::from_iter(groups)}}))
+}
+
+/// Whether the parameter `key` has this name among its values, or is not given.
+fn is_asked(form: &Form, key: &str, name: &str) -> bool {
+    form.all(key).next().is_none() || form.all(key).any(|asked| asked == name)
+}
+
+fn matches_all(matchers: &[Matcher], labels: &BTreeMap<String, String>) -> bool {
+    matchers.iter().all(|matcher| matcher.matches(labels.get(matcher.name()).map_or("", String::as_str)))
 }
 
 /// An evaluation without news leaves no trace, so its time and duration are not known.

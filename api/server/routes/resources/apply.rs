@@ -292,11 +292,14 @@ fn deletions(request: &Request, wanted: &[Wanted], selector: &LabelSelector) -> 
 /// Whether this is a window as `rscaler mute` and the web page make them. Those are never in anybody's files.
 fn is_mute_in_effect(state: &rscaler_state::State, name: &Name, object: &Object) -> bool {
     let window = object.spec.get::<MaintenanceWindow>();
-    let is_hash = |text: &str| text.len() == 12 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
     let is_mute = name.as_str().strip_prefix("mute-").is_some_and(|rest| {
         is_hash(rest) || ["trigger-", "node-", "cluster-"].iter().any(|what| rest.starts_with(what))
     });
     is_mute && window.is_some_and(|window| window.to > state.clock().wall)
+}
+
+fn is_hash(text: &str) -> bool {
+    text.len() == 12 && text.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
 /// Refuses documents that would undo changes that others made since the documents were read. An outdated document that
@@ -372,15 +375,7 @@ async fn carry_out(request: &Request, plan: &Plan, tried: u32) -> Result<Vec<App
         return Err(Problem::internal(&"an unexpected reply to an apply"));
     };
     if let Some(last) = changed.iter().rev().find(|changed| changed.effect != Effect::Unchanged) {
-        let seen = |state: &rscaler_state::State| {
-            let object = state.object(last.kind, &last.name);
-            let there = match last.effect {
-                Effect::Deleted => object.is_none(),
-                _ => object.is_some_and(|object| object.meta.version >= last.version),
-            };
-            there.then_some(())
-        };
-        request.ctx.wait_for(seen).await;
+        request.ctx.wait_for(|state| is_applied(state, last).then_some(())).await;
     }
     let mut changes: Vec<Applied> = changed.iter().map(shown).collect();
     for (position, text) in &plan.tokens {
@@ -392,6 +387,15 @@ async fn carry_out(request: &Request, plan: &Plan, tried: u32) -> Result<Vec<App
         }
     }
     Ok(changes)
+}
+
+/// Whether this peer has applied the change.
+fn is_applied(state: &rscaler_state::State, changed: &Changed) -> bool {
+    let object = state.object(changed.kind, &changed.name);
+    match changed.effect {
+        Effect::Deleted => object.is_none(),
+        _ => object.is_some_and(|object| object.meta.version >= changed.version),
+    }
 }
 
 fn is_text_of(request: &Request, name: &Name, text: &str) -> bool {

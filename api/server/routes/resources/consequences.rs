@@ -27,62 +27,76 @@ pub(super) struct Future<'a> {
 pub(super) fn warnings(state: &State, changes: &[Change]) -> Vec<Vec<String>> {
     let future = Future::after(state, changes);
     let metrics = MetricCheck::new(&future);
-    let of_change = |change| {
-        let ((kind, name), after) = parts(change);
-        let before = state.spec(kind, name);
-        if before == after {
-            let warnings = match after {
-                Some(Spec::Job(job)) => super::job_warnings::of_unchanged(&future, job),
-                Some(other) => super::job_warnings::of_schedule_or_trigger(&future, other),
-                None => Vec::new(),
-            };
-            return Vec::from_iter(warnings.iter().map(|warning| format!("{kind} `{name}`: {warning}")));
-        }
-        let of_edit = before.and_then(|before| match (before, after) {
-            (Spec::Counter(counter), _) => future.unread(counter, after.and_then(Spec::get)),
-            (Spec::Trigger(trigger), _) => future.unwatched(trigger, after.and_then(Spec::get)),
-            (Spec::Cluster(cluster), Some(Spec::Cluster(after))) => {
-                future.unserved(name, cluster.service(), after.service())
-            }
-            (Spec::ScalingPolicy(policy), None) => {
-                future.unserved(&policy.cluster, policy.service(), Service::default())
-            }
-            (Spec::Node(node), Some(Spec::Node(after))) => future.forsaken(node, after),
-            (Spec::Job(job), _) if job.is_release => future.forgotten_release(name),
-            (Spec::File(_), Some(_)) => unreleased(state, kind, name),
-            (Spec::ScalingPolicy(policy), Some(Spec::ScalingPolicy(after))) => {
-                overridden(state, policy, after)
-                    .or_else(|| future.unserved(&policy.cluster, policy.service(), after.service()))
-            }
-            _ => None,
-        });
-        let guess = after.and_then(Spec::get).and_then(|policy| future.guess(policy));
-        let of_namesake =
-            match (before, after) { (None, Some(spec)) => release_of_namesake(state, name, spec), _ => None, };
-        let of_servers = before.and_then(Spec::get).zip(after.and_then(Spec::get)).and_then(dropped_servers);
-        let all = [
-            of_edit,
-            of_servers,
-            of_namesake,
-            guess,
-            after.and_then(seeming_pattern),
-            after.and_then(hostless_test),
-        ];
-        let of_steps = match after {
-            Some(Spec::Job(job)) => future.of_job(job, before.and_then(Spec::get)),
-            Some(Spec::Action(action)) => future.of_action(name, action),
-            Some(other) => super::job_warnings::of_schedule_or_trigger(&future, other),
+    changes.iter().map(|change| warnings_of_change(&future, &metrics, change)).collect()
+}
+
+fn warnings_of_change<'a>(future: &Future<'a>, metrics: &MetricCheck<'a>, change: &'a Change) -> Vec<String> {
+    let state = future.state;
+    let ((kind, name), after) = parts(change);
+    let before = state.spec(kind, name);
+    if before == after {
+        let warnings = match after {
+            Some(Spec::Job(job)) => super::job_warnings::of_unchanged(future, job),
+            Some(other) => super::job_warnings::of_schedule_or_trigger(future, other),
             None => Vec::new(),
         };
-        all.into_iter()
-            .flatten()
-            .chain(of_steps)
-            .chain(super::target_group_warnings::warnings(&future, name, before, after))
-            .chain(metrics.warning(name, before, after))
-            .map(|warning| format!("{kind} `{name}`: {warning}"))
-            .collect()
+        return Vec::from_iter(warnings.iter().map(|warning| format!("{kind} `{name}`: {warning}")));
+    }
+    let of_edit = before.and_then(|before| warning_of_edit(future, kind, name, before, after));
+    let guess = after.and_then(Spec::get).and_then(|policy| future.guess(policy));
+    let of_deleted_job = match (before, after) {
+        (None, Some(spec)) => release_of_deleted_job(state, name, spec),
+        _ => None,
     };
-    changes.iter().map(of_change).collect()
+    let of_servers = before.and_then(Spec::get).zip(after.and_then(Spec::get)).and_then(dropped_servers);
+    let all = [
+        of_edit,
+        of_servers,
+        of_deleted_job,
+        guess,
+        after.and_then(pattern_in_selector),
+        after.and_then(hostless_test),
+    ];
+    let of_steps = match after {
+        Some(Spec::Job(job)) => future.of_job(job, before.and_then(Spec::get)),
+        Some(Spec::Action(action)) => future.of_action(name, action),
+        Some(other) => super::job_warnings::of_schedule_or_trigger(future, other),
+        None => Vec::new(),
+    };
+    all.into_iter()
+        .flatten()
+        .chain(of_steps)
+        .chain(super::target_group_warnings::warnings(future, name, before, after))
+        .chain(metrics.warning(name, before, after))
+        .map(|warning| format!("{kind} `{name}`: {warning}"))
+        .collect()
+}
+
+/// The warning for editing or deleting an object that exists.
+fn warning_of_edit<'a>(
+    future: &Future<'a>,
+    kind: Kind,
+    name: &'a Name,
+    before: &'a Spec,
+    after: Option<&'a Spec>,
+) -> Option<String> {
+    let state = future.state;
+    match (before, after) {
+        (Spec::Counter(counter), _) => future.unread(counter, after.and_then(Spec::get)),
+        (Spec::Trigger(trigger), _) => future.unwatched(trigger, after.and_then(Spec::get)),
+        (Spec::Cluster(cluster), Some(Spec::Cluster(after))) => {
+            future.unserved(name, cluster.service(), after.service())
+        }
+        (Spec::ScalingPolicy(policy), None) => {
+            future.unserved(&policy.cluster, policy.service(), Service::default())
+        }
+        (Spec::Node(node), Some(Spec::Node(after))) => future.unmonitored_host(node, after),
+        (Spec::Job(job), _) if job.is_release => future.forgotten_release(name),
+        (Spec::File(_), Some(_)) => unreleased(state, kind, name),
+        (Spec::ScalingPolicy(policy), Some(Spec::ScalingPolicy(after))) => overridden(state, policy, after)
+            .or_else(|| future.unserved(&policy.cluster, policy.service(), after.service())),
+        _ => None,
+    }
 }
 
 /// The warning for a new content of a file or a project that a release uses.
@@ -102,21 +116,26 @@ pub(crate) fn unreleased(state: &State, kind: Kind, name: &Name) -> Option<Strin
 fn dropped_servers((before, after): (&Cluster, &Cluster)) -> Option<String> {
     let dropped =
         before.services.iter().filter(|old| !after.services.iter().any(|new| old.is_about_same(new)));
-    let name = |named: &NamedServer| match &named.server {
-        Some(server) => format!("`{}:{server}`", named.pack),
-        None => format!("`{}`", named.pack),
-    };
-    let names = Vec::from_iter(dropped.map(name));
+    let names = Vec::from_iter(dropped.map(quoted_server));
     let first = names.first()?;
     let more = if names.len() > 1 { format!(" and {} more", names.len() - 1) } else { String::new() };
     Some(format!("this drops from `services` the entry for {first}{more}"))
 }
 
+fn quoted_server(named: &NamedServer) -> String {
+    match &named.server {
+        Some(server) => format!("`{}:{server}`", named.pack),
+        None => format!("`{}`", named.pack),
+    }
+}
+
 /// The warning for a new job that has the name of a release which was deleted a short while ago.
-fn release_of_namesake(state: &State, name: &Name, spec: &Spec) -> Option<String> {
+fn release_of_deleted_job(state: &State, name: &Name, spec: &Spec) -> Option<String> {
     let Spec::Job(job) = spec else { return None };
-    if !job.is_release { return None; }
-let (cluster, release) = state.shelved_releases(name).last()?;
+    if !job.is_release {
+        return None;
+    }
+    let (cluster, release) = state.shelved_releases(name).last()?;
     Some(format!(
         "new hosts of cluster `{cluster}` get nothing of it until you run it. Only an undo of the deletion brings back the \
          release of run {}: see `rscaler history job {name}`",
@@ -179,41 +198,56 @@ impl<'a> Future<'a> {
 
     /// The clusters with hosts for which `is_lost` holds, in words.
     fn lost(&self, is_lost: impl Fn(&Name) -> bool) -> Option<String> {
-        let stays =
-            |cluster: &&Name| self.state.nodes_of(cluster).any(|node| self.spec(Kind::Node, node).is_some());
-        let clusters =
-            self.state.objects_of(Kind::Cluster).map(|(name, _)| name).filter(|cluster| is_lost(cluster)).filter(stays);
+        let clusters = self
+            .state
+            .objects_of(Kind::Cluster)
+            .map(|(name, _)| name)
+            .filter(|cluster| is_lost(cluster))
+            .filter(|cluster| self.keeps_hosts(cluster));
         let lost: BTreeSet<&str> = clusters.map(Name::as_str).collect();
         let more = and_more(lost.len().saturating_sub(NAMED_MAX));
         let named: Vec<&str> = lost.into_iter().take(NAMED_MAX).collect();
         (!named.is_empty()).then(|| named.join(", ") + &more)
     }
 
+    /// Whether the cluster has a host that is not deleted by the changes.
+    fn keeps_hosts(&self, cluster: &Name) -> bool {
+        self.state.nodes_of(cluster).any(|node| self.spec(Kind::Node, node).is_some())
+    }
+
     fn unread(&self, before: &Counter, after: Option<&Counter>) -> Option<String> {
-        let has_successor = |cluster: &Name| {
-            let is_alike = |other: &Counter| {
-                other.covers(cluster) && (other.source == before.source || is_linux(other) && is_linux(before))
-            };
-            after.is_some_and(|after| after.covers(cluster) && (is_linux(after) || !is_linux(before)))
-                || self.put(Kind::Counter).filter_map(|(_, spec)| spec.get()).any(is_alike)
-        };
-        let lost = self.lost(|cluster| before.covers(cluster) && !has_successor(cluster))?;
+        let lost =
+            self.lost(|cluster| before.covers(cluster) && !self.has_successor(before, after, cluster))?;
         Some(format!(
             "its present series are no longer read on the hosts of these clusters, and their triggers lose them: {lost}"
         ))
     }
 
-    /// A trigger that is turned off or deleted is missed only where it was the last one.
+    /// Whether the edited counter, or a similar one among the changes, goes on reading the cluster.
+    fn has_successor(&self, before: &Counter, after: Option<&Counter>, cluster: &Name) -> bool {
+        if after.is_some_and(|after| after.covers(cluster) && (is_linux(after) || !is_linux(before))) {
+            return true;
+        }
+        let mut others = self.put(Kind::Counter).filter_map(|(_, spec)| spec.get::<Counter>());
+        others.any(|other| {
+            other.covers(cluster) && (other.source == before.source || is_linux(other) && is_linux(before))
+        })
+    }
+
+    /// Warns of clusters that a trigger no longer watches. If the trigger is turned off or deleted, only clusters that no
+    /// other trigger watches count.
     fn unwatched(&self, before: &Trigger, after: Option<&Trigger>) -> Option<String> {
-        let watches = |trigger: &Trigger, cluster: &Name| trigger.enabled && trigger.covers(cluster);
         if let Some(after) = after.filter(|trigger| trigger.enabled) {
             let lost = self.lost(|cluster| watches(before, cluster) && !watches(after, cluster))?;
             return Some(format!("it no longer watches the hosts of these clusters: {lost}"));
         }
-        let has_other =
-            |cluster: &Name| self.all(Kind::Trigger).filter_map(Spec::get).any(|trigger| watches(trigger, cluster));
-        let lost = self.lost(|cluster| watches(before, cluster) && !has_other(cluster))?;
+        let lost = self.lost(|cluster| watches(before, cluster) && !self.is_watched(cluster))?;
         Some(format!("no trigger watches the hosts of these clusters any more: {lost}"))
+    }
+
+    /// Whether a trigger watches the cluster after the changes.
+    fn is_watched(&self, cluster: &Name) -> bool {
+        self.all(Kind::Trigger).filter_map(Spec::get).any(|trigger| watches(trigger, cluster))
     }
 
     /// A document without these fields drops them, unless they move between a cluster and its policy.
@@ -228,20 +262,17 @@ impl<'a> Future<'a> {
         let is_lost =
             |has: fn(&Service<'_>) -> bool| has(&before) && ![after, own, of_policy].iter().any(has);
         let lost = [
-            is_lost(|policy| !policy.balancers.is_empty())
+            is_lost(|service| !service.balancers.is_empty())
                 .then_some("without `balancers`, the load balancers keep their last list permanently"),
-            is_lost(|policy| policy.unhealthy.is_some())
+            is_lost(|service| service.unhealthy.is_some())
                 .then_some("without `unhealthy`, hosts that don't work count as in service"),
         ];
         let lost: Vec<&str> = lost.into_iter().flatten().collect();
         (!lost.is_empty()).then(|| lost.join("; "))
     }
 
-    /// A host that moves, or loses its SSH profile.
-    fn forsaken(&self, before: &Node, after: &Node) -> Option<String> {
-        let reads =
-            |counter: &Counter, node: &Node| counter.is_measured_on(node) && !counter.passes_over(node);
-        let watches = |trigger: &Trigger, node: &Node| trigger.enabled && trigger.covers(&node.cluster);
+    /// Warns if a host is no longer read or watched, because it moves or loses its SSH profile.
+    fn unmonitored_host(&self, before: &Node, after: &Node) -> Option<String> {
         let present = |kind| self.state.objects_of(kind).map(|(_, object)| &object.spec);
         if present(Kind::Counter).filter_map(Spec::get).any(|counter| reads(counter, before))
             && !self.all(Kind::Counter).filter_map(Spec::get).any(|counter| reads(counter, after))
@@ -256,8 +287,8 @@ impl<'a> Future<'a> {
             return Some("without an SSH profile, its counter of type linux can't be read".to_string());
         }
         let is_unwatched = before.cluster != after.cluster
-            && present(Kind::Trigger).filter_map(Spec::get).any(|trigger| watches(trigger, before))
-            && !self.all(Kind::Trigger).filter_map(Spec::get).any(|trigger| watches(trigger, after));
+            && present(Kind::Trigger).filter_map(Spec::get).any(|trigger| watches(trigger, &before.cluster))
+            && !self.is_watched(&after.cluster);
         is_unwatched.then(|| format!("no trigger watches it in cluster `{}`", after.cluster))
     }
 
@@ -282,14 +313,24 @@ impl<'a> Future<'a> {
     }
 }
 
+fn watches(trigger: &Trigger, cluster: &Name) -> bool {
+    trigger.enabled && trigger.covers(cluster)
+}
+
+fn reads(counter: &Counter, node: &Node) -> bool {
+    counter.is_measured_on(node) && !counter.passes_over(node)
+}
+
 fn is_linux(counter: &Counter) -> bool {
     matches!(counter.source, CounterSource::Linux(_))
 }
 
-/// An edited bound in whose place a schedule has set another one.
+/// Warns if the new `min` or `max` has no effect yet, because a person holds the size or a schedule has set that bound.
 fn overridden(state: &State, before: &ScalingPolicy, after: &ScalingPolicy) -> Option<String> {
     let row = state.scaling(&after.cluster)?;
-if before.rules != after.rules { return None; }
+    if before.rules != after.rules {
+        return None;
+    }
     if let Some((nodes, _)) = row.hold.filter(|(nodes, _)| !(after.min..=after.max).contains(nodes)) {
         return Some(format!(
             "the size of {nodes} is held all the same, until its time is over or you run `rscaler scale {} N`",
@@ -298,18 +339,23 @@ if before.rules != after.rules { return None; }
     }
     let bounds = [("min", before.min != after.min, row.min), ("max", before.max != after.max, row.max)];
     for (field, is_edited, set) in bounds {
-if is_edited && let Some(set) = set {
-return Some(format!("the last schedule has set `{field}` to {set}, which holds until the next one: edit the schedule, too"));
-}
-}
-None
+        if is_edited && let Some(set) = set {
+            return Some(format!(
+                "the last schedule has set `{field}` to {set}, which holds until the next one: edit the schedule, too"
+            ));
+        }
+    }
+    None
 }
 
 /// A test of health that sums over all hosts names none of them.
 fn hostless_test(spec: &Spec) -> Option<String> {
     let service = spec.get().map(Cluster::service).or_else(|| spec.get().map(ScalingPolicy::service))?;
     let inputs = Query::parse(service.unhealthy?).ok()?.inputs();
-    let has_hosts = inputs.selectors.iter().any(|selector| selector.is_tied_by("node") || selector.is_tied_by("instance"));
+    let has_hosts = inputs
+        .selectors
+        .iter()
+        .any(|selector| selector.is_tied_by("node") || selector.is_tied_by("instance"));
     (!has_hosts).then(|| {
         "the results of `unhealthy` name no host: keep the label `node`, as in `sum by (node) (...)`"
             .to_string()
@@ -317,7 +363,7 @@ fn hostless_test(spec: &Spec) -> Option<String> {
 }
 
 /// In these places, a condition that never holds would go unnoticed.
-fn seeming_pattern(spec: &Spec) -> Option<String> {
+fn pattern_in_selector(spec: &Spec) -> Option<String> {
     let selectors: Vec<&LabelSelector> = match spec {
         Spec::MaintenanceWindow(window) => match &window.scope {
             WindowScope::Labels(labels) | WindowScope::Alerts(labels) => vec![labels],

@@ -110,8 +110,11 @@ fn overlap_of(ctx: &Context, documents: &[Wanted], name: &Name, counter: &Counte
     if !overlap::is_possible(counter) {
         return None;
     }
-    let given: BTreeMap<_, _> =
-        documents.iter().filter(|document| document.kind == Kind::Counter).map(|document| (&document.name, &document.body)).collect();
+    let given: BTreeMap<_, _> = documents
+        .iter()
+        .filter(|document| document.kind == Kind::Counter)
+        .map(|document| (&document.name, &document.body))
+        .collect();
     let is_alike = |body: &Value| given.get(name).is_some_and(|own| own["type"] == body["type"]);
     let alike = given.iter().filter(|(other, body)| **other != name && is_alike(body));
     let future: Vec<_> = alike
@@ -122,7 +125,8 @@ fn overlap_of(ctx: &Context, documents: &[Wanted], name: &Name, counter: &Counte
         })
         .collect();
     ctx.handle().read(|state| {
-        let kept = state.objects_of(Kind::Counter).filter(|(other, _)| *other != name && !given.contains_key(other));
+        let kept =
+            state.objects_of(Kind::Counter).filter(|(other, _)| *other != name && !given.contains_key(other));
         let kept = kept.filter_map(|(other, object)| Some((other, object.spec.get::<Counter>()?)));
         overlap::warning(counter, kept.chain(future.iter().map(|(other, counter)| (*other, &**counter))))
     })

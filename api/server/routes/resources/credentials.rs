@@ -91,10 +91,9 @@ impl<'a> Sealer<'a> {
 /// Why a text cannot be valid for its field. The message never quotes the text, except if it is the path of a file.
 fn unfit(kind: Kind, field: &str, text: &str) -> Option<String> {
     let text = text.trim_start_matches('\u{feff}').trim();
-    let is_begin = |line: &str| line.starts_with("-----BEGIN ") && line.ends_with(" PRIVATE KEY-----");
     if kind != Kind::SshProfile
         || field != "key"
-        || text.lines().map(str::trim).any(is_begin)
+        || text.lines().map(str::trim).any(begins_private_key)
         || text.starts_with("PuTTY-User-Key-File-")
     {
         return None;
@@ -116,6 +115,10 @@ fn unfit(kind: Kind, field: &str, text: &str) -> Option<String> {
         "this is not a private key: its first line must be like `-----BEGIN OPENSSH PRIVATE KEY-----`"
             .to_string()
     })
+}
+
+fn begins_private_key(line: &str) -> bool {
+    line.starts_with("-----BEGIN ") && line.ends_with(" PRIVATE KEY-----")
 }
 
 /// The fields whose credentials differ although both versions look the same to clients.

@@ -14,13 +14,18 @@ const STYLE: &str = "series pattern name color negative dashed unstacked hidden"
 /// The feature level that a peer needs to read this layout.
 pub(super) fn of(layout: &str) -> u16 {
     let dashboard: Value = serde_json::from_str(layout).unwrap_or_default();
-    let is_old_panel =
-        |panel: &Value| has_only(panel, PANEL) && items(panel, "styles").all(|style| has_only(style, STYLE));
-    let is_old_row = |row: &Value| has_only(row, ROW) && items(row, "panels").all(is_old_panel);
     let is_old = has_only(&dashboard, DASHBOARD)
         && items(&dashboard, "variables").all(|variable| has_only(variable, VARIABLE))
         && items(&dashboard, "rows").all(is_old_row);
     if is_old { DASHBOARDS } else { TAGS }
+}
+
+fn is_old_row(row: &Value) -> bool {
+    has_only(row, ROW) && items(row, "panels").all(is_old_panel)
+}
+
+fn is_old_panel(panel: &Value) -> bool {
+    has_only(panel, PANEL) && items(panel, "styles").all(|style| has_only(style, STYLE))
 }
 
 fn has_only(object: &Value, fields: &str) -> bool {

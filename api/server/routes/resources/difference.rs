@@ -64,17 +64,7 @@ pub(super) fn difference(
     after: Option<&Arc<Object>>,
 ) -> Result<Vec<Difference>, Problem> {
     let mut out = Vec::new();
-    let render = |object: Option<&Arc<Object>>| -> Result<Value, Problem> {
-        let mut value =
-            object.map_or(Ok(json!({})), |object| convert::render(name, object, Detail::Whole))?;
-        if let Some(fields) = value.as_object_mut() {
-            for made in ["name", "version", "created", "updated", "bytes", "sha256"] {
-                fields.remove(made);
-            }
-        }
-        Ok(value)
-    };
-    compare("", &render(before)?, &render(after)?, &mut out);
+    compare("", &written_fields(name, before)?, &written_fields(name, after)?, &mut out);
     let (Some(before), Some(after)) = (before, after) else { return Ok(out) };
     let hidden = match (&before.spec, &after.spec) {
         (Spec::Secret(before), Spec::Secret(after)) if before != after => vec!["value"],
@@ -88,34 +78,47 @@ pub(super) fn difference(
     Ok(out)
 }
 
+/// The document of an object, without its name and the fields that rscaler generates.
+fn written_fields(name: &Name, object: Option<&Arc<Object>>) -> Result<Value, Problem> {
+    let mut value = object.map_or(Ok(json!({})), |object| convert::render(name, object, Detail::Whole))?;
+    if let Some(fields) = value.as_object_mut() {
+        for made in ["name", "version", "created", "updated", "bytes", "sha256"] {
+            fields.remove(made);
+        }
+    }
+    Ok(value)
+}
+
 fn compare(pointer: &str, before: &Value, after: &Value, out: &mut Vec<Difference>) {
     if before == after {
         return;
     }
-    let mut compare_part = |part: String, old: Option<&Value>, new: Option<&Value>| {
-        let pointer = format!("{pointer}/{part}");
-        match (old, new) {
-            (Some(old), Some(new)) => compare(&pointer, old, new, out),
-            (old, new) => out.push(Difference { pointer, before: old.cloned(), after: new.cloned() }),
-        }
-    };
     match (before, after) {
         (Value::Object(old), Value::Object(new)) => {
             for key in old.keys().chain(new.keys()).collect::<BTreeSet<_>>() {
-                compare_part(key.replace('~', "~0").replace('/', "~1"), old.get(key), new.get(key));
+                let escaped = key.replace('~', "~0").replace('/', "~1");
+                compare_part(format!("{pointer}/{escaped}"), old.get(key), new.get(key), out);
             }
         }
         // The lists of a dashboard are too long to show. Programs expect all others whole.
         (Value::Array(old), Value::Array(new))
             if ["/rows", "/variables"].iter().any(|prefix| pointer.starts_with(prefix)) =>
         {
-            (0..old.len().max(new.len()))
-                .for_each(|at| compare_part(at.to_string(), old.get(at), new.get(at)));
+            for at in 0..old.len().max(new.len()) {
+                compare_part(format!("{pointer}/{at}"), old.get(at), new.get(at), out);
+            }
         }
         _ => {
             let pointer = pointer.to_string();
             out.push(Difference { pointer, before: Some(before.clone()), after: Some(after.clone()) });
         }
+    }
+}
+
+fn compare_part(pointer: String, old: Option<&Value>, new: Option<&Value>, out: &mut Vec<Difference>) {
+    match (old, new) {
+        (Some(old), Some(new)) => compare(&pointer, old, new, out),
+        (old, new) => out.push(Difference { pointer, before: old.cloned(), after: new.cloned() }),
     }
 }
 

@@ -84,53 +84,12 @@ pub(super) fn identify(documents: Vec<Value>) -> Result<Vec<Wanted>, Problem> {
     let mut seen = BTreeMap::new();
     let mut wanted = Vec::new();
     for (position, body) in documents.into_iter().enumerate() {
-        let mut fail =
-            |field: &str, detail: String| errors.push(FieldError::new(format!("/{position}{field}"), detail));
-        if !body.is_object() {
-            fail("", "a document must be an object with `kind` and `name`".to_string());
-            continue;
-        }
-        let kind = match body.get("kind").and_then(Value::as_str) {
-            None if body.get("rules").is_some() => {
-                let hint =
-                    "if this is a file of the JMX exporter, remove the line `---` between it and its counter";
-                fail("/kind", format!("this field is needed: {hint}"));
+        let (kind, name) = match kind_and_name(&body) {
+            Ok(identity) => identity,
+            Err((field, detail)) => {
+                errors.push(FieldError::new(format!("/{position}{field}"), detail));
                 continue;
             }
-            None => {
-                fail("/kind", format!("this field is needed: one of {}", kinds()));
-                continue;
-            }
-            Some(said) => match Kind::ALL.into_iter().find(|kind| kind.as_str() == said) {
-                Some(kind) => kind,
-                None => {
-                    let said: String = said.chars().take(40).collect();
-                    let hint = match Kind::meant_by(&said) {
-                        Some(kind) => format!("did you mean `{kind}`?"),
-                        None => format!("it is one of {}", kinds()),
-                    };
-                    fail("/kind", format!("there is no kind `{said}`: {hint}"));
-                    continue;
-                }
-            },
-        };
-        let name = match body.get("name") {
-            None => {
-                fail("/name", "this field is needed".to_string());
-                continue;
-            }
-            Some(said) => match Name::new(said.as_str().unwrap_or("")) {
-                Ok(name) => name,
-                Err(error) => {
-                    let detail = if said.is_string() {
-                        error.to_string()
-                    } else {
-                        "a name must be text, such as web-01".to_string()
-                    };
-                    fail("/name", detail);
-                    continue;
-                }
-            },
         };
         if let Some(first) = seen.get_mut(&(kind, name.clone())) {
             let twice = format!("{kind} `{name}` is given twice");
@@ -145,6 +104,44 @@ pub(super) fn identify(documents: Vec<Value>) -> Result<Vec<Wanted>, Problem> {
         wanted.push(Wanted { kind, name, body });
     }
     if errors.is_empty() { Ok(wanted) } else { Err(Problem::invalid(errors)) }
+}
+
+/// An error is the pointer of a field within the document, and what is wrong with that field.
+fn kind_and_name(body: &Value) -> Result<(Kind, Name), (&'static str, String)> {
+    if !body.is_object() {
+        return Err(("", "a document must be an object with `kind` and `name`".to_string()));
+    }
+    let kind = kind_of_document(body).map_err(|detail| ("/kind", detail))?;
+    let name = name_of_document(body).map_err(|detail| ("/name", detail))?;
+    Ok((kind, name))
+}
+
+fn kind_of_document(body: &Value) -> Result<Kind, String> {
+    let Some(given) = body.get("kind").and_then(Value::as_str) else {
+        if body.get("rules").is_some() {
+            let hint =
+                "if this is a file of the JMX exporter, remove the line `---` between it and its counter";
+            return Err(format!("this field is needed: {hint}"));
+        }
+        return Err(format!("this field is needed: one of {}", kinds()));
+    };
+    if let Some(kind) = Kind::ALL.into_iter().find(|kind| kind.as_str() == given) {
+        return Ok(kind);
+    }
+    let given: String = given.chars().take(40).collect();
+    let hint = match Kind::meant_by(&given) {
+        Some(kind) => format!("did you mean `{kind}`?"),
+        None => format!("it is one of {}", kinds()),
+    };
+    Err(format!("there is no kind `{given}`: {hint}"))
+}
+
+fn name_of_document(body: &Value) -> Result<Name, String> {
+    match body.get("name") {
+        None => Err("this field is needed".to_string()),
+        Some(Value::String(given)) => Name::new(given).map_err(|error| error.to_string()),
+        Some(_) => Err("a name must be text, such as web-01".to_string()),
+    }
 }
 
 fn kinds() -> String {

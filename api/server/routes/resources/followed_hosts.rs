@@ -25,15 +25,19 @@ pub(super) fn spare(state: &State, changes: &mut Vec<Change>) {
             _ => {}
         }
     }
-    let is_spared = |host: &Name| {
-        let object = state.object(Kind::Node, host)?;
-        let cluster = clusters.get(&object.spec.get::<Node>()?.cluster)?;
-        Some(is_followed(cluster, &object.meta.labels))
-    };
-    let spared: BTreeSet<Name> =
-        deleted(changes, Kind::Node).filter(|host| is_spared(host) == Some(true)).cloned().collect();
-    changes
-        .retain(|change| !matches!(change, Change::Delete { kind: Kind::Node, name, .. } if spared.contains(name)));
+    let spared: BTreeSet<Name> = deleted(changes, Kind::Node)
+        .filter(|host| would_be_added_again(state, &clusters, host))
+        .cloned()
+        .collect();
+    changes.retain(
+        |change| !matches!(change, Change::Delete { kind: Kind::Node, name, .. } if spared.contains(name)),
+    );
+}
+
+fn would_be_added_again(state: &State, clusters: &BTreeMap<&Name, &Cluster>, host: &Name) -> bool {
+    let Some(object) = state.object(Kind::Node, host) else { return false };
+    let cluster = object.spec.get::<Node>().and_then(|node| clusters.get(&node.cluster));
+    cluster.is_some_and(|cluster| is_followed(cluster, &object.meta.labels))
 }
 
 /// The hosts that must go with the clusters that these changes delete, each with its deletion.

@@ -98,18 +98,19 @@ impl DocumentType {
 pub(crate) fn describe_kinds() -> Value {
     let mut kinds = Kind::ALL;
     kinds.sort_by_key(|kind| DocumentType::of(*kind).group);
-    let describe = |kind: Kind| {
-        let DocumentType { schema, group, one, title, .. } = DocumentType::of(kind);
-        json!({
-            "group": group,
-            "kind": kind.as_str(),
-            "one": one,
-            "path": kind.plural(),
-            "schema": schema(),
-            "title": title,
-        })
-    };
-    kinds.into_iter().map(describe).collect()
+    kinds.into_iter().map(describe_kind).collect()
+}
+
+fn describe_kind(kind: Kind) -> Value {
+    let DocumentType { schema, group, one, title, .. } = DocumentType::of(kind);
+    json!({
+        "group": group,
+        "kind": kind.as_str(),
+        "one": one,
+        "path": kind.plural(),
+        "schema": schema(),
+        "title": title,
+    })
 }
 
 fn read<T: Document>(body: Value) -> Result<Draft<Fields>, Vec<FieldError>> {

@@ -89,8 +89,10 @@ impl<'a> MetricCheck<'a> {
         }
         let spec = after?;
         let Some(mut reader) = Reader::of(name, spec) else {
-            return self
-                .seeming_subtraction(&Reader { expressions: other_expressions(spec), clusters: vec![None] });
+            return self.accidental_subtraction(&Reader {
+                expressions: other_expressions(spec),
+                clusters: vec![None],
+            });
         };
         // An edit of another field is no occasion to repeat a warning.
         if let Some(earlier) = before.and_then(|spec| Reader::of(name, spec))
@@ -104,7 +106,7 @@ impl<'a> MetricCheck<'a> {
         if is_shipped {
             return None;
         }
-        self.seeming_subtraction(&reader).or_else(|| self.missing_metric(&reader))
+        self.accidental_subtraction(&reader).or_else(|| self.missing_metric(&reader))
     }
 
     fn counters_of(&self, reader: &Reader<'_>) -> Vec<(&'a Name, &'a Counter)> {
@@ -117,7 +119,7 @@ impl<'a> MetricCheck<'a> {
         counters
     }
 
-    fn seeming_subtraction(&self, reader: &Reader<'_>) -> Option<String> {
+    fn accidental_subtraction(&self, reader: &Reader<'_>) -> Option<String> {
         let words =
             Vec::from_iter(reader.expressions.iter().flat_map(|expression| unquoted_words(expression)));
         if !words.iter().any(|word| word.contains('-')) {
@@ -188,7 +190,6 @@ impl<'a> MetricCheck<'a> {
     }
 
     fn gives(&self, name: &Name, counter: &Counter, metric: &str) -> Gives {
-        let certainly = |does: bool| if does { Gives::Yes } else { Gives::No };
         let Some(filter) = counter.filter() else { return certainly(name.as_str() == metric) };
         // Relabelling can give a metric another name.
         if !filter.accepts(metric) && *filter.relabelling() == Default::default() {
@@ -226,6 +227,10 @@ impl<'a> MetricCheck<'a> {
         stored.is_complete = series.len() < limit && stored.names.iter().any(|name| !is_built_in(name));
         stored
     }
+}
+
+fn certainly(does: bool) -> Gives {
+    if does { Gives::Yes } else { Gives::No }
 }
 
 impl<'a> Reader<'a> {

@@ -134,7 +134,8 @@ fn filters_of<T: Document>(query: &mut Query) -> Filters {
     }
     Box::new(move |state, object| {
         let lookup = |kind, name: &Name| state.object(kind, name).map(|object| &object.spec);
-        let passes_all = |content: &T::Content| filters.iter().all(|(passes, wanted)| passes(content, &lookup, wanted));
+        let passes_all =
+            |content: &T::Content| filters.iter().all(|(passes, wanted)| passes(content, &lookup, wanted));
         filters.is_empty() || object.spec.get().is_some_and(passes_all)
     })
 }

@@ -24,7 +24,7 @@ pub(super) fn is_possible(counter: &Counter) -> bool {
 }
 
 fn reads_the_same(one: &Counter, other: &Counter) -> bool {
-    let both_keep = |metric| [one, other].iter().all(|counter| counter.filter().is_some_and(|filter| filter.accepts(metric)));
+    let both_keep = |metric| keeps(one, metric) && keeps(other, metric);
     match (&one.source, &other.source) {
         (CounterSource::Linux(_), CounterSource::Linux(_)) => both_keep("node_cpu_seconds_total"),
         (CounterSource::Jvm(one), CounterSource::Jvm(other)) => {
@@ -34,6 +34,10 @@ fn reads_the_same(one: &Counter, other: &Counter) -> bool {
         }
         _ => false,
     }
+}
+
+fn keeps(counter: &Counter, metric: &str) -> bool {
+    counter.filter().is_some_and(|filter| filter.accepts(metric))
 }
 
 fn shares_cluster(one: &Counter, other: &Counter) -> bool {

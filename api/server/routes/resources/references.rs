@@ -33,8 +33,11 @@ async fn list(request: Request) -> Answer {
     let before = cursor::<usize>(&mut query)?.unwrap_or(0);
     // A mistyped parameter is a better message than a missing one.
     query.finish()?;
-    let needed = || Problem::malformed("give `kind` and `name` of an object, such as `secret` and `ops-key`");
-    let used = kind.zip(name).ok_or_else(needed)?;
+    let Some(used) = kind.zip(name) else {
+        return Err(Problem::malformed(
+            "give `kind` and `name` of an object, such as `secret` and `ops-key`",
+        ));
+    };
     let caller = request.caller()?;
     let users = request.ctx.handle().read(|state| {
         caller.need_to_see(state, &ResourceRef::Object(used.0, used.1.clone()))?;

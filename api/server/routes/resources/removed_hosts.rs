@@ -2,6 +2,7 @@
 //! A document with `version: 0` is no export: it asks for a new host, as `rscaler create` does.
 
 use rscaler_access::VIEW;
+use rscaler_access::caller::Caller;
 use rscaler_model::{Cluster, FollowedInventory, Kind, Name, Spec};
 use rscaler_types::{Applied, Fields, Problem, ResourceRef};
 
@@ -15,28 +16,12 @@ pub(super) struct RemovedHosts(Vec<(usize, &'static str, Name)>);
 impl RemovedHosts {
     pub(super) fn take_from(request: &Request, documents: &mut Vec<Wanted>) -> Result<RemovedHosts, Problem> {
         let caller = request.caller()?;
-        let why_removed = |Wanted { kind, name, body }: &Wanted| {
-            // `true` hands a host over to the inventory, so a person has written it.
-            let key = body["labels"][FollowedInventory::HOST].as_str();
-            let was_listed = key.is_some_and(|key| key != "true");
-            // Machines are named after their cluster. Other documents need not be read twice.
-            let was_launched =
-                body["cluster"].as_str().is_some_and(|cluster| name.as_str().starts_with(&format!("{cluster}-")));
-            let may_be = *kind == Kind::Node && body["version"] != 0 && (was_listed || was_launched);
-            let draft = may_be.then(|| convert::read(*kind, body.clone()).ok()).flatten();
-            let Some(Fields::Ready(Spec::Node(node))) = draft.map(|draft| draft.spec) else { return None };
-            let cluster = ResourceRef::Object(Kind::Cluster, node.cluster.clone());
-            request.ctx.handle().read(|state| {
-                let spec = state.spec(Kind::Cluster, &node.cluster).and_then(Spec::get::<Cluster>);
-                let follows = spec.is_some_and(|cluster| cluster.inventory.is_some());
-                let why = if state.was_removed(name, &node) { "scaling has removed it" } else if was_listed && follows && state.node(name).is_none() { "its cluster's inventory decides whether it exists" } else { return None; };
-caller.has_for(state, VIEW, &cluster).then_some(why)
-            })
-        };
         let removed: Vec<_> = documents
             .iter()
             .enumerate()
-            .filter_map(|(at, document)| Some((at, why_removed(document)?, document.name.clone())))
+            .filter_map(|(at, document)| {
+                Some((at, why_removed(request, caller, document)?, document.name.clone()))
+            })
             .collect();
         removed.iter().rev().for_each(|(at, ..)| drop(documents.remove(*at)));
         Ok(RemovedHosts(removed))
@@ -72,4 +57,34 @@ caller.has_for(state, VIEW, &cluster).then_some(why)
             self.0.iter().fold(position, |position, (at, ..)| position + usize::from(*at <= position));
         format!("/{position}{}", &pointer[1 + first.len()..])
     }
+}
+
+/// Why the host of a document no longer exists. `None` for other documents, and if the caller may not see the host's cluster.
+fn why_removed(request: &Request, caller: &Caller, document: &Wanted) -> Option<&'static str> {
+    let Wanted { kind, name, body } = document;
+    // `true` hands a host over to the inventory, so a person has written it.
+    let key = body["labels"][FollowedInventory::HOST].as_str();
+    let was_listed = key.is_some_and(|key| key != "true");
+    // Machines are named after their cluster. Other documents need not be read twice.
+    let was_launched =
+        body["cluster"].as_str().is_some_and(|cluster| name.as_str().starts_with(&format!("{cluster}-")));
+    let may_be_removed = *kind == Kind::Node && body["version"] != 0 && (was_listed || was_launched);
+    if !may_be_removed {
+        return None;
+    }
+    let draft = convert::read(*kind, body.clone()).ok()?;
+    let Fields::Ready(Spec::Node(node)) = draft.spec else { return None };
+    let cluster = ResourceRef::Object(Kind::Cluster, node.cluster.clone());
+    request.ctx.handle().read(|state| {
+        let spec = state.spec(Kind::Cluster, &node.cluster).and_then(Spec::get::<Cluster>);
+        let follows = spec.is_some_and(|cluster| cluster.inventory.is_some());
+        let why = if state.was_removed(name, &node) {
+            "scaling has removed it"
+        } else if was_listed && follows && state.node(name).is_none() {
+            "its cluster's inventory decides whether it exists"
+        } else {
+            return None;
+        };
+        caller.has_for(state, VIEW, &cluster).then_some(why)
+    })
 }

@@ -31,20 +31,24 @@ fn cautious_fabric(action: &Action) -> Option<String> {
 }
 
 fn past_schedule(policy: &ScalingPolicy) -> Option<String> {
-    let sets_bounds = |rule: &ScalingRule| matches!(rule, ScalingRule::Schedule { min, max, .. } if min.is_some() || max.is_some());
     let warning =
         "the `min` and `max` of the most recent scheduled time apply at once; 0.1.0 waited for the next time";
     policy.rules.iter().any(sets_bounds).then(|| warning.to_string())
 }
 
+fn sets_bounds(rule: &ScalingRule) -> bool {
+    matches!(rule, ScalingRule::Schedule { min, max, .. } if min.is_some() || max.is_some())
+}
+
 fn shrinking_veto(policy: &ScalingPolicy) -> Option<String> {
-    let removes = |rule: &ScalingRule| {
-        matches!(
-            rule,
-            ScalingRule::Step { change: ScalingChange::Remove(_) | ScalingChange::RemovePercent(_), .. }
-        )
-    };
     let has_target = policy.rules.iter().any(|rule| matches!(rule, ScalingRule::Target { .. }));
     let warning = "the cluster shrinks only while a step rule with `remove` holds; in 0.1.0, a target rule could shrink it alone";
-    (has_target && policy.rules.iter().any(removes)).then(|| warning.to_string())
+    (has_target && policy.rules.iter().any(removes_hosts)).then(|| warning.to_string())
+}
+
+fn removes_hosts(rule: &ScalingRule) -> bool {
+    matches!(
+        rule,
+        ScalingRule::Step { change: ScalingChange::Remove(_) | ScalingChange::RemovePercent(_), .. }
+    )
 }

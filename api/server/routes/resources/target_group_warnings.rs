@@ -29,8 +29,10 @@ pub(super) fn warnings(
 }
 
 fn dropped_group(before: &Cluster, after: &Cluster) -> Option<String> {
-    let dropped =
-        before.target_groups.iter().find(|old| after.target_groups.iter().all(|group| group.arn != old.arn))?;
+    let dropped = before
+        .target_groups
+        .iter()
+        .find(|old| after.target_groups.iter().all(|group| group.arn != old.arn))?;
     Some(format!(
         "target group {} keeps its present targets. A host that is out of it now returns once it is in service",
         dropped.arn

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use argon2::password_hash::phc::PasswordHash;
 use argon2::password_hash::{PasswordHasher, PasswordVerifier};
 use argon2::{Algorithm, Argon2, Params, Version};
-use rscaler_model::{Name, Object, PasswordHash as StoredHash, Spec};
+use rscaler_model::{Name, Object, PasswordHash as StoredHash, Rights, Spec};
 
 use super::convert::Prepared;
 use crate::blocking;
@@ -23,24 +23,17 @@ pub(super) async fn prepare(
 ) -> Result<Prepared, Problem> {
     let present = existing.and_then(|object| object.spec.get::<rscaler_model::User>());
     let rights = user.rights().convert().map_err(|error| Problem::invalid(vec![error]))?;
-    let keep = |present: &rscaler_model::User| Prepared {
-        spec: Spec::User(Box::new(rscaler_model::User {
-            rights: rights.clone(),
-            password: present.password.clone(),
-        })),
-        keeps: true,
-        token: None,
-        warnings: Vec::new(),
-    };
     let Some(password) = user.password else {
-        let missing = || Problem::field("/password", "a new user needs a password");
-        return present.map(keep).ok_or_else(missing);
+        return match present {
+            Some(present) => Ok(with_present_password(present, rights)),
+            None => Err(Problem::field("/password", "a new user needs a password")),
+        };
     };
     check_password(&password, "/password")?;
     if let Some(present) = present
         && verify_password(ctx, name, password.clone(), Some(&present.password)).await?
     {
-        return Ok(keep(present));
+        return Ok(with_present_password(present, rights));
     }
     let password = seal_password(ctx, name, password).await?;
     Ok(Prepared {
@@ -49,6 +42,15 @@ pub(super) async fn prepare(
         token: None,
         warnings: Vec::new(),
     })
+}
+
+fn with_present_password(present: &rscaler_model::User, rights: Rights) -> Prepared {
+    Prepared {
+        spec: Spec::User(Box::new(rscaler_model::User { rights, password: present.password.clone() })),
+        keeps: true,
+        token: None,
+        warnings: Vec::new(),
+    }
 }
 
 /// Hashes a password with Argon2id, as peers do.

@@ -125,15 +125,17 @@ async fn test(mut request: Request) -> Answer {
     request.query()?.finish()?;
     let name = existing(&request, Kind::Action).await?;
     let TestAction { with } = request.json_or_default().await?;
-    let can_be_tested = |state: &State| {
-        let content = state.spec(Kind::Action, &name)?.get::<rscaler_model::Action>()?.kind.content();
-        Some(content.is_message() || matches!(content.type_name(), "ansible" | "fabric" | "puppet"))
-    };
-    if request.ctx.handle().read(can_be_tested) == Some(false) {
+    if request.ctx.handle().read(|state| can_be_tested(state, &name)) == Some(false) {
         return Err(Problem::field("", format!("`{name}` sends no message: run it on a host instead")));
     }
     let body = RunRequest { action: Some(name), with, ..RunRequest::default() };
     start(&request, body, Scope::default(), Target::Nowhere).await
+}
+
+/// `None` if there is no such action.
+fn can_be_tested(state: &State, name: &Name) -> Option<bool> {
+    let content = state.spec(Kind::Action, name)?.get::<rscaler_model::Action>()?.kind.content();
+    Some(content.is_message() || matches!(content.type_name(), "ansible" | "fabric" | "puppet"))
 }
 
 async fn anywhere(mut request: Request) -> Answer {
@@ -188,11 +190,7 @@ async fn on_nodes(mut request: Request) -> Answer {
     }
     // A name without `*` and `?` that no node has is a mistake.
     let mut named: Vec<Name> = selector.included().filter_map(|name| Name::new(name).ok()).collect();
-    let are_there = |state: &State| match named.iter().find(|name| state.node(name).is_none()) {
-        Some(name) => Err(missing(Kind::Node, name)),
-        None => Ok(()),
-    };
-    request.referred(are_there).await?;
+    request.referred(|state| check_nodes_exist(state, &named)).await?;
     let is_list = !named.is_empty() && named.len() == selector.included().count();
     let (nodes, target) = if is_list && selector.cluster.is_none() && selector.labels.0.is_empty() {
         // A list may be longer than a selector, so only its exclusions have to be one.
@@ -207,11 +205,7 @@ async fn on_nodes(mut request: Request) -> Answer {
     } else {
         let selector = checked(&request, selector).await?;
         let caller = request.caller()?;
-        let select = |state: &State| match seen(state, caller, &selector) {
-            nodes if nodes.is_empty() => Err(Problem::field("/nodes", format!("there are no {selector}"))),
-            nodes => Ok(nodes),
-        };
-        let nodes = request.referred(select).await?;
+        let nodes = request.referred(|state| select_nodes(state, caller, &selector)).await?;
         // Otherwise the selector could choose other nodes than those for which the rights are checked.
         let is_open = request.ctx.handle().read(|state| caller.operates_all(state, &selector));
         let target =
@@ -220,6 +214,21 @@ async fn on_nodes(mut request: Request) -> Answer {
     };
     let cluster = request.ctx.handle().read(|state| common_cluster(state, &nodes));
     start(&request, body, Scope { cluster, node: None }, target).await
+}
+
+fn check_nodes_exist(state: &State, named: &[Name]) -> Result<(), Problem> {
+    match named.iter().find(|name| state.node(name).is_none()) {
+        Some(name) => Err(missing(Kind::Node, name)),
+        None => Ok(()),
+    }
+}
+
+/// The hosts that a selector chooses and the caller may see. It is an error if there are none.
+fn select_nodes(state: &State, caller: &Caller, selector: &NodeSelector) -> Result<Vec<Name>, Problem> {
+    match seen(state, caller, selector) {
+        nodes if nodes.is_empty() => Err(Problem::field("/nodes", format!("there are no {selector}"))),
+        nodes => Ok(nodes),
+    }
 }
 
 /// The cluster of these nodes, if they all belong to the same one.
@@ -231,8 +240,7 @@ fn common_cluster(state: &State, nodes: &[Name]) -> Option<Name> {
 
 pub(crate) async fn existing(request: &Request, kind: Kind) -> Result<Name, Problem> {
     let name = request.name(0, kind)?;
-    let is_there = |state: &State| state.object(kind, &name).map(drop).ok_or_else(|| missing(kind, &name));
-    request.referred(is_there).await?;
+    request.referred(|state| state.object(kind, &name).map(drop).ok_or_else(|| missing(kind, &name))).await?;
     Ok(name)
 }
 

@@ -58,7 +58,10 @@ fn count_some(
         let is_seen = caller.sees(state, &ResourceRef::Run(run.id));
         for step in &run.steps {
             work += 1 + step.task_count();
-            if is_seen && let Some(action) = &step.action && let Some(tally) = tallies.get_mut(action) {
+            if is_seen
+                && let Some(action) = &step.action
+                && let Some(tally) = tallies.get_mut(action)
+            {
                 tally.add(state, run, step);
             }
         }
@@ -95,10 +98,11 @@ impl Tally {
         self.failed += u32::from(result == RunState::Failed);
         self.last_run.get_or_insert(LastRun { id: run.id.0, state: result, created: run.created.into() });
         if matches!(result, RunState::Succeeded | RunState::Failed) {
-            let tasks = || step.all_tasks().filter_map(|id| state.task(id));
-            let times =
-                tasks().next().map(|task| task.created).zip(tasks().filter_map(|task| task.finished).max());
-            self.took_ms.extend(times.map(|(began, ended)| ended.since(began).as_millis() as u64));
+            let began = step.all_tasks().find_map(|id| state.task(id)).map(|task| task.created);
+            let ended = step.all_tasks().filter_map(|id| state.task(id)?.finished).max();
+            if let (Some(began), Some(ended)) = (began, ended) {
+                self.took_ms.push(ended.since(began).as_millis() as u64);
+            }
         }
     }
 

@@ -1,9 +1,10 @@
 //! Additional routes of jobs: their starts, their plans, and their last runs.
 
+use rscaler_access::caller::Caller;
 use rscaler_access::{Access, On, VIEW};
 use rscaler_command::{Command, StartJob};
 use rscaler_model::{ActionKind, Kind, Name, Parameter, RunId, Scope, StepPart, Target};
-use rscaler_state::{StepPreview, job_queue};
+use rscaler_state::{State, StepPreview, job_queue};
 use rscaler_types::old_wording::{self, readable};
 use rscaler_types::{
     Arguments, JobPlan, JobRequest, JobState, LastRun, List, PlannedStep, Problem, ResourceRef, RunStarted,
@@ -96,8 +97,11 @@ pub(super) async fn plan_of(request: &Request, start: &StartJob) -> Result<JobPl
     }));
     plan.warnings.extend(scripts::check_start(request.ctx.handle(), start).await?);
     plan.warnings.extend(request.ctx.handle().read(|state| job_warnings::of_start(state, start, &steps)));
-    plan.batch_steps =
-        (0..).zip(&steps).filter(|(_, planned)| planned.step.part != StepPart::Once).map(|(index, _)| index).collect();
+    plan.batch_steps = (0..)
+        .zip(&steps)
+        .filter(|(_, planned)| planned.step.part != StepPart::Once)
+        .map(|(index, _)| index)
+        .collect();
     plan.steps = steps.into_iter().map(planned_step).collect();
     plan.warnings.extend(rollout_warnings::unreachable_hosts(request.ctx.handle(), &plan.steps));
     Ok(plan)
@@ -155,14 +159,18 @@ pub(super) fn prepare(
         // Once a value is sealed, nobody can check it against the patterns of the actions.
         let actions = job.steps.iter().filter_map(|step| Some((step, state.action_of_step(step)?)));
         let reached = actions.flat_map(|(step, action)| {
-            let is_reached = |parameter: &&Parameter| !step.options.with.contains_key(&parameter.name);
-            state.parameters_of(action).into_iter().filter(is_reached)
+            let parameters = state.parameters_of(action).into_iter();
+            parameters.filter(|parameter| !step.options.with.contains_key(&parameter.name))
         });
-        let secret = reached.filter(|parameter| parameter.secret && job.parameters.iter().any(|own| own.name == parameter.name));
+        let secret = reached.filter(|parameter| {
+            parameter.secret && job.parameters.iter().any(|own| own.name == parameter.name)
+        });
         Some((job.parameters.len(), job.parameters.iter().chain(secret).cloned().collect::<Vec<_>>()))
     });
     let (own, parameters) = parameters.ok_or_else(|| missing(Kind::Job, name))?;
-    if let Some(unknown) = given.keys().find(|given| parameters.iter().all(|parameter| parameter.name != **given)) {
+    if let Some(unknown) =
+        given.keys().find(|given| parameters.iter().all(|parameter| parameter.name != **given))
+    {
         let detail = Parameter::unknown_to(Kind::Job, &Vec::from_iter(&parameters[..own]), unknown);
         return Err(Problem::field(format!("/with/{unknown}"), detail));
     }
@@ -177,29 +185,29 @@ async fn list(request: Request) -> Answer {
     let caller = request.caller()?;
     let items: Vec<JobState> = request.ctx.handle().read(|state| {
         let last = state.last_runs_of_jobs();
-        let show = |name: &Name| {
-            // A caller who may start the job in some clusters sees only its runs there.
-            let sees_all_runs = caller.has_for(state, VIEW, &ResourceRef::Object(Kind::Job, name.clone()));
-            let is_seen = |run: &RunId| sees_all_runs || caller.sees(state, &ResourceRef::Run(*run));
-            let open_runs = state.open_runs_of(name).filter(is_seen).map(|run| run.0).collect();
-            let run = last.get(name).copied().filter(is_seen).and_then(|run| state.run(run));
-            let undone = run.and_then(|run| state.run(RunId(super::outcomes::undone_run(run)?)));
-            let outcome = undone.or(run).and_then(|run| super::outcomes::of(state, run));
-            let run =
-                run.map(|run| LastRun { id: run.id.0, state: run.state.into(), created: run.created.into() });
-            let titles = state.job(name).map(|job| super::step_titles(state, &job.steps));
-            let mut shown = JobState::new(name.clone(), open_runs, run, titles.unwrap_or_default());
-            shown.outcome = outcome;
-            shown
-        };
         let names = state.objects_of(Kind::Job).map(|(name, _)| name);
         let names = names.filter(|name| after.as_ref().is_none_or(|after| *name > after));
         let names = names.filter(|name| caller.sees(state, &ResourceRef::Object(Kind::Job, (*name).clone())));
-        names.take(limit).map(show).collect()
+        names.take(limit).map(|name| job_state(state, caller, name, last.get(name).copied())).collect()
     });
     let is_full = items.len() == limit;
-let next = if is_full { items.last().map(|last| last.name.to_string()) } else { None };
+    let next = if is_full { items.last().map(|last| last.name.to_string()) } else { None };
     reply::ok(&List { items, next })
+}
+
+fn job_state(state: &State, caller: &Caller, name: &Name, last_run: Option<RunId>) -> JobState {
+    // A caller who may start the job in some clusters sees only its runs there.
+    let sees_all_runs = caller.has_for(state, VIEW, &ResourceRef::Object(Kind::Job, name.clone()));
+    let is_seen = |run: &RunId| sees_all_runs || caller.sees(state, &ResourceRef::Run(*run));
+    let open_runs = state.open_runs_of(name).filter(is_seen).map(|run| run.0).collect();
+    let run = last_run.filter(is_seen).and_then(|run| state.run(run));
+    let undone = run.and_then(|run| state.run(RunId(super::outcomes::undone_run(run)?)));
+    let outcome = undone.or(run).and_then(|run| super::outcomes::of(state, run));
+    let run = run.map(|run| LastRun { id: run.id.0, state: run.state.into(), created: run.created.into() });
+    let titles = state.job(name).map(|job| super::step_titles(state, &job.steps));
+    let mut shown = JobState::new(name.clone(), open_runs, run, titles.unwrap_or_default());
+    shown.outcome = outcome;
+    shown
 }
 
 fn planned_step(preview: StepPreview) -> PlannedStep {

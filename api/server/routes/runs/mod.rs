@@ -24,7 +24,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rscaler_command::{Command, Rejection, RetryRun};
-use rscaler_model::{Name, PeerId, Right, RunId, Step, Target, TaskId, step_title};
+use rscaler_model::{Name, Parameter, PeerId, Right, RunId, Step, Target, TaskId, step_title};
 use rscaler_state::State;
 use utoipa::openapi::Required;
 
@@ -161,15 +161,20 @@ async fn list_runs(request: Request) -> Answer {
 
 /// Whether a run was started for a node, alone or together with others.
 pub(super) fn is_about(run: &rscaler_model::Run, node: &Name) -> bool {
-    let names =
-        |step: &rscaler_model::RunStep| matches!(&step.target, Target::These(nodes) if nodes.contains(node));
-    run.scope.node.as_ref() == Some(node) || run.steps.iter().any(names)
+    run.scope.node.as_ref() == Some(node)
+        || run.steps.iter().any(|step| matches!(&step.target, Target::These(nodes) if nodes.contains(node)))
 }
 
 /// The titles of the steps of a job or a trigger.
 pub(super) fn step_titles(state: &State, steps: &[Step]) -> Vec<String> {
-    let title = |step: &Step| state.action_of_step(step).map(|action| step_title(step.named(), action));
-    steps.iter().map(|step| title(step).unwrap_or_else(|| step.action.to_string())).collect()
+    steps.iter().map(|step| title_of(state, step)).collect()
+}
+
+fn title_of(state: &State, step: &Step) -> String {
+    match state.action_of_step(step) {
+        Some(action) => step_title(step.named(), action),
+        None => step.action.to_string(),
+    }
 }
 
 /// A run with the actions of its steps. Collected while the state is locked, converted afterwards.
@@ -220,7 +225,8 @@ impl RunRows {
         let asking = u32::try_from(state.questions_in(run.id)).unwrap_or(u32::MAX);
         let projects =
             state.used_versions(run.id).into_iter().map(|(name, used)| UsedProject::new(name, &used));
-        let alert = run.cause.trigger().and(state.alerts_of_run(run).0.first()).map(|first| first.alert.summary());
+        let alert =
+            run.cause.trigger().and(state.alerts_of_run(run).0.first()).map(|first| first.alert.summary());
         RunRows {
             run: Arc::clone(run),
             asking,
@@ -290,13 +296,7 @@ async fn retry_run(mut request: Request) -> Answer {
     let id: RunId = request.id(0, "run")?;
     request.query()?.finish()?;
     let RetryRequest { failed_only, with } = request.json_or_default().await?;
-    let secret_parameters = |state: &State| {
-        let steps = &state.run(id).ok_or_else(|| Problem::not_found("run", id))?.steps;
-        let parameters =
-            steps.iter().filter_map(|step| state.plan(&step.plan)).flat_map(|action| &action.parameters);
-        Ok::<_, Problem>(parameters.filter(|parameter| parameter.secret).cloned().collect::<Vec<_>>())
-    };
-    let parameters = request.referred(secret_parameters).await?;
+    let parameters = request.referred(|state| secret_parameters(state, id)).await?;
     if let Some(name) = with.keys().find(|name| parameters.iter().all(|parameter| parameter.name != **name)) {
         let detail = "only secret parameters are given again: for other values, start a new run";
         return Err(Problem::field(format!("/with/{name}"), detail));
@@ -307,10 +307,19 @@ async fn retry_run(mut request: Request) -> Answer {
     let conflicts = request.ctx.handle().read(|state| job_warnings::of_retry(state, id));
     let reply = request.submit(0, Command::RetryRun(RetryRun { run: id, failed_only, with })).await?;
     let risk = request.ctx.handle().read(|state| state.risk_of_mixed_results(state.run(id)?));
-    let warning =
-        match risk { Some(risk) if failed_only => Some(format!("{risk}: if it does, repeat all of that run")), _ => None, };
+    let warning = match risk {
+        Some(risk) if failed_only => Some(format!("{risk}: if it does, repeat all of that run")),
+        _ => None,
+    };
     let warnings = Vec::from_iter(warning.into_iter().chain(conflicts));
     Ok(reply::warning(act::started(&request, &reply).await?, &warnings))
+}
+
+fn secret_parameters(state: &State, id: RunId) -> Result<Vec<Parameter>, Problem> {
+    let steps = &state.run(id).ok_or_else(|| Problem::not_found("run", id))?.steps;
+    let parameters =
+        steps.iter().filter_map(|step| state.plan(&step.plan)).flat_map(|action| &action.parameters);
+    Ok(parameters.filter(|parameter| parameter.secret).cloned().collect())
 }
 
 async fn pause(mut request: Request, paused: bool) -> Answer {
@@ -318,8 +327,13 @@ async fn pause(mut request: Request, paused: bool) -> Answer {
     request.query()?.finish()?;
     no_body(&mut request).await?;
     request.submit(0, Command::PauseRun { run: id, paused }).await?;
-    let is_done = |run: &&Arc<rscaler_model::Run>| run.is_paused == paused || run.finished.is_some();
-    request.ctx.wait_for(|state| state.run(id).filter(is_done).map(drop)).await;
+    request
+        .ctx
+        .wait_for(|state| {
+            let run = state.run(id)?;
+            (run.is_paused == paused || run.finished.is_some()).then_some(())
+        })
+        .await;
     reply::ok(&find_run(&request, id)?)
 }
 
@@ -327,25 +341,33 @@ async fn decide(mut request: Request, approved: bool) -> Answer {
     let id: RunId = request.id(0, "run")?;
     request.query()?.finish()?;
     let decision: Decision = request.json_or_default().await?;
-    let rule = |state: &State| {
-        let run = state.run(id).ok_or_else(|| Problem::not_found("run", id))?;
-        let step = decision.step.unwrap_or(run.current);
-        let approval = run.steps.get(step as usize).and_then(|step| step.approval.as_ref());
-        let none = || Rejection::conflict(format!("run {id} does not wait for approval"));
-        Ok::<_, Problem>((step, approval.ok_or_else(none)?.rule))
-    };
-    let (step, rule) = request.referred(rule).await?;
+    let (step, rule) = request.referred(|state| approval_rule(state, id, decision.step)).await?;
     let caller = request.caller()?.without_jobs();
     request
         .ctx
         .handle()
         .read(|state| caller.need_for(state, Right::Role(rule.role), &ResourceRef::Run(id)))?;
     request.submit(0, Command::DecideStep { run: id, step, approved }).await?;
-    let is_decided = |state: &State| {
-        state.run(id)?.steps.get(step as usize)?.approval.as_ref()?.decision.as_ref().map(drop)
-    };
-    request.ctx.wait_for(is_decided).await;
+    request.ctx.wait_for(|state| approval_of(state.run(id)?, step)?.decision.as_ref().map(drop)).await;
     reply::ok(&find_run(&request, id)?)
+}
+
+/// The step that a decision is about, which is the current one unless `step` is given, and the rule for its approval.
+fn approval_rule(
+    state: &State,
+    id: RunId,
+    step: Option<u32>,
+) -> Result<(u32, rscaler_model::Approval), Problem> {
+    let run = state.run(id).ok_or_else(|| Problem::not_found("run", id))?;
+    let step = step.unwrap_or(run.current);
+    let Some(approval) = approval_of(run, step) else {
+        return Err(Rejection::conflict(format!("run {id} does not wait for approval")).into());
+    };
+    Ok((step, approval.rule))
+}
+
+fn approval_of(run: &rscaler_model::Run, step: u32) -> Option<&rscaler_model::StepApproval> {
+    run.steps.get(step as usize)?.approval.as_ref()
 }
 
 /// Reads the body of a request that needs none: it may be missing or `{}`.
@@ -382,30 +404,20 @@ async fn list_tasks(request: Request) -> Answer {
     let limit = query.limit()?;
     let before = cursor::<u64>(&mut query)?.map(TaskId);
     let run = query.value::<RunId>("run")?;
-    let wanted = wanted_state(&mut query)?;
-    let node = query.value::<Name>("node")?;
-    let peer = query.value::<u64>("peer")?.map(PeerId);
-    let action = query.value::<Name>("action")?;
+    let filter = TaskFilter {
+        wanted: wanted_state(&mut query)?,
+        node: query.value("node")?,
+        peer: query.value::<u64>("peer")?.map(PeerId),
+        action: query.value("action")?,
+    };
     query.finish()?;
     let caller = request.caller()?;
     let (found, next) = request.ctx.handle().read(|state| {
         let passes = |task: &&Arc<rscaler_model::Task>| {
-            node.as_ref().is_none_or(|wanted| task.node.as_ref() == Some(wanted))
-                && peer.is_none_or(|wanted| task.peer() == Some(wanted))
-                && match wanted {
-                    Wanted::Any => true,
-                    Wanted::Open => !task.state.is_final(),
-                    Wanted::Asking => task.question.is_some(),
-                    Wanted::In(state) => TaskState::from(task.state) == state,
-                }
-                && action.as_ref().is_none_or(|wanted| {
-                    let step = state.run(task.run).and_then(|run| run.steps.get(task.step as usize));
-                    step.is_some_and(|step| step.action.as_ref() == Some(wanted))
-                })
-                && caller.sees(state, &ResourceRef::Task(task.id))
+            filter.passes(state, task) && caller.sees(state, &ResourceRef::Task(task.id))
         };
         let earlier = |task: &TaskId| before.is_none_or(|before| *task < before);
-        let page = match (run, &wanted) {
+        let page = match (run, &filter.wanted) {
             (Some(run), _) => {
                 let mut tasks = state.tasks_of(run);
                 tasks.sort_unstable();
@@ -426,6 +438,31 @@ async fn list_tasks(request: Request) -> Answer {
     });
     let items: Vec<Task> = found.iter().map(FoundTask::show).collect();
     reply::ok(&List { items, next: next.map(|id| id.to_string()) })
+}
+
+/// The filters of the list of tasks.
+struct TaskFilter {
+    wanted: Wanted,
+    node: Option<Name>,
+    peer: Option<PeerId>,
+    action: Option<Name>,
+}
+
+impl TaskFilter {
+    fn passes(&self, state: &State, task: &rscaler_model::Task) -> bool {
+        self.node.as_ref().is_none_or(|wanted| task.node.as_ref() == Some(wanted))
+            && self.peer.is_none_or(|wanted| task.peer() == Some(wanted))
+            && match self.wanted {
+                Wanted::Any => true,
+                Wanted::Open => !task.state.is_final(),
+                Wanted::Asking => task.question.is_some(),
+                Wanted::In(state) => TaskState::from(task.state) == state,
+            }
+            && self.action.as_ref().is_none_or(|wanted| {
+                let step = state.run(task.run).and_then(|run| run.steps.get(task.step as usize));
+                step.is_some_and(|step| step.action.as_ref() == Some(wanted))
+            })
+    }
 }
 
 fn numbered(task: &Arc<rscaler_model::Task>) -> (u64, &Arc<rscaler_model::Task>) {

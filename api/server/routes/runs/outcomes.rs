@@ -24,7 +24,9 @@ pub(super) fn of(state: &State, run: &Run) -> Option<String> {
 pub(super) fn automatic_rollback(state: &State, run: &Run) -> Option<AutomaticRollback> {
     let rollbacks = rollbacks_of(state, run);
     let first = rollbacks.first()?;
-if undone_run(run).is_some() { return None; }
+    if undone_run(run).is_some() {
+        return None;
+    }
     let mut hosts = Vec::from_iter(chosen_hosts(first));
     hosts.retain(|host| match &first.rollout {
         Some(rollout) => rollout.hosts.get(host).is_some_and(|progress| progress.state == HostState::Done),
@@ -110,13 +112,9 @@ fn failed_hosts(state: &State, run: &Run) -> Vec<Name> {
 fn doubts(state: &State, rollback: &Run, left_out: &[Name], failed: &[Name]) -> String {
     let tasks = state.tasks_of(rollback.id).into_iter().filter_map(|id| state.task(id));
     let begun = BTreeSet::from_iter(tasks.filter(|task| task.has_begun()).map(|task| task.node.as_ref()));
-    let is_reached = |host: &Name| match &rollback.rollout {
-        Some(rollout) => rollout.hosts.get(host).is_some_and(|progress| progress.changed.is_some()),
-        None if rollback.left_out.iter().any(|left_out| left_out.node == *host) => false,
-        None => begun.contains(&Some(host)) || begun.contains(&None),
-    };
     let hosts = rollback.unconfirmed.iter().chain(left_out).filter(|host| !failed.contains(host));
-    let (unconfirmed, unreached): (Vec<Name>, Vec<Name>) = hosts.cloned().partition(is_reached);
+    let (unconfirmed, unreached): (Vec<Name>, Vec<Name>) =
+        hosts.cloned().partition(|host| has_reached(rollback, &begun, host));
     let mut text = String::new();
     for (words, hosts) in [("the version is unconfirmed on", unconfirmed), ("not rolled back on", unreached)]
     {
@@ -125,6 +123,15 @@ fn doubts(state: &State, rollback: &Run, left_out: &[Name], failed: &[Name]) -> 
         }
     }
     text
+}
+
+/// `begun` has the host of each task that has begun; `None` stands for a task without a host.
+fn has_reached(rollback: &Run, begun: &BTreeSet<Option<&Name>>, host: &Name) -> bool {
+    match &rollback.rollout {
+        Some(rollout) => rollout.hosts.get(host).is_some_and(|progress| progress.changed.is_some()),
+        None if rollback.left_out.iter().any(|left_out| left_out.node == *host) => false,
+        None => begun.contains(&Some(host)) || begun.contains(&None),
+    }
 }
 
 fn on(hosts: &[Name]) -> String {

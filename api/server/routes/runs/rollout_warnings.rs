@@ -9,7 +9,7 @@ use rscaler_state::clusters::is_serving;
 use rscaler_state::{State, StepPreview};
 use rscaler_types::PlannedStep;
 
-use crate::routes::fleet::node_states::stand;
+use crate::routes::fleet::node_states::host_status;
 use crate::routes::reply::and_more;
 
 /// Names only hosts that the plan names anyway, and no reason: a grant for a job shows nothing else of a host.
@@ -17,13 +17,15 @@ pub(super) fn unreachable_hosts(handle: &Handle, steps: &[PlannedStep]) -> Optio
     const NAMED_MAX: usize = 8;
     let planned: BTreeSet<&Name> =
         steps.iter().filter(|step| !step.skipped).flat_map(|step| &step.nodes).collect();
-    let is_down = |node: &Name| {
-        handle.read(|state| stand(state, node.clone())).is_some_and(|status| status.state == "unreachable")
-    };
-    let down: Vec<&str> = planned.into_iter().filter(|node| is_down(node)).map(Name::as_str).collect();
+    let down: Vec<&str> =
+        planned.into_iter().filter(|node| is_unreachable(handle, node)).map(Name::as_str).collect();
     let named = down[..down.len().min(NAMED_MAX)].join(", ");
     let more = and_more(down.len().saturating_sub(NAMED_MAX));
     (!down.is_empty()).then(|| format!("{named}{more} cannot be reached now"))
+}
+
+fn is_unreachable(handle: &Handle, node: &Name) -> bool {
+    handle.read(|state| host_status(state, node.clone())).is_some_and(|status| status.state == "unreachable")
 }
 
 /// A batch is made smaller if it would take all hosts that serve, but it can't be smaller than one.
@@ -58,22 +60,29 @@ pub(crate) fn with_any_numbers(condition: &str) -> String {
 pub(super) async fn unknown_metrics(handle: &Handle, steps: &[StepPreview]) -> Vec<String> {
     let conditions = Vec::from_iter((1..).zip(steps).filter_map(|(number, preview)| {
         let ActionKind::Verify(verify) = &preview.action.kind else { return None };
-        if preview.is_skipped { return None; }
-let nodes = preview.nodes.as_ref().ok()?;
+        if preview.is_skipped {
+            return None;
+        }
+        let nodes = preview.nodes.as_ref().ok()?;
         let node = handle.read(|state| nodes.iter().find(|node| state.is_in_service(node)).cloned())?;
         Some((number, verify.clone(), node))
     }));
     let handle = handle.clone();
-    let warn = move || {
-        let now = handle.read(|state| state.clock().wall);
-        let of_step = |(number, verify, node): (u32, VerifyAction, Name)| {
-            let mut conditions = verify.expressions().map(|condition| with_any_numbers(condition));
-            let metric = conditions.find_map(|condition| missing_metric(&handle, &condition, &node, now))?;
-            Some(format!(
+    tokio::task::spawn_blocking(move || missing_metrics(&handle, conditions)).await.unwrap_or_default()
+}
+
+/// Checks each `verify`, which comes with the number of its step, on one host. Blocks.
+fn missing_metrics(handle: &Handle, steps: Vec<(u32, VerifyAction, Name)>) -> Vec<String> {
+    let now = handle.read(|state| state.clock().wall);
+    let mut warnings = Vec::new();
+    for (number, verify, node) in steps {
+        let mut conditions = verify.expressions().map(|condition| with_any_numbers(condition));
+        if let Some(metric) = conditions.find_map(|condition| missing_metric(handle, &condition, &node, now))
+        {
+            warnings.push(format!(
                 "step {number} verifies `{metric}`, but `{node}` has no such metric: unless the job brings it, the step fails"
-            ))
-        };
-        conditions.into_iter().filter_map(of_step).collect()
-    };
-    tokio::task::spawn_blocking(warn).await.unwrap_or_default()
+            ));
+        }
+    }
+    warnings
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use rscaler_model::secrets::sha256;
 use rscaler_model::{OutputChunk, RunId, Stream, Task, TaskState};
+use rscaler_state::State;
 use tokio::sync::Semaphore;
 
 use crate::blocking;
@@ -45,17 +46,19 @@ async fn show(request: Request) -> Answer {
         let _turn = turn;
         let with_output = tasks.chunks(TASKS_AT_ONCE).flat_map(|ids| {
             handle.read(|state| {
-                let chunks =
-                    |task: &Arc<Task>| state.output(task.id, 0).map(|(_, chunk)| Arc::clone(chunk)).collect();
                 ids.iter()
                     .filter_map(|id| state.task(*id))
-                    .map(|task| (Arc::clone(task), chunks(task)))
+                    .map(|task| (Arc::clone(task), chunks_of(state, task)))
                     .collect::<Vec<_>>()
             })
         });
         group(with_output, search.as_deref())
     });
     reply::ok(&output.await.map_err(|error| Problem::internal(&error))?)
+}
+
+fn chunks_of(state: &State, task: &Task) -> Vec<Arc<OutputChunk>> {
+    state.output(task.id, 0).map(|(_, chunk)| Arc::clone(chunk)).collect()
 }
 
 fn group(tasks: impl Iterator<Item = (Arc<Task>, Vec<Arc<OutputChunk>>)>, search: Option<&str>) -> RunOutput {

@@ -125,7 +125,7 @@ async fn list(request: Request) -> Answer {
         names.take(limit).filter_map(|name| ScheduleRows::new(state, name)).collect()
     });
     let is_full = found.len() == limit;
-let next = if is_full { found.last().map(|last| last.state.name.to_string()) } else { None };
+    let next = if is_full { found.last().map(|last| last.state.name.to_string()) } else { None };
     reply::ok(&List { items: found.into_iter().map(ScheduleRows::show).collect::<Vec<_>>(), next })
 }
 

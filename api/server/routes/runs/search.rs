@@ -42,7 +42,9 @@ pub(super) struct Search {
 impl Search {
     pub(super) fn read(query: &mut Query) -> Result<Search, Problem> {
         let causes = query.text("cause");
-        if let Some(wrong) = causes.iter().flat_map(|list| list.split(',')).find(|cause| !CAUSES.contains(cause)) {
+        if let Some(wrong) =
+            causes.iter().flat_map(|list| list.split(',')).find(|cause| !CAUSES.contains(cause))
+        {
             return Err(Problem::malformed(format!(
                 "parameter `cause`: `{wrong}` is none of {}",
                 CAUSES.join(", ")
@@ -68,19 +70,21 @@ impl Search {
     }
 
     pub(super) fn finds(&self, state: &State, run: &Run) -> bool {
-        let is = |wanted: &Option<Name>, found: Option<&Name>| wanted.is_none() || wanted.as_ref() == found;
-        let told_of =
+        let message_source =
             if let Cause::Notification(message) = &run.cause { Some(&message.source.1) } else { None };
         self.state.is_none_or(|state| RunState::from(run.state) == state)
-            && is(&self.cluster, run.scope.cluster.as_ref())
-            && is(&self.trigger, run.cause.trigger())
-            && is(&self.schedule, run.cause.schedule())
-            && is(&self.job, job_of(state, run))
-            && is(&self.messages_of, told_of)
+            && passes(&self.cluster, run.scope.cluster.as_ref())
+            && passes(&self.trigger, run.cause.trigger())
+            && passes(&self.schedule, run.cause.schedule())
+            && passes(&self.job, job_of(state, run))
+            && passes(&self.messages_of, message_source)
             && (self.action.is_none() || run.steps.iter().any(|step| step.action == self.action))
             && self.from.is_none_or(|from| from.0 <= run.created)
             && self.to.is_none_or(|to| run.created < to.0)
-            && self.causes.as_ref().is_none_or(|causes| causes.split(',').any(|cause| cause == run.cause.as_str()))
+            && self
+                .causes
+                .as_ref()
+                .is_none_or(|causes| causes.split(',').any(|cause| cause == run.cause.as_str()))
             && self.node.as_ref().is_none_or(|wanted| is_about(run, wanted))
             && (!self.held
                 || run.is_paused
@@ -90,21 +94,7 @@ impl Search {
     }
 
     fn mentions(&self, state: &State, run: &Run, wanted: &str) -> bool {
-        let has = |text: &str| text.to_lowercase().contains(wanted);
-        let is_in = |name: &Name| name.as_str().contains(wanted);
-        let is_in_step = |step: &RunStep| {
-            let is_in_plan =
-                || state.plan(&step.plan).is_some_and(|plan| has(&plan.summary()) || has(script(plan)));
-            let nodes = match &step.target {
-                Target::These(nodes) => &nodes[..],
-                Target::Named(node) => std::slice::from_ref(node),
-                _ => &[],
-            };
-            let reached = step.all_tasks().filter_map(|id| state.task(id)?.node.as_ref());
-            step.action.iter().chain(nodes).chain(reached).any(is_in)
-                || plain_values(&step.with).any(|(name, value)| has(&format!("{name}={value}")))
-                || *self.searched.borrow_mut().entry(step.plan).or_insert_with(is_in_plan)
-        };
+        let has = |text: &str| contains_in_any_case(text, wanted);
         let names = [
             run.scope.cluster.as_ref(),
             run.scope.node.as_ref(),
@@ -112,13 +102,42 @@ impl Search {
             run.cause.schedule(),
             job_of(state, run),
         ];
-        names.into_iter().flatten().any(is_in)
+        names.into_iter().flatten().any(|name| name.as_str().contains(wanted))
             || run.job.as_ref().is_some_and(|job| has(&job_text(job)))
             || run.reason.as_deref().is_some_and(has)
             || matches!(&run.cause, Cause::Scaling { reason, .. } if has(reason))
             || matches!(&run.cause, Cause::Notification(message) if has(&message.title()))
-            || run.steps.iter().any(is_in_step)
+            || run.steps.iter().any(|step| self.step_mentions(state, step, wanted))
     }
+
+    fn step_mentions(&self, state: &State, step: &RunStep, wanted: &str) -> bool {
+        let has = |text: &str| contains_in_any_case(text, wanted);
+        let nodes = match &step.target {
+            Target::These(nodes) => &nodes[..],
+            Target::Named(node) => std::slice::from_ref(node),
+            _ => &[],
+        };
+        let reached = step.all_tasks().filter_map(|id| state.task(id)?.node.as_ref());
+        if step.action.iter().chain(nodes).chain(reached).any(|name| name.as_str().contains(wanted))
+            || plain_values(&step.with).any(|(name, value)| has(&format!("{name}={value}")))
+        {
+            return true;
+        }
+        let mut searched = self.searched.borrow_mut();
+        *searched.entry(step.plan).or_insert_with(|| {
+            state.plan(&step.plan).is_some_and(|plan| has(&plan.summary()) || has(script(plan)))
+        })
+    }
+}
+
+/// Whether a filter is not set, or has the name that was found.
+fn passes(wanted: &Option<Name>, found: Option<&Name>) -> bool {
+    wanted.is_none() || wanted.as_ref() == found
+}
+
+/// `wanted` must be in lower case.
+fn contains_in_any_case(text: &str, wanted: &str) -> bool {
+    text.to_lowercase().contains(wanted)
 }
 
 fn plain_values(with: &Arguments) -> impl Iterator<Item = (&String, &str)> {

@@ -74,7 +74,10 @@ async fn list(request: Request) -> Answer {
         let runs = state.runs_before(before).map(|run| {
             let is_wanted = node.is_none() || run.scope.node == node;
             let found = if is_wanted { session(state, run) } else { None };
-            match found { Some(found) if caller.sees(state, &ResourceRef::Run(run.id)) => (run.id.0, Some(found)), _ => (run.id.0, None), }
+            match found {
+                Some(found) if caller.sees(state, &ResourceRef::Run(run.id)) => (run.id.0, Some(found)),
+                _ => (run.id.0, None),
+            }
         });
         page(runs, limit, Option::is_some)
     });
@@ -97,8 +100,11 @@ async fn recording(request: Request) -> Answer {
 
 /// Drops lines that were cut with the middle of the recording.
 fn whole_lines(text: &[u8]) -> Vec<u8> {
-    let is_whole = |line: &&[u8]| serde_json::from_slice::<serde::de::IgnoredAny>(line).is_ok();
-    text.split_inclusive(|byte| *byte == b'\n').filter(is_whole).flatten().copied().collect()
+    text.split_inclusive(|byte| *byte == b'\n').filter(|line| is_json(line)).flatten().copied().collect()
+}
+
+fn is_json(line: &[u8]) -> bool {
+    serde_json::from_slice::<serde::de::IgnoredAny>(line).is_ok()
 }
 
 #[cfg(test)]

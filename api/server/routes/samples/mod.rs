@@ -34,25 +34,6 @@ const HOUR_MS: i64 = 3_600_000;
 const AFTER_LEAVING_MS: i64 = 2 * rscaler_series::FUTURE_MS;
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
-    let samples = |path: &str, on: On, summary: &str, handler| {
-        Endpoint::get(path, Access::VIEWER.on(on), summary, handler)
-            .query(
-                "from",
-                "Start of the time range, inclusive: RFC 3339, ms since the Unix epoch, or relative to now, such as \
-                 `-1h`. Default: an hour before `to`.",
-            )
-            .query("to", "End of the time range, exclusive. Default: now. With `step`, the range is extended to whole steps.")
-            .query("step", "Combine the samples of each step of this length, such as `1m`. Default: return samples as they are stored.")
-            .query("agg", "How the samples of a step are combined: avg (default), min, max, sum, count, last, rate.")
-            .query("across", "Combine all series into one: avg, min, max, sum, count. Requires `step`.")
-            .query("instance", "Only the series of this instance.")
-            .answers::<SamplesAnswer>(200, "One item for each series that has samples in the time range.")
-    };
-    type Handler = fn(Request) -> futures::future::BoxFuture<'static, Answer>;
-    let of_cluster: Handler = |request| Box::pin(of_cluster(request));
-    let of_scaling: Handler = |request| Box::pin(of_scaling(request));
-    let of_node: Handler = |request| Box::pin(of_node(request));
-    let of_jvm: Handler = |request| Box::pin(of_jvm(request));
     vec![
         Endpoint::get("/api/v1/series", Access::VIEWER.somewhere(), "Lists series, sorted by host", list)
             .pages()
@@ -61,37 +42,37 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .query("jvm", "Only series of this JVM.")
             .query("counter", "Only series of this counter.")
             .answers::<List<SeriesInfo>>(200, "One page of the list."),
-        samples(
+        samples_endpoint(
             "/api/v1/clusters/{name}/counters/{counter}/samples", On::Anywhere,
             "Returns the samples of a counter on all hosts of a cluster",
-            of_cluster,
+            |request| Box::pin(of_cluster(request)),
         )
         .describe(
             "These include the hosts that it had in the time range, and that were removed or have moved since. Their series have \
              `former`. That holds for a deleted cluster, too. A series of the whole cluster has no `node`.",
         ),
-        samples(
+        samples_endpoint(
             "/api/v1/clusters/{name}/scaling/samples", On::Object(Kind::Cluster),
             "Returns the recorded sizes of a cluster, and what the rules of its scaling policy measured",
-            of_scaling,
+            |request| Box::pin(of_scaling(request)),
         )
         .describe(
             "They are recorded every ten seconds, and stay when hosts are removed. The series have the instances `actual` (hosts in \
              service), `desired`, and one for each measure, such as `avg(load1)`.",
         ),
-        samples(
+        samples_endpoint(
             "/api/v1/nodes/{name}/counters/{counter}/samples", On::Anywhere,
             "Returns the samples of a counter on a host",
-            of_node,
+            |request| Box::pin(of_node(request)),
         )
         .describe(
             "The samples of removed hosts of this name, and those from before the host moved to its cluster, are series of their own. \
              They have `former`, and need the right for the cluster in which they were measured.",
         ),
-        samples(
+        samples_endpoint(
             "/api/v1/nodes/{name}/jvms/{jvm}/counters/{counter}/samples", On::Anywhere,
             "Returns the samples of a counter from a JVM of a host",
-            of_jvm,
+            |request| Box::pin(of_jvm(request)),
         ),
         Endpoint::post(
             "/api/v1/samples",
@@ -109,6 +90,24 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         .body::<LabelledSamples>()
         .answers::<SamplesPushed>(200, "How many samples were stored."),
     ]
+}
+
+type Handler = fn(Request) -> futures::future::BoxFuture<'static, Answer>;
+
+/// An endpoint that returns samples, with the parameters that all of them have.
+fn samples_endpoint(path: &str, on: On, summary: &str, handler: Handler) -> Endpoint {
+    Endpoint::get(path, Access::VIEWER.on(on), summary, handler)
+        .query(
+            "from",
+            "Start of the time range, inclusive: RFC 3339, ms since the Unix epoch, or relative to now, such as \
+             `-1h`. Default: an hour before `to`.",
+        )
+        .query("to", "End of the time range, exclusive. Default: now. With `step`, the range is extended to whole steps.")
+        .query("step", "Combine the samples of each step of this length, such as `1m`. Default: return samples as they are stored.")
+        .query("agg", "How the samples of a step are combined: avg (default), min, max, sum, count, last, rate.")
+        .query("across", "Combine all series into one: avg, min, max, sum, count. Requires `step`.")
+        .query("instance", "Only the series of this instance.")
+        .answers::<SamplesAnswer>(200, "One item for each series that has samples in the time range.")
 }
 
 /// Maximum number of series that are looked at for one page, because the state is locked meanwhile. The page may
@@ -168,7 +167,8 @@ async fn list(request: Request) -> Answer {
                 if found.len() == limit || looked_at == LOOKED_AT_MAX {
                     return (found, last.map(|(node, id)| format!("{node}/{id}")));
                 }
-                (looked_at, last) = (looked_at + 1, Some((name.clone(), id.0)));
+                looked_at += 1;
+                last = Some((name.clone(), id.0));
                 let Some(key) = store.key(id) else { continue };
                 if !key.is_labelled() && (jvm.is_none() || jvm.as_deref() == key.jvm.as_deref()) {
                     found.push(info(state, key, id));
@@ -234,18 +234,19 @@ async fn of_scaling(request: Request) -> Answer {
 async fn of_node(request: Request) -> Answer {
     let node = request.name(0, Kind::Node)?;
     let counter = request.name(1, Kind::Counter)?;
-    samples(&request, &counter, None, |state, _| namesakes(&request, state, &node)).await
+    samples(&request, &counter, None, |state, _| places_with_name(&request, state, &node)).await
 }
 
 async fn of_jvm(request: Request) -> Answer {
     let node = request.name(0, Kind::Node)?;
     let jvm = request.name(1, "jvm")?;
     let counter = request.name(2, Kind::Counter)?;
-    samples(&request, &counter, Some(jvm.to_string()), |state, _| namesakes(&request, state, &node)).await
+    samples(&request, &counter, Some(jvm.to_string()), |state, _| places_with_name(&request, state, &node))
+        .await
 }
 
 /// The node of this name and the former ones, as their series name them, as far as the caller may see them.
-fn namesakes(request: &Request, state: &State, node: &Name) -> Result<Vec<String>, Problem> {
+fn places_with_name(request: &Request, state: &State, node: &Name) -> Result<Vec<String>, Problem> {
     let caller = request.caller()?;
     let former = state.former_nodes_named(node).filter(|former| caller.has_for_former(state, VIEW, former));
     let mut places: Vec<String> = former.map(|former| former.place()).collect();
@@ -261,22 +262,26 @@ fn namesakes(request: &Request, state: &State, node: &Name) -> Result<Vec<String
 /// Reads a time parameter: `2026-02-03T04:05:06Z`, ms since the Unix epoch, `-1h`, or `now`.
 pub(crate) fn moment(query: &mut Query, key: &'static str, now: i64) -> Result<Option<i64>, Problem> {
     let Some(text) = query.text(key) else { return Ok(None) };
-    let wrong = || {
-        Problem::malformed(format!(
+    let Some(ms) = parse_moment(&text, now) else {
+        return Err(Problem::malformed(format!(
             "parameter `{key}` must be a time: \"2026-02-03T04:05:06Z\", ms since the epoch, or \"-1h\""
-        ))
+        )));
     };
+    Ok(Some(ms))
+}
+
+fn parse_moment(text: &str, now: i64) -> Option<i64> {
     if text == "now" {
-        return Ok(Some(now));
+        return Some(now);
     }
     if let Some(span) = text.strip_prefix('-').and_then(|span| span.parse::<Span>().ok()) {
-        let ms = i64::try_from(span.0.as_millis()).map_err(|_| wrong())?;
-        return Ok(Some(now.saturating_sub(ms)));
+        let ms = i64::try_from(span.0.as_millis()).ok()?;
+        return Some(now.saturating_sub(ms));
     }
     if let Ok(ms) = text.parse::<i64>() {
-        return Ok(Some(ms));
+        return Some(ms);
     }
-    text.parse::<Time>().map(|time| Some(time.0.0)).map_err(|_| wrong())
+    text.parse::<Time>().ok().map(|time| time.0.0)
 }
 
 /// `places` finds the nodes. It may leave out those that have left before the given time.
@@ -287,24 +292,26 @@ async fn samples(
     places: impl Fn(&State, Timestamp) -> Result<Vec<String>, Problem>,
 ) -> Answer {
     let selector = Selector { counter: counter.to_string(), nodes: None, jvm, instance: None };
-    let find = |state: &State, since| {
-        let places = places(state, since)?;
-        let definition = state.counter(counter).ok_or_else(|| missing(Kind::Counter, counter))?;
-        // A counter whose type was changed still has its earlier series.
-        if definition.is_labelled()
-            && state
-                .series()
-                .some_of_counter(counter.as_str(), 1)
-                .iter()
-                .all(|id| state.series().is_labelled(*id))
-        {
-            return Err(Problem::conflict(format!(
-                "counter `{counter}` has many metrics: read them with PromQL, such as `rscaler query '{{job=\"{counter}\"}}'`"
-            )));
-        }
-        Ok((places, definition.unit.clone()))
-    };
+    let find = |state: &State, since| Ok((places(state, since)?, unit_of(state, counter)?));
     reply::ok(&read(request, selector, find).await?)
+}
+
+/// The unit of a counter. Refuses a counter with many metrics, because only PromQL can read those.
+fn unit_of(state: &State, counter: &Name) -> Result<String, Problem> {
+    let definition = state.counter(counter).ok_or_else(|| missing(Kind::Counter, counter))?;
+    // A counter whose type was changed still has its earlier series.
+    if definition.is_labelled()
+        && state
+            .series()
+            .some_of_counter(counter.as_str(), 1)
+            .iter()
+            .all(|id| state.series().is_labelled(*id))
+    {
+        return Err(Problem::conflict(format!(
+            "counter `{counter}` has many metrics: read them with PromQL, such as `rscaler query '{{job=\"{counter}\"}}'`"
+        )));
+    }
+    Ok(definition.unit.clone())
 }
 
 /// Reads samples as the parameters of the request say. `find` returns the nodes, as in [`samples`], and the unit.

@@ -49,12 +49,11 @@ async fn store(request: &Request, mut samples: Vec<PushedSample<'_>>) -> Answer 
     request.referred(|state| check(state, &samples)).await.map_err(Problem::invalid)?;
     samples.iter_mut().for_each(PushedSample::move_into_key);
     let now = request.ctx.now_exactly().0;
-    let row = |(series, sample): (usize, &PushedSample<'_>)| Row {
-        series,
-        at: sample.t.unwrap_or(now),
-        value: sample.v,
-    };
-    let rows: Vec<_> = samples.iter().enumerate().map(row).collect();
+    let rows: Vec<_> = samples
+        .iter()
+        .enumerate()
+        .map(|(series, sample)| Row { series, at: sample.t.unwrap_or(now), value: sample.v })
+        .collect();
     let keys: Vec<_> = samples.iter().map(PushedSample::key).collect();
     reply::ok(&write(request, &keys, rows, Sender::Json).await?.total)
 }
@@ -130,13 +129,15 @@ impl PushedSample<'_> {
 
     /// Checks all but the counter and the owner.
     fn check(&self) -> Result<(), Refused> {
-        let fits = |text: &str| (1..=INSTANCE_BYTES_MAX).contains(&text.len());
         let label = |name: &str| self.labels.get(name).map(String::as_str).filter(|value| !value.is_empty());
         for (field, text) in [("instance", &self.instance), ("jvm", &self.jvm)] {
             if text.is_some() && label(field).is_some() {
                 return Err(("labels", format!("`{field}` is given twice: as a field and as a label")));
             }
-            if text.as_deref().or(label(field)).is_some_and(|given| !fits(given) || field == "jvm" && is_target(given))
+            if text
+                .as_deref()
+                .or(label(field))
+                .is_some_and(|given| !has_valid_length(given) || field == "jvm" && is_target(given))
             {
                 return Err((field, format!("1 to {INSTANCE_BYTES_MAX} bytes")));
             }
@@ -144,14 +145,11 @@ impl PushedSample<'_> {
         if self.labels.is_empty() {
             return Ok(());
         }
-        let is_reserved = |name: &&String| {
-            name.is_empty() || name.starts_with("__") || ["node", "cluster"].contains(&name.as_str())
-        };
-        if let Some(name) = self.labels.keys().find(is_reserved) {
+        if let Some(name) = self.labels.keys().find(|name| is_reserved_label(name)) {
             let remedy = "the fields `counter`, `node` and `cluster` give the name and the place";
             return Err(("labels", format!("`{name:.80}` can't be a label: {remedy}")));
         }
-        if !fits(&self.own_labels().to_string()) {
+        if !has_valid_length(&self.own_labels().to_string()) {
             return Err((
                 "labels",
                 format!("written like {{shop=\"eu\"}}, they may take {INSTANCE_BYTES_MAX} bytes"),
@@ -185,6 +183,14 @@ impl PushedSample<'_> {
             instance: self.instance.as_deref(),
         }
     }
+}
+
+fn has_valid_length(text: &str) -> bool {
+    (1..=INSTANCE_BYTES_MAX).contains(&text.len())
+}
+
+fn is_reserved_label(name: &str) -> bool {
+    name.is_empty() || name.starts_with("__") || ["node", "cluster"].contains(&name)
 }
 
 fn check(state: &State, samples: &[PushedSample<'_>]) -> Result<(), Vec<FieldError>> {

@@ -135,7 +135,9 @@ async fn delete(request: Request) -> Answer {
         tokio::task::yield_now().await;
     }
     deleted.series = series.len();
-    if let Some(last) = series.last().copied() && !asked.dry_run {
+    if let Some(last) = series.last().copied()
+        && !asked.dry_run
+    {
         request.submit(0, Command::DeleteSamples { series, what: asked.in_words() }).await?;
         let is_gone = |state: &State| state.series().key(last).is_none().then_some(());
         deleted.pending = request.ctx.wait_for(is_gone).await.is_none();
@@ -164,8 +166,7 @@ fn places(state: &State, caller: &Caller, asked: &DeleteSamples) -> Result<(Vec<
     });
     former.retain(|former| is_meant(&former.cluster) && caller.has_for_former(state, VIEW, former));
     // If nothing matches, a name may be mistyped, or belong to others.
-    let has_series = |counter: &Name| state.series().places_of(counter.as_str()).next().is_some();
-    let counter = asked.counter.clone().filter(|counter| !has_series(counter));
+    let counter = asked.counter.clone().filter(|counter| !has_series(state, counter));
     let mut named = vec![(Kind::Counter, &counter)];
     if present.is_empty() && former.is_empty() {
         named.extend([(Kind::Cluster, &asked.cluster), (Kind::Node, &asked.node)]);
@@ -177,8 +178,12 @@ fn places(state: &State, caller: &Caller, asked: &DeleteSamples) -> Result<(Vec<
         }
     }
     let mut places = Vec::new();
-    if !asked.former { for node in present { caller.need_for(state, ADMINISTER, &ResourceRef::Object(Kind::Node, node.clone()))?;
-        places.push(node.to_string()); } }
+    if !asked.former {
+        for node in present {
+            caller.need_for(state, ADMINISTER, &ResourceRef::Object(Kind::Node, node.clone()))?;
+            places.push(node.to_string());
+        }
+    }
     for former in former {
         if !caller.has_for_former(state, ADMINISTER, former) {
             let place = format!(" for the former host `{}` of cluster `{}`", former.name, former.cluster);
@@ -188,12 +193,18 @@ fn places(state: &State, caller: &Caller, asked: &DeleteSamples) -> Result<(Vec<
     }
     // Series without a node: those of whole clusters, such as their recorded sizes, and those of other senders.
     if asked.node.is_none() && !asked.former {
-        let may = |name: &Name| {
-            caller.has_for(state, ADMINISTER, &ResourceRef::Object(Kind::Cluster, name.clone()))
-        };
-        let clusters = state.objects_of(Kind::Cluster).map(|(name, _)| name);
-        places.extend(clusters.filter(|name| is_meant(name) && may(name)).map(scaling_place));
+        for (name, _) in state.objects_of(Kind::Cluster) {
+            if is_meant(name)
+                && caller.has_for(state, ADMINISTER, &ResourceRef::Object(Kind::Cluster, name.clone()))
+            {
+                places.push(scaling_place(name));
+            }
+        }
         places.extend(asked.cluster.is_none().then(String::new));
     }
     Ok((places, state.series().next_id()))
+}
+
+fn has_series(state: &State, counter: &Name) -> bool {
+    state.series().places_of(counter.as_str()).next().is_some()
 }

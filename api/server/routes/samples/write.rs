@@ -169,7 +169,10 @@ impl Writer<'_> {
                 continue;
             }
             // Afterwards, a sample that is sent again can't be told from one that was stored.
-            if let Some(id) = id && self.sender == Sender::Json && out.late.is_none() {
+            if let Some(id) = id
+                && self.sender == Sender::Json
+                && out.late.is_none()
+            {
                 out.late = why_late(store, id, row.at, &mut looked_up)
                     .map(|why| format!("{} {why}", self.name(row)));
             }
@@ -227,17 +230,18 @@ impl Writer<'_> {
         rows.iter().find_map(|row| {
             let key = self.keys[row.series];
             let Some(id) = store.id(key) else { return Some(NOT_KEPT.to_string()) };
-            let is_same = |(at, value): (i64, f64)| {
-                at == row.at && (value == row.value || value.is_nan() && row.value.is_nan())
-            };
             let is_stored = row.value.is_nan() && key.target().is_none()
-                || store.latest(id).is_some_and(is_same)
-                || store.window(id, row.at, row.at.saturating_add(1)).into_iter().any(is_same);
-            let why = || {
-                why_late(store, id, row.at, &mut 0)
-                    .unwrap_or("is too late, too large, or has the time of a stale marker")
-            };
-            (!is_stored).then(|| format!("{} {}", self.name(row), why()))
+                || store.latest(id).is_some_and(|sample| is_same_sample(row, sample))
+                || store
+                    .window(id, row.at, row.at.saturating_add(1))
+                    .into_iter()
+                    .any(|sample| is_same_sample(row, sample));
+            if is_stored {
+                return None;
+            }
+            let why = why_late(store, id, row.at, &mut 0)
+                .unwrap_or("is too late, too large, or has the time of a stale marker");
+            Some(format!("{} {why}", self.name(row)))
         })
     }
 
@@ -249,6 +253,10 @@ impl Writer<'_> {
             (_, None) => format!("a sample of `{:.80}`", key.metric()),
         }
     }
+}
+
+fn is_same_sample(row: &Row, (at, value): (i64, f64)) -> bool {
+    at == row.at && (value == row.value || value.is_nan() && row.value.is_nan())
 }
 
 /// Looks series up. Those of one target follow each other and share its texts, so the target is found once.

@@ -70,7 +70,9 @@ impl Search<'_> {
         let mut has_tls = false;
         for pack in packs::ALL {
             let documents = pack.documents();
-            let Some(script) = documents.first().and_then(|document| document["script"].as_str()) else { continue };
+            let Some(script) = documents.first().and_then(|document| document["script"].as_str()) else {
+                continue;
+            };
             let trial = self.look(script).await?;
             // Without an exit code, the script has not run to its end.
             let Some(output) = trial.output.filter(|output| output.exit_code.is_some()) else {

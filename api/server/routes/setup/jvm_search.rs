@@ -75,7 +75,6 @@ impl Jvm {
             port,
             is_guarded: is_guarded == "1",
         });
-        let known = |text: &str| (text != "-").then(|| text.to_string());
         let origin = match origin {
             "service" => Origin::Service,
             "job" => Origin::Job,
@@ -101,11 +100,7 @@ impl Jvm {
     }
 
     pub(super) fn is_read_by(&self, profile: &Value) -> bool {
-        let has_port = |Agent { port, .. }: &Agent| {
-            profile["port"] == *port
-                || profile["url"].as_str().is_some_and(|url| url.contains(&format!(":{port}/")))
-        };
-        self.agent.as_ref().is_some_and(has_port)
+        self.agent.as_ref().is_some_and(|agent| has_port(profile, agent.port))
             || profile["process"].as_str().is_some_and(|process| self.matches(process))
     }
 
@@ -156,13 +151,21 @@ impl Jvm {
     }
 }
 
+fn has_port(profile: &Value, port: u16) -> bool {
+    profile["port"] == port || profile["url"].as_str().is_some_and(|url| url.contains(&format!(":{port}/")))
+}
+
+/// The script writes `-` for a field that it does not know.
+fn known(text: &str) -> Option<String> {
+    (text != "-").then(|| text.to_string())
+}
+
 /// Whether `text` is `pattern`, in which `*` stands for any text.
 fn is_like(text: &str, pattern: &str) -> bool {
     let Some((first, rest)) = pattern.split_once('*') else { return text == pattern };
     let (middle, last) = rest.rsplit_once('*').unwrap_or(("", rest));
-    let inner = text.strip_prefix(first).and_then(|text| text.strip_suffix(last));
-    let after = |inner| middle.split('*').try_fold(inner, |left: &str, part| Some(left.split_once(part)?.1));
-    inner.and_then(after).is_some()
+    let Some(inner) = text.strip_prefix(first).and_then(|text| text.strip_suffix(last)) else { return false };
+    middle.split('*').try_fold(inner, |left, part| Some(left.split_once(part)?.1)).is_some()
 }
 
 /// `shop-*.jar` for `shop-1.2.jar`, so that the profile outlasts an upgrade.
@@ -176,20 +179,22 @@ fn any_version(main: &str) -> Option<String> {
 /// The JVMs in the output of `find_jvms.sh`.
 pub(super) fn parse_all(output: &str) -> Vec<Jvm> {
     let mut jvms: Vec<_> = output.lines().filter_map(Jvm::parse).collect();
-    // A service's own unit comes first, because its JAR may also be run by hand or by a job. Any other unit comes last: it may be
-    // that of cron or sshd, in which any JVM can start.
-    let process = |jvm: &Jvm| {
-        let own_unit =
-            jvm.unit.clone().filter(|unit| jvm.origin == Origin::Service && unit.ends_with(".service"));
-        let mut choices =
-            [own_unit, jvm.main.as_deref().and_then(any_version), jvm.main.clone(), jvm.unit.clone()]
-                .into_iter()
-                .flatten();
-        choices.find(|process| jvms.iter().filter(|jvm| jvm.matches(process)).count() == 1)
-    };
-    let processes: Vec<_> = jvms.iter().map(process).collect();
+    let processes: Vec<_> = jvms.iter().map(|jvm| unique_process(jvm, &jvms)).collect();
     jvms.iter_mut().zip(processes).for_each(|(jvm, process)| jvm.process = process);
     jvms
+}
+
+/// A value for the field `process` of a profile that matches only one of `jvms`.
+fn unique_process(jvm: &Jvm, jvms: &[Jvm]) -> Option<String> {
+    // A service's own unit comes first, because its JAR may also be run by hand or by a job. Any other unit comes last: it may be
+    // that of cron or sshd, in which any JVM can start.
+    let own_unit =
+        jvm.unit.clone().filter(|unit| jvm.origin == Origin::Service && unit.ends_with(".service"));
+    let mut choices =
+        [own_unit, jvm.main.as_deref().and_then(any_version), jvm.main.clone(), jvm.unit.clone()]
+            .into_iter()
+            .flatten();
+    choices.find(|process| jvms.iter().filter(|other| other.matches(process)).count() == 1)
 }
 
 /// `tomcat` for Tomcat's main class, `shop` for `shop-1.2.jar`, and `kafka` for `kafka.Kafka`.
@@ -258,7 +263,8 @@ mod tests {
             ("once.service", "a.Once"),
             ("nightly.service", "%port=1 %ssl=false %authenticate=false a.Report"),
         ]);
-        let processes = Vec::from_iter(jvms.iter().flat_map(Jvm::profiles).map(|profile| profile["process"].clone()));
+        let processes =
+            Vec::from_iter(jvms.iter().flat_map(Jvm::profiles).map(|profile| profile["process"].clone()));
         assert_eq!(processes, ["shop.service", "daemon.service"]);
         assert!(jvms[3].status().contains("a job of nightly.service has started it"));
     }

@@ -109,9 +109,10 @@ fn stored_profile(request: &Request, name: &Name) -> Option<Value> {
 
 /// The one among a host's profiles that reads a JVM.
 fn reader_of(request: &Request, jvm: &Jvm, profiles: &[Name]) -> Option<Name> {
-    let reads_it =
-        |name: &&Name| stored_profile(request, name).is_some_and(|profile| jvm.is_read_by(&profile));
-    profiles.iter().find(reads_it).cloned()
+    profiles
+        .iter()
+        .find(|name| stored_profile(request, name).is_some_and(|profile| jvm.is_read_by(&profile)))
+        .cloned()
 }
 
 async fn test(request: &Request, jvm: &Jvm, fields: &Value) -> Result<JvmTest, Problem> {

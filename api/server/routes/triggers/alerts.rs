@@ -41,16 +41,18 @@ pub(crate) fn visible(state: &State, caller: &Caller, trigger: &Name) -> Vec<Act
 /// Alerts of one trigger as the API shows them.
 pub(super) fn show(state: &State, trigger: &Name, alerts: &[ActiveAlert]) -> Vec<Alert> {
     let reports = holds::of_messages(state, trigger, alerts.iter().map(|active| &*active.alert));
-    let show = |(active, report): (&ActiveAlert, Option<HoldReport>)| {
-        let muted_by = report.as_ref().map(|report| holds::window_name(&report.hold));
-        let mut shown = Alert::new(trigger, active.phase, &active.alert, muted_by);
-        shown.hold = report.map(Into::into);
-        shown.incident = if active.phase.is_active() { state.incident_of_alert(trigger, &active.alert) } else { None };
-        let acknowledged = shown.incident.and_then(|id| state.incident(id)?.acknowledged.as_ref());
-        shown.acknowledged_by = acknowledged.map(|acknowledgement| acknowledgement.by.to_string());
-        shown
-    };
-    alerts.iter().zip(reports).map(show).collect()
+    alerts.iter().zip(reports).map(|(active, report)| show_alert(state, trigger, active, report)).collect()
+}
+
+fn show_alert(state: &State, trigger: &Name, active: &ActiveAlert, report: Option<HoldReport>) -> Alert {
+    let muted_by = report.as_ref().map(|report| holds::window_name(&report.hold));
+    let mut shown = Alert::new(trigger, active.phase, &active.alert, muted_by);
+    shown.hold = report.map(Into::into);
+    shown.incident =
+        if active.phase.is_active() { state.incident_of_alert(trigger, &active.alert) } else { None };
+    let acknowledged = shown.incident.and_then(|id| state.incident(id)?.acknowledged.as_ref());
+    shown.acknowledged_by = acknowledged.map(|acknowledgement| acknowledgement.by.to_string());
+    shown
 }
 
 /// Calls `look` for each trigger that may have alerts. The state is locked for one at a time.
@@ -82,7 +84,9 @@ async fn list(request: Request) -> Answer {
             for (position, (trigger, subject)) in part.clone().zip(&listed) {
                 let is_chosen = |active: &ActiveAlert| {
                     caller.has_for_alert(state, VIEW, trigger, &active.alert)
-                        && selector.iter().all(|selector| selector.matches(&state.matched_labels(&active.alert)))
+                        && selector
+                            .iter()
+                            .all(|selector| selector.matches(&state.matched_labels(&active.alert)))
                 };
                 let found = state.active_alert(trigger, subject).filter(is_chosen);
                 items.extend(

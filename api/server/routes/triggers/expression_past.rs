@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use rscaler_decide::hold::advance_result;
 use rscaler_decide::replay::FIRINGS_MAX;
-use rscaler_labels::NAME;
+use rscaler_labels::{Labels, NAME};
 use rscaler_model::{Alert, Evidence, Expression, Name, Phase, SeriesKey, Timestamp};
 use rscaler_promql::{Error, Samples};
 use rscaler_querier::attribution::{Evaluated, attribute};
@@ -51,7 +51,10 @@ pub(super) async fn test(
         let mut all = Vec::new();
         for (position, (_, samples)) in past.series.iter().enumerate() {
             let own = firings(hold, expression.keep_firing, samples, past.steps, to.0).into_iter();
-            all.extend(own.filter(|firing| firing.recovered.is_none_or(|at| at >= from.0)).map(|firing| (position, firing)));
+            all.extend(
+                own.filter(|firing| firing.recovered.is_none_or(|at| at >= from.0))
+                    .map(|firing| (position, firing)),
+            );
         }
         all.sort_by_key(|(position, firing)| (firing.at, *position));
         let truncated = all.len() > FIRINGS_MAX;
@@ -70,27 +73,10 @@ pub(super) async fn test(
         let results = Vec::from_iter(all.iter().map(|(position, _)| &past.series[*position].0));
         let locations = attribute(&querier, &evaluated, &results)
             .map_err(|error| prometheus::problem(Error::Execution(error.to_string())))?;
-        let show = |((position, firing), node): ((usize, Firing), Option<Name>)| {
-            let labels = past.series[position].0.filter(|name| name != NAME);
-            let mut alert =
-                Alert::new(labels.iter().map(|(name, value)| (name.into(), value.into())).collect(), None);
-            alert.node = node;
-            let series = SeriesKey {
-                counter: Arc::clone(name.as_arc()),
-                node: alert.node.as_ref().map_or("", Name::as_str).into(),
-                jvm: None,
-                instance: Some(alert.own_labels()).filter(|labels| !labels.is_empty()).map(Into::into),
-            };
-            let evidence = Evidence { series, at: Timestamp(firing.at), value: Some(firing.value) };
-            let recovered = firing.recovered.map(|at| Timestamp(at).into());
-            TestFiring {
-                at: evidence.at.into(),
-                node: alert.node,
-                recovered,
-                evidence: vec![(&evidence).into()],
-            }
-        };
-        let firings = all.into_iter().zip(locations.into_iter().map(|(node, _)| node)).map(show).collect();
+        let mut firings = Vec::new();
+        for ((position, firing), (node, _)) in all.into_iter().zip(locations) {
+            firings.push(show_firing(&name, &past.series[position].0, &firing, node));
+        }
         let rolled_up_before = past.coarse_before.filter(|before| *before > from).map(Into::into);
         let from = from.into();
         let to = to.into();
@@ -105,6 +91,22 @@ pub(super) async fn test(
         })
     });
     reply::ok(&tested.await.map_err(|error| Problem::internal(&error))??)
+}
+
+fn show_firing(trigger: &Name, labels: &Labels, firing: &Firing, node: Option<Name>) -> TestFiring {
+    let labels = labels.filter(|name| name != NAME);
+    let mut alert =
+        Alert::new(labels.iter().map(|(name, value)| (name.into(), value.into())).collect(), None);
+    alert.node = node;
+    let series = SeriesKey {
+        counter: Arc::clone(trigger.as_arc()),
+        node: alert.node.as_ref().map_or("", Name::as_str).into(),
+        jvm: None,
+        instance: Some(alert.own_labels()).filter(|labels| !labels.is_empty()).map(Into::into),
+    };
+    let evidence = Evidence { series, at: Timestamp(firing.at), value: Some(firing.value) };
+    let recovered = firing.recovered.map(|at| Timestamp(at).into());
+    TestFiring { at: evidence.at.into(), node: alert.node, recovered, evidence: vec![(&evidence).into()] }
 }
 
 /// `samples` has the steps at which the series was a result.

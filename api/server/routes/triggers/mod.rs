@@ -79,7 +79,8 @@ async fn acknowledge(mut request: Request) -> Answer {
     let caller = request.caller()?;
     let command = request.ctx.handle().read(|state| {
         let open = state.current_incidents_of(&trigger).filter(|(_, incident)| incident.end.is_none());
-        let own = open.filter(|(_, incident)| caller.has_for_alert(state, OPERATE, &trigger, &incident.alert));
+        let own =
+            open.filter(|(_, incident)| caller.has_for_alert(state, OPERATE, &trigger, &incident.alert));
         let ids: Vec<u64> = own.map(|(id, _)| id).collect();
         match caller.need_for(state, OPERATE, &ResourceRef::Object(Kind::Trigger, trigger.clone())) {
             Ok(()) => Ok(Command::Acknowledge { trigger: trigger.clone(), note }),
@@ -121,12 +122,14 @@ async fn states(request: Request) -> Answer {
     }
     let caller = request.caller()?;
     let names: Vec<Name> = request.ctx.handle().read(|state| {
-        let is_of = |name: &Name, cluster: &Name| state.trigger(name).is_some_and(|trigger| trigger.covers(cluster));
         let triggers = state.objects_of(Kind::Trigger).map(|(name, _)| name);
         let triggers = triggers.filter(|name| after.as_ref().is_none_or(|after| *name > after));
         let triggers =
             triggers.filter(|name| caller.sees(state, &ResourceRef::Object(Kind::Trigger, (*name).clone())));
-        triggers.filter(|name| cluster.as_ref().is_none_or(|cluster| is_of(name, cluster))).cloned().collect()
+        triggers
+            .filter(|name| cluster.as_ref().is_none_or(|cluster| covers(state, name, cluster)))
+            .cloned()
+            .collect()
     });
     // Locks the state for each trigger separately. There may be thousands, and the state cannot change while it is
     // locked.
@@ -152,6 +155,10 @@ async fn states(request: Request) -> Answer {
         }
     }
     reply::page(items, limit, |last| last.trigger.to_string())
+}
+
+fn covers(state: &State, name: &Name, cluster: &Name) -> bool {
+    state.trigger(name).is_some_and(|trigger| trigger.covers(cluster))
 }
 
 /// The state of a trigger, and the runs that it started if they are still stored. Collected while the state is locked,
@@ -190,7 +197,8 @@ impl TriggerRows {
         let problem = problem_of(state, name)
             .map(|why| if sees_all { why } else { "its expression may miss alerts".to_string() });
         let is_per_series = state.trigger(name).is_some_and(|trigger| trigger.per == Per::Series);
-        let steps = state.trigger(name).map(|trigger| state.steps_behind(&trigger.steps, trigger.job.as_ref()));
+        let steps =
+            state.trigger(name).map(|trigger| state.steps_behind(&trigger.steps, trigger.job.as_ref()));
         let step_titles = super::runs::step_titles(state, steps.unwrap_or_default());
         Some(TriggerRows { report, runs, holds, notified, acknowledged, problem, is_per_series, step_titles })
     }
@@ -249,22 +257,6 @@ fn own_part(state: &State, caller: &Caller, name: &Name, mut report: TriggerRepo
 fn show(trigger: Name, rows: TriggerRows) -> TriggerState {
     let TriggerRows { report, runs, holds, notified, acknowledged, problem, is_per_series, step_titles } =
         rows;
-    let firing =
-        |(report, run): (rscaler_model::AlarmReport, Option<Arc<rscaler_model::Run>>)| TriggerFiring {
-            // With `per: series`, an alarm that has recovered no longer knows its node.
-            node: match (report.node, &run) { (None, Some(run)) if is_per_series => run.scope.node.clone(), (node, _) => node, },
-            active: report.alarm.raised,
-            fired: report.alarm.fired.map(Into::into),
-            run: report.alarm.run.map(|run| run.0),
-            run_state: run.as_ref().map(|run| run.state.into()),
-            run_reason: run.and_then(|run| run.reason.clone()),
-            refused: report.alarm.refused,
-            held_back: report.alarm.held.and_then(|held| match held {
-                Held::Cooldown => report.cooldown_until.map(|_| "cooldown".to_string()),
-                Held::Maintenance(window) => Some(format!("maintenance {window}")),
-            }),
-            cooldown_until: report.cooldown_until.map(Into::into),
-        };
     let since = match report.subjects.first() {
         Some(subject) if report.data == Data::Missing => subject.at,
         _ => report.phase.since(),
@@ -275,7 +267,12 @@ fn show(trigger: Name, rows: TriggerRows) -> TriggerState {
         state: report.standing().into(),
         since: since.map(Into::into),
         watched_from: report.from.map(Into::into),
-        firings: report.alarms.into_iter().zip(runs).map(firing).collect(),
+        firings: report
+            .alarms
+            .into_iter()
+            .zip(runs)
+            .map(|(alarm, run)| show_firing(alarm, run, is_per_series))
+            .collect(),
         subjects: report.subjects.into_iter().map(subject).collect(),
         holds,
         more: report.more,
@@ -284,6 +281,31 @@ fn show(trigger: Name, rows: TriggerRows) -> TriggerState {
         acknowledged,
         problem,
         step_titles,
+    }
+}
+
+fn show_firing(
+    report: rscaler_model::AlarmReport,
+    run: Option<Arc<rscaler_model::Run>>,
+    is_per_series: bool,
+) -> TriggerFiring {
+    TriggerFiring {
+        // With `per: series`, an alarm that has recovered no longer knows its node.
+        node: match (report.node, &run) {
+            (None, Some(run)) if is_per_series => run.scope.node.clone(),
+            (node, _) => node,
+        },
+        active: report.alarm.raised,
+        fired: report.alarm.fired.map(Into::into),
+        run: report.alarm.run.map(|run| run.0),
+        run_state: run.as_ref().map(|run| run.state.into()),
+        run_reason: run.and_then(|run| run.reason.clone()),
+        refused: report.alarm.refused,
+        held_back: report.alarm.held.and_then(|held| match held {
+            Held::Cooldown => report.cooldown_until.map(|_| "cooldown".to_string()),
+            Held::Maintenance(window) => Some(format!("maintenance {window}")),
+        }),
+        cooldown_until: report.cooldown_until.map(Into::into),
     }
 }
 
@@ -302,7 +324,11 @@ fn subject(report: SubjectReport) -> TriggerSubject {
     };
     TriggerSubject {
         node: report.node,
-        counter: if condition.is_some() { series.map(|key: &SeriesKey| key.counter.to_string()) } else { None },
+        counter: if condition.is_some() {
+            series.map(|key: &SeriesKey| key.counter.to_string())
+        } else {
+            None
+        },
         jvm: jvm.as_deref().map(str::to_string),
         instance: instance.as_deref().map(str::to_string),
         condition,

@@ -59,8 +59,7 @@ pub(crate) async fn test(mut request: Request) -> Answer {
     let place = Arc::new(request.ctx.queries().acquire(&request.caller()?.actor).await?);
     let mut stored = past.stored(&request.ctx, &place).await?;
     let coarse_before = past.compute(&request, &conditions.cluster, &place, &mut stored).await?;
-    let kept_from = |(_, _, kept): &(_, _, Vec<Kept>)| kept.iter().filter(|one| one.at() >= from).count();
-    let count: usize = stored.iter().map(kept_from).sum();
+    let count = stored.iter().flat_map(|(_, _, kept)| kept).filter(|sample| sample.at() >= from).count();
     let is_rolled_up =
         stored.iter().any(|(_, _, kept)| kept.first().is_some_and(|one| one.at() < past.rolled_up_before()));
     let rolled_up_before = is_rolled_up.then(|| past.rolled_up_before());
@@ -73,21 +72,24 @@ pub(crate) async fn test(mut request: Request) -> Answer {
     let mut firings = replayed.await.map_err(|error| Problem::internal(&error))?;
     firings.retain(|firing| firing.recovered_at.is_none_or(|at| at >= from));
     let truncated = firings.len() >= replay::FIRINGS_MAX;
-    let show = |firing: replay::WouldHaveFired| TestFiring {
-        at: firing.at.into(),
-        node: firing.node,
-        recovered: firing.recovered_at.map(Into::into),
-        evidence: firing.evidence.iter().map(Into::into).collect(),
-    };
     reply::ok(&TriggerTest {
         trigger: name,
         from: from.into(),
         to: to.into(),
         samples: count as u64,
         rolled_up_before,
-        firings: firings.into_iter().map(show).collect(),
+        firings: firings.into_iter().map(show_firing).collect(),
         truncated,
     })
+}
+
+fn show_firing(firing: replay::WouldHaveFired) -> TestFiring {
+    TestFiring {
+        at: firing.at.into(),
+        node: firing.node,
+        recovered: firing.recovered_at.map(Into::into),
+        evidence: firing.evidence.iter().map(Into::into).collect(),
+    }
 }
 
 /// The samples and nodes that the trigger would have watched.
@@ -208,25 +210,12 @@ impl Past {
         let mut stored = Vec::new();
         let mut count = 0;
         for (counter, interval) in &self.counters {
-            let query = |agg, to: Timestamp| Query {
-                selector: Selector {
-                    counter: counter.to_string(),
-                    nodes: Some(nodes.clone()),
-                    jvm: None,
-                    instance: None,
-                },
-                from: self.begin.0,
-                to: to.0,
-                step: None,
-                agg,
-                across: None,
-            };
             let limits = Limits { series: 10_000, points: SAMPLES_MAX - count, samples: 100_000_000 };
-            let least =
-                samples::run(ctx, place, query(Agg::Min, Timestamp(self.to.0.saturating_add(1))), limits)
-                    .await?;
+            let query = self.query(counter, &nodes, Agg::Min, Timestamp(self.to.0.saturating_add(1)));
+            let least = samples::run(ctx, place, query, limits).await?;
             let greatest = if self.begin < self.rolled_up_before() {
-                samples::run(ctx, place, query(Agg::Max, self.rolled_up_before()), limits).await?.rows
+                let query = self.query(counter, &nodes, Agg::Max, self.rolled_up_before());
+                samples::run(ctx, place, query, limits).await?.rows
             } else {
                 Vec::new()
             };
@@ -240,5 +229,21 @@ impl Past {
             }
         }
         Ok(stored)
+    }
+
+    fn query(&self, counter: &Name, nodes: &[String], agg: Agg, to: Timestamp) -> Query {
+        Query {
+            selector: Selector {
+                counter: counter.to_string(),
+                nodes: Some(nodes.to_vec()),
+                jvm: None,
+                instance: None,
+            },
+            from: self.begin.0,
+            to: to.0,
+            step: None,
+            agg,
+            across: None,
+        }
     }
 }

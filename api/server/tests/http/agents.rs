@@ -116,7 +116,8 @@ async fn host_of(fixture: &Fixture, instance: &str, server: &str) -> String {
     let answer = write(fixture, &[("instance", instance), ("server", server)], 1.0).await.json();
     assert_eq!(answer["accepted"], 1, "{answer}");
     let all = fixture.get("/prometheus/api/v1/series?match[]=queue").await.json();
-    let series = all["data"].as_array().unwrap().iter().find(|series| series["instance"] == instance).unwrap();
+    let series =
+        all["data"].as_array().unwrap().iter().find(|series| series["instance"] == instance).unwrap();
     series["node"].as_str().unwrap_or_default().to_string()
 }
 

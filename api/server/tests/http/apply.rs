@@ -242,7 +242,8 @@ async fn a_document_of_the_first_release_gets_a_warning_where_a_newer_one_is_ref
         let answer = apply(&fixture, "?dry_run=true", &document).await;
         assert_eq!(answer.status, 200, "{document}: {}", answer.text());
         let body = answer.json();
-        let given = body["changes"].as_array().unwrap().iter().find_map(|change| change["warnings"][0].as_str());
+        let given =
+            body["changes"].as_array().unwrap().iter().find_map(|change| change["warnings"][0].as_str());
         assert_eq!(given.is_some(), warning.is_some(), "{document}: {given:?}");
         assert!(given.unwrap_or_default().contains(warning.unwrap_or_default()), "{document}: {given:?}");
     }
@@ -330,7 +331,8 @@ async fn pruning_leaves_the_hosts_of_an_inventory_while_their_cluster_follows_it
         ("{kind: cluster, name: other}", &["mine", "shop", "shop1"]),
     ] {
         let all = effects(&apply(&fixture, "?prune=true&dry_run=true", documents).await);
-        let mut deleted = Vec::from_iter(all.iter().filter(|change| change.1 == "deleted").map(|change| change.0.as_str()));
+        let mut deleted =
+            Vec::from_iter(all.iter().filter(|change| change.1 == "deleted").map(|change| change.0.as_str()));
         deleted.sort_unstable();
         assert_eq!(deleted, expected, "{documents}");
     }
@@ -368,6 +370,10 @@ async fn deleting_a_cluster_takes_the_hosts_of_its_inventory_along_but_no_others
     assert!(refused.contains("`mine`") && !refused.contains("shop1"), "{refused}");
     assert_eq!(delete("nodes/mine").await.status, 204);
     let deleted = delete("clusters/shop").await;
-    assert!(deleted.header("warning").is_some_and(|warning| warning.contains("1 in all")), "{}", deleted.text());
+    assert!(
+        deleted.header("warning").is_some_and(|warning| warning.contains("1 in all")),
+        "{}",
+        deleted.text()
+    );
     assert_eq!(fixture.get("/api/v1/nodes/shop1").await.status, 404);
 }

@@ -123,8 +123,10 @@ async fn later_fields_are_kept_checked_and_refused_while_a_peer_could_not_read_t
         [&document("job", 1)["variables"], &document("job", 1)["rows"]]
     );
 
-    let (peer, peer_addr) =
-        fixture.handle.read(|state| state.peers().map(|(id, peer)| (id, peer.peer_addr.clone())).next()).unwrap();
+    let (peer, peer_addr) = fixture
+        .handle
+        .read(|state| state.peers().map(|(id, peer)| (id, peer.peer_addr.clone())).next())
+        .unwrap();
     let older = Command::AnnouncePeer { peer, peer_addr, feature_level: level::MANY_SERIES };
     fixture.handle.submit(Actor::System, older).await.unwrap();
     let refused = fixture.put("/api/v1/dashboards/newer", document("job", 1)).await;

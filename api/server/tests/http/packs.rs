@@ -64,7 +64,10 @@ async fn an_upgrade_fixes_a_script_in_the_history_and_an_old_file_does_not_bring
     );
 
     let applied = fixture.post("/api/v1/apply", json!(old_pack())).await.json();
-    assert!(applied["changes"].as_array().unwrap().iter().all(|change| change["effect"] == "unchanged"), "{applied}");
+    assert!(
+        applied["changes"].as_array().unwrap().iter().all(|change| change["effect"] == "unchanged"),
+        "{applied}"
+    );
     assert!(applied["changes"][0]["warnings"].to_string().contains("rscaler/pinned"), "{applied}");
     assert_eq!(fixture.put(COUNTER, old_pack().remove(0)).await.json(), now);
 }

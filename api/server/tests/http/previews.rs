@@ -51,8 +51,10 @@ async fn a_trigger_is_tested_on_a_query_before_either_is_saved() {
     for query in ["2 * queue", "2 * queue > 10"] {
         let answer = test(query).await.json();
         let firings = answer["firings"].as_array().unwrap_or_else(|| panic!("{answer}"));
-        let firings: Vec<_> =
-            firings.iter().map(|firing| (firing["node"].as_str().unwrap(), firing["recovered"].is_string())).collect();
+        let firings: Vec<_> = firings
+            .iter()
+            .map(|firing| (firing["node"].as_str().unwrap(), firing["recovered"].is_string()))
+            .collect();
         assert_eq!(firings, [("web01", true), ("web02", false)], "{query}");
     }
     assert_eq!(test("sum(").await.pointers(), ["/counters/0/query"]);

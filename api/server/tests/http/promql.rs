@@ -379,8 +379,9 @@ async fn the_index_finds_what_a_look_at_every_series_finds() {
     ] {
         let matchers = rscaler_promql::parse_selector(selector).unwrap_or_default();
         assert_eq!(matchers.is_empty(), selector.is_empty());
-        let is_match =
-            |one: &&Value| matchers.iter().all(|matcher| matcher.matches(one[matcher.name()].as_str().unwrap_or_default()));
+        let is_match = |one: &&Value| {
+            matchers.iter().all(|matcher| matcher.matches(one[matcher.name()].as_str().unwrap_or_default()))
+        };
         let expected: Vec<Value> = all.iter().filter(is_match).cloned().collect();
         if !selector.is_empty() {
             assert_eq!(list("series", selector).await, expected, "{selector}");
@@ -451,7 +452,8 @@ async fn pushed_labels_and_clusters_reach_promql_the_routes_of_counters_and_trig
     assert_eq!(query(&fixture, VIEWER, r#"{shop="eu"}"#, now + 1000).await, expected[2..]);
     let stored =
         fixture.get(&format!("/api/v1/clusters/web/counters/queue/samples?to={}", now + 2000)).await.json();
-    let instances: Vec<_> = stored["series"].as_array().unwrap().iter().map(|series| &series["instance"]).collect();
+    let instances: Vec<_> =
+        stored["series"].as_array().unwrap().iter().map(|series| &series["instance"]).collect();
     assert_eq!(instances, [r#"{shop="eu"}"#, r#"{instance="a", shop="us"}"#, "b"]);
     let fired = fixture.get("/api/v1/events?type=trigger-fired&name=long").await.json();
     assert_eq!(fired["items"][0]["evidence"][0]["instance"], r#"{shop="eu"}"#, "{fired}");

@@ -46,7 +46,8 @@ pub(crate) async fn read(
     let turn = tokio::time::timeout_at(deadline.into(), turn).await;
     let turn = turn.map_err(|_| Problem::unavailable("too many queries are waiting: try again"))??;
     let (querier, _cancel) = querier_for(request, deadline)?;
-    let created = request.ctx.handle().read(|state| state.object(Kind::Node, host).map(|object| object.meta.created));
+    let created =
+        request.ctx.handle().read(|state| state.object(Kind::Node, host).map(|object| object.meta.created));
     // A change shows only beside the sample before it, and a reboot only in a sample after it.
     let margin = DAY.as_millis() as i64;
     let times_ms =
@@ -80,8 +81,8 @@ impl HostSeries<'_> {
         let mut points: Vec<Point> = series.into_iter().flat_map(|(_, points)| points).collect();
         points.sort_by_key(|point| point.at_ms);
         let mut boots = Vec::new();
-        let is_jump = |pair: &&[Point]| pair[1].value - pair[0].value > WAVERING_SECONDS;
-        for pair in points.windows(2).rev().filter(is_jump).take(CHANGES_MAX) {
+        let jumps = points.windows(2).rev().filter(|pair| pair[1].value - pair[0].value > WAVERING_SECONDS);
+        for pair in jumps.take(CHANGES_MAX) {
             if self.is_same_machine(pair[0].at_ms, pair[1].at_ms) {
                 let clock_lead_ms = self.clock_lead_ms(pair[1].at_ms)?;
                 boots.extend(reboot_between(pair[0], pair[1], clock_lead_ms).map(Boot::Reboot));

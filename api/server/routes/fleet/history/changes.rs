@@ -237,8 +237,11 @@ impl<'a> History<'a> {
                 if !caller.sees_event(state, event) {
                     return None;
                 }
-                let text = || rscaler_types::Event::from(&*redact_event(caller, state, event)).text;
-                Some(edit(event, title_of_move(event).unwrap_or_else(text)))
+                let title = match title_of_move(event) {
+                    Some(title) => title,
+                    None => rscaler_types::Event::from(&*redact_event(caller, state, event)).text,
+                };
+                Some(edit(event, title))
             }
             Source::Mute(mute) => {
                 let (_, name) = mute.event.kind.changed_object()?;

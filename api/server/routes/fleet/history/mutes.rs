@@ -63,7 +63,10 @@ impl<'a> Mute<'a> {
         }
         let title = match recurrence {
             Some(recurrence) => {
-                format!("set a recurring mute of {muted}, for {} each time", duration_in_words(recurrence.length))
+                format!(
+                    "set a recurring mute of {muted}, for {} each time",
+                    duration_in_words(recurrence.length)
+                )
             }
             None if is_planned => {
                 format!("planned a mute of {muted} for {} from {}", length_of(*from, *to), Time::from(*from))

@@ -20,7 +20,10 @@ pub(super) fn files_and_units(state: &State) -> Vec<Trouble> {
         let readings = Readings { state, counter: name.as_str() };
         let mut warn = |cause: Cause| found.push(Trouble::new(cause).about(Kind::Counter, name));
         for log in &options.logs {
-if linux.filter.accepts(UNREAD_BYTES) && let Some(file) = &log.file && readings.lack_file(log, file) {
+            if linux.filter.accepts(UNREAD_BYTES)
+                && let Some(file) = &log.file
+                && readings.lack_file(log, file)
+            {
                 warn(Cause::LogMissing { log: log.name.clone(), file: file.clone() });
             }
         }

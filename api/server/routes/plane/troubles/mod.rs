@@ -76,7 +76,10 @@ mod tests {
         for (overlap, expected) in [(Overlap::Skip, 1), (Overlap::Queue, 1), (Overlap::Allow, 0)] {
             let mut driver = Driver::with_peers(1);
             driver.fleet(&["web01"]);
-            driver.put("often", schedule(|schedule| (schedule.times, schedule.overlap) = (Times::Every(secs(10)), overlap)));
+            driver.put(
+                "often",
+                schedule(|schedule| (schedule.times, schedule.overlap) = (Times::Every(secs(10)), overlap)),
+            );
             let meta = &driver.state.object(Kind::Schedule, &name("often")).unwrap().meta;
             let version = (meta.uid, meta.version);
             for (second, expected) in [(10, 0), (20, expected)] {

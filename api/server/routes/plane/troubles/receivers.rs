@@ -11,9 +11,9 @@ use rscaler_state::State;
 const TASKS_SEARCHED: usize = 50_000;
 
 fn receivers(state: &State) -> BTreeSet<&Name> {
-    let all = state
-        .objects_of(Kind::Action)
-        .filter(|(_, object)| object.spec.get::<Action>().is_some_and(|action| action.kind.content().is_message()));
+    let all = state.objects_of(Kind::Action).filter(|(_, object)| {
+        object.spec.get::<Action>().is_some_and(|action| action.kind.content().is_message())
+    });
     all.map(|(name, _)| name).collect()
 }
 
@@ -24,12 +24,15 @@ pub(super) fn deliveries(state: &State) -> Vec<Trouble> {
         return vec![Trouble::new(Cause::NoReceivers)];
     }
     let mut last: BTreeMap<&Name, &Task> = BTreeMap::new();
-    let was_tried = |task: &&Task| {
-        task.state != TaskState::Cancelled && (task.finished.is_some() || !task.history.is_empty())
-    };
-    for task in state.tasks_before(None).take(TASKS_SEARCHED).map(|task| &**task).filter(was_tried) {
+    for task in
+        state.tasks_before(None).take(TASKS_SEARCHED).map(|task| &**task).filter(|task| was_tried(task))
+    {
         let action = state.run(task.run).and_then(|run| run.steps.get(task.step as usize)?.action.as_ref());
-        action.filter(|action| receivers.contains(action)).inspect(|action| _ = last.entry(action).or_insert(task));
+        if let Some(action) = action
+            && receivers.contains(action)
+        {
+            last.entry(action).or_insert(task);
+        }
         if last.len() == receivers.len() {
             break;
         }
@@ -51,6 +54,10 @@ pub(super) fn deliveries(state: &State) -> Vec<Trouble> {
         found.push(Trouble::new(cause).about(Kind::Action, name));
     }
     found
+}
+
+fn was_tried(task: &Task) -> bool {
+    task.state != TaskState::Cancelled && (task.finished.is_some() || !task.history.is_empty())
 }
 
 pub(super) fn silent_triggers(state: &State) -> Vec<Trouble> {
@@ -106,8 +113,13 @@ pub(super) fn unwatched_clusters(state: &State) -> Vec<Trouble> {
         .filter_map(|(_, object)| object.spec.get::<Trigger>())
         .filter(|trigger| trigger.enabled)
         .collect();
-    let is_read = |cluster: &Name| state.nodes_of(cluster).any(|node| state.checks_of(node).next().is_some());
     let clusters = state.objects_of(Kind::Cluster).map(|(name, _)| name);
-    let unwatched = clusters.filter(|cluster| !triggers.iter().any(|trigger| trigger.covers(cluster)) && is_read(cluster));
+    let unwatched = clusters.filter(|cluster| {
+        !triggers.iter().any(|trigger| trigger.covers(cluster)) && has_checks(state, cluster)
+    });
     unwatched.map(|cluster| Trouble::new(Cause::ClusterUnwatched).in_cluster(cluster)).collect()
+}
+
+fn has_checks(state: &State, cluster: &Name) -> bool {
+    state.nodes_of(cluster).any(|node| state.checks_of(node).next().is_some())
 }

@@ -26,7 +26,9 @@ pub(crate) async fn run(ctx: &Context) {
 pub(super) fn lost_samples(ctx: &Context) -> PeerReport {
     let losses = ctx.lost_samples().present().into_iter();
     PeerReport::LostSamples(
-        losses.map(|(sender, loss)| SampleLoss { sender, why: loss.why, is_unwanted: loss.is_unwanted }).collect(),
+        losses
+            .map(|(sender, loss)| SampleLoss { sender, why: loss.why, is_unwanted: loss.is_unwanted })
+            .collect(),
     )
 }
 

@@ -9,37 +9,45 @@ use rscaler_state::State;
 use crate::routes::versioned;
 
 /// The warning for each change, if it needs one. `uids` are those of [`rscaler_command::Command::Undo`]. A loss that many objects
-/// share is told once.
+/// share is reported once.
 pub(super) fn warnings(state: &State, changes: &[Change], uids: &[Option<u64>]) -> Vec<Option<String>> {
     let returning: BTreeSet<(Kind, &Name)> =
         changes.iter().filter_map(put).map(|(name, spec)| (spec.kind(), name)).collect();
-    let of_change = |(change, uid): (&Change, &Option<u64>)| {
-        let (name, spec) = put(change)?;
-        let loss = if state.has_lost_belongings(name, (*uid)?, spec) {
-            too_late(state, name, spec)?
-        } else {
-            match spec {
-                Spec::Node(node) => in_new_cluster(state, name, node)?,
-                Spec::Job(job) if job.is_release => incomplete_release(state, name, &returning)?,
-                _ => return None,
-            }
-        };
-        Some((spec.kind(), name.clone(), loss))
-    };
-    let losses: Vec<_> = changes.iter().zip(uids).map(of_change).collect();
-    let mut untold = BTreeMap::<&String, usize>::new();
+    let losses: Vec<_> =
+        changes.iter().zip(uids).map(|(change, uid)| loss_of(state, change, *uid, &returning)).collect();
+    let mut unreported = BTreeMap::<&String, usize>::new();
     for (.., loss) in losses.iter().flatten() {
-        *untold.entry(loss).or_default() += 1;
+        *unreported.entry(loss).or_default() += 1;
     }
     let mut warnings = Vec::new();
     for one in &losses {
         warnings.push(one.as_ref().and_then(|(kind, name, loss)| {
-            let others = untold.remove(loss)? - 1;
+            let others = unreported.remove(loss)? - 1;
             let more = if others > 0 { format!(". The same holds for {others} more") } else { String::new() };
             Some(format!("{kind} `{name}` {loss}{more}"))
         }));
     }
     warnings
+}
+
+/// The object that a change brings back, and what it has lost. `None` if it has lost nothing.
+fn loss_of(
+    state: &State,
+    change: &Change,
+    uid: Option<u64>,
+    returning: &BTreeSet<(Kind, &Name)>,
+) -> Option<(Kind, Name, String)> {
+    let (name, spec) = put(change)?;
+    let loss = if state.has_lost_belongings(name, uid?, spec) {
+        too_late(state, name, spec)?
+    } else {
+        match spec {
+            Spec::Node(node) => in_new_cluster(state, name, node)?,
+            Spec::Job(job) if job.is_release => incomplete_release(state, name, returning)?,
+            _ => return None,
+        }
+    };
+    Some((spec.kind(), name.clone(), loss))
 }
 
 fn put(change: &Change) -> Option<(&Name, &Spec)> {

@@ -67,12 +67,16 @@ async fn list(request: Request) -> Answer {
             break;
         }
         let entry = entry(&request, event)?;
-        bytes +=
-            entry.diff.iter().flat_map(|change| change.before.iter().chain(&change.after)).map(weight).sum::<usize>();
+        bytes += entry
+            .diff
+            .iter()
+            .flat_map(|change| change.before.iter().chain(&change.after))
+            .map(weight)
+            .sum::<usize>();
         items.push(entry);
     }
     let has_more = items.len() < found.len();
-let next = if has_more { items.last().map(|last| last.event.to_string()) } else { None };
+    let next = if has_more { items.last().map(|last| last.event.to_string()) } else { None };
     reply::ok(&List { items, next })
 }
 

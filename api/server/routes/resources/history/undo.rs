@@ -81,8 +81,10 @@ pub(super) async fn undo(mut request: Request) -> Answer {
         uids.push(None);
         objects.push(format!("{} `{host}`", Kind::Node));
     }
-    let of_packs: Vec<Option<String>> =
-        request.ctx.handle().read(|state| changes.iter_mut().map(|change| admit_undo(state, change)).collect());
+    let of_packs: Vec<Option<String>> = request
+        .ctx
+        .handle()
+        .read(|state| changes.iter_mut().map(|change| admit_undo(state, change)).collect());
     request.authorize(&mut changes)?;
     let mut applied = Vec::new();
     if !changes.is_empty() {
@@ -100,12 +102,8 @@ pub(super) async fn undo(mut request: Request) -> Answer {
 
 /// Says why the changes are refused. Its pointers are replaced by objects, because the caller has sent no documents.
 fn explain(mut problem: Problem, objects: &[String], left: &[Applied], change: Option<u64>) -> Problem {
-    let describe = |error: FieldError| {
-        let position = error.pointer.split('/').nth(1).and_then(|index| index.parse::<usize>().ok());
-        let object = position.and_then(|position| objects.get(position));
-        object.map_or(error.detail.clone(), |object| format!("{object}: {}", error.detail))
-    };
-    let mut reasons: Vec<String> = problem.errors.drain(..).take(3).map(describe).collect();
+    let mut reasons: Vec<String> =
+        problem.errors.drain(..).take(3).map(|error| describe_error(&error, objects)).collect();
     if reasons.is_empty() {
         reasons.push(problem.detail);
     }
@@ -117,15 +115,24 @@ fn explain(mut problem: Problem, objects: &[String], left: &[Applied], change: O
     problem
 }
 
+fn describe_error(error: &FieldError, objects: &[String]) -> String {
+    let position = error.pointer.split('/').nth(1).and_then(|index| index.parse::<usize>().ok());
+    let object = position.and_then(|position| objects.get(position));
+    object.map_or(error.detail.clone(), |object| format!("{object}: {}", error.detail))
+}
+
 fn visible_event(request: &Request, id: EventId) -> Result<Arc<Event>, Problem> {
     let caller = request.caller()?;
-    let found =
-        request.ctx.handle().read(|state| state.event(id).filter(|event| caller.sees_event(state, event)).cloned());
+    let found = request
+        .ctx
+        .handle()
+        .read(|state| state.event(id).filter(|event| caller.sees_event(state, event)).cloned());
     found.ok_or_else(|| Problem::not_found("change", id))
 }
 
 fn unchanged(request: &Request, kind: Kind, name: &Name, why: &str) -> Applied {
-    let version = request.ctx.handle().read(|state| state.object(kind, name).map(|object| object.meta.version));
+    let version =
+        request.ctx.handle().read(|state| state.object(kind, name).map(|object| object.meta.version));
     Applied {
         kind: kind.as_str().to_string(),
         name: name.to_string(),
@@ -174,11 +181,12 @@ async fn of_object(
     let change = match version {
         None => request.ctx.handle().read(|state| reverse(state, kind, name, last)),
         Some(version) => {
-            let unknown = || Problem::not_found(format!("version {version} in the history of {kind}"), name);
             let batch = made_by.map(|id| request.ctx.handle().read(|state| state.batch_of(id)));
-            let is_meant = |event: &Event| batch.as_ref().is_none_or(|batch| batch.contains(&event.id));
-            let mut found = versions(&events, version).filter(|(event, ..)| is_meant(event));
-            let (_, earlier, since) = found.next().ok_or_else(unknown)?;
+            let mut found = versions(&events, version)
+                .filter(|(event, ..)| batch.as_ref().is_none_or(|batch| batch.contains(&event.id)));
+            let Some((_, earlier, since)) = found.next() else {
+                return Err(Problem::not_found(format!("version {version} in the history of {kind}"), name));
+            };
             if found.any(|(_, other, _)| other.meta.uid != earlier.meta.uid) {
                 return Err(Problem::conflict(format!(
                     "{kind} `{name}` was deleted and created again, and had a version {version} each time: \
@@ -228,7 +236,9 @@ fn reverse(state: &State, kind: Kind, name: &Name, event: &Arc<Event>) -> Result
     }
     match (before, present) {
         (Some(before), _) => put_back(state, name, before, std::slice::from_ref(event)),
-        (None, Some(created)) if after.is_some_and(|object| versioned::can_come_back(state, name, object)) => {
+        (None, Some(created))
+            if after.is_some_and(|object| versioned::can_come_back(state, name, object)) =>
+        {
             let expect = Expect::Version(created.meta.version);
             Ok(Reversed { change: Change::Delete { kind, name: name.clone(), expect }, uid: None })
         }
@@ -291,7 +301,8 @@ fn put_back(state: &State, name: &Name, earlier: &Object, since: &[Arc<Event>]) 
         && Revision::is_summary(content)
     {
         let mut versions = state.file_versions(name);
-        let found = versions.find(|(version, _)| *version == earlier.meta.version).map(|(_, file)| file.content);
+        let found =
+            versions.find(|(version, _)| *version == earlier.meta.version).map(|(_, file)| file.content);
         let found = found.filter(|found| Revision::summary_of(found).as_bytes() == &content[..]);
         *content = found.ok_or("its earlier content was too large to be kept")?;
     }

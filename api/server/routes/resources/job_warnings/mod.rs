@@ -113,11 +113,18 @@ impl<'a> Future<'a> {
         let ActionKind::Verify(verify) = &action.kind else { return None };
         let earlier = job.steps[..position].iter().filter(|step| !step.options.has_secret_result);
         let results = earlier.filter_map(|step| step.result_in(|name| self.stored_action(name)));
-        let known =
-            Vec::from_iter(job.parameters.iter().filter(|parameter| !parameter.secret).map(|parameter| &parameter.name).chain(results));
-        let value_of = |name: &str| known.iter().any(|variable| *variable == name).then(|| Ok(name.to_string()));
+        let known = Vec::from_iter(
+            job.parameters
+                .iter()
+                .filter(|parameter| !parameter.secret)
+                .map(|parameter| &parameter.name)
+                .chain(results),
+        );
+        let value_of =
+            |name: &str| known.iter().any(|variable| *variable == name).then(|| Ok(name.to_string()));
         let mut conditions = verify.expressions().map(|condition| with_any_numbers(condition));
-        let error = conditions.find_map(|condition| rscaler_promql::with_values(&condition, value_of).err())?;
+        let error =
+            conditions.find_map(|condition| rscaler_promql::with_values(&condition, value_of).err())?;
         Some(format!("`verify` will fail: {error}"))
     }
 
@@ -147,12 +154,14 @@ impl<'a> Future<'a> {
         action
     }
 
-    /// Holding back alerts is a good reason for `drain`, so this is said only when a job begins to drain a cluster.
+    /// Warns of `drain` in a cluster without balancers. A job may use it just to hold back alerts, so the warning is given only
+    /// when a job begins to drain a cluster.
     fn idle_drain(&self, job: &'a Job, before: Option<&Job>) -> Option<String> {
-        let drains = |job: &Job| job.pace.is_some_and(|pace| pace.drains);
         let is_new = !before.is_some_and(|before| drains(before) && before.cluster == job.cluster);
-        if !drains(job) || !is_new { return None; }
-let cluster = job.cluster.as_ref()?;
+        if !drains(job) || !is_new {
+            return None;
+        }
+        let cluster = job.cluster.as_ref()?;
         (!self.has_balancers(cluster)).then(|| {
             format!("cluster `{cluster}` has no `balancers`, so `drain` only holds back alerts: its hosts keep getting requests")
         })
@@ -179,19 +188,27 @@ let cluster = job.cluster.as_ref()?;
     }
 }
 
+fn drains(job: &Job) -> bool {
+    job.pace.is_some_and(|pace| pace.drains)
+}
+
 /// The groups of an action count only within one batch of its job. Mostly that does no harm.
 fn second_pace(pace: Pace, action: &Action) -> Option<String> {
     let spread = &action.spread;
-    let is_larger = |size: u32| !matches!(pace.batch, Some(HostCount::Hosts(own)) if own <= size);
-    if pace.drains && spread.batch > 0 && is_larger(spread.batch) {
+    if pace.drains && spread.batch > 0 && may_exceed(pace, spread.batch) {
         return Some(format!(
             "the action has `batch: {}`, but all hosts of the job's batch are out of service together: give the job that `batch`",
             spread.batch
         ));
     }
     let first_group = if spread.canary > 0 { spread.canary } else { spread.batch };
-    let is_lost = !spread.pause.is_zero() && first_group > 0 && !is_larger(first_group);
+    let is_lost = !spread.pause.is_zero() && first_group > 0 && !may_exceed(pace, first_group);
     is_lost.then(|| {
         "the action's `batch_pause` does not hold between the batches of the job: remove it, and add a step that pauses".to_string()
     })
+}
+
+/// Whether a batch of the job may have more than `size` hosts.
+fn may_exceed(pace: Pace, size: u32) -> bool {
+    !matches!(pace.batch, Some(HostCount::Hosts(own)) if own <= size)
 }

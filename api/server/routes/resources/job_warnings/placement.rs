@@ -207,15 +207,15 @@ impl<'a> PlacedJob<'a> {
     /// then decides by the number of its hosts.
     pub(super) fn guess_of_rollback(&self, position: usize) -> Option<String> {
         let step = &self.steps[position];
-        let is_work = |step: &PlacedStep<'_>| {
-            step.when.is_forward() && step.action.kind.works_on_nodes() && !step.action.kind.changes_nodes()
-        };
         let options = &step.written?.options;
-        let is_only_target =
-            self.steps.iter().filter(|other| is_work(other)).all(|other| other.target == step.target);
+        let is_only_target = self
+            .steps
+            .iter()
+            .filter(|other| is_work_on_hosts(other))
+            .all(|other| other.target == step.target);
         let is_decided =
             options.on_rollback.is_some() || options.has_secret_result || step.part != StepPart::Once;
-        if !self.job.is_release || !is_work(step) || is_decided || is_only_target {
+        if !self.job.is_release || !is_work_on_hosts(step) || is_decided || is_only_target {
             return None;
         }
         let may_be_own = |cluster: &Name| self.cluster.is_none_or(|own| own == cluster);
@@ -289,7 +289,12 @@ impl<'a> PlacedJob<'a> {
         for (key, argument) in &step.options.with {
             let Argument::Text(text) = argument else { continue };
             for (range, variable) in target_template::variables_in(text) {
-                if self.job.parameters.iter().any(|parameter| variable == Variable::Parameter(&parameter.name)) {
+                if self
+                    .job
+                    .parameters
+                    .iter()
+                    .any(|parameter| variable == Variable::Parameter(&parameter.name))
+                {
                     return Some(format!(
                         "`{key}` gets the text `{}`: `with` does not replace variables",
                         &text[range]
@@ -321,6 +326,10 @@ impl<'a> PlacedJob<'a> {
         };
         selectors::hosts(self.future, &selector, self.run_cluster())
     }
+}
+
+fn is_work_on_hosts(step: &PlacedStep<'_>) -> bool {
+    step.when.is_forward() && step.action.kind.works_on_nodes() && !step.action.kind.changes_nodes()
 }
 
 fn uses_run_cluster(steps: &[PlacedStep<'_>]) -> bool {

@@ -46,19 +46,22 @@ pub(super) fn of_inputs(state: &State, job: &Job, start: &StartJob, steps: &[Ste
     }
     for (position, preview) in steps.iter().enumerate() {
         let ActionKind::Verify(verify) = &preview.action.kind else { continue };
-        let value_of = |name: &str| match preview.step.with.get(name)? {
-            Argument::Text(text) => Some(text.clone()),
-            Argument::Hidden(_) | Argument::Erased => None,
-        };
-        let error = verify
-            .expressions()
-            .find_map(|text| measures::with_numbers(&measures::in_condition(text), value_of).err());
+        let error = verify.expressions().find_map(|text| {
+            measures::with_numbers(&measures::in_condition(text), |name| text_value(preview, name)).err()
+        });
         warnings.extend(super::in_step(
             position,
             Vec::from_iter(error.map(|why| format!("`verify` will fail: {why}"))),
         ));
     }
     warnings
+}
+
+fn text_value(preview: &StepPreview, name: &str) -> Option<String> {
+    match preview.step.with.get(name)? {
+        Argument::Text(text) => Some(text.clone()),
+        Argument::Hidden(_) | Argument::Erased => None,
+    }
 }
 
 pub(crate) fn of_retry(state: &State, id: RunId) -> Vec<String> {

@@ -69,7 +69,9 @@ fn of_start(state: &State, start: &StartJob) -> Vec<Question> {
     let present = Future::after(state, &[]);
     let values = job.values(&start.with);
     let mut questions = hazards::undeclared_values(&present, job);
-    questions.retain(|question| question.hazard == Hazard::SharedParameter && values.contains_key(&question.variable));
+    questions.retain(|question| {
+        question.hazard == Hazard::SharedParameter && values.contains_key(&question.variable)
+    });
     questions.extend(hazards::empty_parameters(&present, job, &start.with));
     questions
 }
@@ -78,7 +80,8 @@ fn of_saved(state: &State, kind: Kind) -> Vec<(Name, Question)> {
     let present = Future::after(state, &[]);
     let mut questions = Vec::new();
     for (name, object) in state.objects_of(kind) {
-        let standing = of_steps(&present, &object.spec).into_iter().filter(|question| is_standing(question.hazard));
+        let standing =
+            of_steps(&present, &object.spec).into_iter().filter(|question| is_standing(question.hazard));
         questions.extend(standing.map(|question| (name.clone(), question)));
     }
     questions

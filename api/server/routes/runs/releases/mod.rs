@@ -10,7 +10,7 @@ use rscaler_access::caller::Caller;
 use rscaler_access::jobs::{may_choose, may_reuse, sees_releases};
 use rscaler_access::{Access, On, VIEW};
 use rscaler_command::{Command, StartJob};
-use rscaler_model::{Arguments, JobChoices, Kind, Name, ReleaseSource, RunState, Scope};
+use rscaler_model::{Arguments, JobChoices, Kind, Name, ReleaseSource, RunId, RunState, Scope};
 use rscaler_state::releases::{self, HistoryEntry, ReleaseStatus};
 use rscaler_state::{State, StepPreview, job_queue, release_reuse};
 use rscaler_types::{
@@ -221,12 +221,16 @@ fn numbered(history: &[Arc<HistoryEntry>], number: u64) -> Result<&Arc<HistoryEn
 fn present_values(state: &State, cluster: &Name, job: &Name) -> Option<Arguments> {
     let wanted = releases::wanted(state, cluster, job)?;
     let history = releases::history(state, cluster);
-    let rank = |release: &&rscaler_state::Release| {
-        let has_it =
-            |host: &&Name| state.releases_on(host).get(job).is_some_and(|has| has.run == release.run);
-        (state.nodes_of(cluster).filter(has_it).count(), release.number == wanted.number)
-    };
-    Some(history.iter().map(|entry| &entry.release).max_by_key(rank)?.with.clone())
+    let most_common = history.iter().map(|entry| &entry.release).max_by_key(|release| {
+        (count_hosts_with(state, cluster, job, release.run), release.number == wanted.number)
+    })?;
+    Some(most_common.with.clone())
+}
+
+/// Counts the hosts of a cluster on which this run has installed the job.
+fn count_hosts_with(state: &State, cluster: &Name, job: &Name, run: RunId) -> usize {
+    let installed = state.nodes_of(cluster).filter_map(|host| state.releases_on(host).get(job));
+    installed.filter(|release| release.run == run).count()
 }
 
 /// Warns of stored files and pushed projects that the hosts get in another version than the release had.
@@ -246,12 +250,13 @@ fn changed_inputs(
     let changed =
         releases::changed_inputs(state, source, entry, steps.iter().map(|step| &*step.action), gets_record);
     let number = entry.release.number;
-    let warning = |(kind, name)| {
-        format!(
+    let mut warnings = Vec::new();
+    for (kind, name) in changed {
+        warnings.push(format!(
             "{kind} `{name}` has changed since release {number}, and the hosts get it as it is now. {advice}"
-        )
-    };
-    changed.into_iter().map(warning).collect()
+        ));
+    }
+    warnings
 }
 
 fn show(state: &State, cluster: &Name, entry: &HistoryEntry) -> ReleaseEntry {
@@ -290,7 +295,8 @@ fn show(state: &State, cluster: &Name, entry: &HistoryEntry) -> ReleaseEntry {
         shown.open_runs.extend(releases::open_runs(state, cluster, &release.job).map(|run| run.id.0));
     }
     for host in state.nodes_of(cluster) {
-        let Some(installed) = state.releases_on(host).get(&release.job).filter(|installed| installed.run == release.run)
+        let Some(installed) =
+            state.releases_on(host).get(&release.job).filter(|installed| installed.run == release.run)
         else {
             continue;
         };

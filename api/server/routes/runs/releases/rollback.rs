@@ -60,7 +60,8 @@ pub(super) fn warnings(state: &State, cluster: &Name, entry: &HistoryEntry) -> V
         ));
     }
     // The caller may not know that the job has rolled its failed release back by itself.
-    if let Some(newest) = releases::history(state, cluster).iter().find(|record| record.release.job == release.job)
+    if let Some(newest) =
+        releases::history(state, cluster).iter().find(|record| record.release.job == release.job)
         && newest.status != ReleaseStatus::Accepted
         && newest.source.as_ref().is_none_or(|source| source.kind == SourceKind::Promotion)
         && let Some(wanted) = releases::wanted(state, cluster, &release.job)

@@ -69,8 +69,10 @@ async fn terminal(request: Request) -> Answer {
     check_upgrade(&request.headers, "websocket")?;
     let key = request.headers.get(SEC_WEBSOCKET_KEY).map(HeaderValue::as_bytes);
     let is_known = request.headers.get(SEC_WEBSOCKET_VERSION).is_some_and(|version| version == "13");
-    let key =
-        match key { Some(key) if is_known => key, _ => return Err(Problem::malformed("this takes WebSockets of version 13")), };
+    let key = match key {
+        Some(key) if is_known => key,
+        _ => return Err(Problem::malformed("this takes WebSockets of version 13")),
+    };
     let accept = HeaderValue::from_str(&web::accept(key)).map_err(|error| Problem::internal(&error))?;
     let visitor = visitor(&request, None).await?;
     let stream_permit = reserve(&request)?;
@@ -85,15 +87,17 @@ async fn terminal(request: Request) -> Answer {
 
 /// Checks that the client wants to upgrade its connection, and that no other site has told it to.
 fn check_upgrade(headers: &HeaderMap, protocol: &str) -> Result<(), Problem> {
-    let has = |name, word: &str| {
-        let values = headers.get_all(name).iter().filter_map(|value| value.to_str().ok());
-        values.flat_map(|value| value.split(',')).any(|value| value.trim().eq_ignore_ascii_case(word))
-    };
-    if !has(CONNECTION, "upgrade") || !has(UPGRADE, protocol) {
+    if !header_lists(headers, CONNECTION, "upgrade") || !header_lists(headers, UPGRADE, protocol) {
         let detail = format!("this needs HTTP/1.1 with `Connection: Upgrade` and `Upgrade: {protocol}`");
         return Err(Problem::new(StatusCode::UPGRADE_REQUIRED, "upgrade_required", detail));
     }
     auth::check_origin(headers)
+}
+
+/// Whether one of the comma-separated values of a header is `word`, in any case.
+fn header_lists(headers: &HeaderMap, name: header::HeaderName, word: &str) -> bool {
+    let values = headers.get_all(name).iter().filter_map(|value| value.to_str().ok());
+    values.flat_map(|value| value.split(',')).any(|value| value.trim().eq_ignore_ascii_case(word))
 }
 
 async fn visitor(request: &Request, user: Option<String>) -> Result<Visitor, Problem> {

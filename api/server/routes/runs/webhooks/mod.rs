@@ -91,12 +91,16 @@ async fn receive(request: &mut Request, name: &Name) -> Result<(Job, Bytes), Pro
 
 /// How much is read from a sender who may not know the secret. A large body counts as a guess, so an address can send only a few.
 fn unproven_bytes_max(request: &Request) -> Result<usize, Problem> {
-    let guess = || request.ctx.limiter().check_wrong_token(request.address).map(|()| BODY_BYTES_MAX);
     match request.declared_bytes() {
         Some(bytes) if bytes <= USUAL_BYTES_MAX as u64 => Ok(USUAL_BYTES_MAX),
-        Some(_) => guess(),
-        None => Ok(guess().unwrap_or(USUAL_BYTES_MAX)),
+        Some(_) => count_as_guess(request),
+        None => Ok(count_as_guess(request).unwrap_or(USUAL_BYTES_MAX)),
     }
+}
+
+/// Counts the request towards the limit for wrong tokens, and returns the larger size that it may then have.
+fn count_as_guess(request: &Request) -> Result<usize, Problem> {
+    request.ctx.limiter().check_wrong_token(request.address).map(|()| BODY_BYTES_MAX)
 }
 
 /// A large body keeps a thread busy for a while, and takes more memory than its text, so it waits for its turn.
@@ -113,27 +117,27 @@ async fn parse(request: &Request, body: Bytes) -> Result<Payload, Problem> {
 /// Returns the job if the request knows its secret. The refusal does not tell whether there is such a job.
 async fn authenticate(request: &Request, name: &Name, body: &[u8]) -> Result<Job, Problem> {
     let ctx = &request.ctx;
-    let known = || {
-        let (job, secret) = ctx.handle().read(|state| {
-            let job = state.job(name)?;
-            let credential = job.webhook.as_ref()?.secret.as_ref()?;
-            Some((
-                job.clone(),
-                ctx.open_credential(state, (Kind::Job, name, "webhook/secret"), credential).ok()?,
-            ))
-        })?;
-        sender::knows(&secret, &request.headers, body, ctx.now()).then_some(job)
-    };
-    if let Some(job) = known() {
+    if let Some(job) = job_with_secret(request, name, body) {
         return Ok(job);
     }
     // Counted first, so that guesses are slow, and can't cause any number of requests to the leader.
     ctx.limiter().check_wrong_token(request.address)?;
     ctx.handle().linearize().await?;
-    known().ok_or_else(|| {
+    job_with_secret(request, name, body).ok_or_else(|| {
         ctx.login_failures().count(request.address, None);
         Problem::unauthenticated("the secret is wrong or missing, or there is no such job with a webhook")
     })
+}
+
+/// Returns the job if the request knows the secret that this peer has for it.
+fn job_with_secret(request: &Request, name: &Name, body: &[u8]) -> Option<Job> {
+    let ctx = &request.ctx;
+    let (job, secret) = ctx.handle().read(|state| {
+        let job = state.job(name)?;
+        let credential = job.webhook.as_ref()?.secret.as_ref()?;
+        Some((job.clone(), ctx.open_credential(state, (Kind::Job, name, "webhook/secret"), credential).ok()?))
+    })?;
+    sender::knows(&secret, &request.headers, body, ctx.now()).then_some(job)
 }
 
 async fn start(

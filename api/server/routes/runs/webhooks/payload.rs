@@ -67,7 +67,6 @@ impl Payload {
 
     pub(super) fn select(&self, job: &Job) -> Vec<Selection> {
         let Some(webhook) = &job.webhook else { return Vec::new() };
-        let ignored = |why: &str| vec![Ok(Err(why.to_string()))];
         match self.event.as_deref() {
             Some("ping") => return ignored("a ping starts no run; the secret is right"),
             _ if webhook.events.is_empty() => {}
@@ -90,8 +89,13 @@ impl Payload {
                 self.delivery.clone(),
             )];
         }
-        let paths = || webhook.conditions.keys().chain(webhook.with.values()).chain(&webhook.reference);
-        let is_for_each = paths().any(|path| parts(path)[0] == "alert");
+        self.select_alerts(job, webhook)
+    }
+
+    /// Selects the runs for a body that has alerts: one for each alert if the webhook reads `alert`, otherwise one for all.
+    fn select_alerts(&self, job: &Job, webhook: &JobWebhook) -> Vec<Selection> {
+        let mut paths = webhook.conditions.keys().chain(webhook.with.values()).chain(&webhook.reference);
+        let is_for_each = paths.any(|path| parts(path)[0] == "alert");
         let asks_for_status = webhook
             .conditions
             .keys()
@@ -123,29 +127,40 @@ impl Payload {
     }
 }
 
+fn ignored(why: &str) -> Vec<Selection> {
+    vec![Ok(Err(why.to_string()))]
+}
+
 /// Parses a body, unless that would take many times its size.
 fn parse(json: &[u8]) -> Result<Value, Problem> {
-    let weight = |byte: &u8| match byte {
-        b'{' | b'[' => VALUES_PER_CONTAINER,
-        b',' => 1,
-        _ => 0,
-    };
-    if json.len() > super::USUAL_BYTES_MAX && json.iter().map(weight).sum::<usize>() > VALUES_MAX {
+    if json.len() > super::USUAL_BYTES_MAX && json.iter().copied().map(values_for).sum::<usize>() > VALUES_MAX
+    {
         return Err(Problem::too_large("the body has too many values: send fewer, or at most 1 MiB"));
     }
     json_of(json)
 }
 
+/// How many values a byte of JSON counts as.
+fn values_for(byte: u8) -> usize {
+    match byte {
+        b'{' | b'[' => VALUES_PER_CONTAINER,
+        b',' => 1,
+        _ => 0,
+    }
+}
+
 /// Whether a push deletes its ref. `None` if it is no push. GitHub says so, while GitLab and Gitea send a commit of zeros.
 fn deletes_ref(body: &Value) -> Option<bool> {
     body["ref"].as_str()?;
-    let is_null = |commit: &str| commit.len() >= 40 && commit.bytes().all(|digit| digit == b'0');
-    body["deleted"].as_bool().or_else(|| body["after"].as_str().map(is_null))
+    body["deleted"].as_bool().or_else(|| body["after"].as_str().map(is_null_commit))
+}
+
+fn is_null_commit(commit: &str) -> bool {
+    commit.len() >= 40 && commit.bytes().all(|digit| digit == b'0')
 }
 
 /// Whether a webhook is written with deletions in mind. Its filters then decide.
 fn asks_for_deletions(webhook: &JobWebhook, event: Option<&str>) -> bool {
-    let is_field = |path: &str, field: &str| parts(path) == [field];
     let names_field =
         webhook.conditions.keys().chain(webhook.with.values()).any(|path| is_field(path, "deleted"));
     let mut commits =
@@ -154,13 +169,18 @@ fn asks_for_deletions(webhook: &JobWebhook, event: Option<&str>) -> bool {
     names_field || names_event || commits.any(|pattern| pattern.starts_with('0'))
 }
 
-/// Alertmanager has no ids. It tells of the same alerts again at each interval, from each of its peers, and whenever their group changes.
+fn is_field(path: &str, field: &str) -> bool {
+    parts(path) == [field]
+}
+
+/// Alertmanager has no ids. It sends the same alerts again at each interval, from each of its peers, and whenever their group changes.
 fn delivery_of(alerts: &[&Value]) -> Delivery {
-    let id = |alert: &&Value| {
-        let told = [&alert["fingerprint"], &alert["labels"], &alert["startsAt"], &alert["status"]];
-        id_of(&[b"alert/", serde_json::json!(told).to_string().as_bytes()])
-    };
-    Delivery { ids: alerts.iter().map(id).collect(), kept_for: ID_KEPT }
+    Delivery { ids: alerts.iter().map(|alert| id_of_alert(alert)).collect(), kept_for: ID_KEPT }
+}
+
+fn id_of_alert(alert: &Value) -> u128 {
+    let fields = [&alert["fingerprint"], &alert["labels"], &alert["startsAt"], &alert["status"]];
+    id_of(&[b"alert/", serde_json::json!(fields).to_string().as_bytes()])
 }
 
 fn id_of(parts: &[&[u8]]) -> u128 {
@@ -196,19 +216,21 @@ impl Fields<'_> {
                 Err(problem) => return Err(problem),
             }
         }
-        let lacking = |path: &str, purpose: &str| {
-            Problem::field("", format!("the body has no field `{path}`, which is {purpose}"))
-        };
         let mut with = Arguments::new();
         for (name, path) in &webhook.with {
             match self.text(path)? {
                 Some(text) => _ = with.insert(name.clone(), Argument::Text(text)),
-                None if job.parameters.iter().any(|parameter| parameter.name == *name && parameter.default.is_some()) => {}
-                None => return Err(lacking(path, &format!("the value of `{name}`"))),
+                None if job
+                    .parameters
+                    .iter()
+                    .any(|parameter| parameter.name == *name && parameter.default.is_some()) => {}
+                None => return Err(missing_field(path, &format!("the value of `{name}`"))),
             }
         }
-        let reference =
-            webhook.reference.as_ref().map(|path| self.text(path)?.ok_or_else(|| lacking(path, "the ref")));
+        let reference = webhook
+            .reference
+            .as_ref()
+            .map(|path| self.text(path)?.ok_or_else(|| missing_field(path, "the ref")));
         let choices = JobChoices { reference: reference.transpose()?, ..JobChoices::default() };
         Ok(Ok(Wanted { with, choices, delivery }))
     }
@@ -226,7 +248,9 @@ impl Fields<'_> {
         });
         match found {
             None if path == "ref_name" => Ok(self.body["ref"].as_str().map(short_ref)),
-            None if parts == ["deleted"] => Ok(deletes_ref(self.body).map(|is_deleted| is_deleted.to_string())),
+            None if parts == ["deleted"] => {
+                Ok(deletes_ref(self.body).map(|is_deleted| is_deleted.to_string()))
+            }
             None | Some(Value::Null) => Ok(None),
             Some(Value::String(text)) => Ok(Some(text.clone())),
             // The version 1.10 has become 1.1 by now.
@@ -241,6 +265,10 @@ impl Fields<'_> {
             )),
         }
     }
+}
+
+fn missing_field(path: &str, purpose: &str) -> Problem {
+    Problem::field("", format!("the body has no field `{path}`, which is {purpose}"))
 }
 
 fn short_ref(reference: &str) -> String {

@@ -31,8 +31,8 @@ pub(super) fn knows(secret: &str, headers: &HeaderMap, body: &[u8], now: Timesta
     let is_secret = |text: &str| {
         hmac::verify(&key, text.as_bytes(), hmac::sign(&key, secret.as_bytes()).as_ref()).is_ok()
     };
-    let of_github =
-        header(headers, "x-hub-signature-256").and_then(|signature| hex::decode(signature.strip_prefix("sha256=")?).ok());
+    let of_github = header(headers, "x-hub-signature-256")
+        .and_then(|signature| hex::decode(signature.strip_prefix("sha256=")?).ok());
     !secret.is_empty()
         && (auth::token_text(&bearer).is_some_and(is_secret)
             || header(headers, "x-gitlab-token").is_some_and(is_secret)
@@ -53,7 +53,9 @@ fn has_standard_signature(secret: &str, headers: &HeaderMap, body: &[u8], now: T
     let mut signer = hmac::Context::with_key(&key);
     [id.as_bytes(), b".", time.as_bytes(), b".", body].iter().for_each(|part| signer.update(part));
     let expected = hmac::sign(&key, signer.sign().as_ref());
-    let signatures = header(headers, "webhook-signature")?.split(' ').filter_map(|signature| signature.strip_prefix("v1,"));
+    let signatures = header(headers, "webhook-signature")?
+        .split(' ')
+        .filter_map(|signature| signature.strip_prefix("v1,"));
     let mut signatures = signatures.filter_map(|signature| BASE64_STANDARD.decode(signature).ok());
     // The body is read once, however many signatures are offered.
     Some(signatures.any(|signature| hmac::verify(&key, &signature, expected.as_ref()).is_ok()))

@@ -76,8 +76,6 @@ pub(super) fn decode(plain: &[u8]) -> Result<Sent, Problem> {
                 Err(format!("`{metric:.80}`: its labels are too long"))
             }
         });
-        let name =
-            || labels.iter().find(|(name, _)| *name == NAME.as_bytes()).map_or(&[][..], |(_, metric)| metric);
         let (lost, why) = match written {
             Ok((metric, origin)) => {
                 let number = metrics.number(metric.as_bytes());
@@ -96,12 +94,17 @@ pub(super) fn decode(plain: &[u8]) -> Result<Sent, Problem> {
                 (samples.len() as u32 + histograms, why)
             }
         };
-        malformed.entry(metrics.number(name())).or_insert((0, why)).0 += lost;
+        malformed.entry(metrics.number(metric_name(labels))).or_insert((0, why)).0 += lost;
     })?;
     let metrics =
         metrics.all.into_iter().map(|metric| String::from_utf8_lossy(metric).into_owned()).collect();
     let origins = origins.all.into_iter().map(|origin| origin.map(String::from)).collect();
     Ok(Sent { metrics, origins, series, sets, rest, malformed })
+}
+
+/// The value of the label `__name__`; empty if there is none.
+fn metric_name<'a>(labels: &[Label<'a>]) -> &'a [u8] {
+    labels.iter().find(|(name, _)| *name == NAME.as_bytes()).map_or(&[][..], |(_, metric)| metric)
 }
 
 /// Whether a series can have this label set and this origin.

@@ -13,9 +13,10 @@ const KEPT_FOR: Duration = Duration::from_secs(24 * 3600);
 
 /// The caller's node for a full name, with its cluster. `None` if no node is named like its first part.
 pub(super) fn node_of(state: &State, (caller, guessed): Asker<'_>, host: &str) -> Option<Found<Name>> {
-    let is_address = |host: &str| host.parse::<IpAddr>().is_ok();
     let (first, _) = host.split_once('.')?;
-if is_address(host) || state.nodes_at_host(host).next().is_some() { return None; }
+    if is_address(host) || state.nodes_at_host(host).next().is_some() {
+        return None;
+    }
     let (node, cluster) = own_node_exactly(state, caller, first).ok()?;
     let hostname = state.node(&node)?.hostname.to_string();
     if !is_address(&hostname) && hostname.contains('.') {
@@ -27,6 +28,10 @@ if is_address(host) || state.nodes_at_host(host).next().is_some() { return None;
             Err("a machine in another domain has this host's name already: name the host in the label `node`")
         }
     })
+}
+
+fn is_address(host: &str) -> bool {
+    host.parse::<IpAddr>().is_ok()
 }
 
 /// The full name in the oldest series that agents have lately sent for a node.

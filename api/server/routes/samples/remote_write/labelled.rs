@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use rscaler_command::{Command, SampleBatch};
 use rscaler_forward::{Batch, Route, Source, has_valid_names};
+use rscaler_labels::LabelsRef;
 use rscaler_model::{ClusterSelector, Counter, CounterSource, Kind, MetricMetadata, Name};
 use rscaler_series::KeyRef;
 use rscaler_series::labelled::{SET_BYTES_MAX, read_set, write_set, write_target};
@@ -52,10 +53,10 @@ fn home(
         found = found.or_else(|_| {
             let (name, own) = own_node(state, asker, host)?;
             // Otherwise the admin of a cluster could name a node so that it gets the series of another cluster.
-            let is_named =
-                Name::new(cluster).is_ok_and(|name| name != own && state.object(Kind::Cluster, &name).is_some());
-            let mut namesakes = state.nodes_at_host(host).filter_map(|other| state.node(other));
-            if is_named || host != node && namesakes.any(|other| other.cluster != own) {
+            let is_named = Name::new(cluster)
+                .is_ok_and(|name| name != own && state.object(Kind::Cluster, &name).is_some());
+            let mut same_hostname = state.nodes_at_host(host).filter_map(|other| state.node(other));
+            if is_named || host != node && same_hostname.any(|other| other.cluster != own) {
                 return Err("its labels fit more than one cluster");
             }
             Ok((name, own))
@@ -148,8 +149,6 @@ impl Takers {
         if counters.is_empty() {
             return None;
         }
-        let keepers =
-            |metric: &String| (0..counters.len()).filter(|at| keeps(&counters[*at].1, metric)).collect();
         let homes = |origins: &[Origin<String>]| {
             look_up(handle, origins, |state, origin| {
                 home(state, (caller, request.ctx.guessed_names()), origin)
@@ -163,7 +162,7 @@ impl Takers {
         Some(Takers {
             relabelled: counters.iter().map(relabel).collect(),
             routes: counters.iter().map(|(counter, _)| request.ctx.forwarder()?.route(counter)).collect(),
-            keepers: sent.metrics.iter().map(keepers).collect(),
+            keepers: sent.metrics.iter().map(|metric| keepers_of(&counters, metric)).collect(),
             homes: homes(&sent.origins),
             counters,
         })
@@ -183,7 +182,7 @@ impl Takers {
                 tally.skip(count, || format!("`{metric:.80}`: `keep` or `drop` leaves it out"));
                 continue;
             }
-            let told = |why| format!("`{metric:.80}` of `{:.80}`: {why}", sent.origins[series.origin][1]);
+            let describe = |why| format!("`{metric:.80}` of `{:.80}`: {why}", sent.origins[series.origin][1]);
             match self.place_one(sent, position, tally) {
                 Ok(place) => {
                     if !place.is_kept {
@@ -191,8 +190,8 @@ impl Takers {
                     }
                     placed.push(place);
                 }
-                Err(NotStored::Unwanted(why)) => tally.skip(count, || told(why)),
-                Err(NotStored::Invalid(why)) => tally.lose(count, || told(why)),
+                Err(NotStored::Unwanted(why)) => tally.skip(count, || describe(why)),
+                Err(NotStored::Invalid(why)) => tally.lose(count, || describe(why)),
             }
         }
         placed
@@ -286,13 +285,19 @@ impl Takers {
     }
 
     pub(super) async fn forward(&self, client: &str, now_ms: i64, placed: &[Placed<'_>]) {
-        if self.routes.iter().all(Option::is_none) { return; }
-for some in placed.chunks(SampleBatch::ROWS_MAX) {
+        if self.routes.iter().all(Option::is_none) {
+            return;
+        }
+        for some in placed.chunks(SampleBatch::ROWS_MAX) {
             for same in some.chunk_by(|one, next| one.taker == next.taker) {
                 let Some(route) = &self.routes[same[0].taker] else { continue };
                 let mut batch = Batch::new(now_ms, AGENT_DELAY_MS).sent_by(client);
                 for place in same {
-                    batch.add(place.source(), &place.set, place.samples.iter().map(|sample| (sample.at, sample.value)));
+                    batch.add(
+                        place.source(),
+                        &place.set,
+                        place.samples.iter().map(|sample| (sample.at, sample.value)),
+                    );
                 }
                 route.send(&batch);
             }
@@ -307,7 +312,8 @@ for some in placed.chunks(SampleBatch::ROWS_MAX) {
             return Ok(());
         }
         for (name, counter) in &self.counters {
-            let kept: Vec<_> = sent.rest.metadata.iter().filter(|metadata| keeps(counter, &metadata.metric)).collect();
+            let kept: Vec<_> =
+                sent.rest.metadata.iter().filter(|metadata| keeps(counter, &metadata.metric)).collect();
             let metrics: Vec<_> = request.ctx.handle().read(|state| {
                 let missing = kept.iter().filter(|metadata| state.wants_metadata(name, &metadata.metric));
                 missing.take(MetricMetadata::AT_ONCE_MAX).map(|metadata| metadata.shortened()).collect()
@@ -321,6 +327,11 @@ for some in placed.chunks(SampleBatch::ROWS_MAX) {
     }
 }
 
+/// The positions of the counters that keep a metric.
+fn keepers_of(counters: &[(Name, Arc<Counter>)], metric: &str) -> Vec<usize> {
+    (0..counters.len()).filter(|at| keeps(&counters[*at].1, metric)).collect()
+}
+
 impl Home {
     /// Whether a name, an address or a URL means the node.
     fn is_named_in(&self, value: &str) -> bool {
@@ -330,9 +341,9 @@ impl Home {
                 Some((short, _)) if host.parse::<IpAddr>().is_err() => short,
                 _ => host,
             };
-            [host, short]
-                .iter()
-                .any(|name| name.eq_ignore_ascii_case(node.as_str()) || name.eq_ignore_ascii_case(&self.hostname))
+            [host, short].iter().any(|name| {
+                name.eq_ignore_ascii_case(node.as_str()) || name.eq_ignore_ascii_case(&self.hostname)
+            })
         })
     }
 
@@ -343,17 +354,21 @@ impl Home {
         }
         let (metric, others) = read_set(set);
         let mut set = String::new();
-        // Names that are taken get the prefix again, as in Prometheus.
-        let free = |name: &str| {
-            std::iter::successors(Some(name.to_string()), |name| Some(format!("exported_{name}")))
-                .find(|name| others.get(name).is_empty())
-        };
-        let exported: Vec<_> =
-            self.exported.iter().filter_map(|(name, value)| Some((free(name)?, value))).collect();
+        let exported: Vec<_> = self
+            .exported
+            .iter()
+            .filter_map(|(name, value)| Some((unused_name(&others, name)?, value)))
+            .collect();
         let exported = exported.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         write_set(metric, &mut others.iter().chain(exported).collect::<Vec<_>>(), &mut set);
         if set.len() > SET_BYTES_MAX { Err("its labels are too long") } else { Ok(set.into()) }
     }
+}
+
+/// A name that is taken gets the prefix `exported_` until it is free, as in Prometheus.
+fn unused_name(taken: &LabelsRef<'_>, name: &str) -> Option<String> {
+    std::iter::successors(Some(name.to_string()), |name| Some(format!("exported_{name}")))
+        .find(|name| taken.get(name).is_empty())
 }
 
 fn only_forwarded(now_ms: i64, set: &str, samples: &[Sample]) -> SamplesPushed {

@@ -87,7 +87,11 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
 async fn receive(mut request: Request) -> Answer {
     request.query()?.finish()?;
     // With this status, agents keep their samples until the control plane is resumed.
-    request.ctx.handle().read(State::check_not_paused).map_err(|refusal| Problem::unavailable(refusal.message))?;
+    request
+        .ctx
+        .handle()
+        .read(State::check_not_paused)
+        .map_err(|refusal| Problem::unavailable(refusal.message))?;
     // Without this header, the body is read as it is.
     let is_snappy =
         request.headers.remove(header::CONTENT_ENCODING).is_some_and(|encoding| encoding == "snappy");
@@ -113,15 +117,18 @@ async fn receive(mut request: Request) -> Answer {
         losses.note_stored(sender.clone());
     }
     let why = total.not_kept.as_ref().or(total.too_far_ahead.as_ref()).or(total.no_new_series.as_ref());
-    if let Some(why) = why && lost > 0 {
+    if let Some(why) = why
+        && lost > 0
+    {
         losses.note_loss(sender.clone(), why);
         if request.ctx.may_warn_of_agent(sender) {
             tracing::warn!(sender = %caller.actor, ?why, "samples of remote write were left out");
         }
     } else if let Some(why) = &contested {
         losses.note_loss(sender, why);
-    } else if let Some(why) =
-        &unwanted && total.accepted == 0 && !request.ctx.handle().read( takes_all)
+    } else if let Some(why) = &unwanted
+        && total.accepted == 0
+        && !request.ctx.handle().read(takes_all)
     {
         losses.note_unwanted(sender, why);
     }
@@ -137,7 +144,10 @@ fn takes_all(state: &State) -> bool {
 }
 
 fn is_sent_by(request: &Request, program: &str) -> bool {
-    request.headers.get(header::USER_AGENT).is_some_and(|agent| agent.as_bytes().starts_with(program.as_bytes()))
+    request
+        .headers
+        .get(header::USER_AGENT)
+        .is_some_and(|agent| agent.as_bytes().starts_with(program.as_bytes()))
 }
 
 async fn store(request: &Request, sent: &Sent) -> Result<Tally, Problem> {
@@ -157,7 +167,11 @@ async fn store(request: &Request, sent: &Sent) -> Result<Tally, Problem> {
     let mut rows = Vec::with_capacity(sent.rest.samples.len());
     pushed.add_rows(sent, &mut keys, &mut rows, &mut tally);
     for place in placed.iter().filter(|place| place.is_kept) {
-        rows.extend(place.samples.iter().map(|sample| Row { series: keys.len(), at: sample.at, value: sample.value }));
+        rows.extend(place.samples.iter().map(|sample| Row {
+            series: keys.len(),
+            at: sample.at,
+            value: sample.value,
+        }));
         keys.push(place.key());
     }
     let sender = if is_sent_by(request, "Prometheus") { Sender::OrderedAgent } else { Sender::Agent };
@@ -194,9 +208,11 @@ enum NotStored {
 type Found<T> = Result<(Name, T), &'static str>;
 
 fn look_up<N, T>(handle: &Handle, names: &[N], find: impl Fn(&State, &N) -> T) -> Vec<T> {
-    let some =
-        |names: &[N]| handle.read(|state| names.iter().map(|name| find(state, name)).collect::<Vec<_>>());
-    names.chunks(NAMES_AT_ONCE).flat_map(some).collect()
+    let mut found = Vec::with_capacity(names.len());
+    for chunk in names.chunks(NAMES_AT_ONCE) {
+        handle.read(|state| found.extend(chunk.iter().map(|name| find(state, name))));
+    }
+    found
 }
 
 /// Who sends, and the full names that nodes are known by.
@@ -212,21 +228,23 @@ fn own_node(state: &State, asker @ (caller, _): Asker<'_>, host: &str) -> Found<
 }
 
 fn own_node_exactly(state: &State, caller: &Caller, host: &str) -> Found<Name> {
-    let own = |name: &Name| {
-        let node = state.node(name)?;
-let may_operate = caller.has_for(state, OPERATE, &ResourceRef::Object(Kind::Node, name.clone()));
-may_operate.then(|| (name.clone(), node.cluster.clone()))
-    };
-    if let Some(named) = Name::new(host).ok().as_ref().and_then(own) {
+    if let Some(named) = Name::new(host).ok().and_then(|name| operated_node(state, caller, &name)) {
         return Ok(named);
     }
-    let mut at_host = state.nodes_at_host(host).filter_map(own);
+    let mut at_host = state.nodes_at_host(host).filter_map(|name| operated_node(state, caller, name));
     match (at_host.next(), at_host.next()) {
         (Some(only), None) => Ok(only),
         (Some(_), Some(_)) => Err("several hosts have this hostname: name one in the label `node`"),
         (None, _) if host.is_empty() => Err("it has none of the labels `node`, `instance` and `host`"),
         (None, _) => Err("none of your hosts has this name or hostname"),
     }
+}
+
+/// The node with its cluster, if it exists and the caller may operate it.
+fn operated_node(state: &State, caller: &Caller, name: &Name) -> Option<(Name, Name)> {
+    let node = state.node(name)?;
+    let may_operate = caller.has_for(state, OPERATE, &ResourceRef::Object(Kind::Node, name.clone()));
+    may_operate.then(|| (name.clone(), node.cluster.clone()))
 }
 
 /// The host of an address, and its port if it has one.

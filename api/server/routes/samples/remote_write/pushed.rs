@@ -39,11 +39,7 @@ impl Pushed {
     ) -> Pushed {
         let handle = request.ctx.handle();
         let all = handle.read(|state| super::counters(state, |source| *source == CounterSource::Push));
-        let counter = |metric: &String| {
-            let name = all.first().map(|_| counter_name(metric))?;
-            Some(all[all.binary_search_by(|(other, _)| other.as_str().cmp(&name)).ok()?].clone())
-        };
-        let counters: Vec<_> = sent.metrics.iter().map(counter).collect();
+        let counters: Vec<_> = sent.metrics.iter().map(|metric| counter_for(&all, metric)).collect();
         let mut pushed = Pushed { counters, nodes: Vec::new(), placed: Vec::new(), instances: String::new() };
         if has_others && pushed.counters.iter().all(Option::is_none) {
             return pushed;
@@ -56,14 +52,14 @@ impl Pushed {
             let Err(refusal) = pushed.place(sent, position, &mut labels) else { continue };
             let metric = &sent.metrics[series.metric];
             let host = host(&sent.origins[series.origin]).0;
-            let told = |why| format!("`{:.80}` of `{host:.80}`: {why}", counter_name(metric));
+            let describe = |why| format!("`{:.80}` of `{host:.80}`: {why}", counter_name(metric));
             let count = sent.samples(series).len() as u32;
             match refusal {
                 NotStored::Unwanted(_) if has_others => {}
                 NotStored::Invalid(_) if has_others && pushed.nodes[series.origin].is_err() => {}
                 // Most metrics of an agent have no counter. That is no mistake, and must not hide one.
-                NotStored::Unwanted(why) => tally.skip(count, || told(why)),
-                NotStored::Invalid(why) => tally.lose(count, || told(why)),
+                NotStored::Unwanted(why) => tally.skip(count, || describe(why)),
+                NotStored::Invalid(why) => tally.lose(count, || describe(why)),
             }
         }
         pushed
@@ -126,6 +122,16 @@ impl Pushed {
             keys.push(KeyRef { counter: counter.as_str(), node: node.as_str(), jvm: None, instance });
         }
     }
+}
+
+/// Finds the counter of a metric among `all`, which are sorted by name.
+fn counter_for(all: &[(Name, Arc<Counter>)], metric: &str) -> Option<(Name, Arc<Counter>)> {
+    if all.is_empty() {
+        return None;
+    }
+    let name = counter_name(metric);
+    let position = all.binary_search_by(|(other, _)| other.as_str().cmp(&name)).ok()?;
+    Some(all[position].clone())
 }
 
 pub(super) fn counter_name(metric: &str) -> String {

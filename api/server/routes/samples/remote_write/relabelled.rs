@@ -27,26 +27,7 @@ impl Relabelled {
     /// `None` if the counter has no rules.
     pub(super) fn of(filter: &MetricFilter, sent: &Sent) -> Option<Relabelled> {
         filter.relabelling().rules().first()?;
-        let mut origins = Vec::new();
-        let mut numbers = HashMap::new();
-        let mut bytes = 0;
-        let mut split = |labels: Labels| {
-            let mut set = String::new();
-            let origin = ORIGIN.map(|name| labels.get(name));
-            let others = labels.iter().filter(|(name, _)| *name != NAME && !TARGET_LABELS.contains(name));
-            write_set(labels.name(), &mut others.collect::<Vec<_>>(), &mut set);
-            bytes += labels.packed().len();
-            if labels.name().is_empty() || labels.name().contains('\0') {
-                return Err("`metric_relabel_configs` leaves it no name");
-            } else if !fits(&set, &origin) || bytes > BYTES_MAX {
-                return Err("`metric_relabel_configs` makes its labels too long");
-            }
-            let number = numbers.entry(origin.map(String::from)).or_insert_with_key(|origin| {
-                origins.push(origin.clone());
-                origins.len() - 1
-            });
-            Ok((*number, set))
-        };
+        let mut splitter = Splitter::default();
         let kept: Vec<_> = sent.metrics.iter().map(|metric| filter.accepts(metric)).collect();
         let series = sent.series.iter().map(|series| {
             let (metric, others) = kept[series.metric].then(|| read_set(sent.set(series)))?;
@@ -54,9 +35,39 @@ impl Relabelled {
             filter
                 .relabelling()
                 .apply(Labels::new(others.iter().chain(origin).chain([(NAME, metric)])))
-                .map(&mut split)
+                .map(|labels| splitter.split(&labels))
         });
         let series = series.collect();
-        Some(Relabelled { origins, series })
+        Some(Relabelled { origins: splitter.origins, series })
+    }
+}
+
+/// Splits the labels of series into an origin and a label set, and numbers the origins.
+#[derive(Default)]
+struct Splitter {
+    origins: Vec<Origin<String>>,
+    /// The index of each origin in `origins`.
+    numbers: HashMap<Origin<String>, usize>,
+    /// The size of all labels so far.
+    bytes: usize,
+}
+
+impl Splitter {
+    fn split(&mut self, labels: &Labels) -> Series {
+        let mut set = String::new();
+        let origin = ORIGIN.map(|name| labels.get(name));
+        let others = labels.iter().filter(|(name, _)| *name != NAME && !TARGET_LABELS.contains(name));
+        write_set(labels.name(), &mut others.collect::<Vec<_>>(), &mut set);
+        self.bytes += labels.packed().len();
+        if labels.name().is_empty() || labels.name().contains('\0') {
+            return Err("`metric_relabel_configs` leaves it no name");
+        } else if !fits(&set, &origin) || self.bytes > BYTES_MAX {
+            return Err("`metric_relabel_configs` makes its labels too long");
+        }
+        let number = self.numbers.entry(origin.map(String::from)).or_insert_with_key(|origin| {
+            self.origins.push(origin.clone());
+            self.origins.len() - 1
+        });
+        Ok((*number, set))
     }
 }

@@ -179,12 +179,7 @@ pub(super) struct Utf8<'a>(&'a str);
 impl<'a> Utf8<'a> {
     /// `plain` is the request that has the labels.
     pub(super) fn of(plain: &'a [u8], labels: &[Label<'a>]) -> Utf8<'a> {
-        let whole = || {
-            let first = labels.first()?.0;
-            let last = labels.last()?.1;
-            str::from_utf8(plain.get(range_in(plain, first)?.start..range_in(plain, last)?.end)?).ok()
-        };
-        Utf8(whole().unwrap_or_default())
+        Utf8(text_of_labels(plain, labels).unwrap_or_default())
     }
 
     #[inline(always)]
@@ -193,6 +188,13 @@ impl<'a> Utf8<'a> {
             .and_then(|range| self.0.get(range))
             .or_else(|| str::from_utf8(part).ok())
     }
+}
+
+/// The part of the request from the first label to the last, if it is valid UTF-8.
+fn text_of_labels<'a>(plain: &'a [u8], labels: &[Label<'a>]) -> Option<&'a str> {
+    let first = labels.first()?.0;
+    let last = labels.last()?.1;
+    str::from_utf8(plain.get(range_in(plain, first)?.start..range_in(plain, last)?.end)?).ok()
 }
 
 /// The indexes of `part`, if it is a slice of `whole`. Otherwise they are out of its bounds.

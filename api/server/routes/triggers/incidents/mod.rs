@@ -65,15 +65,23 @@ async fn list(request: Request) -> Answer {
     found.sort_by_cached_key(|(id, incident)| {
         let severity = incident.alert.severity();
         Reverse((
-            incident.end.is_none().then_some((!caused_by.contains_key(id), severity, incident.acknowledged.is_none())),
+            incident.end.is_none().then_some((
+                !caused_by.contains_key(id),
+                severity,
+                incident.acknowledged.is_none(),
+            )),
             *id,
         ))
     });
     let page: Vec<_> = found.into_iter().skip(before).take(limit + 1).collect();
-    let open: BTreeSet<&Name> =
-        page.iter().filter(|(_, incident)| incident.end.is_none()).map(|(_, incident)| &incident.trigger).collect();
+    let open: BTreeSet<&Name> = page
+        .iter()
+        .filter(|(_, incident)| incident.end.is_none())
+        .map(|(_, incident)| &incident.trigger)
+        .collect();
     let ids: BTreeSet<u64> = page.iter().map(|(id, _)| *id).collect();
-    let nodes: BTreeSet<Option<Name>> = page.iter().map(|(_, incident)| incident.alert.node.clone()).collect();
+    let nodes: BTreeSet<Option<Name>> =
+        page.iter().map(|(_, incident)| incident.alert.node.clone()).collect();
     let mut firing: BTreeMap<u64, Vec<ActiveAlert>> = BTreeMap::new();
     for trigger in open {
         let own = handle.read(|state| firing_alerts(state, trigger, |node| nodes.contains(node)));
@@ -167,8 +175,10 @@ fn calm_since(stored: &Stored, firing: &[ActiveAlert]) -> Option<Timestamp> {
         return None;
     }
     if firing.is_empty() {
-        let last =
-            stored.entries.iter().rfind(|entry| matches!(entry.kind, EntryKind::Fired | EntryKind::Recovered))?;
+        let last = stored
+            .entries
+            .iter()
+            .rfind(|entry| matches!(entry.kind, EntryKind::Fired | EntryKind::Recovered))?;
         return (last.kind == EntryKind::Recovered).then_some(last.at);
     }
     let passing: Option<Vec<Timestamp>> = firing.iter().map(|active| active.alert.passing_since).collect();
@@ -179,7 +189,11 @@ fn calm_since(stored: &Stored, firing: &[ActiveAlert]) -> Option<Timestamp> {
 fn selector(Stored { trigger, alert, .. }: &Stored) -> LabelSelector {
     let is = |value: &str| LabelCondition::Is(value.to_string());
     let mut conditions = vec![(ALERT_NAME, is(alert.label(ALERT_NAME)))];
-    if let Some(severity) = alert.labels.get("severity") && alert.label(ALERT_NAME) != trigger.as_str() { conditions.push(("severity", is(severity))); }
+    if let Some(severity) = alert.labels.get("severity")
+        && alert.label(ALERT_NAME) != trigger.as_str()
+    {
+        conditions.push(("severity", is(severity)));
+    }
     for (label, place) in [("cluster", &alert.cluster), ("node", &alert.node)] {
         match (place, alert.labels.get(label)) {
             (Some(name), _) => conditions.push((label, is(name.as_str()))),

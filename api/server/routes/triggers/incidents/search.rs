@@ -68,9 +68,11 @@ impl Search {
         let mut found: Vec<(u64, Arc<Incident>)> = request.ctx.handle().read(|state| {
             let past = self.from.into_iter().flat_map(|from| state.incidents_ended_since(from));
             let all = state.current_incidents().chain(past);
-            all.filter(|(_, incident)| self.covers(incident) && caller.has_for_alert(state, VIEW, &incident.trigger, &incident.alert))
-                .map(|(id, incident)| (id, Arc::clone(incident)))
-                .collect()
+            all.filter(|(_, incident)| {
+                self.covers(incident) && caller.has_for_alert(state, VIEW, &incident.trigger, &incident.alert)
+            })
+            .map(|(id, incident)| (id, Arc::clone(incident)))
+            .collect()
         });
         // Texts are searched while the state is not locked.
         if !self.words.is_empty() {
@@ -83,12 +85,11 @@ impl Search {
     }
 
     fn covers(&self, incident: &Incident) -> bool {
-        let is = |asked: &Option<Name>, own: Option<&Name>| asked.as_ref().is_none_or(|name| Some(name) == own);
         incident.end.is_none_or(|(ended, _)| self.from.is_some_and(|from| ended >= from))
             && self.to.is_none_or(|to| incident.began < to)
-            && is(&self.trigger, Some(&incident.trigger))
-            && is(&self.node, incident.alert.node.as_ref())
-            && is(&self.cluster, incident.alert.cluster.as_ref())
+            && passes(&self.trigger, Some(&incident.trigger))
+            && passes(&self.node, incident.alert.node.as_ref())
+            && passes(&self.cluster, incident.alert.cluster.as_ref())
     }
 
     /// How much of an incident lies in the period.
@@ -97,6 +98,11 @@ impl Search {
         let ended = incident.end.map_or(self.now, |(ended, _)| ended);
         self.to.map_or(ended, |to| to.min(ended)).since(began).as_millis() as u64
     }
+}
+
+/// Whether a filter is not set, or has this name.
+fn passes(asked: &Option<Name>, own: Option<&Name>) -> bool {
+    asked.as_ref().is_none_or(|name| Some(name) == own)
 }
 
 fn searched_text(Incident { trigger, alert, acknowledged, .. }: &Incident) -> String {
@@ -121,7 +127,8 @@ pub(super) async fn count(request: Request) -> Answer {
             trigger,
             incidents: own.len() as u32,
             open: own.iter().filter(|incident| incident.end.is_none()).count() as u32,
-            hosts: BTreeSet::from_iter(own.iter().filter_map(|incident| incident.alert.node.as_ref())).len() as u32,
+            hosts: BTreeSet::from_iter(own.iter().filter_map(|incident| incident.alert.node.as_ref())).len()
+                as u32,
             seconds: own.iter().map(|incident| search.ms_of(incident)).sum::<u64>() / 1000,
             last: own.iter().map(|incident| incident.began).max().unwrap_or_default().into(),
         })

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use rscaler_access::VIEW;
 use rscaler_access::caller::Caller;
-use rscaler_model::{DAY, EntryKind, Incident, Kind, RunState, Target, Timestamp};
+use rscaler_model::{DAY, EntryKind, Incident, Kind, Run, RunState, Target, Timestamp};
 use rscaler_state::State;
 use rscaler_state::host_history::{self, ReachedRun};
 use rscaler_types::old_wording::{self, readable};
@@ -132,8 +132,7 @@ pub(super) fn of(
     if incident.began < incident.fired {
         all.push(line(incident.began, "began", "the condition began to hold".to_string()));
     }
-    let place = |kind| if kind == EntryKind::Evidence { (EntryKind::Fired, 1) } else { (kind, 0) };
-    entries.sort_by_key(|entry| (entry.at, place(entry.kind)));
+    entries.sort_by_key(|entry| (entry.at, sort_key(entry.kind)));
     all.extend(entries.into_iter().map(|entry| shown(state, caller, incident, &entry)));
     if let Some(since) = unmeasured {
         let series = missing.map(|series| format!(": {series} is missing")).unwrap_or_default();
@@ -146,6 +145,11 @@ pub(super) fn of(
     }
     all.sort_by_key(|entry| entry.at.0);
     all
+}
+
+/// Orders entries of the same time. Evidence comes right after the firing.
+fn sort_key(kind: EntryKind) -> (EntryKind, u8) {
+    if kind == EntryKind::Evidence { (EntryKind::Fired, 1) } else { (kind, 0) }
 }
 
 /// An incident stores the completed releases of its whole cluster. While the run is kept, it tells more.
@@ -175,10 +179,6 @@ fn shown(
 ) -> IncidentEntry {
     let own = &entry.text;
     let run = entry.run.and_then(|id| state.run(id));
-    let has_not_started = || {
-        let place = run.zip(incident.alert.node.as_ref());
-        place.is_some_and(|(run, host)| host_history::has_not_started_on(state, run, host))
-    };
     let (kind, text) = match (entry.kind, entry.outcome) {
         (EntryKind::Release, _) => ("release", own.clone()),
         (EntryKind::Fired, _) => ("fired", format!("fired: {own}")),
@@ -188,7 +188,7 @@ fn shown(
         (EntryKind::Repair, None) => ("repair", format!("{own} is running")),
         (EntryKind::Repair, Some(RunState::Succeeded)) => ("repair", format!("{own} ran, and succeeded")),
         (EntryKind::Repair, Some(RunState::Cancelled)) => ("repair", format!("{own} was cancelled")),
-        (EntryKind::Repair, Some(_)) if has_not_started() => {
+        (EntryKind::Repair, Some(_)) if has_not_started(state, incident, run.map(|run| &**run)) => {
             ("repair", format!("{own} could not start on this host"))
         }
         (EntryKind::Repair, Some(_)) => ("repair", format!("{own} ran, and failed")),
@@ -233,6 +233,11 @@ fn shown(
     }
 }
 
+fn has_not_started(state: &State, incident: &Incident, run: Option<&Run>) -> bool {
+    let place = run.zip(incident.alert.node.as_ref());
+    place.is_some_and(|(run, host)| host_history::has_not_started_on(state, run, host))
+}
+
 /// A message may name the hosts of others, and a repair may have run on them.
 fn may_read_output(
     state: &State,
@@ -240,18 +245,17 @@ fn may_read_output(
     incident: &Incident,
     entry: &rscaler_model::IncidentEntry,
 ) -> bool {
-    let stays_on_host = || {
-        let trigger = state.trigger(&incident.trigger);
-        trigger.is_some_and(|trigger| {
-            state
-                .steps_behind(&trigger.steps, trigger.job.as_ref())
-                .iter()
-                .all(|step| step.target == Target::FiringNode)
-        })
-    };
     match entry.run.filter(|id| state.run(*id).is_some()) {
         Some(id) => caller.sees(state, &ResourceRef::Run(id)),
         None if entry.kind == EntryKind::Evidence => true,
-        None => caller.has(VIEW) || entry.kind == EntryKind::Repair && stays_on_host(),
+        None => {
+            caller.has(VIEW) || entry.kind == EntryKind::Repair && acts_only_on_firing_host(state, incident)
+        }
     }
+}
+
+fn acts_only_on_firing_host(state: &State, incident: &Incident) -> bool {
+    let Some(trigger) = state.trigger(&incident.trigger) else { return false };
+    let steps = state.steps_behind(&trigger.steps, trigger.job.as_ref());
+    steps.iter().all(|step| step.target == Target::FiringNode)
 }

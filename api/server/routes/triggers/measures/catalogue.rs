@@ -138,7 +138,12 @@ fn items_of(value: &Value) -> &[Value] {
 fn metrics_in(expr: &str) -> Result<String, Error> {
     let selectors = rscaler_promql::selectors(expr)?;
     let mut names: Vec<&str> = Vec::new();
-    for name in selectors.iter().flatten().filter(|matcher| matcher.name() == NAME).filter_map(|matcher| matcher.exact()) {
+    for name in selectors
+        .iter()
+        .flatten()
+        .filter(|matcher| matcher.name() == NAME)
+        .filter_map(|matcher| matcher.exact())
+    {
         if !names.contains(&name) {
             names.push(name);
         }

@@ -24,7 +24,8 @@ fn of_incident(expr: &str, labels: &[(&str, &str)]) -> Vec<TriggerMeasure> {
 }
 
 fn shipped(name: &str) -> &'static str {
-    let member = packs::shipped().flat_map(|pack| pack.members()).find(|member| member.name() == name).unwrap();
+    let member =
+        packs::shipped().flat_map(|pack| pack.members()).find(|member| member.name() == name).unwrap();
     member.document["expr"].as_str().unwrap()
 }
 

@@ -42,8 +42,9 @@ async fn plan(fixture: &Fixture, with: &Value) -> Answer {
 
 async fn advice(fixture: &Fixture) -> Vec<String> {
     let list = fixture.get("/api/v1/troubles").await.json();
-    let troubles =
-        Vec::from_iter(list["items"].as_array().unwrap().iter().filter(|trouble| trouble["check"] == "scripts"));
+    let troubles = Vec::from_iter(
+        list["items"].as_array().unwrap().iter().filter(|trouble| trouble["check"] == "scripts"),
+    );
     assert!(troubles.iter().all(|trouble| trouble["trigger"].is_null()), "advice raises no alert");
     troubles.iter().map(|trouble| trouble["message"].to_string()).collect()
 }

@@ -26,8 +26,9 @@ async fn fleet() -> (Fixture, i64) {
 
 /// Sends a sample a minute. The minutes count from `zero`.
 async fn send(fixture: &Fixture, labels: &[(&str, &str)], zero: i64, parts: &[(Range<i64>, f64)]) {
-    let samples =
-        parts.iter().flat_map(|(minutes, value)| minutes.clone().map(|minute| (zero + minute * MINUTE, *value)));
+    let samples = parts
+        .iter()
+        .flat_map(|(minutes, value)| minutes.clone().map(|minute| (zero + minute * MINUTE, *value)));
     let answer = write_series(fixture, labels, &Vec::from_iter(samples)).await;
     assert_eq!(answer.status, 200, "{}", answer.text());
 }

@@ -276,10 +276,11 @@ async fn assert_listed(fixture: &Fixture, trigger: &str) {
 async fn assert_upgrade_changes_nothing(fixture: &Fixture, trigger: &str) {
     let trigger = name(trigger);
     let snapshot = |state: &State| {
-        let alerts = state
-            .alerts_of(&trigger)
-            .map(|active| (active.subject, active.phase, active.alert.labels.clone(), active.alert.cluster.clone()));
-        let incidents = state.current_incidents_of(&trigger).map(|(id, incident)| (id, incident.end.is_some()));
+        let alerts = state.alerts_of(&trigger).map(|active| {
+            (active.subject, active.phase, active.alert.labels.clone(), active.alert.cluster.clone())
+        });
+        let incidents =
+            state.current_incidents_of(&trigger).map(|(id, incident)| (id, incident.end.is_some()));
         (Vec::from_iter(alerts), Vec::from_iter(incidents), messages(state))
     };
     assert!(fixture.handle.read(State::level_in_log) < level::PLANS);

@@ -59,7 +59,8 @@ async fn incidents_are_listed_worst_first_and_a_closed_one_only_with_a_time() {
     assert_eq!(fixture.get("/api/v1/alerts?selector=node%3D~web0[2-9]").await.each("incident"), [3]);
 
     let closed = fixture.post("/api/v1/incidents/1/close", json!({"note": "retired"})).await.json();
-    let types: Vec<&Value> = closed["timeline"].as_array().unwrap().iter().map(|entry| &entry["type"]).collect();
+    let types: Vec<&Value> =
+        closed["timeline"].as_array().unwrap().iter().map(|entry| &entry["type"]).collect();
     assert_eq!(
         (&closed["state"], types[0], types[types.len() - 1]),
         (&json!("closed"), &json!("edit"), &json!("closed")),
@@ -139,7 +140,10 @@ async fn a_team_sees_and_acknowledges_only_what_is_on_its_hosts() {
         assert_eq!(ask(method, path).await.status, status, "{path}");
     }
     let all = fixture.get("/api/v1/incidents").await.each("acknowledged");
-    assert_eq!(Vec::from_iter(all.iter().map(|acknowledgement| acknowledgement["by"].as_str())), [None, None, Some("token/team")]);
+    assert_eq!(
+        Vec::from_iter(all.iter().map(|acknowledgement| acknowledgement["by"].as_str())),
+        [None, None, Some("token/team")]
+    );
 }
 
 #[tokio::test]
@@ -171,12 +175,16 @@ async fn an_alert_that_no_route_takes_is_a_trouble_and_advice_has_no_trigger() {
         )
     };
     let advice = troubles().await;
-    assert!(advice.iter().any(|trouble| trouble.starts_with("null \"no notification is sent when")), "{advice:?}");
+    assert!(
+        advice.iter().any(|trouble| trouble.starts_with("null \"no notification is sent when")),
+        "{advice:?}"
+    );
     fixture.apply("{kind: action, name: page, type: webhook, url: 'http://127.0.0.1:9/'}").await;
     let settings = json!({"notify": ["page"], "routes": {"page": "severity=~critical|error"}});
     assert_eq!(fixture.send(Method::PATCH, "/api/v1/settings", settings).await.status, 200);
     // No route takes `mild` either, but its severity is `info`.
-    let untold = Vec::from_iter(troubles().await.into_iter().filter(|trouble| trouble.contains("alert-untold")));
+    let untold =
+        Vec::from_iter(troubles().await.into_iter().filter(|trouble| trouble.contains("alert-untold")));
     assert!(
         matches!(&untold[..], [only] if only.contains("no route takes the alerts of grave")),
         "{untold:?}"

@@ -35,7 +35,12 @@ async fn shown(fixture: &Fixture) -> Value {
 async fn hosts_of(fixture: &Fixture, expr: &Value) -> Vec<Value> {
     let url = reqwest::Url::parse_with_params("http://peer/", [("query", expr.as_str().unwrap())]).unwrap();
     let answer = fixture.get(&format!("/prometheus/api/v1/query?{}", url.query().unwrap())).await.json();
-    answer["data"]["result"].as_array().unwrap().iter().map(|series| series["metric"]["node"].clone()).collect()
+    answer["data"]["result"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|series| series["metric"]["node"].clone())
+        .collect()
 }
 
 #[tokio::test]
