@@ -341,7 +341,7 @@ pub(crate) async fn shown(client: &Client, show: impl AsyncFnOnce(&Client) -> Do
     if !matches!(&done, Ok(()) | Err(Failure::Refused(_))) {
         return done;
     }
-    // Without an answer, nothing is known of the leader, and the command has done its work.
+    // If the peers can't be listed, it is unknown whether there is a leader, so the command's own result is returned.
     let Ok(peers) = client.peers().await else { return done };
     match (done, plane::status::check_leader(&peers)) {
         (Err(refused), Err(old)) => {

@@ -86,7 +86,7 @@ pub(crate) fn objects() -> ArgValueCompleter {
     ArgValueCompleter::new(|typed: &OsStr| nouns_or_names(typed, &Kind::ALL.map(Noun::Kind)))
 }
 
-/// The same for what `logs` takes.
+/// Offers the nouns that `logs` takes, or the names or numbers of objects if the line names such a noun already.
 pub(crate) fn sources_of_output() -> ArgValueCompleter {
     ArgValueCompleter::new(|typed: &OsStr| nouns_or_names(typed, &logs::SOURCES))
 }
@@ -191,7 +191,7 @@ fn ask<T>(question: impl AsyncFnOnce(&Client) -> Result<Vec<T>, Error>) -> Vec<T
     answer.unwrap_or_default()
 }
 
-/// The line is not complete, so only the options that say where the peers are, such as `--api`, are read from it.
+/// Creates a client from the line that is being typed. The line is incomplete, so only connection options such as `--api` are read.
 fn connect() -> Option<Client> {
     let place = Where::augment_args(Command::new("rscaler")).no_binary_name(true);
     let words = typed_words();

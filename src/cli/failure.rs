@@ -21,7 +21,7 @@ pub enum Failure {
     NoAnswer(String),
     /// The peer's certificate is from an unknown authority. Exit status 3.
     Untrusted(String),
-    /// The command exits with this status, and everything has been said.
+    /// The command exits with this status and no message, because it has already printed its output.
     Status(u8),
 }
 
@@ -111,7 +111,7 @@ fn told(problem: &Problem, name: impl Fn(&str) -> String) -> String {
             place => format!("{place}: {}", error.detail),
         })
         .collect();
-    // If only fields are wrong, the detail of the problem repeats what is wrong with the first one.
+    // If the only errors are in fields, the problem's detail repeats the first of them, and is then not printed.
     let repeats = problem.errors.first().is_some_and(|first| problem.detail.contains(&first.detail));
     let mut said = match (errors.as_slice(), problem.detail.as_str()) {
         ([], "") => format!("the peer answered {} {}", problem.status, problem.title),

@@ -55,7 +55,7 @@ pub(crate) struct List<'a, T> {
     newest: Option<usize>,
     /// How many items are printed, after they are sorted.
     first: usize,
-    /// What JSON and YAML have of an item.
+    /// Returns the data that JSON and YAML output show for an item.
     data: fn(&T) -> Value,
 }
 
@@ -189,7 +189,7 @@ struct Changes {
     rows: Vec<usize>,
     /// The names of the items that the list no longer has.
     gone: Vec<String>,
-    /// Whether more items may have come than the list holds.
+    /// Whether more new items may have arrived than the list holds, so that some were missed.
     has_gap: bool,
 }
 

@@ -287,7 +287,7 @@ pub(crate) async fn secrets(client: &Client, format: Format, command: SecretComm
         SecretCommand::Set(args) => {
             let secret = args.read()?;
             let name = args.name;
-            // A patch keeps the labels, which say whose secret it is.
+            // Try a patch first, because it keeps the labels that say who owns the secret. If the secret does not exist, create it.
             match client.patch(Kind::Secret, name.as_str(), &secret).await {
                 Err(error) if error.status() == Some(404) => {
                     client.put(Kind::Secret, name.as_str(), &secret, None).await

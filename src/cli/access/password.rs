@@ -35,7 +35,7 @@ fn ask() -> Result<PasswordChange, Failure> {
         return from_lines(&first);
     }
     let new_password = read_secret("new password")?;
-    // Only an admin could repair a typing error.
+    // Ask for the new password twice, because only an admin could reset a mistyped one.
     if read_secret("new password again")? != new_password {
         return Err(Failure::Failed("the new passwords differ, so nothing was changed".to_string()));
     }

@@ -144,7 +144,7 @@ fn jq(filter: &str, input: &str) -> Result<String, Failure> {
     let mut jq = jq.spawn().map_err(|error| {
         Failure::Failed(format!("--jq needs the program jq: {error}. Install it, or use `-o jsonpath=...`"))
     })?;
-    // jq reads the whole value before it prints. If it has ended early, its status tells.
+    // jq reads the whole value before it prints, so this write can't deadlock. If jq has ended early, its exit status reports the error.
     let _ = jq.stdin.take().map(|mut stdin| stdin.write_all(input.as_bytes()));
     let output = jq.wait_with_output()?;
     if !output.status.success() {

@@ -42,7 +42,7 @@ async fn change(
     Hosts { hosts }: &Hosts,
     change: impl AsyncFn(&str) -> Result<NodeState, rscaler_client::Error>,
 ) -> Done {
-    // A mistyped name must not leave the change half made.
+    // Read all hosts before changing any, so that a mistyped name changes nothing.
     let mut clusters = std::collections::BTreeSet::new();
     for host in hosts {
         clusters.insert(output::field(&client.get(Kind::Node, host.as_str()).await?, "cluster"));
@@ -52,7 +52,7 @@ async fn change(
         states.push(change(host.as_str()).await?);
     }
     for cluster in clusters {
-        // Those who may see only some hosts do not see their cluster.
+        // A user who may see only some hosts can't read their cluster, and gets no warnings about it.
         let Ok(scaling) = client.scaling(&cluster).await else { continue };
         if scaling.actual == 0 {
             eprintln!("warning: cluster {cluster} has no host in service");
@@ -84,7 +84,7 @@ fn absence_text(absence: &Absence) -> String {
     absence.detail.clone() + &absence.until.map(|at| format!(" (until {})", moment(&at))).unwrap_or_default()
 }
 
-/// Such as `release version=2 (run 7)`.
+/// Describes the release that is installed on a host, such as `release version=2 (run 7)`.
 pub(crate) fn release(has: &HostRelease) -> String {
     let remark = match (has.whole, has.current) {
         _ if has.unconfirmed.is_some() => ", unconfirmed",

@@ -92,7 +92,7 @@ async fn reclaim(client: &Client, format: Format, request: &Reclaim, is_confirme
     Ok(())
 }
 
-/// Prints what the providers have told between two answers, and what is still unknown.
+/// Prints the machines that were removed or launched since the backup, by comparing two answers, and then the warnings.
 fn tell_news(before: &Reclaimed, after: &Reclaimed) {
     for machine in lacking_in(after, before) {
         eprintln!(

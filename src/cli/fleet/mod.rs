@@ -1,4 +1,4 @@
-//! Commands that take in, reach and scale hosts.
+//! Commands that add, connect to and scale hosts.
 
 pub(super) mod add_nodes;
 pub(super) mod cordon;

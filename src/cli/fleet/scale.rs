@@ -184,7 +184,7 @@ async fn with_notes(client: &Client, changed: ClusterScaling) -> ClusterScaling 
 
 /// The size of a cluster, the reason for it, and what is in progress.
 pub(crate) fn summary(scaling: &ClusterScaling) -> String {
-    // The table may be cut, but it begins with the hosts that a late balancer still has.
+    // The list of hosts may be truncated, but it begins with the hosts that a lagging load balancer still has.
     let listed = scaling.hosts.iter().filter(|placed| placed.in_balancer).count();
     let count = scaling.actual.max(u32::try_from(listed).unwrap_or(u32::MAX));
     let place = if scaling.hosts.is_empty() { "in service" } else { "in the balancer" };
@@ -292,7 +292,7 @@ fn draw(sizes: &[TestedSize], of: fn(&TestedSize) -> u32) -> String {
 }
 
 fn show_forecast(forecast: &[Forecast]) -> Done {
-    // Of equal hours, the first one is named.
+    // If several hours need the same number of hosts, the first one is named.
     if let Some(most) = forecast.iter().rev().max_by_key(|hour| hour.nodes) {
         let at = moment(&most.at);
         let needed = nodes(most.nodes);

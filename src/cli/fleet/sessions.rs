@@ -101,7 +101,7 @@ async fn recording(client: &Client, id: u64) -> Result<String, Failure> {
     Ok(recording)
 }
 
-/// What was shown, each time with the pause before it.
+/// Returns each piece of terminal output in a recording, with the pause before it.
 fn shown(recording: &str) -> impl Iterator<Item = (Duration, String)> {
     // The first line describes the terminal.
     let events =
@@ -121,7 +121,7 @@ async fn play(recording: &str, speed: f64) -> Done {
         terminal.write_all(text.as_bytes())?;
         terminal.flush()?;
     }
-    // Whatever the program has changed in the terminal.
+    // Undo what the recorded program may have changed: reset the colours, show the cursor and leave the alternate screen.
     terminal.write_all(b"\x1b[0m\x1b[?25h\x1b[?1049l\r\n")?;
     Ok(())
 }

@@ -100,7 +100,7 @@ pub(crate) fn ssh(at: &Where, args: SshArgs) -> Done {
     // Without `--`, `ssh` also looks for options after the host, where the command begins.
     ssh.args(["--", &format!("{}{SUFFIX}", args.node)]);
     if args.quote && args.command.len() > 1 {
-        // A single word is a script, as with `run`.
+        // Only several words are quoted. A single word is passed on as a script, as `run` does.
         let words = args.command.iter().map(String::as_str);
         ssh.arg(shlex::try_join(words).map_err(|error| Failure::Usage(error.to_string()))?);
     } else {
@@ -150,9 +150,9 @@ fn open_ssh(program: &str, at: &Where) -> Result<Command, Failure> {
     for (name, value) in OPTIONS {
         command.arg("-o").arg(format!("{name}={value}"));
     }
-    // A shared connection could belong to another control plane with a node of the same name.
+    // Turn off connection sharing: a shared connection could belong to another control plane with a host of the same name.
     command.args(["-o", "ControlPath=none"]);
-    // The command line would show the token to other users of this machine.
+    // Pass the context in the environment, because other users of this machine could read a token on the command line.
     for (name, value) in
         [("RSCALER_API", Some(context.api)), ("RSCALER_TOKEN", context.token), ("RSCALER_CA", context.ca)]
     {
@@ -171,7 +171,7 @@ fn proxy_command(context: Option<&str>) -> Result<String, Failure> {
     Ok(format!("{} {context}{TUNNEL} --user '%r' '%n'", quoted(&program)))
 }
 
-/// Text as one word for the shell that OpenSSH starts. OpenSSH itself replaces what begins with `%`.
+/// Quotes text as one word for the shell that OpenSSH starts. `%` is doubled, because OpenSSH would expand it.
 fn quoted(text: &str) -> String {
     format!("'{}'", text.replace('\'', r"'\''").replace('%', "%%"))
 }
@@ -216,7 +216,7 @@ pub(crate) async fn tunnel(at: &Where, args: TunnelArgs) -> Done {
         copy_buf(&mut BufReader::with_capacity(PIECE_BYTES, from_peer), &mut output).await?;
         output.flush().await
     };
-    // Either end means that one side is gone. OpenSSH says so itself if it did not expect that.
+    // The tunnel ends when either direction ends. Errors are ignored, because OpenSSH itself reports an unexpected disconnect.
     let _ = tokio::select! {
         sent = sending => sent,
         received = receiving => received,

@@ -17,7 +17,7 @@ fn error(message: String, tips: impl IntoIterator<Item = String>) -> clap::Error
     )
 }
 
-/// For a first word that is neither a command nor a noun. `next` is the word after it.
+/// Returns the error for a first word that is neither a command nor a noun. `next` is the word after it.
 pub(super) fn no_such_command(tree: &Command, word: &str, next: Option<&str>) -> clap::Error {
     let known_tip = tips::of_command(word, next);
     let nouns: Vec<Noun> = Noun::all().filter(|noun| noun.meaning(tree, word, true).is_some()).collect();
@@ -46,7 +46,7 @@ pub(super) fn no_such_command(tree: &Command, word: &str, next: Option<&str>) ->
     error(format!("there is no command `{typed}`"), first.into_iter().chain([last]))
 }
 
-/// For a word that is not a verb of this noun. The last word of a line may be meant as a name.
+/// Returns the error for a word that is not a verb of this noun. If the word ends the line, the tip suggests that it may be a name.
 pub(super) fn no_such_verb(tree: &Command, noun: Noun, word: &str, next: Option<&str>) -> clap::Error {
     let verbs = noun.verbs(tree);
     let is_verb = Noun::all().any(|other| other.meaning(tree, word, true).is_some());
@@ -98,7 +98,7 @@ fn context_text(error: &clap::Error, kind: ContextKind) -> String {
     error.get(kind).map(ToString::to_string).unwrap_or_default()
 }
 
-/// `usage` is such as `Usage: rscaler runs list [OPTIONS]`.
+/// Returns the tips for an unknown argument. `usage` is clap's usage line, such as `Usage: rscaler runs list [OPTIONS]`.
 fn for_unknown_argument(tree: &Command, line: &[OsString], usage: &str, word: &str) -> Vec<String> {
     let names: Vec<&str> = usage.split_whitespace().skip(2).collect();
     let command = names.iter().fold(tree, |command, name| command.find_subcommand(name).unwrap_or(command));

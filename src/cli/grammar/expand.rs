@@ -56,7 +56,7 @@ fn renamed(command: Command, noun: Noun) -> Command {
 pub(crate) fn for_completion(mut tree: Command, words: &[String]) -> Command {
     // The last word is still being typed.
     let before = words.split_last().map_or(&[][..], |(_, before)| before);
-    // A command for all kinds that has its kind completes the rest itself.
+    // If the line already names a kind, a command such as `get` completes the rest itself and needs no extra subcommands.
     let has_kind = before.iter().any(|word| kind::of(word.split('/').next().unwrap_or(word)).is_some());
     let first = before
         .iter()
@@ -64,7 +64,7 @@ pub(crate) fn for_completion(mut tree: Command, words: &[String]) -> Command {
         .filter(|first| !(has_kind && is_for_all_kinds(&tree, first)))
         .cloned();
     if let Some(first) = first {
-        // The process ends after one answer, and clap needs names that live as long.
+        // clap needs a `'static` name. Leaking it is harmless, because the process ends after one answer.
         tree = with_first_word(tree, first.leak());
     }
     let nouns =
@@ -144,7 +144,7 @@ fn copy(tree: &Command, meaning: &Meaning, name: &'static str) -> Option<Command
     Some(copy.mut_arg("command", |command| command.index(2)).arg(object))
 }
 
-/// The completion of clap finds the values of an option only under its visible names.
+/// Makes the synonyms of options visible, because clap completes the values of an option only under its visible names.
 fn show_aliases(command: Command) -> Command {
     let command = command.mut_args(|option| {
         let names =

@@ -83,7 +83,7 @@ fn first_noun(tree: &Command, line: &Line) -> Option<Noun> {
     (!is_other_command || word == "run").then_some(noun)
 }
 
-/// `triggers list`
+/// Rewrites a line of the form `NOUN VERB`, such as `triggers list`.
 fn noun_and_verb(tree: &Command, line: &Line) -> Option<Vec<OsString>> {
     let noun = first_noun(tree, line)?;
     // `run --host web01 ls` lacks a `--`; it does not ask for a list of runs.
@@ -94,7 +94,7 @@ fn noun_and_verb(tree: &Command, line: &Line) -> Option<Vec<OsString>> {
     Some(line.with_meaning(noun, &meaning))
 }
 
-/// `list triggers`, `cancel run/7`
+/// Rewrites a line of the form `VERB NOUN`, such as `list triggers` or `cancel run/7`.
 fn verb_and_noun(tree: &Command, line: &Line) -> Result<Option<Vec<OsString>>, clap::Error> {
     let (Some(verb), Some(object)) = (line.word(0), line.word(1)) else { return Ok(None) };
     let (noun, name) = object.split_once('/').map_or((object, None), |(noun, name)| (noun, Some(name)));
@@ -135,7 +135,7 @@ fn is_own_verb(tree: &Command, word: &str) -> bool {
     Noun::all().any(|noun| noun.own_verb(tree, word).is_some())
 }
 
-/// `triggers`, `triggers --help`, or a noun before a word that is not one of its verbs.
+/// Handles a noun without a verb: `triggers`, `triggers --help`, or a noun before a word that is not one of its verbs.
 fn noun_alone(tree: &Command, noun: Noun, line: Line) -> Result<Rewritten, clap::Error> {
     let is_list = noun.command(tree).is_some_and(|command| !command.is_subcommand_required_set());
     match (line.word(1), noun.meaning(tree, "list", false)) {
@@ -151,7 +151,7 @@ fn noun_alone(tree: &Command, noun: Noun, line: Line) -> Result<Rewritten, clap:
     }
 }
 
-/// `rm -f fleet.yaml`, `ls all`, or a first word that is not known.
+/// Handles a verb without a noun, such as `rm -f fleet.yaml` or `ls all`. An unknown first word is an error.
 fn verb_alone(tree: &Command, line: &Line) -> Result<Vec<OsString>, clap::Error> {
     let word = line.word(0).unwrap_or_default();
     // A verb of only one noun needs no noun: `approve 7`.
@@ -230,7 +230,7 @@ impl Line {
         is_filter
     }
 
-    /// `xargs` puts the objects last: `label zone=b host/web01`. clap needs one of them first.
+    /// Moves the first object before the changes, as clap requires. `xargs` puts the objects last: `label zone=b host/web01`.
     fn put_objects_before_changes(&mut self) {
         let object = self.words.iter().skip(1).position(|(_, word)| !is_change(word));
         if let (Some("label" | "patch"), Some(changes @ 1..)) = (self.word(0), object) {
@@ -274,7 +274,7 @@ impl Line {
                 words.push(kind + name);
                 return self.replace(3, words);
             }
-            // Without its value, the option would take the next word.
+            // No name follows, so drop the option that would take it. Otherwise the option would take the next word as its value.
             (Meaning::Elsewhere(_), None) => words.retain(|word| !word.starts_with('-')),
             (Meaning::Words(_), _) => {}
         }

@@ -1,6 +1,6 @@
 //! What to use instead of the commands and options of other tools that rscaler does not have.
 
-/// First words. `{name}` stands for the next word.
+/// Tips for first words that are not commands. `{name}` stands for the next word.
 const COMMANDS: &[(&[&str], &str)] = &[
     (&["port-forward", "proxy"], "use `rscaler ssh {name} -N -L 8080:localhost:80`"),
     (
@@ -104,7 +104,7 @@ pub(super) const STDIN: &str = "the value comes from standard input: rscaler sec
 pub(super) const TEMPLATE: &str =
     "use `-o jsonpath='{.items[*].name}'`, `-o custom-columns=NAME:.name` or `--jq '.[].name'`";
 
-/// Options, each with the commands in which it has this tip. No command stands for all commands.
+/// Tips for options, each with the commands that it applies to. An empty list of commands means all commands.
 const OPTIONS: &[(&[&str], &[&str], &str)] = &[
     (&["-n", "--namespace"], &[], "there are no namespaces: choose objects with --cluster or --label"),
     (&["-A", "--all-namespaces"], &[], "leave it out: a list has the objects of all clusters"),

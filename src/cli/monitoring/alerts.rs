@@ -89,7 +89,7 @@ fn own_labels(alert: &Alert) -> String {
 
 pub(crate) async fn run(client: &Client, format: Format, args: AlertsArgs) -> Done {
     if let Some(trigger) = args.trigger.as_ref().filter(|name| !name.as_str().starts_with("rscaler.")) {
-        // A mistyped name must not read as "all is well".
+        // Fail if the trigger does not exist. Otherwise a mistyped name would look like a trigger without alerts.
         client.trigger_state(trigger.as_str()).await?;
     }
     let hint = args.selector.as_deref().and_then(hint_on_columns);
@@ -124,7 +124,7 @@ fn name(alert: &Alert) -> String {
     format!("{}{}", alert.trigger, cell(&alert.labels))
 }
 
-/// Two columns have other titles than their labels.
+/// Returns a hint if the selector uses the column title `host` or `trigger` as a label.
 fn hint_on_columns(selector: &str) -> Option<&'static str> {
     let mut keys = selector.split(',').filter_map(|part| Some(part.split_once('=')?.0.trim()));
     keys.find_map(|key| match key {

@@ -118,7 +118,7 @@ pub(super) async fn put_window(
     if to.0 <= now {
         return Err(Failure::Usage(format!("{} has passed already", moment(&to))));
     }
-    // The clock of the control plane may be a little behind.
+    // Start the window a minute early, because the control plane's clock may be a little behind.
     let from = Time(Timestamp(now.0 - 60_000));
     let mut window = json!({field: value, "from": from, "to": to, "reason": args.reason});
     if let Some(only) = &args.only {

@@ -122,7 +122,7 @@ pub(crate) fn ms(seconds: f64) -> i64 {
     (seconds * 1000.0).round() as i64
 }
 
-/// The rows keep their order, which the expression may have chosen.
+/// Prints the series as a table. The rows are not sorted, because the expression may have chosen their order.
 fn table(all: &[PromqlSeries]) -> Done {
     let names = label_names(all);
     let titles = names.iter().map(|name| if *name == NAME { "metric" } else { name });

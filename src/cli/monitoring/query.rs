@@ -133,7 +133,7 @@ async fn of_counter(client: &Client, format: Format, args: &QueryArgs, style: St
     let graph = style == Style::Graph;
     let step_ms = args.step.map_or(0, span_ms);
     let now = jiff::Timestamp::now().as_millisecond();
-    // The values of steps and of old data are averages, and the least and greatest sample lie beyond them.
+    // Steps and old data hold averages, which hide peaks. So the graph also reads the minimum and the maximum.
     let mut extremes = Vec::new();
     if graph && args.agg.is_none() {
         for agg in [Agg::Min, Agg::Max] {
@@ -252,7 +252,7 @@ pub(super) fn draw(
     let least = all.iter().map(|(_, value)| *value).fold(f64::INFINITY, f64::min);
     let most = all.iter().map(|(_, value)| *value).fold(f64::NEG_INFINITY, f64::max);
     let span = (to - from).max(1) as f64;
-    // There are no more columns than moments, so that an empty column is a gap in the samples.
+    // Use at most one column per typical sample interval, so that an empty column means a gap in the samples.
     let mut pauses: Vec<i64> = points.windows(2).map(|pair| pair[1].0 - pair[0].0).collect();
     pauses.sort_unstable();
     let pause = pauses.get(pauses.len() / 2).copied().unwrap_or(1).max(1) as f64;

@@ -66,7 +66,8 @@ pub(crate) async fn run(client: &Client, format: Format, command: SamplesCommand
         SamplesCommand::Usage => match client.sample_usage().await? {
             usage if format == Format::Table => {
                 output::say(&usage_text(&usage))?;
-                // A lowered limit holds only after a delay. Not everybody may read the settings.
+                // The warnings announce a lowered limit, which applies only after a delay. Errors are ignored: not every user may read the
+                // settings.
                 let coming = client.settings_with_warnings().await.map(|(_, warnings)| warnings);
                 crate::objects::warn(&coming.unwrap_or_default());
                 Ok(())
@@ -97,7 +98,7 @@ async fn delete(client: &Client, format: Format, args: DeleteArgs) -> Done {
     output::say(&format!("{} {done}", counts(&deleted)))
 }
 
-/// `12 series of 1 host and 2 former nodes`.
+/// Describes what was deleted, such as `12 series of 1 host and 2 former hosts`.
 fn counts(deleted: &SamplesDeleted) -> String {
     let nodes = [(deleted.nodes, "host"), (deleted.former_nodes, "former host")];
     let nodes: Vec<String> =

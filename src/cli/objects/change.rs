@@ -115,11 +115,12 @@ pub(crate) async fn create(client: &Client, format: Format, args: CreateArgs) ->
             old.kind, old.name
         )));
     }
-    // As in kubectl, this makes the first draft of a file.
+    // As in kubectl, `--dry-run -o yaml` prints the document, which the user can take as the first draft of a file.
     if let (Some(subject), true, Format::Yaml) = (&args.kind, args.dry_run, format) {
         return output::documents(&[kind::document(subject.kind(), &documents[0])]);
     }
-    // This version asks for a new object. So such a host is added, and nothing that others have created meanwhile is replaced.
+    // Version 0 asks for a new object. So a host that scaling has removed is added again, and objects that others have created meanwhile
+    // are not replaced.
     for fields in documents.iter_mut().filter_map(Value::as_object_mut) {
         fields.insert("version".to_string(), json!(0));
     }

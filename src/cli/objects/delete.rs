@@ -93,7 +93,7 @@ pub(crate) async fn delete(client: &Client, format: Format, args: DeleteArgs) ->
                     continue;
                 }
                 Ok(Outcome::Missing(_)) if args.ignore_not_found => continue,
-                // A cluster takes the hosts of its `follow` along.
+                // The host is already gone, because deleting a cluster also deletes the hosts that its `follow` added.
                 Ok(Outcome::Missing(_)) if *kind == Kind::Node && has_deleted_cluster => {
                     say_deleted(format, &format!("{kind}/{name}"), &args)?;
                     continue;
@@ -138,7 +138,7 @@ impl Outcome {
     }
 }
 
-/// What a deletion would do after the deletion of the objects in `gone`. Adds the object to `gone` if it would succeed.
+/// Simulates a deletion, assuming that the objects in `gone` are deleted. Adds the object to `gone` if its deletion would succeed.
 async fn pretend(
     client: &Client,
     kind: Kind,
@@ -169,7 +169,7 @@ async fn pretend(
     Ok(Outcome::Deleted)
 }
 
-/// The end of the question, if the hosts of a cluster's `follow` would be deleted, too.
+/// Returns text for the confirmation prompt if hosts that a cluster's `follow` added would be deleted too.
 async fn going_along(client: &Client, objects: &[(Kind, Name)]) -> String {
     let mut hosts = 0;
     for (_, cluster) in objects.iter().filter(|(kind, _)| *kind == Kind::Cluster) {
@@ -223,7 +223,7 @@ pub(crate) async fn check_all_exist(client: &Client, objects: &[(Kind, Name)]) -
     Ok(())
 }
 
-/// A peer refuses to delete a host without its machine. A dry run has to say so, too.
+/// Fails if one of the hosts has a machine that rscaler launched. A peer refuses to delete such a host, and a dry run must report that too.
 async fn check_none_is_launched(client: &Client, objects: &[(Kind, Name)]) -> Done {
     let mut hosts = objects.iter().filter(|(kind, _)| *kind == Kind::Node).map(|(_, name)| name).peekable();
     if hosts.peek().is_none() {
@@ -255,7 +255,7 @@ fn objects_of(sources: &Sources) -> Result<Vec<(Kind, Name)>, Failure> {
     Ok(objects)
 }
 
-/// ``host `web01`, `web02`, cluster `web` ``
+/// Lists objects for a message, such as ``host `web01`, `web02`, cluster `web` ``.
 fn in_words(objects: &[(Kind, Name)]) -> String {
     let named = &objects[..objects.len().min(NAMED_MAX)];
     let groups = named.chunk_by(|one, next| one.0 == next.0).map(|group| {

@@ -80,7 +80,7 @@ struct Description {
 #[serde(transparent)]
 struct State {
     data: Value,
-    /// The same for people.
+    /// The same state as lines of text for people.
     #[serde(skip)]
     lines: Vec<String>,
 }
@@ -214,7 +214,7 @@ async fn state(client: &Client, kind: Kind, name: &Name, object: &Value) -> Resu
             let mut counts = BTreeMap::<String, usize>::new();
             let mut shown = counts.clone();
             for state in client.node_states().await? {
-                // Lists are sorted by name.
+                // A binary search works here, because the API returns lists sorted by name.
                 if hosts.binary_search(&state.node.as_str()).is_ok() {
                     *shown.entry(state_of_host(&state)).or_default() += 1;
                     *counts.entry(state.state).or_default() += 1;
@@ -311,7 +311,8 @@ fn text(kind: Kind, name: &Name, description: &Description) -> Result<String, Fa
     Ok(sections.collect::<Vec<_>>().join("\n\n"))
 }
 
-/// The state of a host says whether it can be read. Its first line must not say only `ok` while an alert fires.
+/// Returns the lines of the state, with the number of firing alerts in front. A host's state only says whether it can be read, so it would
+/// otherwise show just `ok` while an alert fires.
 fn state_lines(kind: Kind, state: &State, description: &Description) -> Vec<String> {
     let mut lines = state.lines.clone();
     let firing = description.alerts.iter().flatten().filter(|alert| alert.state == Standing::Firing).count();

@@ -166,7 +166,7 @@ struct Draft {
 
 impl Draft {
     fn new(kind: Kind, name: &str) -> Result<Draft, Failure> {
-        // An editor may put copies of the file beside it, so the directory is closed as well.
+        // An editor may put copies of the file beside it, so the directory is private as well.
         let private = Permissions::from_mode(0o700);
         let dir = tempfile::Builder::new().prefix("rscaler-edit-").permissions(private).tempdir();
         let dir = dir.map_err(cannot_make_draft)?;
@@ -180,7 +180,7 @@ impl Draft {
         self.kept_with(keep, failure, APPLY)
     }
 
-    /// The same, with this advice about the file.
+    /// Like `kept_where`, but with the given advice about the file.
     fn kept_with(self, keep: bool, failure: Failure, advice: &str) -> Failure {
         if !keep {
             return failure;

@@ -20,8 +20,8 @@ async fn find(client: &Client, host: &Host) -> Result<Vec<FoundJvm>, Failure> {
     }
 }
 
-/// Lists the JVMs of the hosts, and gives them to their hosts if the user wants that. Returns whether it has.
-/// A search that fails is reported, and fails nothing else.
+/// Lists the JVMs of the hosts, and adds them to their hosts if the user agrees. Returns whether any was added. A failed search is
+/// reported, but does not fail the command.
 pub(super) async fn offer(client: &Client, args: &AddArgs, hosts: Vec<&Host>) -> Result<bool, Failure> {
     let searches: Vec<_> = hosts.iter().map(|host| find(client, host)).collect();
     let mut found = Vec::new();
@@ -51,7 +51,7 @@ pub(super) async fn offer(client: &Client, args: &AddArgs, hosts: Vec<&Host>) ->
         eprintln!("Repeat this with --jvms to watch them.");
         return Ok(false);
     }
-    // One after the other, so that the names of their profiles don't depend on which host is faster.
+    // The JVMs are added one at a time, so that the names of their profiles don't depend on which host is faster.
     let mut has_added = false;
     for (host, jvm) in &found {
         has_added |= watch(client, host, jvm).await?;
@@ -63,7 +63,7 @@ pub(super) async fn offer(client: &Client, args: &AddArgs, hosts: Vec<&Host>) ->
 async fn watch(client: &Client, host: &Host, jvm: &FoundJvm) -> Result<bool, Failure> {
     let title = format!("JVM `{}` of `{}`", jvm.name, host.name);
     let watched = match watch_jvm(client, &host.name, jvm.pid).await {
-        // The JVM has ended, or its host no longer answers. The other hosts still get theirs.
+        // The JVM has ended, or its host no longer answers. Skip it, so that the remaining JVMs are still added.
         Err(error) if error.status() == Some(409) => {
             eprintln!("{title} is left out: {}", cell(&Failure::from(error).message().unwrap_or_default()));
             return Ok(false);

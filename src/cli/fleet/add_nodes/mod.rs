@@ -104,11 +104,11 @@ struct Wanted {
 struct Host {
     name: String,
     cluster: String,
-    /// Whether its host was there before.
+    /// Whether the host existed before this command.
     known: bool,
     #[serde(skip)]
     profile: String,
-    /// Why peers can't work on it.
+    /// Why the login to the host failed, if it did.
     failure: Option<String>,
 }
 
@@ -201,7 +201,8 @@ async fn check_receivers(client: &Client, notify: &[Name]) -> Done {
     Ok(())
 }
 
-/// The first use of a signal replaces its default, so each later wait has to end by itself.
+/// Runs `work`, or returns `None` on SIGINT, SIGHUP or SIGTERM. Once a signal has a handler, it no longer ends the process, so every later
+/// wait must watch for the signals too.
 async fn until_interrupted<T>(work: impl Future<Output = T>) -> Option<T> {
     tokio::select! {
         biased;

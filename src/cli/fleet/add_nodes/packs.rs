@@ -69,7 +69,7 @@ fn names() -> PossibleValuesParser {
 #[derive(Serialize)]
 struct Listed {
     name: String,
-    /// Those that its counters cover.
+    /// The clusters that the pack's counters cover.
     clusters: Vec<String>,
     state: Option<&'static str>,
     description: String,
@@ -105,12 +105,12 @@ pub(crate) async fn run(
     }
 }
 
-/// People's own packs are listed too.
+/// Lists the shipped packs, and the packs that users have written themselves.
 async fn list(client: &Client, format: Format) -> Done {
     let stored: Vec<Value> = client.list(Kind::Counter, None, ITEMS_MAX).await?;
     let shipped = packs::shipped().filter_map(|pack| pack.documents().into_iter().next());
     let objects = match rscaler_client::packs::objects(client, None).await {
-        // The peer is of an earlier release.
+        // A peer of an earlier release does not have this endpoint.
         Err(error) if error.status() == Some(404) => Vec::new(),
         objects => objects?,
     };
@@ -133,13 +133,14 @@ async fn list(client: &Client, format: Format) -> Done {
     output::items(format, &all.into_values().collect::<Vec<_>>(), COLUMNS)
 }
 
-/// The triggers of the packs `linux` and `jvm` read every counter of that type.
+/// Returns the pack that a counter belongs to. A counter of type `linux` or `jvm` needs no pack label, because the triggers of those packs
+/// read every counter of that type.
 fn pack_of(counter: &Value) -> Option<&str> {
     let of_type = counter["type"].as_str().filter(|name| [packs::LINUX.name, packs::JVM.name].contains(name));
     counter["labels"][packs::LABEL].as_str().or(of_type)
 }
 
-/// The state of that object of the pack which most needs a look.
+/// Returns the most urgent state among the pack's objects: outdated, then pinned, copy and follows.
 fn state_of(pack: &str, objects: &[PackObject]) -> Option<&'static str> {
     let states = objects.iter().filter(|object| object.pack == pack).map(|object| match object.standing {
         PackStanding::Pinned => (1, "pinned"),

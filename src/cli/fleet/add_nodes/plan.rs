@@ -18,18 +18,18 @@ use crate::output::field;
 use crate::{confirm, prompt};
 
 const HOSTS_MAX: usize = 1000;
-/// More than the control plane takes, so that it refuses a larger file.
+/// The most bytes that are read from a key file. This is more than the control plane accepts, so it refuses a larger file.
 const KEY_BYTES_MAX: u64 = 128 << 10;
-/// How often it is planned again because others have taken the same names meanwhile.
+/// How many times the plan is tried if other users take the same names meanwhile.
 const TRIES_MAX: u32 = 8;
 
 pub(super) struct Plan {
     pub(super) hosts: Vec<Host>,
-    /// What is new, each after what it refers to.
+    /// The documents of the new objects. Each comes after the objects that it refers to.
     documents: Vec<Value>,
-    /// Only chooses free names.
+    /// Used only to choose names that are not taken.
     names: Import,
-    /// By name, the existing ones and the new ones.
+    /// The existing and the new SSH profiles, by name.
     profiles: BTreeMap<String, Value>,
     /// The existing profiles that have the key of `-i`.
     with_key: BTreeSet<String>,
@@ -95,7 +95,7 @@ impl Plan {
         Ok(plan)
     }
 
-    /// Behind another jump host, the same address is another machine.
+    /// Whether a known host has this address, port and jump host. The same address behind another jump host is a different machine.
     fn is_at(&self, node: &Value, address: &Address, args: &AddArgs) -> bool {
         let node_profile = self.profile_or_null(node["ssh_profile"].as_str());
         let given_profile = self.profile_or_null(args.ssh_profile.as_ref().map(|name| name.as_str()));
@@ -303,7 +303,8 @@ fn read_key(file: &Path) -> Result<String, Failure> {
     Ok(key)
 }
 
-/// The strict ones of these profiles that have this key. Keys are never shown, but a dry run tells whether one would change.
+/// Returns those of the profiles that check host keys strictly and hold this private key. The API never shows keys, so a dry run is used to
+/// see whether setting the key would change the profile.
 async fn with_key(client: &Client, profiles: impl Iterator<Item = &Value>, key: &str) -> BTreeSet<String> {
     let mut found = BTreeSet::new();
     let options = ApplyOptions { dry_run: true, ..ApplyOptions::default() };
@@ -319,7 +320,7 @@ async fn with_key(client: &Client, profiles: impl Iterator<Item = &Value>, key: 
 fn addresses(args: &AddArgs) -> Result<Vec<Address>, Failure> {
     let mut all = Vec::new();
     for (position, text) in (1..).zip(&args.hosts) {
-        // The text may contain a password.
+        // The error names the host by its position, because its text may contain a password.
         let wrong = |why| Failure::Usage(format!("host {position}: {why}"));
         let address = address::parse(text).map_err(wrong)?;
         all.extend(
@@ -340,7 +341,7 @@ fn addresses(args: &AddArgs) -> Result<Vec<Address>, Failure> {
     Ok(all)
 }
 
-/// The objects of a kind by name. Their names are taken.
+/// Returns the objects of a kind by name, and reserves their names in `names`.
 async fn existing(
     client: &Client,
     kind: Kind,
@@ -353,7 +354,8 @@ async fn existing(
         .collect())
 }
 
-/// A personal key opens more than these hosts, so `--yes` alone does not hand it over.
+/// Asks whether to store the user's default SSH key. A personal key gives access to more than these hosts, so `--yes` does not skip the
+/// question.
 fn own_key() -> Result<PathBuf, Failure> {
     let key = match local::default_key() {
         Some(key) if stdin().is_terminal() => key,

@@ -80,7 +80,8 @@ async fn watched_jvms(client: &Client, host: &Host) -> Result<Option<String>, Fa
     })
 }
 
-/// The search can't see TLS in a configuration that the login may not read, but the first reading does.
+/// Suggests the pack `certificates` if a reading has found a certificate. The service search misses TLS if the SSH user may not read the
+/// service's configuration.
 pub(super) async fn offer_certificates(client: &Client, hosts: &[&Host]) {
     for cluster in BTreeSet::from_iter(hosts.iter().filter_map(|host| Name::new(&host.cluster).ok())) {
         let offered = client.suggestions_with_packs(&cluster).await.unwrap_or_default();

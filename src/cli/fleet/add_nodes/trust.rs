@@ -11,10 +11,10 @@ use crate::output::cell;
 const OTHER_KEY: &str =
     "its fingerprint is not among the given ones. If a host has several keys, give the fingerprint of each";
 pub(super) const AT_ONCE: usize = 8;
-/// Progress is told after this many hosts.
+/// Progress is printed each time this many hosts have been tried.
 const TELL_EVERY: usize = 25;
 
-/// Leaves a `failure` at each host that did not let the peer in.
+/// Tries to log in to each host, and sets `failure` on the hosts where that fails.
 pub(super) async fn log_in(client: &Client, args: &AddArgs, hosts: &mut [Host]) {
     let mut new = test_all(client, args, hosts.iter_mut().map(|host| (host, None)).collect()).await;
     if new.is_empty() {
@@ -46,7 +46,7 @@ pub(crate) async fn is_confirmed(yes: bool, what: &'static str) -> bool {
     answered.await.unwrap_or(false)
 }
 
-/// Records the key of each host, if one is given, and tests it. Returns the hosts that are only new.
+/// Records the key of each host, if one is given, and tests the connection. Returns the hosts whose only problem is an unknown host key.
 async fn test_all<'a>(
     client: &Client,
     args: &AddArgs,

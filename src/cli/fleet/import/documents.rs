@@ -144,7 +144,7 @@ pub(super) fn check<T: Document>(document: &Value) -> Result<(), String> {
     let spec = match fields {
         Fields::Ready(spec) => spec,
         Fields::Credentials(convert) => {
-            // For the other fields it only matters whether there is one, so any other credential does.
+            // The checks of the other fields only depend on whether a credential is given, so a placeholder is enough.
             convert(&mut |_, given| Ok(given.map(|_| Credential::Secret(Name::first()))))
                 .map_err(|problem| problem.detail)?
         }
@@ -158,7 +158,7 @@ pub(super) fn check<T: Document>(document: &Value) -> Result<(), String> {
     Err(told(errors.found.iter().map(|(pointer, detail)| (pointer.as_str(), detail.as_str()))))
 }
 
-/// `hostname: write the host name alone; port: give a port, 1 to 65535`
+/// Joins field errors into one line, such as `hostname: write the host name alone; port: give a port, 1 to 65535`.
 fn told<'a>(errors: impl Iterator<Item = (&'a str, &'a str)>) -> String {
     let errors = errors.map(|(pointer, detail)| FieldError::new(pointer, detail));
     errors

@@ -18,7 +18,8 @@ use crate::repeated::{self, Winner};
 use crate::{complete, values};
 
 const TITLES: Titles = Titles { commands: "", differences: "Check this:" };
-/// The import works without a peer, so it waits little longer than a peer tries the queries.
+/// How long to wait for a peer's conversion. The import also works without a peer, so this is only a little longer than a peer spends on
+/// trying the queries.
 const PATIENCE: Duration = Duration::from_secs(20);
 
 type Converted = GrafanaImport;
@@ -92,7 +93,7 @@ pub(super) async fn run(
     Ok(())
 }
 
-/// Only a peer can fit the queries to the stored series, and try them.
+/// Lets a peer convert the dashboard, because only a peer can adapt the queries to the stored series and try them.
 async fn convert_on_peer(
     client: &Client,
     source: &Value,

@@ -22,7 +22,7 @@ use crate::{complete, values};
 const TRIES: usize = 5;
 /// The part of a counter's `timeout` that no single server gets.
 const READING_RESERVE: Duration = Duration::from_secs(5);
-/// A cluster holds the text of an authority itself, and has 32 KiB in all.
+/// The size limit for a CA certificate. The certificate is stored in the cluster's document, which may have 32 KiB in all.
 const CA_BYTES_MAX: u64 = 16 * 1024;
 
 #[derive(Args, Debug)]
@@ -107,7 +107,7 @@ async fn cluster_of(client: &Client, host: &Name) -> Result<Name, Failure> {
     Ok(client.get::<Resource<Node>>(Kind::Node, host.as_str()).await?.spec.cluster)
 }
 
-/// An entry outlasts its host.
+/// Finds the cluster that has this entry for a host. All clusters are searched, because an entry remains after its host is deleted.
 async fn cluster_with(client: &Client, entry: &NamedServer) -> Result<Option<Name>, Failure> {
     if entry.node.is_none() {
         return Ok(None);
@@ -121,7 +121,7 @@ async fn cluster_with(client: &Client, entry: &NamedServer) -> Result<Option<Nam
     Ok(None)
 }
 
-/// Edits the entries of a cluster, and loses no other person's edit.
+/// Edits the entries of a cluster. If someone else has changed the cluster meanwhile, it is read and edited again, so no change is lost.
 async fn change<T>(
     client: &Client,
     cluster: &Name,
@@ -207,7 +207,7 @@ fn is_ignored_pack(service: &ServiceStatus, pack: &str) -> bool {
     service.pack == pack && service.server.is_none() && service.state == ServiceState::Ignored
 }
 
-/// A server can't take longer than its reading. This says nothing if the person may not see the counter.
+/// Warns if the counter's `timeout` is too short for the server's timeout. Prints nothing if the user may not read the counter.
 async fn warn_of_short_counter(client: &Client, counter: &Name, timeout: Span) {
     let Ok(stored) = client.get::<serde_json::Value>(Kind::Counter, counter.as_str()).await else { return };
     let needed = Span(timeout.0 + READING_RESERVE);
@@ -261,7 +261,7 @@ pub(super) async fn ignore(client: &Client, args: &Entry) -> Done {
         eprintln!("warning: {} has no `{}` now{hint}", args.host, args.service);
     }
     let changed = change(client, &cluster, |entries| {
-        // A host's own entry would replace the one for all hosts.
+        // A host's own entry overrides the entry for all hosts, so such entries are set to `ignore` too.
         let mut hosts = Vec::new();
         for own in entries.iter_mut().filter(|listed| entry.node.is_none() && !listed.ignore) {
             if let Some(host) = &own.node

@@ -130,7 +130,7 @@ async fn carry_out(
             command: Some(Text::Inline(format!("# Grant for {service}: {}\n{}", grant.title, grant.script))),
             sudo: Some(true),
             nodes: hosts.iter().map(Name::to_string).collect(),
-            // A reload that goes wrong is to go wrong on one host.
+            // Run on one host first, so that a failing reload affects only that host.
             canary: (hosts.len() > 1).then_some(1),
             ..RunRequest::default()
         };
@@ -140,7 +140,7 @@ async fn carry_out(
             eprintln!("run {id}: {service} is granted");
             granted.extend(hosts.iter().map(|host| (host, service.clone())));
         } else {
-            // The other grants go on.
+            // A failure is only printed, so that the remaining grants still run.
             let _ = verdict::print(client, &run).await;
             eprintln!("The grant for {service} has failed; `rscaler logs {id}` shows its output.");
         }

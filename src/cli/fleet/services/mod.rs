@@ -16,7 +16,7 @@ use crate::output::{Column, Format, cell, coloured};
 use crate::suggest::NameFilters;
 use crate::{complete, values};
 
-/// A reading that was asked for may have to wait for the end of one that is running.
+/// How long to wait for a requested reading, which may first have to wait for a running one to end.
 const READING_WAIT_MAX: Duration = Duration::from_secs(40);
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
@@ -59,7 +59,7 @@ const COLUMNS: &[Column<ServiceStatus>] = &[
     ("reason", |service| cell(&service.reason)),
 ];
 
-/// As `ignore` and `remove` take it.
+/// Returns the service's name in the form that `ignore` and `remove` take: `PACK` or `PACK:SERVER`.
 fn name_of(service: &ServiceStatus) -> String {
     service.server.as_ref().map_or(service.pack.clone(), |server| format!("{}:{server}", service.pack))
 }

@@ -53,7 +53,7 @@ fn agrees(known: &Event, exported: &Event) -> bool {
     is_same(&json!(known), &json!(comparable))
 }
 
-/// Tools such as jq write 4.0 as 4.
+/// Compares JSON values, with numbers compared as floats, because tools such as jq write 4.0 as 4.
 fn is_same(one: &Value, other: &Value) -> bool {
     match (one, other) {
         (Value::Number(one), Value::Number(other)) => one.as_f64() == other.as_f64(),

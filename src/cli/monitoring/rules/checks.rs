@@ -22,7 +22,7 @@ const TEST_FIELDS: [&str; 8] = [
 ];
 const EVALUATIONS_MAX: i64 = 1_000_000;
 const SAMPLES_MAX: usize = 10_000_000;
-/// Sums may be added in another order than Prometheus does.
+/// The tolerance for comparing values. Sums may differ slightly, because Prometheus may add in another order.
 const TOLERANCE: f64 = 1e-12;
 
 /// The JSON pointer of a check within its test, and what is wrong.
@@ -55,7 +55,7 @@ pub(super) fn run(
     }
     let spacing_ms =
         duration(test, "interval")?.map_or(interval_ms, |interval| interval.0.as_millis() as i64).max(1);
-    // How many values of a series are there at a step. As in promtool, no query sees later ones.
+    // Returns how many values of a series have arrived by a step. As in promtool, no query sees later ones.
     let arrived = |step: i64| (step * interval_ms / spacing_ms + 1) as usize;
     let input = input(test, arrived(last).min(SAMPLES_MAX + 1))?;
     let mut results = Vec::new();
@@ -102,7 +102,7 @@ fn start_ms(test: &Value) -> Result<i64, String> {
         .as_millisecond())
 }
 
-/// The first `most` values of each series. Of one that is given twice, the last counts.
+/// Returns the first `most` values of each input series. If a series is given twice, the last one is used.
 fn input(test: &Value, most: usize) -> Result<BTreeMap<Labels, Vec<Option<f64>>>, String> {
     let mut all = BTreeMap::new();
     let mut count = 0;

@@ -31,7 +31,7 @@ pub(crate) struct Rule {
     pub(crate) interval: Option<Span>,
     pub(crate) hold: Span,
     pub(crate) keep_firing_for: Span,
-    /// The fields of its group that rscaler has nothing for.
+    /// The fields of its group that rscaler does not support.
     pub(crate) ignored: Vec<String>,
 }
 
@@ -176,7 +176,7 @@ fn rule(group: &Value, position: usize, fields: &Value, place: &str) -> Result<R
     })
 }
 
-/// A list that is left empty counts as one.
+/// Returns the items of a list. Null, which is how YAML reads a field without a value, counts as an empty list.
 pub(super) fn list(value: &Value) -> Option<&[Value]> {
     if value.is_null() { Some(&[]) } else { value.as_array().map(Vec::as_slice) }
 }

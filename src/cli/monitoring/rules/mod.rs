@@ -28,7 +28,7 @@ struct Report {
     failures: Vec<String>,
 }
 
-/// Fails if a check does.
+/// Runs the test files and prints the results. Fails if any check fails.
 pub(crate) fn test(format: Format, files: &[PathBuf]) -> Done {
     let mut reports = Vec::new();
     for path in files {

@@ -24,7 +24,7 @@ pub(super) struct Replay<'a> {
     pub(super) external_labels: BTreeMap<String, String>,
     pub(super) external_url: String,
     rules: &'a [(Rule, file::Rule)],
-    /// For each rule.
+    /// The pending and firing alerts of each rule, in the order of the rules.
     alerts: Vec<BTreeMap<Labels, Active>>,
     /// The series that each rule has written last time.
     written: Vec<BTreeMap<Labels, f64>>,
@@ -53,7 +53,7 @@ impl<'a> Replay<'a> {
     /// # Errors
     /// A rule fails.
     pub(super) fn step(&mut self, at_ms: i64) -> Result<(), String> {
-        // A series may pass from one rule to another, and then does not end.
+        // A series that one rule stops writing is not marked as stale if an earlier rule has written it in this step.
         let mut present = BTreeSet::new();
         for (position, (rule, source)) in self.rules.iter().enumerate() {
             let results = rule.evaluate(&self.context(at_ms), usize::MAX);
@@ -98,7 +98,7 @@ impl<'a> Replay<'a> {
     }
 }
 
-/// Moves the alerts of a rule on, and returns its series of the metric `ALERTS`.
+/// Updates the alerts of a rule with its new results, and returns its series of the metric `ALERTS`.
 fn advance(
     alerts: &mut BTreeMap<Labels, Active>,
     rule: &file::Rule,

@@ -73,7 +73,7 @@ struct Converter<'a> {
     known: Known<'a>,
 }
 
-/// What has a name already.
+/// The hosts, clusters, profiles and secrets that have already been given a name.
 #[derive(Default)]
 struct Known<'a> {
     names: BTreeMap<&'a Host, Name>,
@@ -83,9 +83,9 @@ struct Known<'a> {
     /// The first host at each address, port and jump host.
     machines: BTreeMap<(&'a str, u16, Option<Name>), Name>,
     clusters: BTreeMap<String, Name>,
-    /// By their fields as JSON.
+    /// The names of the SSH profiles, keyed by the profile's fields as JSON.
     profiles: BTreeMap<String, Name>,
-    /// Without their origins.
+    /// The names of the secrets. The key leaves out a secret's origin, so that equal secrets share a name.
     secrets: BTreeMap<Secret, Name>,
 }
 

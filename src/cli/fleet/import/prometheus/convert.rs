@@ -24,7 +24,7 @@ pub(super) fn convert(files: &Files, args: &RulesArgs, existing: &Existing) -> I
     let only = if args.clusters.len() == 1 { args.clusters.first() } else { None };
     let mut converter = Converter { args, names: Names::new(existing, only), import: Import::default() };
     converter.import.left_out.clone_from(&files.left_out);
-    // Most notes are the same for many rules.
+    // Group the rules by note, because most notes apply to many rules.
     let mut noted = BTreeMap::<String, BTreeSet<String>>::new();
     for rule in &files.rules {
         let name = &rule.definition.name;
@@ -114,7 +114,7 @@ fn unless_zero(span: Span) -> Option<Span> {
     (!span.0.is_zero()).then_some(span)
 }
 
-/// A rule without one of its labels would be routed elsewhere, so that is an error.
+/// Returns the labels of a rule. Exceeding a limit is an error, because dropping a label could change how the alert is routed.
 fn labels(rule: &Rule) -> Result<BTreeMap<&str, &str>, String> {
     let own = rule.definition.labels.iter().map(|(key, value)| (key.as_str(), value.as_str()));
     let name = rule.definition.is_alert.then_some((ALERT_LABEL, rule.definition.name.as_str()));

@@ -11,7 +11,8 @@ use crate::monitoring::rules::file::Rule;
 pub(super) const ALERT_LABEL: &str = "alertname";
 pub(super) const GROUP_LABEL: &str = "rule_group";
 
-/// For each object of a rule's name, so many numbers are searched for its own. Deleted objects leave gaps.
+/// For each existing object with a rule's name, this many numeric suffixes are tried to find the rule's own object. Deleted objects leave
+/// gaps in the numbers.
 const NUMBERS_TRIED: usize = 16;
 
 /// The counters and triggers of the control plane, by kind and name.
@@ -19,7 +20,7 @@ pub(super) type Existing = BTreeMap<(Kind, String), Value>;
 
 pub(super) struct Names<'a> {
     existing: &'a Existing,
-    /// The cluster of the rules, if they have only one. Its name ends theirs.
+    /// The cluster of the rules, if they have only one. Its name is appended to their names.
     cluster: Option<&'a Name>,
     given: BTreeSet<(Kind, String)>,
     /// The last number that was appended to each name. Thousands of rules may want the same one.
@@ -31,7 +32,7 @@ impl<'a> Names<'a> {
         Names { existing, cluster, given: BTreeSet::new(), numbers: BTreeMap::new() }
     }
 
-    /// The objects that an earlier release has made of these rules for these clusters, and that keep their names to themselves.
+    /// Returns the objects that an earlier release imported from these rules for these clusters, and that this import does not replace.
     pub(super) fn superseded(&self, rules: &[Rule], clusters: &[Name]) -> Vec<(Kind, Vec<&str>)> {
         let mut superseded = Vec::new();
         for kind in [Kind::Trigger, Kind::Counter] {
@@ -47,7 +48,7 @@ impl<'a> Names<'a> {
         superseded
     }
 
-    /// `host-down-page.web`. The flag is false if another object has the usual name.
+    /// Reserves a name for a rule, such as `host-down-page.web`. The returned flag is false if another object has the usual name.
     pub(super) fn take(&mut self, kind: Kind, rule: &Rule) -> Result<(Name, bool), String> {
         let wanted =
             words(rule).join("-") + &self.cluster.map(|cluster| format!(".{cluster}")).unwrap_or_default();

@@ -97,7 +97,7 @@ fn names_label(Rule { definition, .. }: &Rule, label: &str) -> bool {
 fn report(rules: &[Rule], jobs: &Jobs) -> Vec<String> {
     let mut missing = BTreeSet::new();
     let mut rules_without_series = BTreeSet::new();
-    // For each job that the rules ask for in vain: how often each other job has the metric.
+    // For each job that a rule names but that lacks the metric, counts how often each other job has that metric.
     let mut others = BTreeMap::<String, BTreeMap<&str, usize>>::new();
     for rule in rules {
         for (metric, matcher) in rscaler_rules::named_jobs(&rule.definition.expr) {

@@ -11,9 +11,9 @@ use super::convert::{Names, Profiles, ReadFile, each};
 use super::fixture::{Email, Fixture, Number};
 use crate::fleet::import::documents::Import;
 
-/// An instance may take that long until it can be used.
+/// The shortest timeout for a launch. A new instance may take this long to become usable.
 const LAUNCH_TIMEOUT_MIN: Span = Span::secs(15 * 60);
-/// Puppet may have to be installed first.
+/// The shortest timeout for a Puppet action, which may have to install Puppet first.
 const PUPPET_TIMEOUT_MIN: Span = Span::secs(5 * 60);
 
 /// What an email needs that is not in PyScaler's database.

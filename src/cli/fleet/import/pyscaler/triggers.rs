@@ -45,7 +45,7 @@ pub(super) fn convert(
             });
             conditions.push(json!({"counter": counter, "op": ">", "threshold": 0}));
         }
-        // Nobody may expect that an import restarts servers.
+        // A trigger with steps is imported as disabled, because users don't expect an import to restart servers.
         let acts = !steps.is_empty();
         if !acts {
             // A trigger needs a step. This one does nothing, so that it fires and people can see that.
