@@ -15,7 +15,7 @@ pub fn open(at: &Where) -> Result<Client, Failure> {
     connect(at.resolve()?)
 }
 
-/// The same, but every peer is asked only once.
+/// Like `open`, but the client tries each peer only once.
 pub fn open_hurried(at: &Where) -> Result<Client, Failure> {
     connect_hurried(at.resolve()?)
 }
@@ -25,7 +25,7 @@ pub fn connect(context: Context) -> Result<Client, Failure> {
     Ok(builder(context)?.build()?)
 }
 
-/// The same, but every peer is asked only once.
+/// Like `connect`, but the client tries each peer only once.
 pub fn connect_hurried(context: Context) -> Result<Client, Failure> {
     Ok(builder(context)?.patience(Duration::ZERO).build()?)
 }

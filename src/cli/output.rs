@@ -176,7 +176,7 @@ pub fn printable(text: &str) -> String {
         .collect()
 }
 
-/// The same, but codes that set colours (SGR) stay.
+/// Like `printable`, but keeps the codes that set colours (SGR).
 pub(crate) fn printable_with_colours(text: &str) -> String {
     let mut shown = String::with_capacity(text.len());
     let mut rest = text;

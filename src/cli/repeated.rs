@@ -9,7 +9,8 @@ pub(crate) enum Winner {
     Last,
 }
 
-/// `what` names the flag or the kind of key. Values are never shown, because they may be secrets.
+/// Warns of each key that is given with different values. `what` names the flag or the kind of key. Values are never shown, because they
+/// may be secrets.
 pub(crate) fn warn<K: AsRef<str>, V: PartialEq>(what: &str, pairs: &[(K, V)], winner: Winner) {
     let winner = match winner {
         Winner::First => "first",
@@ -22,7 +23,7 @@ pub(crate) fn warn<K: AsRef<str>, V: PartialEq>(what: &str, pairs: &[(K, V)], wi
     }
 }
 
-/// The same for the words of the form KEY=VALUE.
+/// Like `warn`, for the words of the form KEY=VALUE. The last value wins.
 pub(crate) fn warn_of_words(what: &str, words: &[String]) {
     warn(what, &Vec::from_iter(words.iter().filter_map(|word| word.split_once('='))), Winner::Last);
 }

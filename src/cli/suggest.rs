@@ -39,7 +39,7 @@ impl<'a> NameFilters<'a> {
         self
     }
 
-    /// Passes a reading of the list on. If the first one is empty, warns of each name that no object has.
+    /// Returns the items unchanged. If the first reading of the list is empty, warns of each name that no object has.
     pub(crate) async fn checked<T>(&self, items: Vec<T>) -> Vec<T> {
         let names = self.names.take();
         if !items.is_empty() {

@@ -28,7 +28,7 @@ pub(crate) fn host_pattern(text: &str) -> Result<String, String> {
     without_kind(Kind::Node, text).map(str::to_string)
 }
 
-/// The same for `--exclude`. An empty one comes from an unset variable of a script.
+/// Like `host_pattern`, for `--exclude`. An empty value is refused, because it usually comes from an unset variable in a script.
 pub(crate) fn excluded_hosts(text: &str) -> Result<String, String> {
     if text.is_empty() || text.starts_with('!') {
         return Err("it takes the name of a host, or a pattern such as 'web1*'".to_string());
@@ -60,7 +60,7 @@ pub(crate) fn check_selector(text: &str) -> Result<(), String> {
     }
 }
 
-/// What is probably wrong with a selector. Values of labels may have any characters, so it is valid all the same.
+/// Describes a likely typing mistake in a selector. The selector is still valid, because label values may contain any characters.
 pub(crate) fn slip_in_selector(text: &str) -> Option<String> {
     let selector: rscaler_model::LabelSelector = text.parse().ok()?;
     selector.0.iter().find_map(|(key, condition)| slip_in_condition(key, condition))
@@ -82,7 +82,7 @@ fn slip_in_condition(key: &str, condition: &LabelCondition) -> Option<String> {
     Some(format!("--label compares `{key}` with the exact text `{value}`: {advice}"))
 }
 
-/// For commands that scripts may rely on to take such a selector.
+/// Warns of a likely mistake in a selector. It does not fail, because scripts may rely on the command accepting such a selector.
 pub(crate) fn warn_of_slip(selector: &str) {
     if let Some(slip) = slip_in_selector(selector) {
         eprintln!("warning: {}", crate::output::printable(&slip));

@@ -155,7 +155,7 @@ fn find<'a>(api: &'a Value, path: &str) -> Result<Place<'a>, String> {
     Ok(place)
 }
 
-/// `for (duration), default 0s`
+/// Formats the heading of a field, such as `for (duration), default 0s`.
 fn heading(field: &Explained) -> String {
     let note = match &field.default {
         _ if field.required => ", required".to_string(),
@@ -195,7 +195,7 @@ impl<'a> Place<'a> {
         Place { schema, is_required: false, ..self }
     }
 
-    /// The schemas of which the value fits one, without `null`.
+    /// Returns the alternatives under `oneOf` and `anyOf`, except `null`.
     fn alternatives(self) -> Vec<Place<'a>> {
         let all = list(&self.schema["oneOf"]).iter().chain(list(&self.schema["anyOf"]));
         all.filter(|one| one["type"] != "null").map(|one| self.at(one)).collect()
@@ -235,7 +235,7 @@ impl<'a> Place<'a> {
             .collect()
     }
 
-    /// The fields that people write. Of several types, only the fields that all of them have.
+    /// Returns the fields that users can write. If there are several types, only the fields that all of them share are returned.
     fn fields(self) -> BTreeMap<&'a str, Place<'a>> {
         let objects = self.objects();
         let has_types = !self.types().is_empty();

@@ -16,7 +16,7 @@ use crate::failure::Done;
 use crate::output;
 use crate::output::{Format, field};
 
-/// How the labels begin that only the control plane may set.
+/// The prefix of the labels that only the control plane may set.
 const OWN_LABELS: &str = "rscaler/";
 
 /// Prints the objects of these lists as YAML or JSON, and says on standard error what is missing.
@@ -49,7 +49,8 @@ pub(crate) async fn print(
             if kind::is_shortened_in_lists(kind) {
                 object = client.get(kind, &name).await?;
             }
-            // With its version, a document could not undo later changes, and would conflict in another control plane.
+            // Remove the computed fields. With its `version`, a document could not undo later changes, and would conflict in another
+            // control plane.
             if let Some(fields) = object.as_object_mut() {
                 fields.retain(|name, _| !kind::COMPUTED.contains(&name.as_str()));
             }
@@ -69,7 +70,7 @@ pub(crate) async fn print(
     for (kind, object) in &objects {
         let note = missing(*kind, object).map(|missing| format!("# Not exported: {missing}.\n"));
         let text = output::yaml(&document(*kind, object))?;
-        // Further line breaks at the end belong to the last field.
+        // Strip only one line break. Any further ones at the end are part of the last field's value.
         output::say(&format!(
             "---\n{}{}",
             note.unwrap_or_default(),

@@ -52,10 +52,10 @@ pub struct KindListArgs {
     given_format: GivenFormat,
 }
 
-/// What [`Format`] does not tell of `-o`.
+/// The details of `-o` that `Format` does not hold.
 #[derive(Debug)]
 struct GivenFormat {
-    /// Without `-o`, a named object is printed as a document, although the default format is a table.
+    /// Whether `-o` was given. Without it, a named object is printed as a document, although the default format is a table.
     is_given: bool,
     is_wide: bool,
 }
@@ -121,7 +121,7 @@ impl KindListArgs {
     async fn read(&self, client: &Client, kind: Kind, named: &[(Kind, Name)]) -> Result<Vec<Value>, Failure> {
         self.state.iter().try_for_each(|state| live::check_state(kind, state))?;
         let mut objects = self.selection.list(client, kind).await?;
-        // A watch would repeat the warning.
+        // Don't warn with `--watch`, which would repeat the warning at each reading.
         if objects.is_empty() && !self.options.watch {
             self.selection.warn_of_mistyped_label(client, kind).await;
         }

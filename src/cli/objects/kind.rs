@@ -20,13 +20,13 @@ const SOURCE_SHOWN_MAX: usize = 60;
 /// The fields that the control plane sets.
 pub(crate) const COMPUTED: [&str; 5] = ["bytes", "sha256", "version", "created", "updated"];
 
-/// People say host, and documents say `node`.
+/// The names for the kind `node`. The command line prefers "host", while documents use `node`.
 const HOST: [&str; 2] = ["host", "hosts"];
 
 /// A mute is stored as a maintenance window.
 const MUTE: [&str; 3] = ["mute", "mutes", "silences"];
 
-/// gh calls a job so.
+/// Other names for a job, which gh calls a workflow.
 const WORKFLOW: [&str; 2] = ["workflow", "workflows"];
 
 /// The names of a kind on the command line: the singular, the plural, and then all others.
@@ -246,7 +246,7 @@ fn releases(host: &Value) -> String {
     cell(&(!all.is_empty()).then(|| Vec::from_iter(all.iter().map(crate::fleet::cordon::release))))
 }
 
-/// Peers before 0.4.0 send no titles.
+/// Joins the titles of a job's steps. Peers before 0.4.0 send no titles, so the names of the actions are used then.
 fn step_titles(job: &Value) -> String {
     let titles: Vec<String> =
         match job["status"]["step_titles"].as_array().filter(|titles| !titles.is_empty()) {
@@ -350,7 +350,7 @@ pub(crate) fn document(kind: Kind, object: &Value) -> serde_norway::Mapping {
     document
 }
 
-/// Lists have files without their contents, and dashboards without their rows.
+/// Whether lists leave out a part of this kind's objects: the contents of files, and the rows of dashboards.
 pub(crate) fn is_shortened_in_lists(kind: Kind) -> bool {
     matches!(kind, Kind::File | Kind::Dashboard)
 }

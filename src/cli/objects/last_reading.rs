@@ -1,4 +1,4 @@
-//! What a silent host used when it was last read.
+//! Finds the CPU, memory and disk usage of a host that has stopped reporting, as of its last reading.
 
 use rscaler_client::Client;
 use rscaler_model::{Timestamp, measures};
@@ -34,7 +34,7 @@ async fn find(
     let within_day = format!("max(max_over_time(timestamp({memory})[1d:10s]))");
     let mut seconds = evaluate(within_day.clone(), None).await?;
     if seconds.is_none() {
-        // Steps of 10 s through a month would be too many.
+        // Find the hour of the last reading first, because searching 30 days in steps of 10 s would take too many steps.
         let last_hour = format!("max(max_over_time(timestamp(count_over_time({memory}[1h]))[30d:1h]))");
         let Some(hour) = evaluate(last_hour, None).await? else { return Ok(None) };
         seconds = evaluate(within_day, Some(in_ms(hour))).await?;

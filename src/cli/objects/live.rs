@@ -38,7 +38,7 @@ pub(crate) async fn add(client: &Client, kind: Kind, objects: &mut [Value]) -> D
     Ok(())
 }
 
-/// What keeps a host out of service at this stage of its machine.
+/// Returns `being added` or `being removed` for the stage of a host's machine, or `None` if it is in service.
 pub(crate) fn transition(stage: &Value) -> Option<&'static str> {
     match serde_json::from_value(stage.clone()).ok()? {
         MachineStage::InService => None,

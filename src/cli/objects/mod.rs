@@ -147,7 +147,7 @@ fn print_applied(format: Format, answer: &ApplyAnswer) -> Done {
     Ok(())
 }
 
-/// `node/web01 would be deleted`
+/// Formats the line for one change, such as `node/web01 would be deleted`.
 fn heading(change: &Applied, dry_run: bool) -> String {
     let effect = cell(&change.effect);
     let words = if dry_run { format!("would be {effect}") } else { effect.clone() };
@@ -170,11 +170,11 @@ pub(super) fn warn<'a>(warnings: impl IntoIterator<Item = &'a String>) {
     }
 }
 
-/// `hostname: "10.0.0.11" -> "10.0.0.12"`
+/// Formats a changed field, such as `hostname: "10.0.0.11" -> "10.0.0.12"`.
 fn difference_text(difference: &Difference) -> String {
     let mut sides = [&difference.before, &difference.after]
         .map(|side| side.as_ref().map_or("absent".to_string(), Value::to_string));
-    // Two scripts often begin alike, and would look the same once they are shortened.
+    // Skip most of a long common prefix. Two scripts often begin alike, and would look the same once they are shortened.
     let alike = sides[0].chars().zip(sides[1].chars()).take_while(|(before, after)| before == after).count();
     if alike > VALUE_SHOWN_MAX / 3 && sides.iter().any(|side| side.chars().count() > VALUE_SHOWN_MAX) {
         sides = sides.map(|side| "…".chars().chain(side.chars().skip(alike - CONTEXT_SHOWN)).collect());

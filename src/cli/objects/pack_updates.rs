@@ -12,7 +12,7 @@ use crate::confirm;
 use crate::failure::{Done, Failure, field_of};
 use crate::output::{self, Format, counted};
 
-/// Beyond this, the comparison of two texts settles for a longer result.
+/// The time limit for comparing two texts. After it, the diff may be longer than necessary.
 const DIFF_TIME_MAX: std::time::Duration = std::time::Duration::from_secs(1);
 
 #[derive(Args, Debug)]
@@ -84,7 +84,7 @@ pub(crate) fn is_behind(object: &PackObject) -> bool {
     !object.outdated.is_empty() || !object.conflicts.is_empty()
 }
 
-/// Without targets, all objects of packs.
+/// Returns the objects of packs that match `targets`, or all of them if there are no targets.
 async fn chosen(
     client: &Client,
     targets: &[String],
@@ -139,7 +139,7 @@ fn show_plan(plan: &ApplyAnswer) -> Done {
     Ok(())
 }
 
-/// Names what stays behind its pack after this update.
+/// Warns of the objects that will still be behind their pack after this update.
 fn report_rest(format: Format, objects: &[PackObject], args: &UpdateArgs) -> Done {
     for object in objects.iter().filter(|object| is_behind(object)) {
         let path = path(object);

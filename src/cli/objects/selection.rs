@@ -159,7 +159,7 @@ impl Selection {
         labels.parse().map_err(|error| Failure::Usage(format!("--label: {error}")))
     }
 
-    /// Why a list may not be what the person has meant.
+    /// Returns a hint if `--label` looks like a mistake.
     pub(crate) fn hint(&self, is_list_empty: bool) -> Option<String> {
         let label = self.label.as_deref()?;
         let asks_for_cluster =
@@ -234,7 +234,7 @@ impl Selection {
         }
     }
 
-    /// The same for a command that changes the objects. Only `all` chooses all of them, and `--cluster` leaves out the
+    /// Like `objects`, for a command that changes the objects. All objects are chosen only if `all` is set, and `--cluster` leaves out the
     /// objects that other clusters share.
     pub(crate) async fn objects_to_change(
         &self,

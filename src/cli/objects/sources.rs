@@ -58,7 +58,7 @@ impl Sources {
         self.0.iter().flat_map(|source| &source.documents).map(Node::to_document).collect()
     }
 
-    /// The same with each scalar as the text that was typed, for the files of other tools.
+    /// Like `documents`, but each scalar is the text that was typed. This is for the files of other tools.
     pub(crate) fn texts(&self) -> Vec<Value> {
         self.0.iter().flat_map(|source| &source.documents).map(Node::to_texts).collect()
     }

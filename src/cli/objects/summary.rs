@@ -69,7 +69,7 @@ fn text<'a>(row: &'a SummaryRow, column: &SummaryColumn) -> &'a str {
 }
 
 fn notes(row: &SummaryRow) -> String {
-    // It may have moved to a cluster that the table does not cover.
+    // Say "left" and not "removed", because the host may have moved to a cluster that the table does not cover.
     let left = row.removed.map(|at| format!("left cluster {} at {}", row.cluster, moment(&at)));
     Vec::from_iter(left.into_iter().chain(row.cells.values().filter_map(|cell| cell.note.clone()))).join("; ")
 }

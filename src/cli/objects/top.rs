@@ -30,10 +30,10 @@ const COLUMNS: &[Column<Value>] = &[
 ];
 /// How many firing triggers the state of a host names.
 const TRIGGERS_NAMED: usize = 3;
-/// Each silent host takes queries of its own for its last reading, so only the first ones get it.
+/// The most silent hosts whose last reading is looked up. Each one needs its own queries.
 const SILENT_MAX: usize = 20;
 
-/// The lists of who uses a host: the field, and the title of the first column.
+/// The lists of what uses a host's CPU and memory. Each entry has the field's name and the title of the first column.
 const USERS: [(&str, &str); 3] = [("programs", "program"), ("units", "unit"), ("containers", "container")];
 /// How many rows of each list a table shows.
 const USERS_SHOWN: usize = 10;
@@ -66,7 +66,8 @@ fn percent(row: &Value, usage: &str) -> String {
     reading[usage].as_f64().map_or_else(|| "-".to_string(), |percent| format!("{percent:.0}%"))
 }
 
-/// The field `state` only says whether a host can be read. As on the web page, a firing outranks all but `unreachable`.
+/// Returns `firing` if an alert fires on the host, unless the host is `unreachable`, as the web page does. The field `state` alone only
+/// says whether the host can be read.
 fn worst_state(row: &Value) -> &str {
     match row["state"].as_str().unwrap_or("-") {
         state if state == "unreachable" || row["firing"][0].is_null() => state,
@@ -74,7 +75,7 @@ fn worst_state(row: &Value) -> &str {
     }
 }
 
-/// Such as `firing: disk-full`, or `unreachable, last read 8h ago`.
+/// Formats the state of a host, such as `firing: disk-full` or `unreachable, last read 8h ago`.
 fn state(row: &Value) -> String {
     let mut firing = Vec::from_iter(row["firing"].as_array().into_iter().flatten().map(output::cell));
     if firing.len() > TRIGGERS_NAMED {
@@ -139,7 +140,8 @@ async fn read_rows(client: &Client, args: &TopArgs, named: &[(Kind, Name)]) -> R
             row[usage] = json!(values.get(&field(row, "name")));
         }
     }
-    // Ages and programs change all the time, and a watch prints each change. In a CSV, an old value would pass for a new one.
+    // Leave out the last readings and the programs. They change all the time, and a watch would print each change. In a CSV, an old value
+    // would look like a current one.
     if args.options.watch || args.csv {
         return Ok(rows);
     }
@@ -177,7 +179,8 @@ async fn add_firing(client: &Client, rows: &mut [Value]) -> Done {
     Ok(())
 }
 
-/// The fields of the usages stay as they are, so that no script takes an old value for a new one.
+/// Adds the field `last_reading` to the rows of silent hosts. The usage fields are not changed, so that no script mistakes an old value for
+/// a current one.
 async fn add_last_readings(client: &Client, rows: &mut [Value]) -> Done {
     let is_single = rows.len() == 1;
     let mut silent = rows.iter_mut().filter(|row| is_silent(row, is_single));
@@ -195,7 +198,7 @@ async fn add_last_readings(client: &Client, rows: &mut [Value]) -> Done {
 fn is_silent(row: &Value, is_single: bool) -> bool {
     match row["state"].as_str() {
         Some("unreachable" | "not-read") => true,
-        // Many healthy hosts may have no counter of type `linux` at all.
+        // In a list, a healthy host does not count as silent, because many may have no counter of type `linux` at all.
         Some("ok") if !is_single => false,
         _ => row["memory"].is_null(),
     }
@@ -228,7 +231,7 @@ async fn sum_up(client: &Client, format: Format, args: TopArgs, named: &[(Kind, 
     let labels = selection.labels()?;
     let filter = json!({"columns": columns, "from": period.start(), "to": period.end(), "cluster": selection.cluster()});
     let mut table = node_summary(client, &filter).await?;
-    // A host or a cluster that was removed still has rows.
+    // Check that the names exist only if they have no rows, because a removed host or cluster may still have rows.
     if table.rows.is_empty() {
         selection.check(client).await?;
     }
@@ -270,7 +273,7 @@ fn usage_order([cores, bytes]: [Option<f64>; 2]) -> (u64, u64) {
     ((cores.unwrap_or_default() * 100.0).round() as u64, bytes.unwrap_or_default() as u64)
 }
 
-/// The busiest five, and of the others those with the most memory.
+/// Prints the five entries that use the most CPU, followed by those of the rest that use the most memory.
 fn print_users(kind: &str, users: &Value) -> Done {
     let mut users: Vec<_> = users.as_array().into_iter().flatten().collect();
     if let Some(others) = users.get_mut(USERS_SHOWN / 2..) {

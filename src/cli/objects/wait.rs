@@ -64,14 +64,15 @@ impl Condition {
         Ok(Condition::Field { name: name.to_string(), path: Path::parse(name)?, value: value.to_string() })
     }
 
-    /// Why it does not hold yet for an object, which is `None` if it does not exist.
+    /// Returns why the condition does not hold yet, or `None` if it holds. `object` is `None` if the object does not exist.
     fn why_not(&self, object: Option<&Value>) -> Option<String> {
         match (self, object) {
             (Condition::Created, Some(_)) | (Condition::Deleted, None) => None,
             (Condition::Deleted, Some(_)) => Some("still exists".to_string()),
             (_, None) => Some("does not exist".to_string()),
             (Condition::Field { name, path, value }, Some(object)) => match path.text(object) {
-                // A host answers before it is set up, and while it is drained.
+                // `ok` also requires the host to be in service, because a host already answers before it is set up, and still does while it
+                // is drained.
                 found if found == *value && found == "ok" => {
                     live::transition(&object["status"]["stage"]).map(|transition| format!("is {transition}"))
                 }
@@ -137,7 +138,7 @@ async fn holds(client: &Client, kind: Kind, names: &[Name], condition: &Conditio
         let objects: HashMap<String, &Value> =
             objects.iter().map(|object| (field(object, "name"), object)).collect();
         if let Condition::Field { .. } = condition {
-            // A mistyped name must not be waited for.
+            // Fail if an object does not exist, so that a mistyped name is not waited for.
             for missing in names.iter().filter(|name| !objects.contains_key(name.as_str())) {
                 client.get::<Value>(kind, missing.as_str()).await?;
             }
@@ -161,7 +162,8 @@ async fn have_their_size(client: &Client, kind: Kind, names: &[Name]) -> Done {
             pause(why, &mut last_printed).await;
             scaling = client.scaling(cluster).await?;
         }
-        // Such a reason may never end although the site works, for example if only an exporter is broken.
+        // These reasons are only warnings and are not waited for. One may last forever although the site works, for example if only an
+        // exporter is broken.
         for reason in &scaling.reasons {
             eprintln!("warning: cluster/{cluster}: {}", printable(&reason.detail));
         }
@@ -205,7 +207,7 @@ async fn pause(why: String, last_printed: &mut String) {
     tokio::time::sleep(INTERVAL).await;
 }
 
-/// Refuses what would be waited for in vain: a mistyped state or field.
+/// Fails if the condition names an unknown state or field, because it could then never hold.
 async fn check(client: &Client, kind: Kind, condition: &Condition) -> Done {
     let Condition::Field { name, value, .. } = condition else { return Ok(()) };
     match name.trim_start_matches(['{', '.']).split(['.', '[', '}']).next().unwrap_or_default() {

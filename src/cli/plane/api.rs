@@ -49,7 +49,7 @@ fn typed_field(text: &str) -> Result<(String, Value), String> {
     Ok((name, value.as_str().and_then(|text| serde_json::from_str(text).ok()).unwrap_or(value)))
 }
 
-/// The result begins with `/`, so the request and its token can go only to a peer.
+/// Expands a path to a full API path. The result begins with `/`, so the request and its token can go only to a peer.
 fn whole_path(path: &str) -> Result<String, Failure> {
     if path.split('?').next().is_some_and(|path| path.contains("://")) {
         return Err(Failure::Usage(

@@ -251,7 +251,7 @@ pub(crate) async fn run(client: &Client, format: Format, command: PeersCommand) 
         }
         PeersCommand::Remove { peer, within, now, yes } => {
             let (id, name) = find(client, &peer).await?;
-            // A peer that can't be removed must not be drained for it.
+            // Check the removal first, so that a peer that can't be removed is not drained.
             client.check_peer_removal(id).await?;
             let tokens = tokens_on_disk_of(client, id).await?;
             confirm(yes, &format!("remove peer {name} permanently{tokens}"))?;
@@ -269,7 +269,7 @@ pub(crate) async fn run(client: &Client, format: Format, command: PeersCommand) 
             eprintln!(
                 "peer {name} is removed{tokens}; join tokens made before do not work any more: `rscaler peers token` makes a new one"
             );
-            // The peer is removed even if the new keys take longer.
+            // A failure here is only printed, because the peer is removed even if replacing the keys takes longer.
             if let Err(failure) = keys_replaced(client).await {
                 eprintln!("{}", failure.message().unwrap_or_default());
             }

@@ -29,11 +29,13 @@ pub(crate) async fn show(at: &Where, format: Format) -> Done {
     let client = connection::open(at)?;
     let peers = client.peers().await?;
     let shown = describe(at, &client, format, &peers).await;
-    // Even if nobody reads the rest, as in `rscaler status | head`.
+    // A missing leader takes precedence over the output's result, so it is reported even if the pipe is closed, as in `rscaler status |
+    // head`.
     check_leader(&peers).and(shown)
 }
 
-/// An older peer does not count by itself, and this command is needed most during an upgrade.
+/// Returns the numbers of clusters and hosts. If an older peer lacks the endpoint, they are counted here, because this command is needed
+/// most during an upgrade.
 async fn counts(client: &Client) -> Result<Counts, Error> {
     match client.counts().await {
         Err(Error::Problem(problem)) if problem.status == 404 => Ok(Counts {
@@ -52,14 +54,14 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
     let Counts { clusters, nodes } = counts(client).await?;
     let events = notable_events(client.events(&EventFilter::default(), EVENTS_READ).await?);
     let failing = CheckFilter { failing: true, ..CheckFilter::default() };
-    // In a large fleet these two take the longest.
+    // These two requests run concurrently, because they take the longest in a large fleet.
     let (failing, samples) = tokio::join!(client.search_checks(&failing, FAILING_MAX), client.sample_usage());
     let failing = failing?.len();
     let failing = (failing + client.cluster_failures().await.map_or(0, |all| all.len())).min(FAILING_MAX);
     let running = RunFilter { state: Some("running".to_string()), ..RunFilter::default() };
     let running = client.runs(&running, RUNNING_MAX).await?;
     let usage = client.usage().await?;
-    // An older peer does not know it, and the rest is still worth showing.
+    // Errors are ignored here: an older peer lacks these endpoints, and the rest is still worth showing.
     let steadiness = client.steadiness().await.ok();
     let samples = samples.ok();
     let troubles = client.delivery_troubles().await.ok();
@@ -104,7 +106,7 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
     if let Some(text) = steadiness.as_ref().and_then(disturbances) {
         output::say(&format!("\n{text}"))?;
     }
-    // The built-in triggers have no state of their own.
+    // Add the triggers that have an open incident, because the built-in triggers have no state of their own.
     let names = firing.iter().map(|state| &state.trigger).chain(with_incident);
     let names = Vec::from_iter(names.map(|name| name.as_str()).collect::<std::collections::BTreeSet<_>>());
     let firing = if names.is_empty() { "none".to_string() } else { names.join(", ") };
@@ -159,13 +161,13 @@ fn is_disabled(triggers: &[TriggerState], name: &rscaler_types::Name) -> bool {
     triggers.iter().any(|state| state.trigger == *name && !state.enabled)
 }
 
-/// `status` counts failing readings in a line of their own, and leaves most advice to `doctor`.
+/// Whether `status` prints this trouble. It counts failing readings in a separate line, and leaves most advice to `doctor`.
 fn is_shown(trouble: &Trouble) -> bool {
     (trouble.trigger.is_some() || trouble.check == "backups")
         && !(trouble.check == "checks" && trouble.cluster.is_some())
 }
 
-/// `last good backup: 3h ago, /mnt/daily.backup by peer p1`.
+/// Formats the line about the last backup, such as `last good backup: 3h ago, /mnt/daily.backup by peer p1`.
 pub fn last_backup(status: &BackupStatus) -> String {
     let Some(last) = status.last else { return "last good backup: none".to_string() };
     let made = status.plans.iter().filter_map(|plan| plan.last.as_ref()).find(|made| made.at == last);
@@ -224,7 +226,7 @@ pub fn check_leader(peers: &[Peer]) -> Done {
     )))
 }
 
-/// `runs 12 of 192 MiB`.
+/// Formats the storage that one kind of data uses, such as `runs 12 of 192 MiB`.
 fn kept(usage: &Usage) -> String {
     format!("{} {} of {} MiB", cell(&usage.what), mebibytes(usage.bytes), mebibytes(usage.bytes_max))
 }

@@ -39,7 +39,7 @@ fn trouble(check: &str, status: DiagnosisStatus, message: String, advice: impl I
     }
 }
 
-/// What its other routes say. Still older peers lack some of these, too.
+/// Builds the list from other endpoints, for a peer that lacks the one for troubles. Even older peers lack some of these too.
 async fn of_older_peer(client: &Client) -> Result<Vec<Trouble>, Error> {
     let mut all = Vec::new();
     for failing in client.delivery_troubles().await.unwrap_or_default() {

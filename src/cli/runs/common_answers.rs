@@ -1,4 +1,4 @@
-//! Answers for all hosts that ask the same.
+//! Remembers an answer that the user gave for all hosts that ask the same question.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,13 +8,13 @@ use rscaler_types::{Question, Task};
 #[derive(Default)]
 pub(crate) struct CommonAnswers(BTreeMap<Subject, Decision>);
 
-/// What is the same if hosts ask the same: the step, the text, the default, and whether the answer is a secret.
+/// Identifies a question across hosts: the step, the text, the default, and whether the answer is a secret.
 type Subject = (u32, String, Option<String>, bool);
 
 enum Decision {
     /// Each host gets an answer of its own.
     Separate,
-    /// All hosts get this text. The tasks, with their attempts, have got it already.
+    /// All hosts get this text. `given` holds the tasks and attempts that have already received it.
     Common { text: String, given: BTreeSet<(u64, u32)> },
 }
 

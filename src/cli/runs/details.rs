@@ -59,14 +59,14 @@ pub(super) fn text(run: &Run) -> Result<String, Failure> {
                 if step.action.is_none()
                     && let Some(fields) = fields.as_object_mut()
                 {
-                    // Nobody has written these: the parameters are those of the job, and one attempt is the default.
+                    // Hide the fields that the user did not write: the parameters are those of the job, and one attempt is the default.
                     fields.retain(|name, value| {
                         name != "parameters" && (name != "retry" || value["attempts"] != 1)
                     });
                 }
                 output::yaml(&fields)?
             }
-            // `verify` and `reboot` are not documents.
+            // The steps `verify` and `reboot` have no action document, so their summary is shown.
             None => step.summary.clone(),
         };
         for line in document.lines() {

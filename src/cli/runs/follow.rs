@@ -44,7 +44,7 @@ impl Layout {
     }
 }
 
-/// The pauses between these checks.
+/// Returns the pauses between polls of a run. They grow from `LOOK_FIRST` to `LOOK_INTERVAL`.
 fn pauses() -> impl Iterator<Item = Duration> {
     std::iter::successors(Some(LOOK_FIRST), |pause| Some((*pause * 3 / 2).min(LOOK_INTERVAL)))
 }
@@ -168,7 +168,7 @@ async fn join(readers: &mut JoinSet<Done>, waits: bool) -> Result<Done, Failure>
     Ok(read)
 }
 
-/// How messages name a task: by its host, if it has a single one. That of a playbook has many.
+/// Names a task in messages: by its host, or by its number if it has no single host, as the task of a playbook.
 pub(crate) fn subject(task: &Task) -> String {
     task.node.as_ref().map_or_else(|| format!("task {}", task.id), ToString::to_string)
 }
@@ -186,7 +186,7 @@ pub(crate) fn why_held(run: &Run) -> Option<String> {
         return Some(format!("it is paused: `rscaler runs resume {id}`"));
     }
     if let Some(rollout) = &run.rollout {
-        // Its reason may be that of an earlier failure.
+        // Use the rollout's `waits`, because the run's own reason may come from an earlier failure.
         return rollout.waits.as_deref().map(printable);
     }
     let waits =

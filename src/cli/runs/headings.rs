@@ -5,7 +5,7 @@ use rscaler_types::{Name, Rollout, Run, Task, When};
 use super::hosts;
 use super::verdict::reason_of_run;
 
-/// What the headings so far have said.
+/// Remembers which headings have been printed.
 #[derive(Default)]
 pub(super) struct Headings {
     /// The first task of the last group that got a heading.

@@ -52,7 +52,7 @@ impl HostChoice {
     }
 }
 
-/// The names, and how many of `count` are not among them.
+/// Joins the names with commas, and adds `and N more` if `count` is larger than their number.
 pub(super) fn in_a_row(nodes: &[Name], count: usize) -> String {
     let names = nodes.iter().map(Name::as_str).collect::<Vec<_>>().join(", ");
     match count - nodes.len() {

@@ -78,7 +78,7 @@ pub(crate) async fn jobs(client: &Client, format: Format, command: JobsCommand) 
     };
     request.with = arguments::complete_with_secrets(args.with, args.with_secret, &parameters)?;
     request.cluster = args.cluster;
-    // The peer knows whether a step needs this host. If none does, it narrows the hosts.
+    // A single host is sent as `node`. The peer knows whether a step needs it; if none does, the peer limits the run to that host.
     request.node = args.hosts.single();
     request.nodes = args.hosts.names().split_off(usize::from(request.node.is_some()));
     request.labels = args.hosts.labels();
@@ -107,7 +107,7 @@ pub(crate) async fn jobs(client: &Client, format: Format, command: JobsCommand) 
     }
 }
 
-/// A refusal in the words of the options. The field `nodes` stands for three of them, so its name would not help.
+/// Rewords an error of the API in terms of the command's options. The field `nodes` is not named, because it stands for three options.
 fn refusal(error: rscaler_client::Error, lacks_host: bool, parameters: &[Parameter]) -> Failure {
     let secret = parameters.iter().filter(|parameter| parameter.secret).find(|parameter| {
         let pointer = format!("/with/{}", parameter.name);

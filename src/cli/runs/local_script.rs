@@ -18,7 +18,7 @@ use crate::objects::projects::ignored::{Ignored, is_ignored_directory};
 use crate::objects::projects::{push, size};
 use crate::output;
 
-/// A person may answer the script's prompts, and a peer may have to install its tool first.
+/// The default timeout. It is long because a person may answer the script's prompts, and a peer may have to install its tool first.
 const TIMEOUT: &str = "1h";
 /// How many paths a message names.
 const NAMED_MAX: usize = 20;
@@ -226,7 +226,7 @@ fn list(root: &Path, named: &[PathBuf], is_alone: bool) -> io::Result<Listing> {
             }
             None => true,
         };
-        // The script may be a directory. To name it as the script does not name the files in it that Git ignores.
+        // The script may be a directory. Naming it as the script does not send the files in it that Git ignores.
         let is_named = named.iter().enumerate().any(|(position, name)| {
             path.starts_with(name) && (position > 0 || is_alone || ignored_directories.contains(name))
         });

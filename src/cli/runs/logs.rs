@@ -150,7 +150,7 @@ async fn tasks_of(client: &Client, run: u64, args: &LogsArgs) -> Result<Vec<Task
     Ok(client.tasks(&TaskFilter { node: args.node.clone(), ..TaskFilter::of_run(run) }, ITEMS_MAX).await?)
 }
 
-/// A task that could not reach its host has no output, and must not look like a quiet success.
+/// Prints why a task has failed. A task that could not reach its host has no output, and would otherwise look like a quiet success.
 fn say_if_failed(task: &Task) {
     if has_failed(task) {
         eprintln!("{}", verdict::failure(task));
@@ -230,7 +230,7 @@ async fn find(client: &Client, noun: Noun, text: &str, args: &LogsArgs) -> Resul
     client.get::<Value>(kind, name.as_str()).await?;
     let no_runs = || Failure::Failed(format!("{} `{name}` has no runs", noun.singular()));
     if kind == Kind::Node {
-        // A run for a whole cluster has a task for this host, too.
+        // Search tasks and not runs, because a run for a whole cluster has a task for this host too.
         let filter = TaskFilter { node: Some(name.clone()), ..TaskFilter::default() };
         let tasks = client.tasks(&filter, SEARCHED_MAX).await?;
         let task = tasks

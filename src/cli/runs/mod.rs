@@ -396,13 +396,13 @@ async fn print_output(
         let run = if follows { follow::end(client, id).await? } else { client.run(id).await? };
         return output::object(format, &follow::with_output(client, &run).await?);
     }
-    // A run that does not exist has no tasks, and would look like a run without output.
+    // Read the run first, so that a run that does not exist is an error and does not look like a run without output.
     let run = client.run(id).await?;
     if is_session(&run) {
         say_where_session_is(id);
     }
     if follows {
-        // Steps with the target `other-nodes` take a rollout beyond its own host.
+        // A rollout always prefixes lines with their host, because steps with the target `other-nodes` run on other hosts than its own.
         let layout = Layout { names_nodes: run.node.is_none() || run.rollout.is_some(), streams };
         say_outcome(&follow::run(client, id, layout).await?);
         return Ok(());
@@ -440,7 +440,8 @@ fn say_where_session_is(run: u64) {
     );
 }
 
-/// A run that could not reach its hosts has no output, and must not look like a quiet success.
+/// Prints the outcome for each host, and why the run has failed. A run that could not reach its hosts has no output, and would otherwise
+/// look like a quiet success.
 fn say_outcome(run: &Run) {
     verdict::by_host(run).iter().for_each(|line| eprintln!("{line}"));
     if run.state == RunState::Failed {
@@ -472,7 +473,7 @@ fn print_groups(found: &RunOutput) -> Done {
             state(&group.state),
             nodes.join(", ")
         ))?;
-        // Indented, so that no node can forge a heading.
+        // The output is indented, so that no host can forge a heading.
         group.text.lines().try_for_each(|line| output::say(&format!("   {}", printable(line))))?;
         if group.is_cut {
             output::say(&format!("   ... see `rscaler tasks output {}`", group.task))?;

@@ -36,7 +36,8 @@ pub(super) fn exit_status(plan: &JobPlan) -> Done {
     if would_fail { Err(Failure::Status(1)) } else { Ok(()) }
 }
 
-/// When a step of a rollout runs, to follow its number. `batch_steps` are the indexes of the steps that run in each batch.
+/// Returns the text after a step's number that says when it runs in a rollout. `batch_steps` are the indexes of the steps that run in each
+/// batch.
 pub(super) fn turn(batch_steps: &[u32], index: u32) -> &'static str {
     match batch_steps.first() {
         None => "",
@@ -46,7 +47,7 @@ pub(super) fn turn(batch_steps: &[u32], index: u32) -> &'static str {
     }
 }
 
-/// The steps of a batch have the same hosts, which are named only once, with the batches.
+/// Returns the lines below a step. For a step in a batch they leave out the hosts, which are listed once with the batches.
 fn facts(step: &PlannedStep, is_in_batch: bool) -> Vec<String> {
     let mut facts = Vec::new();
     match &step.problem {

@@ -130,7 +130,8 @@ impl Channel {
     }
 }
 
-/// The chunks of standard output stay as empty ones, because a transcript takes a missing chunk for a gap.
+/// Returns the output with the chunks of standard output emptied. They are not removed, because a transcript treats a missing chunk as a
+/// gap.
 fn without_stdout(output: &Output) -> Output {
     let mut output = output.clone();
     for chunk in output.chunks.iter_mut().filter(|chunk| chunk.stream == Stream::Stdout) {
@@ -140,7 +141,7 @@ fn without_stdout(output: &Output) -> Output {
     output
 }
 
-/// Warns once that a host's standard error goes into a file. A pipe counts if it gets the bare bytes, as for `| gzip`.
+/// Warns once if a host's standard error is mixed into a file. It also warns for a pipe if the output has no prefixes, as with `| gzip`.
 fn warn_of_mix(prefix: Option<&str>) {
     static WARNING: Once = Once::new();
     let (Ok(out), Ok(err)) = (fstat(std::io::stdout()), fstat(std::io::stderr())) else { return };

@@ -18,7 +18,8 @@ use crate::prompt;
 
 /// How often to check whether a task asks something.
 const LOOK_INTERVAL: Duration = Duration::from_millis(300);
-/// A question arrives sooner than the output before it, which would then land in the line of the answer.
+/// How long to wait before a question is shown. A question arrives sooner than the output before it, which would otherwise be printed into
+/// the line of the answer.
 const OUTPUT_DELAY: Duration = Duration::from_millis(400);
 
 /// Asks the person at the terminal what the tasks of a run want to know, one question after the other.
@@ -118,7 +119,7 @@ pub(crate) async fn ask(client: &Client, task: &Task, question: &Question) -> Do
     ask_for_all(client, task, question, None).await
 }
 
-/// Also asks whether the answer is for all hosts that ask the same, if there is a place to keep it.
+/// Like `ask`. If `common` is given, it also asks whether the answer is for all hosts with the same question, and records that.
 async fn ask_for_all(
     client: &Client,
     task: &Task,
@@ -129,7 +130,7 @@ async fn ask_for_all(
     let is_secret = question.secret;
     let has_others = common.is_some();
     let (send, typed) = tokio::sync::oneshot::channel();
-    // Not on a thread of the runtime, which would wait for the person before the program can end.
+    // Read on a plain thread. The runtime waits for its own threads, so the program could not exit until the user answers.
     std::thread::spawn(move || {
         let typed = read(&text, is_secret);
         let is_for_all = has_others && typed.is_ok() && read_is_for_all();
@@ -171,7 +172,7 @@ fn read(text: &str, is_secret: bool) -> io::Result<String> {
     Ok(line.trim_end_matches(['\n', '\r']).to_string())
 }
 
-/// There is no default answer, because people may press Enter twice by mistake.
+/// Asks whether the answer is for all hosts. There is no default, because people may press Enter twice by mistake.
 fn read_is_for_all() -> bool {
     loop {
         let typed = read("Is this the answer for all hosts that ask the same? (y/n)", false);

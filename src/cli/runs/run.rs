@@ -145,7 +145,7 @@ impl Timeout {
 
     pub(crate) async fn limit(&self, waiting: impl Future<Output = Done>) -> Done {
         let Some(timeout) = self.timeout else { return waiting.await };
-        // With 0s, as in kubectl, the state is still read once.
+        // Wait at least a second, so that with `0s` the state is still read once, as in kubectl.
         let limit = Duration::from(timeout).max(Duration::from_secs(1));
         match tokio::time::timeout(limit, waiting).await {
             Ok(done) => done,
@@ -166,7 +166,8 @@ impl RunArgs {
         if selects_one_host { self.hosts.single() } else { None }
     }
 
-    /// Whether it is meant to go some hosts at a time, although its script ends before its host goes down.
+    /// Whether the command reboots hosts and is limited to some hosts at a time. That limit is unreliable, because the script ends before
+    /// its host goes down.
     fn reboots_in_turns(&self) -> bool {
         let has_turns =
             [self.batch, self.canary, self.parallelism].into_iter().flatten().any(|hosts| hosts > 0);
@@ -188,7 +189,7 @@ impl RunArgs {
         if self.local.is_given() && self.selector() == Selector::default() {
             return Ok(client.run_on_nodes(&self.request(client).await?).await?);
         }
-        // A script that names a whole cluster means all its nodes, however many they have become.
+        // Without a terminal, a run on a whole cluster needs no confirmation: a script means all its hosts, however many there are now.
         let is_whole_cluster = !self.hosts.includes();
         let yes = self.yes || (is_whole_cluster && !std::io::stdin().is_terminal());
         let selector = self.selector();
@@ -258,7 +259,8 @@ impl RunArgs {
     }
 }
 
-/// Whether a file or a pipe has bytes on standard input. A file that is read in part belongs to a loop around this command.
+/// Whether a file or a pipe has bytes on standard input. A partly read file does not count, because a shell loop around this command is
+/// reading it.
 fn has_unread_input() -> bool {
     let input = std::io::stdin();
     let is_at_start = rustix::fs::tell(&input).unwrap_or(0) == 0;
@@ -270,7 +272,7 @@ pub(super) async fn action(client: &Client, name: &Name) -> Option<Action> {
     Some(client.get::<Resource<Action>>(Kind::Action, name.as_str()).await.ok()?.spec)
 }
 
-/// Fabric and Ansible stop by themselves.
+/// Whether the action runs in batches that no failure would stop. Fabric and Ansible are excluded, because they stop by themselves.
 fn has_unstopped_batches(action: &Action) -> bool {
     let is_tool =
         matches!(action.of, rscaler_types::ActionKind::Fabric(_) | rscaler_types::ActionKind::Ansible(_));

@@ -17,7 +17,7 @@ pub(crate) async fn print(client: &Client, run: &Run) -> Done {
     left_out(run).for_each(|line| eprintln!("{line}"));
     let mut tasks = client.tasks(&TaskFilter::of_run(run.id), ITEMS_MAX).await?;
     if run.rollout.is_some() {
-        // The failure comes before that of its rollback.
+        // List the oldest task first, so that a failure is printed before that of its rollback.
         tasks.reverse();
     }
     for task in &tasks {
@@ -45,7 +45,8 @@ pub(crate) async fn print(client: &Client, run: &Run) -> Done {
     }
 }
 
-/// A run can succeed although a task has not, for example if its host was cordoned before its turn.
+/// Returns 0 if the run has succeeded, else the highest exit code of its failed tasks, and at least 1. A run can succeed although a task
+/// has not, for example if its host was cordoned before its turn.
 fn exit_status(state: RunState, tasks: &[Task]) -> u8 {
     let failed = tasks.iter().filter(|task| task.state != TaskState::Succeeded);
     let worst = failed.filter_map(|task| u8::try_from(task.exit_code?).ok()).fold(1, u8::max);
@@ -110,7 +111,7 @@ pub(super) fn by_host(run: &Run) -> Vec<String> {
     all.map(|(words, nodes)| format!("{words}: {}", hosts::some_of(nodes))).collect()
 }
 
-/// Its place among the outcomes, and its words.
+/// Returns the sort order and the label of a host's outcome.
 fn outcome(host: &RolloutHost, state: HostState) -> (u8, &'static str) {
     match state {
         HostState::Done if host.batch == 0 => (0, "done in an earlier run"),

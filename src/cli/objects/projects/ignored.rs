@@ -58,7 +58,7 @@ impl Ignored {
 
     fn ask_git(&mut self, below: &Path) -> io::Result<()> {
         let directory = self.root.join(below);
-        // A checkout further up only counts if the directory is a part of it. It may ignore the directory as a whole.
+        // The rules of an enclosing checkout apply only if the directory is part of it, because it may ignore the whole directory.
         let is_checkout = self.obeys_checkout_above
             || directory.join(".git").exists()
             || git(&directory, &["ls-files"], None).is_ok_and(|tracked| !tracked.is_empty());
@@ -84,7 +84,7 @@ pub(crate) fn is_ignored_directory(directory: &Path) -> bool {
 /// Runs git in `directory`, as if that were a checkout of `repository`, and returns its output.
 fn git(directory: &Path, arguments: &[&str], repository: Option<&Path>) -> io::Result<Vec<u8>> {
     let mut git = Command::new("git");
-    // In a hook, these name the repository that runs the hook.
+    // Clear git's variables, because inside a git hook they point to the repository that runs the hook.
     git.current_dir(directory).env_remove("GIT_DIR").env_remove("GIT_WORK_TREE").env_remove("GIT_INDEX_FILE");
     if let Some(repository) = repository {
         git.arg("--git-dir").arg(repository).arg("--work-tree=.");

@@ -19,9 +19,10 @@ use crate::output::Format;
 use crate::{complete, values};
 use rscaler_archive::pack;
 
-/// How many pieces are on their way at the same time.
+/// How many pieces are uploaded concurrently.
 const AT_ONCE: usize = 4;
-/// How often missing pieces are sent. An earlier version may be deleted meanwhile, with pieces that this one shares.
+/// How many times missing pieces are sent. One round may not be enough: an earlier version may be deleted meanwhile, together with pieces
+/// that this version shares.
 const ROUNDS_MAX: usize = 4;
 /// How many ignored files a message names.
 const NAMED_MAX: usize = 10;
@@ -83,7 +84,7 @@ pub(super) async fn push(client: &Client, format: Format, args: PushArgs) -> Don
     Err(failed(io::Error::other("the control plane has no room for this project: see `rscaler status`")))
 }
 
-/// What belongs to the project.
+/// Lists the entries of the directory that are uploaded, and reports those that are left out.
 fn chosen(args: &PushArgs) -> io::Result<Vec<Entry>> {
     if args.with_git && !args.directory.join(".git").is_dir() {
         return Err(io::Error::other(
@@ -102,7 +103,7 @@ fn chosen(args: &PushArgs) -> io::Result<Vec<Entry>> {
         }
         Ok(is_ignored)
     })?;
-    // A script may go on without its settings or without git's answer, and then do something else than in the checkout.
+    // Report what is left out. Without its settings files or `.git`, a script may still run but behave differently than in the checkout.
     if !left_out.is_empty() {
         left_out.sort();
         let (named, others) = left_out.split_at(left_out.len().min(NAMED_MAX));
