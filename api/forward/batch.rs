@@ -178,7 +178,7 @@ mod tests {
         }
         let labels = &batch.bytes[batch.series[0].labels.clone()];
         let texts: String =
-            labels.iter().filter(|it| it.is_ascii_graphic()).map(|it| char::from(*it)).collect();
+            labels.iter().filter(|byte| byte.is_ascii_graphic()).map(|byte| char::from(*byte)).collect();
         assert_eq!((texts.as_str(), batch.invalid), ("__2__name__shop_ordersnodenz_z1", 1));
     }
 }

@@ -97,7 +97,7 @@ impl Endings {
     pub(crate) fn overdue(&self) -> Vec<Key> {
         let all = self.0.lock();
         let now = Instant::now();
-        all.readings.iter().filter(|(_, it)| it.due <= now).map(|(key, _)| key.clone()).collect()
+        all.readings.iter().filter(|(_, reading)| reading.due <= now).map(|(key, _)| key.clone()).collect()
     }
 
     /// Forgets a reading, and returns stale markers for all of its series.
@@ -125,7 +125,7 @@ impl Endings {
     pub(crate) fn forget_old(&self) {
         let mut all = self.0.lock();
         let now = Instant::now();
-        let freed: usize = all.readings.extract_if(|_, it| it.until < now).map(|(_, it)| it.bytes()).sum();
+        let freed: usize = all.readings.extract_if(|_, reading| reading.until < now).map(|(_, reading)| reading.bytes()).sum();
         all.bytes -= freed;
     }
 

@@ -101,7 +101,7 @@ impl Forwarder {
                 stop.run_until_cancelled(sleep(LOOK_EVERY)).await;
                 let queues = self.queues();
                 senders.retain(|(own, task)| {
-                    !task.is_finished() && queues.values().any(|it| Arc::ptr_eq(it, own))
+                    !task.is_finished() && queues.values().any(|queue| Arc::ptr_eq(queue, own))
                 });
                 for (name, queue) in queues {
                     if !senders.iter().any(|(own, _)| Arc::ptr_eq(own, &queue)) {

@@ -21,10 +21,10 @@ const LOSS_TOLD_FOR: Duration = Duration::from_secs(3600);
 type Metric = (&'static str, &'static str, MetricType, fn(&Status) -> u64);
 
 const METRICS: [Metric; 5] = [
-    ("forward_samples_sent", "Samples that a remote store has taken.", Counter, |it| it.sent),
-    ("forward_retries", "Requests to a remote store that had to be repeated.", Counter, |it| it.retries),
-    ("forward_samples_waiting", "Samples in the queue for a remote store.", Gauge, |it| it.waiting),
-    ("forward_queue_bytes", "Memory of that queue.", Gauge, |it| it.bytes as u64),
+    ("forward_samples_sent", "Samples that a remote store has taken.", Counter, |status| status.sent),
+    ("forward_retries", "Requests to a remote store that had to be repeated.", Counter, |status| status.retries),
+    ("forward_samples_waiting", "Samples in the queue for a remote store.", Gauge, |status| status.waiting),
+    ("forward_queue_bytes", "Memory of that queue.", Gauge, |status| status.bytes as u64),
     ("forward_queue_max_bytes", "Beyond this, the queue drops its oldest samples.", Gauge, |_| {
         BYTES_MAX as u64
     }),
@@ -78,9 +78,9 @@ impl Collector for Forwarder {
         }
         let help = "Samples that were given up. A store may have kept some of a request that it refused.";
         let mut family = encoder.encode_descriptor("forward_samples_dropped", help, None, Counter)?;
-        for (store, it) in &all {
+        for (store, status) in &all {
             for (reason, count) in
-                [("overflow", it.overflowed), ("refused", it.refused), ("invalid", it.invalid)]
+                [("overflow", status.overflowed), ("refused", status.refused), ("invalid", status.invalid)]
             {
                 ConstCounter::new(count)
                     .encode(family.encode_family(&[("store", store.as_str()), ("reason", reason)])?)?;

@@ -61,8 +61,8 @@ impl Configuration {
         let has_stores = state.objects_of(Kind::RemoteStore).next().is_some();
         let kinds = || std::iter::once(Kind::RemoteStore).chain(READERS).take_while(|_| has_stores);
         let now = || kinds().flat_map(|kind| state.objects_of(kind));
-        let is_same = now().map(|(_, it)| Arc::as_ptr(it)).eq(known.0.iter().map(|(_, it)| Arc::as_ptr(it)));
-        (!is_same).then(|| Configuration(now().map(|(name, it)| (name.clone(), Arc::clone(it))).collect()))
+        let is_same = now().map(|(_, object)| Arc::as_ptr(object)).eq(known.0.iter().map(|(_, object)| Arc::as_ptr(object)));
+        (!is_same).then(|| Configuration(now().map(|(name, object)| (name.clone(), Arc::clone(object))).collect()))
     }
 
     fn counters(&self) -> impl Iterator<Item = (&Name, &Counter)> {
@@ -105,7 +105,7 @@ impl Routes {
                 continue;
             }
             let mut route = Route { counter: Arc::clone(name.as_arc()), stores, ..Route::default() };
-            for query in configuration.0.iter().flat_map(|(name, it)| expressions_over(name, it, counter)) {
+            for query in configuration.0.iter().flat_map(|(name, object)| expressions_over(name, object, counter)) {
                 let parse = || {
                     parsed
                         .remove(query)
@@ -115,7 +115,7 @@ impl Routes {
                     .entry(query.to_string())
                     .or_insert_with(parse)
                     .iter()
-                    .for_each(|it| route.keep_for(it));
+                    .for_each(|selector| route.keep_for(selector));
             }
             self.by_counter.insert(name.clone(), Arc::new(route));
         }

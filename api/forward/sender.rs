@@ -116,7 +116,7 @@ impl Sender {
         };
         let request = request.body(body).build().map_err(causes)?;
         let encoded =
-            request.headers().get(AUTHORIZATION).and_then(|it| it.to_str().ok()?.rsplit(' ').next());
+            request.headers().get(AUTHORIZATION).and_then(|header| header.to_str().ok()?.rsplit(' ').next());
         let hidden = [encoded.map(String::from), secret];
         let mut answer = client.execute(request).await.map_err(causes)?;
         let status = answer.status();
@@ -131,7 +131,7 @@ impl Sender {
         } else {
             quote(&said, &hidden)
         };
-        let seconds = answer.headers().get(RETRY_AFTER).and_then(|it| it.to_str().ok()?.parse().ok());
+        let seconds = answer.headers().get(RETRY_AFTER).and_then(|header| header.to_str().ok()?.parse().ok());
         let is_final =
             status.is_client_error() && status != StatusCode::TOO_MANY_REQUESTS || said.contains(TOO_OLD);
         let retry_after = (!is_final).then(|| Duration::from_secs(seconds.unwrap_or(0)).min(RETRY_AFTER_MAX));

@@ -107,7 +107,7 @@ pub(crate) fn mappings(fields: &Value, notes: &mut Notes) -> Vec<ValueMapping> {
         color: color(text(&result["color"])).unwrap_or_default(),
     };
     let single =
-        |value: &str, result: &Value| match value.trim().parse().ok().filter(|it: &f64| it.is_finite()) {
+        |value: &str, result: &Value| match value.trim().parse().ok().filter(|number: &f64| number.is_finite()) {
             Some(number) => mapping(Some(number), Some(number), result),
             None => ValueMapping { equals: value.to_string(), ..mapping(None, None, result) },
         };
@@ -138,9 +138,9 @@ pub(crate) fn mappings(fields: &Value, notes: &mut Notes) -> Vec<ValueMapping> {
     for (value, word) in ["0", "1"].into_iter().zip(units::words(text(&fields["unit"]))) {
         all.push(ValueMapping { text: (*word).to_string(), ..single(value, &Value::Null) });
     }
-    all.retain(|it| it.from.or(it.to).is_some() || !it.equals.is_empty());
-    all.retain(|it| it.from.zip(it.to).is_none_or(|(from, to)| from <= to));
-    all.retain(|it| !it.text.is_empty() || !it.color.is_empty());
+    all.retain(|mapping| mapping.from.or(mapping.to).is_some() || !mapping.equals.is_empty());
+    all.retain(|mapping| mapping.from.zip(mapping.to).is_none_or(|(from, to)| from <= to));
+    all.retain(|mapping| !mapping.text.is_empty() || !mapping.color.is_empty());
     all
 }
 
@@ -157,7 +157,7 @@ pub(crate) fn no_data(fields: &Value) -> String {
 
 /// Reads `semi-dark-red`, `#f00`, `#ff000080` and `rgba(255, 0, 0, 0.5)`. Shades and opacity are dropped.
 pub(crate) fn color(written: &str) -> Option<String> {
-    if let Some(digits) = written.strip_prefix('#').filter(|it| it.chars().all(|c| c.is_ascii_hexdigit())) {
+    if let Some(digits) = written.strip_prefix('#').filter(|digits| digits.chars().all(|c| c.is_ascii_hexdigit())) {
         let doubled: String = digits.chars().flat_map(|digit| [digit, digit]).collect();
         return Some(format!("#{}", digits.get(..6).or(doubled.get(..6))?.to_ascii_lowercase()));
     }

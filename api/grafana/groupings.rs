@@ -73,11 +73,11 @@ pub(crate) fn with_host_labels(expr: &str) -> String {
 }
 
 fn names(labels: &str, label: &str) -> bool {
-    labels.split(',').any(|it| it.trim() == label)
+    labels.split(',').any(|name| name.trim() == label)
 }
 
 fn is_among(word: &str, words: &[&str]) -> bool {
-    words.iter().any(|it| it.eq_ignore_ascii_case(word))
+    words.iter().any(|candidate| candidate.eq_ignore_ascii_case(word))
 }
 
 fn tokens(expr: &str) -> Vec<Token<'_>> {
@@ -86,7 +86,7 @@ fn tokens(expr: &str) -> Vec<Token<'_>> {
         if let (Some(clause), Some(labels)) = (found.name("clause"), found.name("labels")) {
             return Some(Token::Clause(clause.as_str(), labels.as_str(), labels.start()));
         }
-        match found.name("other").map(|it| it.as_str()) {
+        match found.name("other").map(|other| other.as_str()) {
             Some("(") => Some(Token::Open),
             Some(")") => Some(Token::Close),
             Some(word) => Some(Token::Word(word)).filter(|_| !is_among(word, &KEYWORDS)),
@@ -99,7 +99,7 @@ fn tokens(expr: &str) -> Vec<Token<'_>> {
 /// The groupings by `instance` whose results are matched with whole series.
 fn matched_groupings(tokens: Vec<Token<'_>>) -> BTreeMap<usize, &str> {
     let is_grouping =
-        |it: &Token<'_>| matches!(it, Token::Clause(word, ..) if is_among(word, &["by", "without"]));
+        |token: &Token<'_>| matches!(token, Token::Clause(word, ..) if is_among(word, &["by", "without"]));
     let mut tokens = tokens.into_iter().chain([Token::Close]).peekable();
     let mut matched = BTreeMap::new();
     let mut outer = Vec::new();
@@ -108,7 +108,7 @@ fn matched_groupings(tokens: Vec<Token<'_>>) -> BTreeMap<usize, &str> {
         match token {
             Token::Word(function) => {
                 let clause = tokens.next_if(is_grouping);
-                if tokens.next_if(|it| matches!(it, Token::Open)).is_some() {
+                if tokens.next_if(|token| matches!(token, Token::Open)).is_some() {
                     let inner = Operands { function, clause, ..Operands::default() };
                     outer.push(std::mem::replace(&mut level, inner));
                 } else {

@@ -18,7 +18,7 @@ static BY_BUCKET: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new(r"\bby\s
 pub(crate) fn as_graph(source: &Value, notes: &mut Notes) -> Value {
     let has_buckets = |target: &Value| {
         let expr = text(&target["expr"]);
-        let keeps_buckets = BY_BUCKET.as_ref().is_some_and(|it| it.is_match(expr));
+        let keeps_buckets = BY_BUCKET.as_ref().is_some_and(|regex| regex.is_match(expr));
         expr.contains("_bucket")
             && !expr.contains("histogram_quantile")
             && (keeps_buckets || target["format"] == "heatmap")

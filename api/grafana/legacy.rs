@@ -54,7 +54,7 @@ fn graph(old: &Value, notes: &mut Notes) -> Value {
     let colors = old["aliasColors"].as_object().into_iter().flatten();
     let colors = colors.map(|(alias, color)| json!({"alias": alias, "color": color}));
     let overrides = colors.chain(list(&old["seriesOverrides"]).iter().cloned());
-    let overrides: Vec<_> = overrides.map(|it| series_override(&it, old)).collect();
+    let overrides: Vec<_> = overrides.map(|series| series_override(&series, old)).collect();
     let has_statistic = |name: &&str| old["legend"]["values"] == true && old["legend"][*name] == true;
     let statistics: Vec<_> =
         ["min", "max", "avg", "total"].into_iter().filter(has_statistic).map(calculation).collect();
@@ -153,7 +153,7 @@ fn field_options(old: &Value) -> Value {
     let given = &old["options"]["fieldOptions"];
     let field = |name: &str| {
         let places = [&old["fieldConfig"]["defaults"], &given["defaults"], given];
-        places.into_iter().find_map(|it| it.get(name)).unwrap_or(&Value::Null)
+        places.into_iter().find_map(|place| place.get(name)).unwrap_or(&Value::Null)
     };
     let thresholds = field("thresholds");
     let defaults = json!({
@@ -211,7 +211,7 @@ fn column_override(style: &Value) -> Value {
 }
 
 fn mappings(old: &Value) -> Value {
-    let range = |it: &Value| json!({"type": 2, "from": it["from"], "to": it["to"], "text": it["text"]});
+    let range = |mapping: &Value| json!({"type": 2, "from": mapping["from"], "to": mapping["to"], "text": mapping["text"]});
     if old["mappingType"] == 2 {
         list(&old["rangeMaps"]).iter().map(range).collect()
     } else {

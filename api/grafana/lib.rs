@@ -46,7 +46,7 @@ pub fn convert(
     jobs: &[(String, String)],
     store: Option<&dyn Store>,
 ) -> Result<GrafanaImport, String> {
-    let source = [&file["dashboard"], &file["spec"]].into_iter().find(|it| it.is_object()).unwrap_or(file);
+    let source = [&file["dashboard"], &file["spec"]].into_iter().find(|part| part.is_object()).unwrap_or(file);
     if source["elements"].is_object() {
         return Err("this is Grafana's model V2: export the dashboard with the model \"Classic\"".to_string());
     }
@@ -149,7 +149,7 @@ fn name(title: &str, uid: &str) -> String {
 /// The runs of ASCII letters and digits, with `-` between them.
 fn words(text: &str) -> String {
     let words: Vec<_> =
-        text.split(|c: char| !c.is_ascii_alphanumeric()).filter(|it| !it.is_empty()).collect();
+        text.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty()).collect();
     words.join("-")
 }
 

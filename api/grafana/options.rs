@@ -33,7 +33,7 @@ pub(crate) fn note_unknown(what: &str, kind: &str, source: &Value, notes: &mut N
 
 /// The options of a panel, of its fields and of its transformations. `kind` is its type in Grafana.
 pub(crate) fn note_unknown_of_panel(kind: &str, source: &Value, notes: &mut Notes) {
-    for transformation in list(&source["transformations"]).iter().filter(|it| it["disabled"] != true) {
+    for transformation in list(&source["transformations"]).iter().filter(|transformation| transformation["disabled"] != true) {
         note_unknown("transformation", text(&transformation["id"]), transformation, notes);
     }
     // Other types have become something else, which has its own note.
@@ -46,7 +46,7 @@ pub(crate) fn note_unknown_of_panel(kind: &str, source: &Value, notes: &mut Note
     }
     note_unknown("defaults", kind, &source["fieldConfig"]["defaults"], notes);
     // One with `__systemRef` is a saved click on the legend.
-    for one in list(&source["fieldConfig"]["overrides"]).iter().filter(|it| it["__systemRef"].is_null()) {
+    for one in list(&source["fieldConfig"]["overrides"]).iter().filter(|rule| rule["__systemRef"].is_null()) {
         for property in list(&one["properties"]) {
             let option = Value::from_iter([(text(&property["id"]), property["value"].clone())]);
             note_unknown("override", kind, &option, notes);
@@ -70,7 +70,7 @@ impl Quiet {
         match self {
             _ if value.is_null() || written.is_empty() => true,
             Quiet::All => true,
-            Quiet::Only(values) => values.split_whitespace().any(|it| it == written),
+            Quiet::Only(values) => values.split_whitespace().any(|value| value == written),
             Quiet::Off => matches!(written.as_str(), "false" | "0" | "auto" | "none" | "off"),
         }
     }

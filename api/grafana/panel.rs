@@ -73,7 +73,7 @@ fn content(source: &Value, notes: &mut Notes) -> Result<Panel, String> {
     } else {
         panel.styles = styles::convert(source, kind, &targets, notes);
         panel.shows = name_series(source, &mut targets, notes).filter(|_| kind == PanelType::Number);
-        for transformation in list(&source["transformations"]).iter().filter(|it| it["disabled"] != true) {
+        for transformation in list(&source["transformations"]).iter().filter(|transformation| transformation["disabled"] != true) {
             match text(&transformation["id"]) {
                 "renameByRegex" => panel.styles.extend(styles::renaming(&transformation["options"])),
                 "reduce" if kind != PanelType::Graph => {}
@@ -85,17 +85,17 @@ fn content(source: &Value, notes: &mut Notes) -> Result<Panel, String> {
     if source["type"] == "stat"
         && source["options"]["graphMode"] != "none"
         && panel.shows != Some(NumberContent::Name)
-        && targets.iter().any(|it| !it.query.instant && !it.is_table)
+        && targets.iter().any(|target| !target.query.instant && !target.is_table)
     {
         panel.draw = Some(DrawStyle::Lines);
     }
-    let sums_points = panel.statistics.iter().chain(&panel.reduce).any(|it| *it == Reduction::Sum);
+    let sums_points = panel.statistics.iter().chain(&panel.reduce).any(|reduction| *reduction == Reduction::Sum);
     panel.step = queries::step(source, &targets, sums_points, notes);
-    panel.queries = targets.into_iter().map(|it| it.query).collect();
-    let reads_range = panel.queries.iter().any(|it| it.expr.contains("__range"));
+    panel.queries = targets.into_iter().map(|target| target.query).collect();
+    let reads_range = panel.queries.iter().any(|query| query.expr.contains("__range"));
     if kind != PanelType::Graph
         && !reads_range
-        && panel.range.is_some_and(|it| it <= Span::secs(PRESENT_SECS))
+        && panel.range.is_some_and(|range| range <= Span::secs(PRESENT_SECS))
     {
         (panel.range, panel.reduce) = (None, None);
     }
@@ -134,7 +134,7 @@ fn span(written: &Value, what: &str, notes: &mut Notes) -> Option<Span> {
     let written = text(written);
     // For Grafana, `M` is a month.
     let span = written.trim_start_matches("now-").parse().ok().filter(|_| !written.ends_with('M'));
-    let span = span.map(|it: Span| it.clamp(Span::secs(10), Span::secs(RANGE_SECS_MAX)));
+    let span = span.map(|span: Span| span.clamp(Span::secs(10), Span::secs(RANGE_SECS_MAX)));
     notes.add_if(
         span.is_none() && !written.is_empty(),
         format!("the {what} `{written}`: the dashboard's time range is shown"),
@@ -151,7 +151,7 @@ fn set_graph_options(source: &Value, panel: &mut Panel, notes: &mut Notes) {
     panel.draw = match text(&source["type"]) {
         _ if shows_states(source) => Some(DrawStyle::States),
         "barchart" => Some(DrawStyle::Bars),
-        _ => fields::draw_style(custom).filter(|it| *it != DrawStyle::Lines),
+        _ => fields::draw_style(custom).filter(|style| *style != DrawStyle::Lines),
     };
     if shows_states(source) {
         return set_mappings(source, panel, notes);
@@ -182,16 +182,16 @@ fn set_graph_options(source: &Value, panel: &mut Panel, notes: &mut Notes) {
 }
 
 fn set_value_options(source: &Value, panel: &mut Panel, notes: &mut Notes) {
-    let reduce = list(&source["transformations"]).iter().find(|it| it["id"] == "reduce");
+    let reduce = list(&source["transformations"]).iter().find(|transformation| transformation["id"] == "reduce");
     let calculations =
-        reduce.map_or(&source["options"]["reduceOptions"]["calcs"], |it| &it["options"]["reducers"]);
+        reduce.map_or(&source["options"]["reduceOptions"]["calcs"], |transformation| &transformation["options"]["reducers"]);
     let name = text(&calculations[0]);
     notes.add_if(reduction(name).is_none(), format!("the calculation `{name}`: the last value is shown"));
     notes.add_if(list(calculations).len() > 1, "further calculations: only the first is shown");
     let shows_each_point = source["options"]["reduceOptions"]["values"] == true;
     let has_points = !list(&source["targets"]).iter().all(|target| target["instant"] == true);
     notes.add_if(shows_each_point && has_points, "all values of a series: one value stands for each series");
-    panel.reduce = reduction(name).filter(|it| *it != Reduction::Last);
+    panel.reduce = reduction(name).filter(|reduction| *reduction != Reduction::Last);
     set_mappings(source, panel, notes);
 }
 
@@ -201,11 +201,11 @@ fn shows_states(source: &Value) -> bool {
 
 fn set_mappings(source: &Value, panel: &mut Panel, notes: &mut Notes) {
     let mappings = fields::mappings(&source["fieldConfig"]["defaults"], notes);
-    let is_word = |it: &ValueMapping| it.from.is_some() && it.from == it.to && it.color.is_empty();
+    let is_word = |mapping: &ValueMapping| mapping.from.is_some() && mapping.from == mapping.to && mapping.color.is_empty();
     if mappings.iter().all(is_word) {
         // The first mapping of a value counts.
         panel.texts =
-            mappings.into_iter().rev().filter_map(|it| Some((it.from?.to_string(), it.text))).collect();
+            mappings.into_iter().rev().filter_map(|mapping| Some((mapping.from?.to_string(), mapping.text))).collect();
     } else {
         panel.mappings = mappings;
     }
@@ -228,18 +228,18 @@ fn name_series(source: &Value, targets: &mut [Target], notes: &mut Notes) -> Opt
     let name = text(&source["fieldConfig"]["defaults"]["displayName"]);
     match legend_of(name) {
         Some(legend) if legend.is_empty() => {}
-        Some(legend) => targets.iter_mut().for_each(|it| it.query.legend.clone_from(&legend)),
+        Some(legend) => targets.iter_mut().for_each(|target| target.query.legend.clone_from(&legend)),
         None => notes.add("the display name: series have the names of their legends"),
     }
     let field = text(&source["options"]["reduceOptions"]["fields"]);
     let label = field.trim_matches(['/', '^', '$', '(', ')']);
-    let splits_labels = list(&source["transformations"]).iter().any(|it| it["id"] == "labelsToFields");
-    let has_labels = splits_labels || targets.iter().all(|it| it.is_table);
+    let splits_labels = list(&source["transformations"]).iter().any(|transformation| transformation["id"] == "labelsToFields");
+    let has_labels = splits_labels || targets.iter().all(|target| target.is_table);
     let is_label = label != "Time" && label.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
     match label {
         "" | ".*" | "Value" => {}
         _ if has_labels && is_label => {
-            targets.iter_mut().for_each(|it| it.query.legend = format!("{{{{{label}}}}}"));
+            targets.iter_mut().for_each(|target| target.query.legend = format!("{{{{{label}}}}}"));
             return Some(NumberContent::Name);
         }
         _ => notes.add("the choice of a field: the values of all series are shown"),
@@ -259,7 +259,7 @@ fn legend_of(name: &str) -> Option<String> {
         let (label, rest) = part.split_once('}')?;
         legend += &format!("{{{{{label}}}}}{rest}");
     }
-    Some(legend).filter(|it| !it.contains("${__"))
+    Some(legend).filter(|legend| !legend.contains("${__"))
 }
 
 fn note_unsupported(source: &Value, notes: &mut Notes) {

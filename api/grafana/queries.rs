@@ -39,7 +39,7 @@ pub(crate) fn convert(source: &Value, notes: &mut Notes) -> Result<Vec<Target>, 
     for (position, target) in list(&source["targets"]).iter().enumerate() {
         let expr = text(&target["expr"]).trim();
         let store =
-            [target, source].map(|it| text(&it["datasource"]["type"])).into_iter().find(|it| !it.is_empty());
+            [target, source].map(|owner| text(&owner["datasource"]["type"])).into_iter().find(|kind| !kind.is_empty());
         if target["hide"] == true {
             notes.add("queries that are switched off");
         } else if let Some(store) = store.filter(|store| !speaks_promql(store)) {
@@ -81,7 +81,7 @@ pub(crate) fn convert(source: &Value, notes: &mut Notes) -> Result<Vec<Target>, 
 pub(crate) fn all_mut(dashboard: &mut Dashboard) -> impl Iterator<Item = &mut String> {
     let panels = dashboard.rows.iter_mut().flat_map(|row| &mut row.panels);
     let of_panels = panels.flat_map(|panel| &mut panel.queries).map(|query| &mut query.expr);
-    let of_variables = dashboard.variables.iter_mut().flat_map(|it| [&mut it.of, &mut it.query]);
+    let of_variables = dashboard.variables.iter_mut().flat_map(|variable| [&mut variable.of, &mut variable.query]);
     of_panels.chain(of_variables).filter(|expr| expr.len() <= variables::QUERY_BYTES_MAX)
 }
 
@@ -104,10 +104,10 @@ fn with_decimal_bounds(expr: &str) -> String {
 
 /// The minimum step, if results depend on it: those over `$__interval`, and sums of points.
 pub(crate) fn step(source: &Value, targets: &[Target], sums_points: bool, notes: &mut Notes) -> Option<Span> {
-    let has_window = targets.iter().any(|it| it.query.expr.contains("$__interval"));
-    let intervals = list(&source["targets"]).iter().chain([source]).map(|it| text(&it["interval"]));
+    let has_window = targets.iter().any(|target| target.query.expr.contains("$__interval"));
+    let intervals = list(&source["targets"]).iter().chain([source]).map(|owner| text(&owner["interval"]));
     let written =
-        intervals.map(|it| it.trim_start_matches('>')).find(|it| !it.is_empty()).unwrap_or_default();
+        intervals.map(|interval| interval.trim_start_matches('>')).find(|interval| !interval.is_empty()).unwrap_or_default();
     let given = written.parse().ok().filter(|Span(step)| (1..=STEP_SECS_MAX).contains(&step.as_secs()));
     if !has_window && !sums_points {
         // A shorter one only tells Grafana how often samples come, which peers measure.

@@ -15,7 +15,7 @@ pub(crate) fn convert(
     notes: &mut Notes,
 ) -> Vec<SeriesStyle> {
     let overrides =
-        list(&source["fieldConfig"]["overrides"]).iter().filter(|it| !is_stale_click(it, targets));
+        list(&source["fieldConfig"]["overrides"]).iter().filter(|rule| !is_stale_click(rule, targets));
     let mut styles = Vec::new();
     for source in overrides {
         let mut given = json!({});
@@ -30,7 +30,7 @@ pub(crate) fn convert(
 
 /// The style for the transformation `renameByRegex`.
 pub(crate) fn renaming(options: &Value) -> Option<SeriesStyle> {
-    let regex = Some(text(&options["regex"])).filter(|it| !it.is_empty())?;
+    let regex = Some(text(&options["regex"])).filter(|regex| !regex.is_empty())?;
     let replace = Some(text(&options["renamePattern"]).to_string());
     Some(SeriesStyle { pattern: pattern(regex), replace, ..SeriesStyle::default() })
 }
@@ -38,7 +38,7 @@ pub(crate) fn renaming(options: &Value) -> Option<SeriesStyle> {
 /// Grafana saves an author's click on the legend as an override that hides all other series. If it names series of the author's
 /// own hosts, it would hide everything here.
 fn is_stale_click(source: &Value, targets: &[Target]) -> bool {
-    let is_legend = |name: &Value| targets.iter().any(|it| it.query.legend == text(name));
+    let is_legend = |name: &Value| targets.iter().any(|target| target.query.legend == text(name));
     source["__systemRef"].is_string() && !list(&source["matcher"]["options"]["names"]).iter().all(is_legend)
 }
 
@@ -81,12 +81,12 @@ fn matching(
     let options = &matcher["options"];
     match text(&matcher["id"]) {
         "byName" | "byRegexp" if text(options).is_empty() => return None,
-        "byName" => match targets.iter().position(|it| it.value_name == text(options) && it.is_table) {
+        "byName" => match targets.iter().position(|target| target.value_name == text(options) && target.is_table) {
             Some(position) => style.query = Some(position + 1),
             None => style.series = text(options).to_string(),
         },
         "byRegexp" => style.pattern = pattern(text(options)),
-        "byFrameRefID" => style.query = Some(targets.iter().position(|it| it.id == text(options))? + 1),
+        "byFrameRefID" => style.query = Some(targets.iter().position(|target| target.id == text(options))? + 1),
         "byType" if options == "number" => style.pattern = ".*".to_string(),
         "byType" => return None,
         "byNames" => {

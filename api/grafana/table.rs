@@ -40,8 +40,8 @@ impl Column {
     fn is_called(&self, name: &str) -> bool {
         // `groupBy` appends its calculation: `Value #A (max)`.
         let plain =
-            name.strip_suffix(')').and_then(|it| it.rsplit_once(" (")).map_or(name, |(plain, _)| plain);
-        self.names.iter().any(|it| it == name || it == plain)
+            name.strip_suffix(')').and_then(|rest| rest.rsplit_once(" (")).map_or(name, |(plain, _)| plain);
+        self.names.iter().any(|known| known == name || known == plain)
     }
 
     fn matches(&self, regex: &Regex) -> bool {
@@ -72,13 +72,13 @@ pub(crate) fn convert(source: &Value, targets: &mut Vec<Target>, panel: &mut Pan
     let mut table = Table::of(targets);
     let overrides = list(&source["fieldConfig"]["overrides"]);
     let headings =
-        overrides.iter().flat_map(|it| list(&it["properties"])).filter(|it| it["id"] == "displayName");
-    let headings: Vec<_> = headings.map(|it| text(&it["value"])).take(COLUMNS_MAX).collect();
-    for transformation in list(&source["transformations"]).iter().filter(|it| it["disabled"] != true) {
+        overrides.iter().flat_map(|rule| list(&rule["properties"])).filter(|property| property["id"] == "displayName");
+    let headings: Vec<_> = headings.map(|property| text(&property["value"])).take(COLUMNS_MAX).collect();
+    for transformation in list(&source["transformations"]).iter().filter(|transformation| transformation["disabled"] != true) {
         table.transform(text(&transformation["id"]), &transformation["options"], notes);
     }
     // A pattern also applies to the labels that only a later override mentions.
-    for matcher in overrides.iter().map(|it| &it["matcher"]).filter(|it| it["id"] == "byName") {
+    for matcher in overrides.iter().map(|rule| &rule["matcher"]).filter(|matcher| matcher["id"] == "byName") {
         let name = text(&matcher["options"]);
         if !headings.iter().any(|heading| *heading == name && name.contains(char::is_uppercase)) {
             table.mention(name);
@@ -112,14 +112,14 @@ impl Table {
             Column { query: Some(position + 1), names, ..Column::default() }
         };
         let columns = targets.iter().enumerate().map(column).collect();
-        let exprs = targets.iter().map(|it| it.query.expr.clone()).collect();
+        let exprs = targets.iter().map(|target| target.query.expr.clone()).collect();
         Table { columns, exprs, ..Table::default() }
     }
 
     /// Adds the label of this name, unless a column has the name already.
     fn mention(&mut self, name: &str) {
         let name =
-            name.strip_suffix(')').and_then(|it| it.rsplit_once(" (")).map_or(name, |(plain, _)| plain);
+            name.strip_suffix(')').and_then(|rest| rest.rsplit_once(" (")).map_or(name, |(plain, _)| plain);
         // After a join, each query has its own copy of a label: `job 1`, `job 2`.
         let copy = name.rsplit_once(' ').filter(|(_, number)| number.parse::<u8>().is_ok());
         let label = copy.map_or(name, |(label, _)| label);
@@ -129,7 +129,7 @@ impl Table {
         }
         let first = copy.map(|_| format!("{label} 1"));
         for name in first.into_iter().chain([name.to_string()]) {
-            if self.columns.len() < COLUMNS_MAX && !self.columns.iter().any(|it| it.is_called(&name)) {
+            if self.columns.len() < COLUMNS_MAX && !self.columns.iter().any(|column| column.is_called(&name)) {
                 let hidden = self.hides(label);
                 self.columns.push(Column {
                     label: label.into(),
@@ -142,13 +142,13 @@ impl Table {
     }
 
     fn hides(&self, label: &str) -> bool {
-        let fits = |it: &&TableColumn| Regex::new(&it.pattern).is_ok_and(|regex| regex.is_match(label));
-        self.patterns.iter().find(fits).is_some_and(|it| it.hidden)
+        let fits = |column: &&TableColumn| Regex::new(&column.pattern).is_ok_and(|regex| regex.is_match(label));
+        self.patterns.iter().find(fits).is_some_and(|column| column.hidden)
     }
 
     fn change(&mut self, name: &str, change: impl FnMut(&mut Column)) {
         self.mention(name);
-        self.columns.iter_mut().filter(|it| it.is_called(name)).for_each(change);
+        self.columns.iter_mut().filter(|column| column.is_called(name)).for_each(change);
     }
 
     fn add_pattern(&mut self, pattern: String, hidden: bool) {
@@ -194,8 +194,8 @@ impl Table {
                 // `$1a` would be another group here than in JavaScript.
                 let written = text(&options["renamePattern"]).to_string();
                 let template =
-                    (1..=9).fold(written, |it, n| it.replace(&format!("${n}"), &format!("${{{n}}}")));
-                for column in self.columns.iter_mut().filter(|it| it.matches(&regex)) {
+                    (1..=9).fold(written, |template, n| template.replace(&format!("${n}"), &format!("${{{n}}}")));
+                for column in self.columns.iter_mut().filter(|column| column.matches(&regex)) {
                     let name = column.names.last().cloned().unwrap_or_default();
                     let renamed = regex.replace(&name, template.as_str());
                     column.rename(&renamed[..renamed.floor_char_boundary(200)]);
@@ -216,7 +216,7 @@ impl Table {
         self.keep_only(&Vec::from_iter(used.iter().map(|(name, _)| *name)), None);
         self.group_by.clear();
         for (name, how) in used {
-            let Some(column) = self.columns.iter_mut().find(|it| it.is_called(name)) else { continue };
+            let Some(column) = self.columns.iter_mut().find(|column| column.is_called(name)) else { continue };
             let calculations = list(&how["aggregations"]);
             let calculation = text(&how["aggregations"][0]);
             if how["operation"] == "groupby" {
@@ -224,7 +224,7 @@ impl Table {
             } else if calculations.is_empty() {
                 column.hidden = true;
             } else {
-                column.reduce = reduction(calculation).filter(|it| *it != Reduction::Last);
+                column.reduce = reduction(calculation).filter(|reduction| *reduction != Reduction::Last);
                 let is_lost = reduction(calculation).is_none() || calculations.len() > 1;
                 notes.add_if(is_lost, format!("a calculation of `groupBy` for the column `{name}`"));
             }
@@ -243,12 +243,12 @@ impl Table {
         let left = name_of("left")?;
         let right = name_of("right")?;
         let query_of = |name: &str| {
-            let number = self.columns.iter().find(|it| it.is_called(name))?.query?;
+            let number = self.columns.iter().find(|column| column.is_called(name))?.query?;
             // The line break ends a comment.
             Some(format!("({}\n)", self.exprs.get(number - 1)?))
         };
         let constant =
-            |name: &str| name.parse().ok().filter(|it: &f64| it.is_finite()).map(|it| format!("({it})"));
+            |name: &str| name.parse().ok().filter(|number: &f64| number.is_finite()).map(|number| format!("({number})"));
         let expr = match (query_of(left), query_of(right)) {
             (Some(left), Some(right)) if self.join.is_empty() => format!("{left} {operator} {right}"),
             (Some(left), Some(right)) => format!("{left} {operator} on ({}) {right}", self.join.join(", ")),
@@ -256,7 +256,7 @@ impl Table {
             (None, right) => format!("{} {operator} {}", constant(left)?, right?),
         };
         // PromQL would calculate before the rows are grouped.
-        if self.columns.iter().any(|it| it.reduce == Some(Reduction::Sum)) {
+        if self.columns.iter().any(|column| column.reduce == Some(Reduction::Sum)) {
             return None;
         }
         let is_binary = options["mode"] == "binary" && matches!(operator, "+" | "-" | "*" | "/");
@@ -299,7 +299,7 @@ impl Table {
     fn filter(&mut self, options: &Value, notes: &mut Notes) {
         for (field, is_kept) in [("include", true), ("exclude", false)] {
             let names: Vec<_> = list(&options[field]["names"]).iter().map(text).take(COLUMNS_MAX).collect();
-            let written = Some(text(&options[field]["pattern"])).filter(|it| !it.is_empty());
+            let written = Some(text(&options[field]["pattern"])).filter(|pattern| !pattern.is_empty());
             let regex = written.and_then(|written| regex(&pattern(written), notes));
             if is_kept && (!names.is_empty() || regex.is_some()) {
                 self.keep_only(&names, regex.as_ref());
@@ -317,7 +317,7 @@ impl Table {
         let id = text(&source["matcher"]["id"]);
         let option = text(&source["matcher"]["options"]);
         let regex = if id == "byRegexp" { regex(&pattern(option), notes) } else { None };
-        let query = targets.iter().position(|it| it.id == option).map(|position| position + 1);
+        let query = targets.iter().position(|target| target.id == option).map(|position| position + 1);
         let fits = |column: &Column| match id {
             "byName" => column.is_called(option),
             "byRegexp" => regex.as_ref().is_some_and(|regex| column.matches(regex)),
@@ -329,7 +329,7 @@ impl Table {
         notes.add_if(!is_known, format!("overrides that choose their columns with `{id}`"));
         let mut given = json!({});
         fields::apply(&mut given, &source["properties"], notes);
-        for column in self.columns.iter_mut().filter(|it| fits(it)) {
+        for column in self.columns.iter_mut().filter(|column| fits(column)) {
             fields::apply(&mut column.fields, &source["properties"], notes);
             column.rename(text(&given["displayName"]));
         }
@@ -343,11 +343,11 @@ impl Table {
             column.hidden |= is_hidden(&column.fields).or(is_hidden(defaults)) == Some(true);
         }
         // Of the copies of a label, one that is shown stands for all.
-        self.columns.sort_by_key(|it| (it.query, it.label.clone(), it.hidden, it.heading.is_empty()));
+        self.columns.sort_by_key(|column| (column.query, column.label.clone(), column.hidden, column.heading.is_empty()));
         self.columns.dedup_by(|one, other| (one.query, &one.label) == (other.query, &other.label));
         let place = |column: &Column| column.place.unwrap_or(f64::MAX);
         self.columns.sort_by(|one, other| place(one).total_cmp(&place(other)));
-        let is_ordered = self.columns.iter().any(|it| it.place.is_some());
+        let is_ordered = self.columns.iter().any(|column| column.place.is_some());
         let hides_rest = is_hidden(defaults) == Some(true);
         if is_ordered || hides_rest {
             self.patterns.push(TableColumn {
@@ -356,16 +356,16 @@ impl Table {
                 ..TableColumn::default()
             });
         }
-        let end = self.patterns.iter().position(|it| it.pattern == ".*");
+        let end = self.patterns.iter().position(|column| column.pattern == ".*");
         self.patterns.truncate(end.map_or(usize::MAX, |position| position + 1));
 
-        let mut columns: Vec<_> = self.columns.into_iter().map(|it| finished(it, defaults, notes)).collect();
+        let mut columns: Vec<_> = self.columns.into_iter().map(|column| finished(column, defaults, notes)).collect();
         let says_nothing =
-            |it: &TableColumn| *it == TableColumn { query: it.query, ..TableColumn::default() };
+            |column: &TableColumn| *column == TableColumn { query: column.query, ..TableColumn::default() };
         if self.patterns.is_empty() && columns.iter().all(says_nothing) {
             return Vec::new();
         }
-        let first_value = columns.iter().position(|it| it.query.is_some()).filter(|_| !is_ordered);
+        let first_value = columns.iter().position(|column| column.query.is_some()).filter(|_| !is_ordered);
         let rest_at = first_value.unwrap_or(columns.len());
         columns.splice(rest_at..rest_at, self.patterns);
         columns

@@ -28,7 +28,7 @@ pub(crate) static REFERENCE: LazyLock<Option<Regex>> =
 
 /// The name in a match of [`REFERENCE`].
 pub(crate) fn referenced<'a>(found: &Captures<'a>) -> &'a str {
-    found.iter().skip(1).flatten().next().map_or("", |it| it.as_str())
+    found.iter().skip(1).flatten().next().map_or("", |group| group.as_str())
 }
 
 pub(crate) fn convert(source: &Value, notes: &mut Notes) -> Result<Vec<DashboardVariable>, String> {
@@ -138,8 +138,8 @@ pub(crate) fn forget_unknown_repeats(dashboard: &mut Dashboard) {
 
 /// A variable that may have several values becomes a regular expression, so `=` must become `=~`.
 pub(crate) fn match_several(dashboard: &mut Dashboard) {
-    let several = dashboard.variables.iter().filter(|it| it.multi || it.all);
-    for name in Vec::from_iter(several.map(|it| it.name.clone())) {
+    let several = dashboard.variables.iter().filter(|variable| variable.multi || variable.all);
+    for name in Vec::from_iter(several.map(|variable| variable.name.clone())) {
         let compared = format!(r#"([^!=])=\s*(["'](?:\${name}|\$\{{{name}\}}|\[\[{name}\]\])["'])"#);
         let Ok(compared) = Regex::new(&compared) else { continue };
         for expr in queries::all_mut(dashboard).filter(|expr| expr.contains(&name)) {
@@ -159,7 +159,7 @@ fn label_values(query: &str) -> Option<(&str, &str)> {
 /// What stands between the parentheses of `FUNCTION(...)`.
 fn argument_of<'a>(function: &str, query: &'a str) -> Option<&'a str> {
     let inner = query.strip_prefix(function)?.trim_start().strip_prefix('(')?.strip_suffix(')')?;
-    Some(inner.trim()).filter(|it| !it.is_empty())
+    Some(inner.trim()).filter(|argument| !argument.is_empty())
 }
 
 /// The values of `a, b\,c, Title : d`.

@@ -92,8 +92,8 @@ impl Builtin {
             sources: Vec::new(),
         };
         for (index, source) in SOURCES.iter().enumerate() {
-            let wanted = source.metrics.iter().filter(|it| it.name == START_TIME || wants(it.name));
-            let attributes: BTreeSet<_> = wanted.map(|it| it.attribute.to_string()).collect();
+            let wanted = source.metrics.iter().filter(|metric| metric.name == START_TIME || wants(metric.name));
+            let attributes: BTreeSet<_> = wanted.map(|metric| metric.attribute.to_string()).collect();
             if !attributes.is_empty() {
                 let pattern = source.pattern.to_string();
                 let attributes = attributes.into_iter().collect();
@@ -177,13 +177,13 @@ pub fn runtime_request() -> Request {
 pub fn runtime_info(answer: &Answer) -> Labels {
     let property = |key: &str| {
         // Jolokia shows a table as a map.
-        let is_it = |it: &&Value| it.name == key || it.row.first().is_some_and(|(_, index)| index == key);
+        let has_key = |value: &&Value| value.name == key || value.row.first().is_some_and(|(_, index)| index == key);
         answer
             .mbeans
             .iter()
             .flat_map(|mbean| &mbean.values)
-            .find(is_it)
-            .map_or("unknown", |it| it.text.as_str())
+            .find(has_key)
+            .map_or("unknown", |value| value.text.as_str())
     };
     let keys =
         [("version", "java.runtime.version"), ("vendor", "java.vm.vendor"), ("runtime", "java.runtime.name")];
@@ -197,7 +197,7 @@ pub fn metadata(metric: &str) -> Option<Metadata> {
         RUNTIME_INFO => "Which Java it is.",
         _ if metric == DEADLOCKED[0] => "Threads that wait for each other's monitors or locks.",
         _ if metric == DEADLOCKED[1] => "Threads that wait for each other's monitors.",
-        _ => SOURCES.iter().flat_map(|source| &source.metrics).find(|it| it.name == metric)?.help,
+        _ => SOURCES.iter().flat_map(|source| &source.metrics).find(|known| known.name == metric)?.help,
     };
     let grows = ["_total", "_count", "_sum"].iter().any(|end| metric.ends_with(end));
     let kind = if grows { "counter" } else { "gauge" }.to_string();
@@ -213,7 +213,7 @@ mod tests {
     fn read(pattern: &str, name: &str, values: &str) -> Vec<String> {
         let builtin = Builtin::new(|_| true);
         let selection =
-            builtin.request().selections.iter().position(|it| it.pattern.contains(pattern)).unwrap();
+            builtin.request().selections.iter().position(|selection| selection.pattern.contains(pattern)).unwrap();
         let metrics =
             builtin.metrics(&Answer { mbeans: vec![mbean(selection, name, values)], ..Answer::default() });
         assert!(metrics.samples.iter().all(|(labels, _)| metadata(labels.name()).is_some()));
@@ -259,7 +259,7 @@ mod tests {
     #[test]
     fn what_is_dropped_is_not_asked_for() {
         let Request { selections, finds_deadlocks, counts_states, .. } =
-            Builtin::new(|it| it == STATE).request;
+            Builtin::new(|metric| metric == STATE).request;
         assert_eq!((selections.len(), finds_deadlocks, counts_states), (1, false, true));
     }
 }

@@ -71,7 +71,7 @@ impl Template {
                 '\\' => Piece::Char(chars.next().ok_or("a backslash at the end escapes nothing")?),
                 '$' if chars.next_if_eq(&'{').is_some() => {
                     let name: String = chars.by_ref().take_while(|c| *c != '}').collect();
-                    let group = pattern.capture_names().position(|it| it == Some(&name));
+                    let group = pattern.capture_names().position(|group_name| group_name == Some(&name));
                     Piece::Group(group.ok_or_else(|| format!("the pattern has no group named `{name}`"))?)
                 }
                 '$' => {
@@ -129,7 +129,7 @@ mod tests {
         ] {
             let regex = compile(pattern).unwrap();
             let filled =
-                regex.captures(text).unwrap().map(|it| Template::new(template, &regex).unwrap().fill(&it));
+                regex.captures(text).unwrap().map(|groups| Template::new(template, &regex).unwrap().fill(&groups));
             assert_eq!(filled.as_deref(), expected, "{pattern}");
         }
     }

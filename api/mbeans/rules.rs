@@ -140,9 +140,9 @@ impl Rules {
             let Some(groups) = rule.pattern.captures(line.as_str()).map_err(too_hard)? else { continue };
             let factor = rule.given.value_factor.unwrap_or(1.0);
             let number = match &rule.value {
-                Some(template) => template.fill(&groups).trim().parse().ok().map(|it: f64| it * factor),
+                Some(template) => template.fill(&groups).trim().parse().ok().map(|number: f64| number * factor),
                 None if value.kind == ValueKind::Flag => value.number(),
-                None => value.number().map(|it| it * factor),
+                None => value.number().map(|number| number * factor),
             };
             let (name, labels) = match &rule.name {
                 Some(name) => {
@@ -228,13 +228,13 @@ impl<'a> Placed<'a> {
 /// Adds the series of one metric. If some have equal labels, all get a label that tells them apart.
 fn add_family(family: &[Series], metrics: &mut Metrics) {
     let Some(first) = family.first() else { return };
-    let kind = if family.iter().all(|it| it.kind == first.kind) { first.kind } else { JvmRuleType::Untyped };
+    let kind = if family.iter().all(|series| series.kind == first.kind) { first.kind } else { JvmRuleType::Untyped };
     let (metric, kind) = match kind {
         JvmRuleType::Counter => (format!("{}_total", first.name), "counter"),
         JvmRuleType::Gauge => (first.name.clone(), "gauge"),
         JvmRuleType::Untyped => (first.name.clone(), "unknown"),
     };
-    let are_distinct = family.iter().map(|it| &it.labels).collect::<HashSet<_>>().len() == family.len();
+    let are_distinct = family.iter().map(|series| &series.labels).collect::<HashSet<_>>().len() == family.len();
     for series in family {
         let source = if are_distinct { "" } else { series.source.as_str() };
         let labels =

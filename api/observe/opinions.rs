@@ -55,15 +55,15 @@ impl Agenda {
         let witnesses = opinions::witnesses(state, route);
         let is_reader = match &route.counter {
             Some(counter) if opinions::is_site(state, route) => reads_site(counter, &route.place),
-            _ => state.assignment(&route.place).is_some_and(|it| it.peer == self.peer),
+            _ => state.assignment(&route.place).is_some_and(|assignment| assignment.peer == self.peer),
         };
-        let mut others = witnesses.iter().filter(|it| **it != self.peer);
+        let mut others = witnesses.iter().filter(|witness| **witness != self.peer);
         View {
             status: if witnesses.contains(&self.peer) { status(state, route) } else { Status::Unknown },
             own: opinions::get(state, route, self.peer),
             is_reader,
             is_contradicted: is_reader
-                && others.any(|it| opinions::get(state, route, *it) == Some(Opinion::Reaches)),
+                && others.any(|witness| opinions::get(state, route, *witness) == Some(Opinion::Reaches)),
             is_suspect: self.is_suspect && route.counter.is_none(),
             is_urgent: self.is_urgent,
             is_voted_on: opinions::vote(state, route).is_some(),

@@ -28,9 +28,9 @@ impl Evaluator<'_> {
     pub(crate) fn judge(&self, expr: &Expr, grid: Grid) -> Result<Verdict> {
         // A range still has the samples of a series that has ended.
         for input in
-            Inputs::of(expr).selectors.into_iter().filter(|it| !it.is_alternative && it.offset_ms == 0)
+            Inputs::of(expr).selectors.into_iter().filter(|input| !input.is_alternative && input.offset_ms == 0)
         {
-            let name = input.matchers.iter().find(|it| it.name() == NAME).map(|it| it.value().to_string());
+            let name = input.matchers.iter().find(|matcher| matcher.name() == NAME).map(|matcher| matcher.value().to_string());
             let selector = Vector::Selector(Selector { matchers: input.matchers, shift: Shift::default() });
             if self.table(&selector, grid)?.drain().next().is_none() {
                 return Ok(Verdict::NoData(name));
@@ -61,7 +61,7 @@ impl Evaluator<'_> {
         if self.budget.options.ranges_after_ms.is_none() {
             return Ok(false);
         }
-        for input in Inputs::of(expr).selectors.into_iter().filter(|it| it.offset_ms == 0) {
+        for input in Inputs::of(expr).selectors.into_iter().filter(|input| input.offset_ms == 0) {
             let (Need::Two(length_ms) | Need::Whole(length_ms)) = input.need else { continue };
             let range = Range { source: Source::Stored(input.matchers), length_ms, shift: Shift::default() };
             let counts = self.values(&Vector::OverTime(OverTime::Count, range, None), grid)?;

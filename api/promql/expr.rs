@@ -148,8 +148,8 @@ impl Grouping {
 
     pub(crate) fn has(&self, name: &str) -> bool {
         match self {
-            Grouping::Only(names) => names.iter().any(|it| it == name),
-            Grouping::Except(names) => names.iter().all(|it| it != name),
+            Grouping::Only(names) => names.iter().any(|listed| listed == name),
+            Grouping::Except(names) => names.iter().all(|listed| listed != name),
         }
     }
 
@@ -159,7 +159,7 @@ impl Grouping {
 
     pub(crate) fn without(mut self, name: &str) -> Grouping {
         match &mut self {
-            Grouping::Only(names) => names.retain(|it| it != name),
+            Grouping::Only(names) => names.retain(|listed| listed != name),
             Grouping::Except(names) => names.push(name.to_string()),
         }
         self

@@ -85,7 +85,7 @@ fn gather(columns: &[(f64, Column)], step: usize, out: &mut Vec<Bucket>) {
         columns
             .iter()
             .map(|(bound, counts)| Bucket { bound: *bound, count: counts[step] })
-            .filter(|it| is_present(it.count)),
+            .filter(|bucket| is_present(bucket.count)),
     );
     out.dedup_by(|next, kept| {
         if next.bound == kept.bound {

@@ -128,7 +128,7 @@ impl Inputs {
             Scalar::Number(_) | Scalar::Time => {}
             Scalar::Of(vector) => self.add_vector(vector, &around.tied_by(&Grouping::Only(Vec::new()))),
             Scalar::Binary(_, left, right) => {
-                [left, right].into_iter().for_each(|it| self.add_scalar(it, around))
+                [left, right].into_iter().for_each(|operand| self.add_scalar(operand, around))
             }
         }
     }
@@ -167,7 +167,7 @@ impl Inputs {
             }
             Vector::Set(left, SetOp::Or, _, right) => {
                 let around = Around { is_alternative: true, ..around.clone() };
-                [left, right].into_iter().for_each(|it| self.add_vector(it, &around));
+                [left, right].into_iter().for_each(|operand| self.add_vector(operand, &around));
             }
             Vector::Relabel(inner, label, _)
             | Vector::Aggregate(inner, Aggregation::CountValues(label), _) => {
@@ -206,7 +206,7 @@ mod tests {
     fn a_pinned_selector_ignores_the_offsets_around_it() {
         let query = "max_over_time((a @ 7 + b)[1m:] offset 1s) + rate(c[1m] @ end() offset 2s)";
         let inputs = Query::parse(query).unwrap().inputs();
-        let pinned = Vec::from_iter(inputs.pinned.iter().map(|it| (it.at_ms, it.offset_ms)));
+        let pinned = Vec::from_iter(inputs.pinned.iter().map(|pin| (pin.at_ms, pin.offset_ms)));
         assert_eq!(pinned, [(Some(7000), 0), (None, 2000)]);
         assert_eq!(inputs.selectors.len(), 1);
     }
@@ -215,7 +215,7 @@ mod tests {
     fn the_other_side_of_a_join_is_tied_only_by_what_it_is_joined_on() {
         let inputs = Query::parse("max_over_time(a[1m:]) > 1 and on (node) b > scalar(c)").unwrap().inputs();
         let found =
-            inputs.selectors.iter().map(|it| (it.is_tied_by("node"), it.is_tied_by("job"), it.kept_ms));
+            inputs.selectors.iter().map(|input| (input.is_tied_by("node"), input.is_tied_by("job"), input.kept_ms));
         assert_eq!(found.collect::<Vec<_>>(), [(true, true, 60_000), (true, false, 0), (false, false, 0)]);
         assert_eq!(Query::parse("max_over_time(a[1m:2s])").unwrap().inputs().selectors[0].late_ms, 2000);
     }
@@ -224,7 +224,7 @@ mod tests {
     fn the_inputs_are_what_a_result_cannot_do_without() {
         let query = "label_replace(rate(a[1m]) / b offset 2s, 'to', '', '', '') > scalar(c) unless d or absent(e) or deriv(f[5m])";
         let inputs = Query::parse(query).unwrap().inputs();
-        let found = inputs.selectors.iter().map(|it| (it.matchers[0].value(), it.need, it.offset_ms));
+        let found = inputs.selectors.iter().map(|input| (input.matchers[0].value(), input.need, input.offset_ms));
         let expected = [
             ("a", Need::Whole(60_000), 0),
             ("b", Need::Latest, 2000),

@@ -114,7 +114,7 @@ impl<'a> Evaluator<'a> {
             for (step, clash) in clashes
                 .iter_mut()
                 .enumerate()
-                .filter(|(step, it)| it.is_none() && is_present(new.values[*step]))
+                .filter(|(step, clash)| clash.is_none() && is_present(new.values[*step]))
             {
                 self.budget.work(partners.series.len())?;
                 let old = partners.series.iter().find(|old| is_present(old.values[step]));

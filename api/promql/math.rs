@@ -38,7 +38,7 @@ const SYMBOLS: [(Op, &str); 13] = [
 
 impl Op {
     pub(crate) fn of_symbol(symbol: &str) -> Option<Op> {
-        SYMBOLS.iter().find(|(_, it)| *it == symbol).map(|(op, _)| *op)
+        SYMBOLS.iter().find(|(_, known)| *known == symbol).map(|(op, _)| *op)
     }
 
     /// A comparison yields 1 or 0.

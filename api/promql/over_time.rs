@@ -44,7 +44,7 @@ impl Evaluator<'_> {
             rest.fill(out[0]);
             if matches!(function, OverTime::Rate | OverTime::Increase)
                 && labels.name() != last_name
-                && out.iter().any(|it| is_present(*it))
+                && out.iter().any(|value| is_present(*value))
             {
                 labels.name().clone_into(&mut last_name);
                 self.expect_counter(&last_name);
@@ -76,10 +76,10 @@ impl Windows<'_> {
         let Samples { times, values, .. } = self.samples;
         match function {
             OverTime::Rate | OverTime::Increase | OverTime::Delta => self.extrapolate(function, out),
-            OverTime::Idelta => self.slide(2, out, |_, it| Ok(values[it.end - 1] - values[it.end - 2])),
-            OverTime::Irate => self.slide(2, out, |_, it| {
-                let before = it.end - 2;
-                let last = it.end - 1;
+            OverTime::Idelta => self.slide(2, out, |_, window| Ok(values[window.end - 1] - values[window.end - 2])),
+            OverTime::Irate => self.slide(2, out, |_, window| {
+                let before = window.end - 2;
+                let last = window.end - 1;
                 let increase =
                     if values[last] < values[before] { values[last] } else { values[last] - values[before] };
                 Ok(increase / seconds(times[last] - times[before]))
@@ -102,9 +102,9 @@ impl Windows<'_> {
             }
             OverTime::Min => self.extreme::<false>(out),
             OverTime::Max => self.extreme::<true>(out),
-            OverTime::Count => self.slide(1, out, |_, it| Ok(it.len() as f64)),
-            OverTime::First => self.slide(1, out, |_, it| Ok(values[it.start])),
-            OverTime::Last => self.slide(1, out, |_, it| Ok(values[it.end - 1])),
+            OverTime::Count => self.slide(1, out, |_, window| Ok(window.len() as f64)),
+            OverTime::First => self.slide(1, out, |_, window| Ok(values[window.start])),
+            OverTime::Last => self.slide(1, out, |_, window| Ok(values[window.end - 1])),
             OverTime::Present => self.slide(1, out, |_, _| Ok(1.0)),
         }
     }
@@ -126,32 +126,32 @@ impl Windows<'_> {
             has_any |= summary.is_some();
             // The others keep what they have made of the raw samples.
             if reading.is_some() {
-                *out = summary.and_then(|it| self.of_summary(function, &it, end_ms)).unwrap_or(ABSENT);
+                *out = summary.and_then(|summary| self.of_summary(function, &summary, end_ms)).unwrap_or(ABSENT);
             }
         }
         Ok(has_any)
     }
 
-    fn of_summary(&self, function: OverTime, it: &crate::Rollup, end_ms: i64) -> Option<f64> {
+    fn of_summary(&self, function: OverTime, summary: &crate::Rollup, end_ms: i64) -> Option<f64> {
         let extrapolated = |change: f64, divisor: f64| {
             let spacing =
-                (it.first_ms - (end_ms - self.length_ms), end_ms - it.last_ms, it.count as usize - 1);
+                (summary.first_ms - (end_ms - self.length_ms), end_ms - summary.last_ms, summary.count as usize - 1);
             let stretch = Stretch::new(spacing, self.length_ms, divisor);
-            stretch.apply(change, (function != OverTime::Delta).then_some(it.first), divisor)
+            stretch.apply(change, (function != OverTime::Delta).then_some(summary.first), divisor)
         };
-        let has_two = it.last_ms > it.first_ms;
+        let has_two = summary.last_ms > summary.first_ms;
         match function {
-            OverTime::Rate if has_two => Some(extrapolated(it.increase, seconds(self.length_ms))),
-            OverTime::Increase if has_two => Some(extrapolated(it.increase, 1.0)),
-            OverTime::Delta if has_two => Some(extrapolated(it.last - it.first, 1.0)),
-            OverTime::Irate if has_two => Some(it.increase / seconds(it.last_ms - it.first_ms)),
-            OverTime::Sum => Some(it.sum),
-            OverTime::Avg => Some(it.sum / f64::from(it.count)),
-            OverTime::Min => Some(it.min),
-            OverTime::Max => Some(it.max),
-            OverTime::Count => Some(f64::from(it.count)),
-            OverTime::First => Some(it.first),
-            OverTime::Last => Some(it.last),
+            OverTime::Rate if has_two => Some(extrapolated(summary.increase, seconds(self.length_ms))),
+            OverTime::Increase if has_two => Some(extrapolated(summary.increase, 1.0)),
+            OverTime::Delta if has_two => Some(extrapolated(summary.last - summary.first, 1.0)),
+            OverTime::Irate if has_two => Some(summary.increase / seconds(summary.last_ms - summary.first_ms)),
+            OverTime::Sum => Some(summary.sum),
+            OverTime::Avg => Some(summary.sum / f64::from(summary.count)),
+            OverTime::Min => Some(summary.min),
+            OverTime::Max => Some(summary.max),
+            OverTime::Count => Some(f64::from(summary.count)),
+            OverTime::First => Some(summary.first),
+            OverTime::Last => Some(summary.last),
             OverTime::Present => Some(1.0),
             _ => None,
         }

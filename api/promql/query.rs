@@ -104,7 +104,7 @@ impl Query {
                 Expr::String(text) => Value::String(at_ms, text.clone()),
                 Expr::Vector(vector) => Value::Vector(
                     at_ms,
-                    evaluator.table(vector, grid)?.drain().map(|(labels, it)| (labels, it[0])).collect(),
+                    evaluator.table(vector, grid)?.drain().map(|(labels, values)| (labels, values[0])).collect(),
                 ),
                 Expr::Matrix(range) => window(evaluator, range, grid)?,
             })
@@ -185,7 +185,7 @@ pub(crate) fn matrix(evaluator: &Evaluator, expr: &Expr, grid: Grid) -> Result<V
             evaluator
                 .table(vector, grid)?
                 .drain()
-                .try_for_each(|(labels, it)| matrix.add_column(labels, &it, grid))?;
+                .try_for_each(|(labels, values)| matrix.add_column(labels, &values, grid))?;
         }
         other => {
             let name = other.type_name();

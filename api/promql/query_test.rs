@@ -303,7 +303,7 @@ fn a_query_knows_its_type_and_a_selector_its_matchers() {
     assert_eq!(types, [ValueType::Scalar, ValueType::String, ValueType::Vector, ValueType::Matrix]);
     let matchers = parse_selector("up{job=~'a.*'}").unwrap();
     assert_eq!(
-        matchers.iter().map(|it| (it.name(), it.value())).collect::<Vec<_>>(),
+        matchers.iter().map(|matcher| (matcher.name(), matcher.value())).collect::<Vec<_>>(),
         [(NAME, "up"), ("job", "a.*")]
     );
     for text in ["{}", "up[1m]", "up offset 1m", "sum(up)", "1"] {
@@ -316,12 +316,12 @@ fn a_public_dashboard_and_public_rules_can_be_evaluated() {
     let Some(data) = public_data() else { return };
     let found = |file: &str, pattern: &str| {
         let text = std::fs::read_to_string(data.join(file)).unwrap();
-        Regex::new(pattern).unwrap().captures_iter(&text).map(|it| it[1].to_string()).collect::<Vec<_>>()
+        Regex::new(pattern).unwrap().captures_iter(&text).map(|found| found[1].to_string()).collect::<Vec<_>>()
     };
     let panels = found("dashboards/node-exporter-full.json", r#""expr": (".+")"#);
     let panels = panels
         .iter()
-        .map(|it| promql_parser::util::unquote_string(it).unwrap().replace("$__rate_interval", "1m"));
+        .map(|quoted| promql_parser::util::unquote_string(quoted).unwrap().replace("$__rate_interval", "1m"));
     let rules = ["rules/node-exporter.yml", "rules/jvm-exporter.yml"]
         .map(|file| found(file, "expr: '(.+)'"))
         .concat();

@@ -94,7 +94,7 @@ impl Cursor {
     /// The rollups that begin at `time` or earlier.
     #[inline]
     fn begun<'a>(&mut self, rollups: &'a [Rollup], time: i64) -> &'a [Rollup] {
-        self.rollups.end += count_while(&rollups[self.rollups.end..], |it| it.first_ms <= time);
+        self.rollups.end += count_while(&rollups[self.rollups.end..], |rollup| rollup.first_ms <= time);
         &rollups[..self.rollups.end]
     }
 
@@ -112,7 +112,7 @@ impl Cursor {
     ) -> (Option<Rollup>, usize) {
         let Samples { times, values, rollups } = samples;
         let rollups = self.begun(rollups, end_ms);
-        self.rollups.start += count_while(&rollups[self.rollups.start..], |it| it.last_ms <= start_ms);
+        self.rollups.start += count_while(&rollups[self.rollups.start..], |rollup| rollup.last_ms <= start_ms);
         self.raw = first_after(times, self.raw.start, start_ms)..first_after(times, self.raw.end, end_ms);
         let mut whole = None;
         let mut add = |part: Rollup| whole = Some(whole.map_or(part, |before| join(before, part)));
@@ -128,7 +128,7 @@ impl Cursor {
 
 #[inline]
 fn count_while(rollups: &[Rollup], is_counted: impl Fn(&Rollup) -> bool) -> usize {
-    rollups.iter().take_while(|it| is_counted(it)).count()
+    rollups.iter().take_while(|rollup| is_counted(rollup)).count()
 }
 
 fn latest(rollup: &Rollup, time: i64, lookback_ms: i64) -> Option<(i64, f64)> {

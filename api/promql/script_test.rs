@@ -127,11 +127,11 @@ fn series(line: &str, start_ms: i64, step_ms: i64) -> (Labels, Points) {
         static HISTOGRAMS: Regex = Regex::new(r"\{\{.*?\}\}([+-]\{\{.*?\}\})?").unwrap();
     }
     let length =
-        if line.parse::<f64>().is_ok() { 0 } else { SELECTOR.with(|it| it.find(line).unwrap().end()) };
+        if line.parse::<f64>().is_ok() { 0 } else { SELECTOR.with(|regex| regex.find(line).unwrap().end()) };
     let (selector, values) = line.split_at(length);
     let matchers =
         if ["", "{}"].contains(&selector) { Vec::new() } else { parse_selector(selector).expect(line) };
-    let values = HISTOGRAMS.with(|it| it.replace_all(values.split('#').next().unwrap(), "native"));
+    let values = HISTOGRAMS.with(|regex| regex.replace_all(values.split('#').next().unwrap(), "native"));
     let values = values.split_whitespace().flat_map(expand).zip(0..);
     let points = values.filter_map(|(value, step)| Some((start_ms + step * step_ms, value?)));
     (Labels::new(matchers.iter().map(|matcher| (matcher.name(), matcher.value()))), points.collect())
@@ -170,7 +170,7 @@ impl<'a> Case<'a> {
     }
 
     fn expects(&self, kind: &str) -> Option<&str> {
-        self.expectations.iter().find(|(it, _)| *it == kind).map(|(_, rest)| *rest)
+        self.expectations.iter().find(|(expected_kind, _)| *expected_kind == kind).map(|(_, rest)| *rest)
     }
 
     /// Tells why the case does not apply, if it does not.
@@ -180,7 +180,7 @@ impl<'a> Case<'a> {
         let query = Query::parse(self.query);
         let range = |start, end, step| query.clone()?.range(memory, start, end, step, &options);
         let answer = if step == 0 {
-            query.clone().and_then(|it| it.instant(memory, start, &options))
+            query.clone().and_then(|query| query.instant(memory, start, &options))
         } else {
             range(start, end, step)
         };
@@ -209,7 +209,7 @@ impl<'a> Case<'a> {
         let expected: Vec<_> = self.lines.iter().map(|line| series(line, start, step)).collect();
         if let Value::String(_, text) = &answer.value {
             let expected =
-                self.expects("string").map(|it| unquote_string(it.split('#').next().unwrap()).unwrap());
+                self.expects("string").map(|text| unquote_string(text.split('#').next().unwrap()).unwrap());
             return if expected.as_ref() == Some(text) { Ok(None) } else { Err(format!("got {text:?}")) };
         }
         compare(points(&answer.value), expected.clone(), is_ordered)?;
@@ -229,8 +229,8 @@ impl<'a> Case<'a> {
     fn check_notes(&self, answer: &Answer) -> Result<(), String> {
         for (kind, message) in &self.expectations {
             let is_met = match *kind {
-                "warn" => answer.warnings.iter().any(|it| has_message(it, message)),
-                "info" => answer.infos.iter().any(|it| has_message(it, message)),
+                "warn" => answer.warnings.iter().any(|warning| has_message(warning, message)),
+                "info" => answer.infos.iter().any(|info| has_message(info, message)),
                 "no_warn" => answer.warnings.is_empty(),
                 "no_info" => answer.infos.is_empty(),
                 _ => ["ordered", "range", "string"].contains(kind),
@@ -268,8 +268,8 @@ fn points(value: &Value) -> Vec<(Labels, Points)> {
             assert!(series.is_sorted_by(|(a, _), (b, _)| a < b));
             series
                 .iter()
-                .map(|(labels, it)| {
-                    (labels.clone(), it.times.iter().copied().zip(it.values.iter().copied()).collect())
+                .map(|(labels, samples)| {
+                    (labels.clone(), samples.times.iter().copied().zip(samples.values.iter().copied()).collect())
                 })
                 .collect()
         }

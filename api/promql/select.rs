@@ -77,7 +77,7 @@ impl Evaluator<'_> {
                     };
                     *out = latest
                         .filter(|(_, value)| is_present(*value))
-                        .map_or(ABSENT, |(at, it)| pick(at, it));
+                        .map_or(ABSENT, |(at, value)| pick(at, value));
                 }
                 sink(Series { labels, drops_name, values: &mut column })
             },
@@ -190,10 +190,10 @@ impl Evaluator<'_> {
 /// The index of the first time after `time`, which is known to be `from` or later.
 #[inline]
 pub(crate) fn first_after(times: &[i64], mut from: usize, time: i64) -> usize {
-    while times.get(from + 8).is_some_and(|it| *it <= time) {
+    while times.get(from + 8).is_some_and(|sample_time| *sample_time <= time) {
         from += 9;
     }
-    while times.get(from).is_some_and(|it| *it <= time) {
+    while times.get(from).is_some_and(|sample_time| *sample_time <= time) {
         from += 1;
     }
     from

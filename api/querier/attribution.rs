@@ -206,7 +206,7 @@ impl Tracer<'_> {
         while leads.peek().is_some() {
             querier.step(|state| {
                 for lead in
-                    leads.by_ref().take(AT_ONCE).filter(|it| !has_ended_before(state, it.part, needed_ms))
+                    leads.by_ref().take(AT_ONCE).filter(|lead| !has_ended_before(state, lead.part, needed_ms))
                 {
                     match self.judge(state, &evaluated.clusters, inputs, input, &lead) {
                         None | Some(Source::Entitled) => {}
@@ -348,7 +348,7 @@ impl Tracer<'_> {
                 known.or_insert_with(|| scope::of_counter(state, &key.counter)).clone()
             }
         };
-        if !read.contains(&ClusterSelector::All) && !own_scope.iter().all(|it| read.contains(it)) {
+        if !read.contains(&ClusterSelector::All) && !own_scope.iter().all(|cluster| read.contains(cluster)) {
             return Some(Source::Unread);
         }
         if scope::covers(&own_scope, &claim.cluster) {
@@ -406,7 +406,7 @@ fn is_chosen(state: &State, inputs: &Inputs, input: &Input, counter: &str) -> bo
             .and_then(|value| Name::new(value).ok())
             .is_some_and(|name| state.object(kind, &name).is_some())
     });
-    let source = Name::new(counter).ok().and_then(|name| state.counter(&name)).map(|it| &it.source);
+    let source = Name::new(counter).ok().and_then(|name| state.counter(&name)).map(|counter| &counter.source);
     let is_read_by_peer = matches!(source, Some(CounterSource::Scrape(scrape)) if scrape.via == Via::Peer);
     inputs.made_labels.contains("node") && (names_source || is_read_by_peer)
 }

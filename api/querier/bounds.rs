@@ -7,7 +7,7 @@ use rscaler_labels::{MatchOp, Matcher};
 /// The same matchers, of which those of `le` and `quantile` take a whole number with and without `.0`.
 pub(crate) fn in_both_spellings(matchers: &[Matcher]) -> Cow<'_, [Matcher]> {
     if matchers.iter().any(is_of_bound) {
-        matchers.iter().map(|it| widened(it).unwrap_or_else(|| it.clone())).collect()
+        matchers.iter().map(|matcher| widened(matcher).unwrap_or_else(|| matcher.clone())).collect()
     } else {
         Cow::Borrowed(matchers)
     }
@@ -27,7 +27,7 @@ fn widened(matcher: &Matcher) -> Option<Matcher> {
         MatchOp::Equal => (MatchOp::Matches, whole(value)?),
         MatchOp::NotEqual => (MatchOp::DoesNotMatch, whole(value)?),
         op => {
-            let others: String = value.split('|').filter_map(whole).map(|it| format!("|{it}")).collect();
+            let others: String = value.split('|').filter_map(whole).map(|spellings| format!("|{spellings}")).collect();
             (op, format!("{value}{others}"))
         }
     };
@@ -52,7 +52,7 @@ mod tests {
             let matchers = rscaler_promql::parse_selector(selector).unwrap();
             let matchers = in_both_spellings(&matchers);
             let bounds = ["0.5", "1", "1.0", "10", "10.0", "+Inf"].into_iter();
-            let found: Vec<_> = bounds.filter(|bound| matchers.iter().all(|it| it.matches(bound))).collect();
+            let found: Vec<_> = bounds.filter(|bound| matchers.iter().all(|matcher| matcher.matches(bound))).collect();
             assert_eq!(found.join(" "), expected, "{selector}");
         }
     }

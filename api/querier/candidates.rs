@@ -47,7 +47,7 @@ impl Querier {
     pub(crate) fn candidates(&self, matchers: &[Matcher]) -> Result<Candidates, StorageError> {
         let mut candidates = Candidates::default();
         // The index has no series by what they lack, and the cluster of a node is not in it.
-        let usable = matchers.iter().filter(|it| !it.matches("") && !["cluster", PLACE].contains(&it.name()));
+        let usable = matchers.iter().filter(|matcher| !matcher.matches("") && !["cluster", PLACE].contains(&matcher.name()));
         let (exact, patterns): (Vec<_>, Vec<_>) = usable.partition(|matcher| matcher.exact().is_some());
         for matcher in exact {
             candidates.narrow(self.lists_of_value(matcher.name(), matcher.exact().unwrap_or_default())?);
@@ -55,7 +55,7 @@ impl Querier {
         for matcher in patterns {
             let labels = [Some(matcher.name()), (matcher.name() == "node").then_some(PLACE)];
             let values: usize = self.step(|state| {
-                labels.iter().flatten().map(|it| state.series().postings().count_of_values(it)).sum()
+                labels.iter().flatten().map(|label| state.series().postings().count_of_values(label)).sum()
             })?;
             // Otherwise it is quicker to try the pattern on the series.
             if values < candidates.count() {

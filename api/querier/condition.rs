@@ -90,9 +90,9 @@ fn evaluate(
 pub fn missing_metric(handle: &Handle, expression: &str, node: &Name, at: Timestamp) -> Option<String> {
     let querier = querier_of(handle, node);
     let needed =
-        Query::parse(expression).ok()?.inputs().selectors.into_iter().filter(|it| !it.is_alternative);
+        Query::parse(expression).ok()?.inputs().selectors.into_iter().filter(|input| !input.is_alternative);
     // Other labels may well change with a release.
-    let mut names = needed.flat_map(|it| it.matchers).filter(|it| it.name() == NAME && it.exact().is_some());
+    let mut names = needed.flat_map(|input| input.matchers).filter(|matcher| matcher.name() == NAME && matcher.exact().is_some());
     let is_missing = |name: &Matcher| {
         let mut found = BTreeSet::new();
         let times = (at.0 - RECENT_MS, at.0);
@@ -104,7 +104,7 @@ pub fn missing_metric(handle: &Handle, expression: &str, node: &Name, at: Timest
 
 fn querier_of(handle: &Handle, node: &Name) -> Querier {
     let own = node.clone();
-    let is_own = move |_: &State, owner: Owner<'_>| matches!(owner, Owner::Node(it, _) if *it == own);
+    let is_own = move |_: &State, owner: Owner<'_>| matches!(owner, Owner::Node(name, _) if *name == own);
     Querier::new(handle.clone(), Instant::now() + TIMEOUT, Arc::default(), is_own)
 }
 

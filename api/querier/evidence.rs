@@ -49,7 +49,7 @@ impl Search<'_> {
             node if node.is_empty() || !counts("node") => (0..self.vanished.len()).filter(agrees).collect(),
             node => [node, ""]
                 .iter()
-                .filter_map(|it| self.by_node.get(it))
+                .filter_map(|name| self.by_node.get(name))
                 .flatten()
                 .copied()
                 .filter(agrees)
@@ -141,7 +141,7 @@ impl Querier {
         let lag_ms = lag_ms + input.late_ms;
         let reach_ms = reach_ms(input.need);
         let end_ms = at_ms - input.offset_ms;
-        let earliest_ms = search.vanished.iter().map(|it| it.seen_ms).min().unwrap_or(at_ms)
+        let earliest_ms = search.vanished.iter().map(|vanished| vanished.seen_ms).min().unwrap_or(at_ms)
             - input.offset_ms
             - input.kept_ms;
         let matchers = bounds::in_both_spellings(&input.matchers);
@@ -239,9 +239,9 @@ impl Window<'_> {
     fn hides_end(&self, need: Need, seen_ms: i64) -> bool {
         let Samples { times, values, rollups } = self.samples;
         let real: Vec<i64> =
-            times.iter().zip(values).filter(|(_, it)| !is_stale(**it)).map(|(at, _)| *at).collect();
+            times.iter().zip(values).filter(|(_, value)| !is_stale(**value)).map(|(at, _)| *at).collect();
         let inside = &real[real.partition_point(|at| *at <= self.start_ms)..];
-        let has_ended = values.last().is_some_and(|it| is_stale(*it));
+        let has_ended = values.last().is_some_and(|value| is_stale(*value));
         let last_ms = real.last().copied().unwrap_or(self.facts.last_ms.min(self.end_ms));
         // The selector no longer saw it when the result was last there.
         let was_gone = match need {
@@ -257,7 +257,7 @@ impl Window<'_> {
         // A long range would never be whole if any gap counted.
         let tolerated_ms = (self.end_ms - self.start_ms) / 10;
         let gap_ms = (GAP_INTERVALS * spacing_ms.max(self.facts.interval_ms)).max(tolerated_ms);
-        let last_end = times.iter().zip(values).rfind(|(_, it)| is_stale(**it)).map(|(at, _)| *at);
+        let last_end = times.iter().zip(values).rfind(|(_, value)| is_stale(**value)).map(|(at, _)| *at);
         let resumed = real.iter().find(|at| last_end.map_or(real[0] > seen_ms, |ended| **at > ended));
         has_ended
             || self.facts.is_target_down
@@ -267,7 +267,7 @@ impl Window<'_> {
                 (Need::Unbroken(_), []) => true,
                 (Need::Unbroken(_), _) => {
                     // Only a marker shows a gap. What is pushed when something happens has none.
-                    let ends = times.iter().zip(values).filter(|(_, it)| is_stale(**it)).map(|(at, _)| *at);
+                    let ends = times.iter().zip(values).filter(|(_, value)| is_stale(**value)).map(|(at, _)| *at);
                     let length = |ended: i64| {
                         real.get(real.partition_point(|at| *at < ended))
                             .map(|next| next - ended.max(self.start_ms))

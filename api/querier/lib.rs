@@ -143,8 +143,8 @@ impl Querier {
         let sees = self.sees;
         let clusters = clusters.to_vec();
         let is_within = move |owner: Owner<'_>| match owner {
-            Owner::Rule(read) => read.iter().all(|it| clusters.contains(it)),
-            _ => owner.cluster().is_some_and(|cluster| clusters.iter().any(|it| it.covers(cluster))),
+            Owner::Rule(read) => read.iter().all(|selector| clusters.contains(selector)),
+            _ => owner.cluster().is_some_and(|cluster| clusters.iter().any(|selector| selector.covers(cluster))),
         };
         Querier { sees: Box::new(move |state, owner| is_within(owner) && sees(state, owner)), ..self }
     }
@@ -247,7 +247,7 @@ impl Querier {
             by_node.sort_by(|one, other| (one.0, one.1).cmp(&(other.0, other.1)));
             found = by_node.into_iter().map(|(_, labels, part)| (labels.clone(), part)).collect();
         }
-        if let Some(metric) = matchers.iter().find(|it| it.name() == NAME).filter(|_| found.is_empty()) {
+        if let Some(metric) = matchers.iter().find(|matcher| matcher.name() == NAME).filter(|_| found.is_empty()) {
             self.unmatched.get_or_init(|| metric.value().to_string());
         }
         Ok(Box::new(Selected::new(&self.handle, found, from_ms, to_ms)))

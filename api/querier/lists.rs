@@ -24,7 +24,7 @@ struct List<'a> {
 
 impl List<'_> {
     fn add<'a>(&mut self, labels: impl Iterator<Item = (&'a str, &'a str)>) -> Result<(), StorageError> {
-        for (name, value) in labels.filter(|(name, _)| self.label.is_none_or(|it| it == *name)) {
+        for (name, value) in labels.filter(|(name, _)| self.label.is_none_or(|wanted| wanted == *name)) {
             let text = if self.label.is_some() { value } else { name };
             if !self.texts.contains(text) {
                 self.texts.insert(text.to_string());
@@ -64,7 +64,7 @@ impl Querier {
             None => Vec::new(),
         };
         let values = |label: &Arc<str>| -> Result<usize, StorageError> {
-            self.step(|state| indexed_as(label).map(|it| state.series().postings().count_of_values(it)).sum())
+            self.step(|state| indexed_as(label).map(|indexed| state.series().postings().count_of_values(indexed)).sum())
         };
         // A choice of lists can't be intersected, so the search for a series might go through all that have a value.
         let is_direct = candidates.any.is_none() && !labels.is_empty();

@@ -57,7 +57,7 @@ impl Querier {
 fn recent_boots(state: &State, hosts: &[Name]) -> BTreeMap<Name, Timestamp> {
     let mut boots = BTreeMap::new();
     for (counter, _) in state.objects_of(Kind::Counter) {
-        if !state.counter(counter).is_some_and(|it| matches!(it.source, CounterSource::Linux(_))) {
+        if !state.counter(counter).is_some_and(|counter| matches!(counter.source, CounterSource::Linux(_))) {
             continue;
         }
         for host in hosts {
@@ -99,7 +99,7 @@ impl Maintenance {
         for (_, window) in state.maintenance_windows() {
             found.add_window(window, now);
         }
-        for event in state.events_before(None).take(SEARCHED_MAX).take_while(|it| now.since(it.at) < RECENT) {
+        for event in state.events_before(None).take(SEARCHED_MAX).take_while(|event| now.since(event.at) < RECENT) {
             if let Some(Revision::Object(Some(before), _)) = &event.revision
                 && let Some(window) = before.spec.get::<MaintenanceWindow>()
             {
@@ -172,7 +172,7 @@ fn mutes_reboot(state: &State, scope: &WindowScope, host: &Name, cluster: &Name)
         WindowScope::Node(name) => name == host,
         WindowScope::Trigger(name) => name.as_str() == TRIGGER,
         WindowScope::Labels(selector) => {
-            state.object(Kind::Node, host).is_some_and(|it| selector.matches(&it.meta.labels))
+            state.object(Kind::Node, host).is_some_and(|object| selector.matches(&object.meta.labels))
         }
         WindowScope::Alerts(selector) => {
             let mut alert = Alert::new([(ALERT_NAME.to_string(), TRIGGER.to_string())].into(), None);

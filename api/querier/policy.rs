@@ -139,6 +139,6 @@ fn measure(
 
 /// The node of a result, or `Some(None)` for the whole cluster. `None` if its node has left.
 fn subject(state: &State, cluster: &Name, labels: &Labels) -> Option<Option<Name>> {
-    let (node, _) = locate(state, labels, |it| it == cluster);
+    let (node, _) = locate(state, labels, |candidate| candidate == cluster);
     (node.is_some() || labels.get("node").is_empty()).then_some(node)
 }

@@ -35,7 +35,7 @@ pub(crate) fn is_gone(state: &State, counter: &Name, id: SeriesId) -> bool {
         return false;
     }
     let series = EndedSeries { store, key: key.parts(), ended_ms };
-    match state.counter(counter).map(|it| &it.source) {
+    match state.counter(counter).map(|counter| &counter.source) {
         Some(CounterSource::Linux(_)) => series.was_read_on_linux(),
         Some(CounterSource::Jvm(_) | CounterSource::Ssh(_)) => series.was_server_read(state, counter),
         _ => false,
@@ -53,12 +53,12 @@ impl EndedSeries<'_> {
     fn was_server_read(&self, state: &State, counter: &Name) -> bool {
         let Ok(host) = Name::new(self.key.node) else { return false };
         let label = |wanted| self.key.labels().find(|(label, _)| *label == wanted).map(|(_, value)| value);
-        let jvm = label("instance").and_then(|it| Some(it.split_once('/')?.1));
+        let jvm = label("instance").and_then(|instance| Some(instance.split_once('/')?.1));
         let Some(own) = jvm.or(servers::of_series(self.key)).or(label("engine")) else { return false };
         let all = servers::last_read(state, &host, counter);
         let is_read = self.sibling("up", &mut []) == Some(1.0);
-        all.iter().any(|it| it.health.is_failure())
-            && match all.iter().find(|it| it.name == own) {
+        all.iter().any(|part| part.health.is_failure())
+            && match all.iter().find(|part| part.name == own) {
                 Some(server) => is_read && server.health == Health::Up,
                 // Each JVM has its own `up`, which ends with it.
                 None => is_read || jvm.is_some(),

@@ -26,7 +26,7 @@ pub fn place(state: &State, counter: &Counter, cluster: &Name, labels: &Labels) 
         return Some(Arc::clone(only.as_arc()));
     }
     let has_left = |name: &Name| {
-        cluster_of(name) != Some(cluster) && state.former_nodes_named(name).any(|it| it.cluster == *cluster)
+        cluster_of(name) != Some(cluster) && state.former_nodes_named(name).any(|former| former.cluster == *cluster)
     };
     let labelled = cluster_named(state, labels);
     let home = labelled.as_ref().or_else(|| named.iter().find_map(cluster_of));
@@ -46,11 +46,11 @@ pub(crate) fn locate(
     let own = cluster_named(state, labels);
     let may_have = |cluster: &Name| covers(cluster) && own.as_ref().is_none_or(|own| own == cluster);
     let mut nodes =
-        named.iter().filter_map(|name| Some((name, &state.node(name)?.cluster))).filter(|it| may_have(it.1));
+        named.iter().filter_map(|name| Some((name, &state.node(name)?.cluster))).filter(|located| may_have(located.1));
     if let (Some((node, cluster)), None) = (nodes.next(), nodes.next()) {
         return (Some(node.clone()), Some(cluster.clone()));
     }
-    (None, own.filter(|it| covers(it)))
+    (None, own.filter(|cluster| covers(cluster)))
 }
 
 /// The nodes that a result may mean. Prometheus's users write `by (instance)`, so that counts, too.

@@ -39,13 +39,13 @@ pub(crate) fn writer<'a>(state: &'a State, counter: &str) -> Option<(Name, &'a O
 /// The scope of those series of `counter` that belong to no node and no cluster.
 pub(crate) fn of_counter(state: &State, counter: &str) -> Vec<ClusterSelector> {
     match writer(state, counter).map(|(_, object)| &object.spec) {
-        Some(Spec::Counter(it)) if matches!(it.source, CounterSource::Peers(_)) && it.clusters.is_empty() => {
+        Some(Spec::Counter(counter)) if matches!(counter.source, CounterSource::Peers(_)) && counter.clusters.is_empty() => {
             vec![ClusterSelector::All]
         }
         Some(Spec::Counter(counter)) => counter.clusters.clone(),
         Some(Spec::Trigger(trigger)) => trigger
             .clusters()
-            .map(|it| it.cloned().map_or(ClusterSelector::All, ClusterSelector::Named))
+            .map(|cluster| cluster.cloned().map_or(ClusterSelector::All, ClusterSelector::Named))
             .collect(),
         // It was deleted long ago. The history of a renamed rule must go on counting.
         _ => vec![ClusterSelector::All],

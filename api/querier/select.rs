@@ -129,7 +129,7 @@ impl<'a> Selection<'a> {
         from_ms: i64,
         to_ms: i64,
     ) -> Selection<'a> {
-        let (of_targets, of_sets) = matchers.iter().partition(|it| TARGET_LABELS.contains(&it.name()));
+        let (of_targets, of_sets) = matchers.iter().partition(|matcher| TARGET_LABELS.contains(&matcher.name()));
         let (places, verdicts) = Default::default();
         Selection {
             querier,
@@ -257,7 +257,7 @@ impl<'a> Selection<'a> {
     fn hides_plain(&self, state: &State, counter: &str) -> bool {
         let Ok(counter) = Name::new(counter) else { return true };
         self.querier.hidden.as_ref() == Some(&counter)
-            || state.counter(&counter).is_some_and(|it| it.is_labelled())
+            || state.counter(&counter).is_some_and(|counter| counter.is_labelled())
     }
 
     /// `None` if the place is hidden, is of another cluster, or has no owner any more.
@@ -299,13 +299,13 @@ impl<'a> Selection<'a> {
         let last_counts_ms = || {
             if let Some(trigger) = trigger_of_counter(counter) {
                 let is_evaluated =
-                    state.trigger(&trigger).is_some_and(|it| it.enabled && it.expression().is_some());
+                    state.trigger(&trigger).is_some_and(|trigger| trigger.enabled && trigger.expression().is_some());
                 return (!is_evaluated).then_some(DELETED_COUNTS_MS);
             }
             match name.as_ref().map(|_| definition)? {
                 // The next result may take an interval to be due, and its timeout to come.
-                Some(it) => {
-                    Some(it).filter(is_unmarked).map(|it| (it.interval + it.timeout).as_millis() as i64)
+                Some(counter) => {
+                    Some(counter).filter(is_unmarked).map(|counter| (counter.interval + counter.timeout).as_millis() as i64)
                 }
                 None => Some(DELETED_COUNTS_MS),
             }
@@ -317,7 +317,7 @@ impl<'a> Selection<'a> {
         Some(Place {
             longer_ms: definition
                 .filter(|_| self.is_of_latest)
-                .map_or(0, |it| (2 * it.interval.as_millis() as i64 - LOOKBACK_MS).max(0)),
+                .map_or(0, |counter| (2 * counter.interval.as_millis() as i64 - LOOKBACK_MS).max(0)),
             node: node.clone(),
             is_match: OnceCell::new(),
             last_counts_ms: last_counts_ms(),

@@ -89,7 +89,7 @@ impl Querier {
         let selectors: Vec<_> = inputs
             .selectors
             .iter()
-            .filter(|it| it.matchers.iter().all(|it| it.value() != "ALERTS"))
+            .filter(|input| input.matchers.iter().all(|matcher| matcher.value() != "ALERTS"))
             .collect();
         if selectors.is_empty() {
             question.nodes.iter().for_each(|node| add(node, Sign::Measured(question.at)));
@@ -106,7 +106,7 @@ impl Querier {
             has_sources |= !sources.is_empty();
             let mut lags = BTreeMap::new();
             for counter in sources.keys().map(|(_, counter, _)| counter).collect::<BTreeSet<_>>() {
-                let interval = self.step(|state| state.counter(counter).map(|it| it.interval))?;
+                let interval = self.step(|state| state.counter(counter).map(|definition| definition.interval))?;
                 signs.slowest = signs.slowest.max(interval.unwrap_or_default());
                 // The sample of a rule is younger than those from which it was computed.
                 if question.evidence != Evidence::AnySeries
@@ -117,8 +117,8 @@ impl Querier {
                     behind
                         .of_nodes
                         .iter()
-                        .filter(|(_, it)| it.measured().is_none())
-                        .for_each(|(node, it)| add(node, *it));
+                        .filter(|(_, sign)| sign.measured().is_none())
+                        .for_each(|(node, sign)| add(node, *sign));
                     if question.evidence == Evidence::Strict {
                         lag_ms += inner.selectors.iter().map(range_ms).max().unwrap_or(0);
                     }
@@ -150,7 +150,7 @@ impl Querier {
             for counter in own.collect::<BTreeSet<_>>() {
                 for node in &lacking {
                     let sign = self.step(|state| sign_of_reading(state, counter, node, question.at))?;
-                    if let Some(sign) = sign.filter(|it| counts_readings || it.measured().is_some()) {
+                    if let Some(sign) = sign.filter(|sign| counts_readings || sign.measured().is_some()) {
                         add(node, sign);
                     }
                 }
@@ -171,7 +171,7 @@ impl Querier {
     /// The first metric of an expression that has had no series lately, whatever its other labels are.
     pub(crate) fn unknown_metric(&self, inputs: &Inputs, at: Timestamp) -> Option<String> {
         inputs.selectors.iter().find_map(|input| {
-            let metric = input.matchers.iter().find(|it| it.name() == NAME && it.value() != "ALERTS")?;
+            let metric = input.matchers.iter().find(|matcher| matcher.name() == NAME && matcher.value() != "ALERTS")?;
             let mut found = BTreeSet::new();
             let times = ((at - REMEMBERED).0, at.0);
             self.label_texts(&whole_metric(input), times, Some(NAME), 1, &mut found).ok()?;
@@ -190,7 +190,7 @@ impl Querier {
         Selection::new(self, &matchers, (question.at - REMEMBERED).0, question.at.0).visit_all(
             &mut |series| {
                 let label = |name: &str| {
-                    series.labels().find(|(it, _)| *it == name).map_or("", |(_, value)| value).to_string()
+                    series.labels().find(|(label, _)| *label == name).map_or("", |(_, value)| value).to_string()
                 };
                 let (_, ids) = found
                     .entry(["node", "instance", "job"].map(label))
@@ -202,7 +202,7 @@ impl Querier {
         let mut sources = BTreeMap::<Source, Vec<SeriesId>>::new();
         for (labels, ids) in found.into_values() {
             self.step(|state| {
-                let (node, _) = locate(state, &labels, |it| it == question.cluster);
+                let (node, _) = locate(state, &labels, |cluster| cluster == question.cluster);
                 let node = node.or_else(|| Name::new(labels.get("node")).ok());
                 // New series have greater ids, and old ones are the first to end.
                 for id in ids.into_iter().rev().take(SERIES_MAX) {
@@ -223,8 +223,8 @@ fn range_ms(input: &Input) -> i64 {
 /// Widens a selector to all series of its metric and its job. A selector without a metric stays as it is.
 fn whole_metric(input: &Input) -> Vec<Matcher> {
     let mut matchers = input.matchers.clone();
-    if matchers.iter().any(|it| it.name() == NAME) {
-        matchers.retain(|it| [NAME, "job"].contains(&it.name()));
+    if matchers.iter().any(|matcher| matcher.name() == NAME) {
+        matchers.retain(|matcher| [NAME, "job"].contains(&matcher.name()));
     }
     matchers
 }
@@ -249,8 +249,8 @@ fn sign_without_series(state: &State, inputs: &Inputs, node: &Name, at: Timestam
     let host = state.node(node)?;
     let mut signs = Vec::new();
     for (name, counter) in state.counters_of(&host.cluster) {
-        let mut matchers = inputs.selectors.iter().flat_map(|it| &it.matchers);
-        if matchers.any(|it| [NAME, "job"].contains(&it.name()) && it.exact() == Some(name.as_str())) {
+        let mut matchers = inputs.selectors.iter().flat_map(|input| &input.matchers);
+        if matchers.any(|matcher| [NAME, "job"].contains(&matcher.name()) && matcher.exact() == Some(name.as_str())) {
             return sign_of_reading(state, name, node, at);
         }
         let reads_application = matches!(
@@ -266,7 +266,7 @@ fn sign_without_series(state: &State, inputs: &Inputs, node: &Name, at: Timestam
         }
     }
     let signs: Vec<Sign> = signs.into_iter().collect::<Option<_>>()?;
-    let good = signs.iter().filter(|it| it.measured().is_some()).count();
+    let good = signs.iter().filter(|sign| sign.measured().is_some()).count();
     if good > 0 && good < signs.len() {
         return None;
     }

@@ -23,7 +23,7 @@ const SAMPLES_MAX: i64 = 1440;
 impl Querier {
     /// The series that match, as far as the caller may see them. `None` if the selector names no such metric.
     pub(crate) fn unstored(&self, matchers: &[Matcher]) -> Result<Option<Vec<Labels>>, StorageError> {
-        let exact = |name: &str| matchers.iter().filter(|it| it.name() == name).find_map(Matcher::exact);
+        let exact = |name: &str| matchers.iter().filter(|matcher| matcher.name() == name).find_map(Matcher::exact);
         let mut all = match exact(NAME) {
             Some(NODE_LABELS) => self.node_labels()?,
             Some(COUNTER_INFO) => self.counter_types()?,
@@ -34,7 +34,7 @@ impl Querier {
             }
             _ => return Ok(None),
         };
-        all.retain(|labels| matchers.iter().all(|it| it.matches(labels.get(it.name()))));
+        all.retain(|labels| matchers.iter().all(|matcher| matcher.matches(labels.get(matcher.name()))));
         Ok(Some(all))
     }
 
@@ -44,11 +44,11 @@ impl Querier {
                 .objects_of(Kind::Counter)
                 .filter_map(|(name, object)| Some((name, object.spec.get::<Counter>()?)));
             counters
-                .map(|(name, it)| {
+                .map(|(name, counter)| {
                     Labels::new([
                         (NAME, COUNTER_INFO),
                         ("job", name.as_str()),
-                        ("type", it.source.type_name()),
+                        ("type", counter.source.type_name()),
                     ])
                 })
                 .collect()
@@ -84,7 +84,7 @@ impl Querier {
                 let cluster = &state.node(node)?.cluster;
                 let (_, reason) = status.failure.as_ref()?;
                 let place = [("node", node), ("cluster", cluster), ("job", counter)]
-                    .map(|(name, it)| (name, it.as_str()));
+                    .map(|(name, value)| (name, value.as_str()));
                 let is_shown =
                     state.is_measured(node, counter) && (self.sees)(state, Owner::Node(node, cluster));
                 is_shown.then(|| {

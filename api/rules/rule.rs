@@ -74,9 +74,9 @@ impl Rule {
         };
         let templates =
             definition.labels.iter().filter(|(_, text)| definition.is_alert && text.contains("{{"));
-        let labels = templates.map(|it| parse("label", it)).collect::<Result<_, String>>()?;
+        let labels = templates.map(|label| parse("label", label)).collect::<Result<_, String>>()?;
         let annotations =
-            definition.annotations.iter().map(|it| parse("annotation", it)).collect::<Result<_, String>>()?;
+            definition.annotations.iter().map(|annotation| parse("annotation", annotation)).collect::<Result<_, String>>()?;
         Ok(Rule { definition, query, labels, annotations })
     }
 
@@ -88,7 +88,7 @@ impl Rule {
     /// What its results depend on. The labels that the rule sets count as made.
     pub fn inputs(&self) -> Inputs {
         let mut inputs = self.query.inputs();
-        inputs.selectors.iter_mut().for_each(|it| it.offset_ms += self.definition.offset_ms);
+        inputs.selectors.iter_mut().for_each(|input| input.offset_ms += self.definition.offset_ms);
         inputs.made_labels.extend(self.definition.labels.keys().cloned().chain(["alertname".to_string()]));
         inputs
     }
@@ -120,7 +120,7 @@ impl Rule {
         let series: Vec<Series> =
             found.into_iter().map(|(labels, value)| self.series(context, labels, value)).collect();
         let mut seen = HashSet::with_capacity(series.len());
-        if let Some(twin) = series.iter().find(|it| !seen.insert(&it.labels)) {
+        if let Some(twin) = series.iter().find(|result| !seen.insert(&result.labels)) {
             return Err(format!(
                 "several results have the same labels once those of the rule are set: {}",
                 twin.labels
@@ -134,7 +134,7 @@ impl Rule {
     fn series(&self, context: &Context<'_>, own_labels: Labels, value: f64) -> Series {
         let Definition { name, is_alert, labels: fixed, .. } = &self.definition;
         let filled: Vec<_> =
-            self.labels.iter().map(|(name, it)| (name, it.expand(context, &own_labels, value))).collect();
+            self.labels.iter().map(|(name, template)| (name, template.expand(context, &own_labels, value))).collect();
         let filled = || filled.iter().map(|(name, text)| (name.as_str(), text.as_str()));
         let unnamed = || own_labels.iter().filter(|(name, _)| *name != NAME);
         let fixed = fixed.iter().map(|(name, value)| (name.as_str(), value.as_str()));
@@ -220,17 +220,17 @@ impl<'a> Observed<'a> {
         }
         // It is usual that no series has `code="500"`, but not that none has the metric or the job.
         let wider: Vec<Matcher> =
-            matchers.iter().filter(|it| [NAME, "job"].contains(&it.name())).cloned().collect();
-        let metric = wider.iter().find(|it| it.name() == NAME).and_then(Matcher::exact);
-        let has_any = || select(&wider).map_or(true, |it| !it.labels().is_empty());
+            matchers.iter().filter(|matcher| [NAME, "job"].contains(&matcher.name())).cloned().collect();
+        let metric = wider.iter().find(|matcher| matcher.name() == NAME).and_then(Matcher::exact);
+        let has_any = || select(&wider).map_or(true, |selected| !selected.labels().is_empty());
         match metric.filter(|metric| *metric != "ALERTS") {
             // It has a series for each counter, whether or not that reads anything.
             Some("rscaler_counter_info") => {}
             Some(metric) if found.labels().is_empty() && !has_any() => {
                 let job = wider
                     .iter()
-                    .find(|it| it.name() == "job")
-                    .map(|it| format!(" with the job `{}`", it.value()));
+                    .find(|matcher| matcher.name() == "job")
+                    .map(|matcher| format!(" with the job `{}`", matcher.value()));
                 self.unmatched.get_or_init(|| format!("`{metric}`{}", job.unwrap_or_default()));
             }
             _ => self.has_matched.set(true),

@@ -7,7 +7,7 @@ use super::LINUX;
 
 /// Runs the step of a trigger as a host does. `before` is shell code that comes first.
 fn run(trigger: &str, before: &str, labels: &[(&str, &str)]) -> String {
-    let step = &LINUX.members().iter().find(|it| it.name() == trigger).unwrap().document["steps"][0];
+    let step = &LINUX.members().iter().find(|member| member.name() == trigger).unwrap().document["steps"][0];
     let script = format!("sudo() {{ return 1; }}\n{before}\n{}", step["script"].as_str().unwrap());
     let labels = labels.iter().map(|(name, value)| (format!("RSCALER_LABEL_{name}"), value));
     let output =

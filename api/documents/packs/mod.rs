@@ -234,7 +234,7 @@ mod tests {
             let [counter, _, .., dashboard] = &documents[..] else { panic!("{}", pack.name) };
             assert!(counter["name"] == pack.name && dashboard["kind"] == "dashboard", "{}", pack.name);
             assert!(counter["script"].as_str().unwrap().starts_with(FIRST_LINE), "{}", pack.name);
-            assert!(documents.iter().all(|it| it["labels"][LABEL] == pack.name), "{}", pack.name);
+            assert!(documents.iter().all(|document| document["labels"][LABEL] == pack.name), "{}", pack.name);
         }
     }
 

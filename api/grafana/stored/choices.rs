@@ -45,7 +45,7 @@ impl Choices {
                 let parents = names_in(&format!("{} {} {}", variable.of, variable.query, variable.pattern));
                 open.iter().any(|other| other.name != variable.name && parents.contains(&other.name))
             };
-            let next = open.iter().position(|it| !waits(it)).unwrap_or(0);
+            let next = open.iter().position(|variable| !waits(variable)).unwrap_or(0);
             let variable = open.remove(next);
             // Grafana lets a variable name itself. It has no value yet, so it stands for any.
             choices
@@ -63,7 +63,7 @@ impl Choices {
 
     /// The variables of a query that have nothing to choose from.
     pub(super) fn empty_in(&self, expr: &str) -> Vec<String> {
-        names_in(expr).into_iter().filter(|name| self.0.get(name).is_some_and(|it| it.is_empty)).collect()
+        names_in(expr).into_iter().filter(|name| self.0.get(name).is_some_and(|choice| choice.is_empty)).collect()
     }
 
     /// The query with the values of its variables. `None` if a value is not known, or the query gets too long.
@@ -73,7 +73,7 @@ impl Choices {
         let value = |found: &Captures<'_>| {
             let name = referenced(found);
             let text = match self.0.get(name) {
-                Some(choice) => choice.text.as_deref().filter(|it| bytes + it.len() <= QUERY_BYTES_MAX),
+                Some(choice) => choice.text.as_deref().filter(|text| bytes + text.len() <= QUERY_BYTES_MAX),
                 None => Some(built_in(name).unwrap_or(&found[0])),
             };
             is_known &= text.is_some();
@@ -90,7 +90,7 @@ impl Choices {
         }
         let options = self.options(variable, Among::Present, store)?;
         let is_empty = options.is_empty();
-        let mut chosen = Vec::from_iter(variable.default.iter().filter(|it| options.contains(it)).cloned());
+        let mut chosen = Vec::from_iter(variable.default.iter().filter(|value| options.contains(value)).cloned());
         let mut better_default = None;
         if chosen.is_empty() && variable.all {
             chosen = options;
@@ -116,7 +116,7 @@ impl Choices {
         if variable.label.is_empty() || !variable.default.is_empty() {
             return None;
         }
-        let offered = self.options(variable, Among::Recent, store).filter(|it| it.len() > 1)?;
+        let offered = self.options(variable, Among::Recent, store).filter(|options| options.len() > 1)?;
         let values_of =
             |metric: &String| store.label_values(&[Matcher::equal(NAME, metric)], &variable.label);
         let votes: Vec<_> = voters.iter().map(values_of).collect::<Option<_>>()?;
@@ -129,7 +129,7 @@ impl Choices {
         let found = if !variable.query.is_empty() {
             let query = Query::parse(&self.expand(&variable.query)?);
             match query.and_then(|query| store.evaluate(&query)).ok()? {
-                Value::Vector(at, series) => series.iter().map(|(it, value)| line(it, *value, at)).collect(),
+                Value::Vector(at, series) => series.iter().map(|(labels, value)| line(labels, *value, at)).collect(),
                 Value::Scalar(at, value) => vec![format!("{value} {at}")],
                 _ => return None,
             }
@@ -148,7 +148,7 @@ impl Choices {
         let Ok(pattern) = pattern else { return variable.query.is_empty().then_some(found) };
         let part = |value: &String| {
             let groups = pattern.captures(value)?;
-            Some(groups.name("value").or(groups.get(1)).map_or(value.as_str(), |it| it.as_str()).to_string())
+            Some(groups.name("value").or(groups.get(1)).map_or(value.as_str(), |group| group.as_str()).to_string())
         };
         let mut options = Vec::from_iter(found.iter().filter_map(part));
         options.sort();
@@ -161,8 +161,8 @@ impl Choices {
 fn present_values(selector: &str, label: &str, store: &dyn Store) -> Option<BTreeSet<String>> {
     let query = Query::parse(&format!("group by ({label}) ({selector})")).ok()?;
     let Value::Vector(_, series) = store.evaluate(&query).ok()? else { return None };
-    let values = series.iter().map(|(labels, _)| labels.get(label).to_string()).filter(|it| !it.is_empty());
-    Some(BTreeSet::from_iter(values)).filter(|it| !it.is_empty())
+    let values = series.iter().map(|(labels, _)| labels.get(label).to_string()).filter(|value| !value.is_empty());
+    Some(BTreeSet::from_iter(values)).filter(|values| !values.is_empty())
 }
 
 /// A series as Grafana's `query_result` writes it.
@@ -197,6 +197,6 @@ fn built_in(name: &str) -> Option<&'static str> {
 }
 
 fn names_in(text: &str) -> Vec<String> {
-    let references = REFERENCE.iter().flat_map(|it| it.captures_iter(text));
+    let references = REFERENCE.iter().flat_map(|regex| regex.captures_iter(text));
     references.map(|found| referenced(&found).to_string()).collect()
 }

@@ -52,7 +52,7 @@ impl Renaming {
     fn new(label: &'static str, store: &dyn Store) -> Option<Renaming> {
         let exported = format!("exported_{label}");
         let has_label = Matcher::new(&exported, MatchOp::NotEqual, "").ok()?;
-        let metrics = store.label_values(&[has_label], NAME).filter(|it| !it.is_empty())?;
+        let metrics = store.label_values(&[has_label], NAME).filter(|metrics| !metrics.is_empty())?;
         let in_text = Regex::new(&format!(r#"\{{\{{\s*{label}\s*\}}\}}|\b{label}=\\?""#)).ok()?;
         Some(Renaming { label, exported, metrics, token: Regex::new(TOKEN).ok()?, in_text })
     }
@@ -64,7 +64,7 @@ impl Renaming {
     fn in_query(&self, expr: &str) -> String {
         let rename = |found: &Captures<'_>| {
             let token = &found[0];
-            let word = token.strip_prefix(',').map_or(token, |it| it.trim().trim_matches(['"', '\'']));
+            let word = token.strip_prefix(',').map_or(token, |rest| rest.trim().trim_matches(['"', '\'']));
             if word == self.label { token.replace(self.label, &self.exported) } else { token.to_string() }
         };
         self.token.replace_all(expr, rename).into_owned()
@@ -86,7 +86,7 @@ impl Renaming {
             query.legend = self.in_text(&query.legend);
         }
         let columns = panel.columns.iter_mut().map(|column| &mut column.label);
-        for label in columns.chain(&mut panel.join).chain(&mut panel.group_by).filter(|it| *it == self.label)
+        for label in columns.chain(&mut panel.join).chain(&mut panel.group_by).filter(|label| *label == self.label)
         {
             label.clone_from(&self.exported);
         }

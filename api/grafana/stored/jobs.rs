@@ -50,42 +50,42 @@ fn selectors(expr: &str, dashboard: &Dashboard) -> Vec<Selector> {
         return Vec::new();
     };
     let value = |found: &Captures<'_>| {
-        let variable = dashboard.variables.iter().find(|it| it.name == referenced(found) && is_fixed_job(it));
-        let value = variable.and_then(|it| it.default.first().or(it.values.first()));
-        value.filter(|it| it.len() < 200 && !it.contains('$')).map_or(PLACEHOLDER, String::as_str).to_string()
+        let variable = dashboard.variables.iter().find(|variable| variable.name == referenced(found) && is_fixed_job(variable));
+        let value = variable.and_then(|variable| variable.default.first().or(variable.values.first()));
+        value.filter(|value| value.len() < 200 && !value.contains('$')).map_or(PLACEHOLDER, String::as_str).to_string()
     };
     let named = named_jobs(&reference.replace_all(expr, value)).into_iter();
     let known = named.filter(|(metric, _)| !metric.contains(PLACEHOLDER) && is_plain(metric));
     known
-        .map(|(metric, job)| Selector { metric, job: job.filter(|it| !it.value().contains(PLACEHOLDER)) })
+        .map(|(metric, job)| Selector { metric, job: job.filter(|matcher| !matcher.value().contains(PLACEHOLDER)) })
         .collect()
 }
 
 /// `ALERTS` has series only while an alert fires.
 fn is_plain(metric: &str) -> bool {
-    metric != "ALERTS" && metric.chars().all(|it| it.is_ascii_alphanumeric() || "_:".contains(it))
+    metric != "ALERTS" && metric.chars().all(|c| c.is_ascii_alphanumeric() || "_:".contains(c))
 }
 
 /// Most exporters have these metrics, so they say nothing about which job is meant.
 fn is_common(metric: &str) -> bool {
-    metric == "up" || ["go_", "process_", "promhttp_", "scrape_"].iter().any(|it| metric.starts_with(it))
+    metric == "up" || ["go_", "process_", "promhttp_", "scrape_"].iter().any(|prefix| metric.starts_with(prefix))
 }
 
 fn of_dashboard(dashboard: &Dashboard) -> impl Iterator<Item = Selector> {
     let panels = dashboard.rows.iter().flat_map(|row| &row.panels);
     let queries = panels.flat_map(|panel| &panel.queries).map(|query| &query.expr);
-    let variables = dashboard.variables.iter().flat_map(|it| [&it.of, &it.query]);
+    let variables = dashboard.variables.iter().flat_map(|variable| [&variable.of, &variable.query]);
     queries.chain(variables).flat_map(|expr| selectors(expr, dashboard))
 }
 
 /// The metrics that a query names.
 pub(super) fn metrics_in(expr: &str) -> impl Iterator<Item = String> + use<> {
-    selectors(expr, &Dashboard::default()).into_iter().map(|it| it.metric)
+    selectors(expr, &Dashboard::default()).into_iter().map(|selector| selector.metric)
 }
 
 /// The metrics that the dashboard names.
 pub(super) fn metrics(dashboard: &Dashboard) -> BTreeSet<String> {
-    let all: BTreeSet<_> = of_dashboard(dashboard).map(|it| it.metric).collect();
+    let all: BTreeSet<_> = of_dashboard(dashboard).map(|selector| selector.metric).collect();
     all.into_iter().take(METRICS_MAX).collect()
 }
 
@@ -100,17 +100,17 @@ pub(super) fn offers(dashboard: &Dashboard, store: &dyn Store) -> Vec<JobOffer> 
     let mut answered = BTreeSet::new();
     for Selector { metric, job } in of_dashboard(dashboard) {
         let (Some(job), Some(jobs)) = (job, stored.get(&metric)) else { continue };
-        if jobs.iter().any(|it| job.matches(it)) {
+        if jobs.iter().any(|stored_job| job.matches(stored_job)) {
             answered.insert(job.value().to_string());
         }
         metrics_by_job
             .entry(job.value().to_string())
             .or_default()
-            .extend(Some(metric).filter(|it| !is_common(it)));
+            .extend(Some(metric).filter(|metric| !is_common(metric)));
     }
     let offer = |(asked, metrics): (String, BTreeSet<String>)| {
         let mut counts = BTreeMap::<&String, usize>::new();
-        for job in metrics.iter().filter_map(|it| stored.get(it)).flatten() {
+        for job in metrics.iter().filter_map(|metric| stored.get(metric)).flatten() {
             *counts.entry(job).or_default() += 1;
         }
         // A few shared metrics don't make a job the right one.

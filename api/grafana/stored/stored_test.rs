@@ -12,7 +12,7 @@ impl Store for Memory {
     fn label_values(&self, matchers: &[Matcher], label: &str) -> Option<BTreeSet<String>> {
         let series = self.select(matchers, HOUR_AGO, 0, usize::MAX).ok()?;
         let values = series.labels().iter().map(|labels| labels.get(label).to_string());
-        Some(values.filter(|it| !it.is_empty()).collect())
+        Some(values.filter(|value| !value.is_empty()).collect())
     }
 
     fn evaluate(&self, query: &Query) -> Result<Value, Error> {
@@ -27,7 +27,7 @@ fn import(series: &[&str], variables: &Json, queries: &[&str]) -> Json {
     for selector in series {
         let matchers = parse_selector(selector).unwrap();
         let at = if selector.contains("gone") { HOUR_AGO } else { 0 };
-        store.add(Labels::new(matchers.iter().map(|it| (it.name(), it.value()))), [(at, 1.0)]);
+        store.add(Labels::new(matchers.iter().map(|matcher| (matcher.name(), matcher.value()))), [(at, 1.0)]);
     }
     let panel =
         |expr: &&str| json!({"type": "timeseries", "targets": [{"expr": expr, "legendFormat": "{{node}}"}]});
@@ -83,7 +83,7 @@ fn each_query_without_a_value_is_named_with_its_cause() {
     ] {
         let answer = import(&series, &variables, &[query]);
         let notes = &answer["without_samples"];
-        assert!(notes[0]["what"].as_str().is_some_and(|it| it.contains(told)), "{query}: {notes}");
+        assert!(notes[0]["what"].as_str().is_some_and(|note| note.contains(told)), "{query}: {notes}");
     }
     assert_eq!(import(&series, &variables, &[r#"size{env="$env"}"#])["without_samples"], json!([]));
 }

@@ -77,7 +77,7 @@ fn why_empty(written: &str, choices: &Choices, store: &dyn Store) -> Option<Stri
 /// The first matcher that leaves a selector without series.
 fn unmet_matcher(expr: &str, store: &dyn Store) -> Option<String> {
     selectors(expr).ok()?.into_iter().find_map(|mut matchers| {
-        matchers.sort_by_key(|it| it.name() != NAME);
+        matchers.sort_by_key(|matcher| matcher.name() != NAME);
         let last = (0..matchers.len()).find(|last| has_series(store, &matchers[..=*last]) == Some(false))?;
         let matcher = &matchers[last];
         let operator = match matcher.op() {

@@ -52,10 +52,10 @@ pub fn with_baseline(handle: &Handle, find: impl FnOnce() -> Found) -> (Baseline
 }
 
 fn baseline_without_objects(state: &State, triggers: &[BuiltIn]) -> Baseline {
-    let triggers = triggers.iter().filter(|it| state.is_built_in(&it.name()));
+    let triggers = triggers.iter().filter(|trigger| state.is_built_in(&trigger.name()));
     Baseline {
         now: state.clock().wall,
-        alerts: triggers.map(|it| (*it, stored_alerts(state, *it))).collect(),
+        alerts: triggers.map(|trigger| (*trigger, stored_alerts(state, *trigger))).collect(),
         uids: BTreeMap::new(),
         peers: state.peers().map(|(id, peer)| (peer.name.clone(), id)).collect(),
     }

@@ -7,7 +7,7 @@ use rscaler_state::{State, servers};
 pub(super) fn unfollowed(state: &State) -> Vec<UnfollowedServer> {
     let mut found = Vec::new();
     for (cluster, object) in state.objects_of(Kind::Cluster) {
-        for entry in object.spec.get::<Cluster>().into_iter().flat_map(|it| &it.services) {
+        for entry in object.spec.get::<Cluster>().into_iter().flat_map(|spec| &spec.services) {
             let of_entry = |why| UnfollowedServer { cluster: cluster.clone(), entry: entry.clone(), why };
             found.extend(obstacle(state, cluster, entry).map(of_entry));
         }
@@ -18,8 +18,8 @@ pub(super) fn unfollowed(state: &State) -> Vec<UnfollowedServer> {
 fn obstacle(state: &State, cluster: &Name, entry: &NamedServer) -> Option<Unfollowed> {
     let counters = state.counters_of(cluster).map(|(name, _)| name);
     let counters =
-        Vec::from_iter(counters.filter(|it| servers::pack_of(state, it) == Some(entry.pack.as_str())));
-    if let Some(old) = counters.iter().find(|it| entry.server.is_some() && !servers::follows_names(state, it))
+        Vec::from_iter(counters.filter(|counter| servers::pack_of(state, counter) == Some(entry.pack.as_str())));
+    if let Some(old) = counters.iter().find(|counter| entry.server.is_some() && !servers::follows_names(state, counter))
     {
         return Some(Unfollowed::Script((*old).clone()));
     }
@@ -31,6 +31,6 @@ fn obstacle(state: &State, cluster: &Name, entry: &NamedServer) -> Option<Unfoll
         return Some(Unfollowed::NoCounter);
     }
     let host = entry.node.as_ref()?;
-    let can_read = state.node(host).is_some_and(|it| it.cluster == *cluster && it.ssh_profile.is_some());
+    let can_read = state.node(host).is_some_and(|node| node.cluster == *cluster && node.ssh_profile.is_some());
     (!can_read).then(|| Unfollowed::NoHost(host.clone()))
 }

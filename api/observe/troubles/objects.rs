@@ -24,8 +24,8 @@ pub fn observe(state: &State) -> Objects {
         }
     }
     for (name, object) in state.objects_of(Kind::Schedule) {
-        let schedule = object.spec.get::<Schedule>().filter(|it| it.enabled);
-        objects.schedules.extend(schedule.and_then(|it| busy_schedule(state, name, it)));
+        let schedule = object.spec.get::<Schedule>().filter(|schedule| schedule.enabled);
+        objects.schedules.extend(schedule.and_then(|schedule| busy_schedule(state, name, schedule)));
     }
     for (cluster, _) in state.objects_of(Kind::Cluster) {
         objects.waits.extend(restore_wait(state, cluster).map(|cause| (cluster.clone(), cause)));
@@ -69,7 +69,7 @@ fn busy_schedule(state: &State, name: &Name, schedule: &Schedule) -> Option<Busy
 
 /// `None` if the cluster follows nothing.
 pub fn follow_state(state: &State, cluster: &Name) -> Option<FollowState> {
-    state.spec(Kind::Cluster, cluster)?.get::<Cluster>().filter(|it| it.follows())?;
+    state.spec(Kind::Cluster, cluster)?.get::<Cluster>().filter(|spec| spec.follows())?;
     let report = state.follow_report(cluster).cloned().unwrap_or_default();
     // Since the reading, people may have deleted hosts, moved them, or taken them from the inventory.
     let is_left = |host: &&Name| {
@@ -96,7 +96,7 @@ pub fn withhold_reasons(state: &State, cluster: &Name, follow: &mut FollowState)
         "only a viewer of all clusters sees the reason, which may name what belongs to others";
     let inventory =
         state.spec(Kind::Cluster, cluster).and_then(|spec| spec.get::<Cluster>()?.inventory.as_ref());
-    let is_shared = inventory.and_then(|it| it.group.as_deref()).is_some_and(|group| group != "all");
+    let is_shared = inventory.and_then(|inventory| inventory.group.as_deref()).is_some_and(|group| group != "all");
     if state.objects_of(Kind::Cluster).nth(1).is_some() && !follow.refused.is_empty() {
         follow.refused = vec![WITHHELD.to_string()];
     }

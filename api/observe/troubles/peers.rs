@@ -60,11 +60,11 @@ fn shorten(report: &mut PeerReport) {
     let texts: Vec<&mut String> = match report {
         PeerReport::Machine(faults) => {
             faults.truncate(FAULTS_MAX);
-            faults.iter_mut().flat_map(|it| [&mut it.message, &mut it.advice]).collect()
+            faults.iter_mut().flat_map(|fault| [&mut fault.message, &mut fault.advice]).collect()
         }
         PeerReport::LostSamples(losses) => {
             losses.truncate(FAULTS_MAX);
-            losses.iter_mut().map(|it| &mut it.why).collect()
+            losses.iter_mut().map(|loss| &mut loss.why).collect()
         }
     };
     for text in texts {

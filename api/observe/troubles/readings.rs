@@ -21,7 +21,7 @@ const SCANNED_MAX: usize = 50_000;
 
 pub(super) fn observe(handle: &Handle) -> Readings {
     let mut readings = handle.read(failing);
-    for (name, _) in readings.counters.iter().filter(|(_, it)| it.spec.get().is_some_and(is_probe)) {
+    for (name, _) in readings.counters.iter().filter(|(_, object)| object.spec.get().is_some_and(is_probe)) {
         handle.read(|state| {
             let series = state.series().of_counter(name.as_str());
             readings.certificates.extend(series.into_iter().filter_map(|id| certificate(state, name, id)));
@@ -60,14 +60,14 @@ fn failing(state: &State) -> Readings {
         reported: None,
         reader: state
             .triggers_on(counter)
-            .find(|name| state.trigger(name).is_some_and(|it| it.enabled && it.covers(cluster)))
+            .find(|name| state.trigger(name).is_some_and(|trigger| trigger.enabled && trigger.covers(cluster)))
             .cloned(),
     });
     let triggers = state.watching_triggers().filter_map(|name| {
         Some(StoredTrigger::new(name.clone(), Arc::clone(state.object(Kind::Trigger, name)?)))
     });
     Readings {
-        counters: state.objects_of(Kind::Counter).map(|(name, it)| (name.clone(), Arc::clone(it))).collect(),
+        counters: state.objects_of(Kind::Counter).map(|(name, object)| (name.clone(), Arc::clone(object))).collect(),
         is_cut_off: on_hosts.len() == FAILING_MAX,
         on_hosts,
         of_clusters: of_clusters.collect(),
@@ -145,12 +145,12 @@ fn failing_servers(state: &State, host: &Name, name: &Name, counter: &Counter) -
     if !matches!(counter.source, CounterSource::Ssh(_)) || !counter.is_labelled() {
         return Vec::new();
     }
-    let failing = servers::last_read(state, host, name).into_iter().filter(|it| it.health.is_failure());
+    let failing = servers::last_read(state, host, name).into_iter().filter(|server| server.health.is_failure());
     failing
-        .map(|it| FailingServer {
-            name: it.name,
-            why: it.reason,
-            has_grant: !it.grant.is_empty(),
+        .map(|server| FailingServer {
+            name: server.name,
+            why: server.reason,
+            has_grant: !server.grant.is_empty(),
             reported: None,
         })
         .collect()

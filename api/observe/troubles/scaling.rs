@@ -57,16 +57,16 @@ fn stranding(absences: &[Absence<'_>]) -> Option<(RunId, Name)> {
 
 fn hosts(state: &State, cluster: &Name) -> Vec<Host> {
     let unhealthy =
-        state.fresh_readings(cluster).and_then(|it| it.results.get(&Purpose::Unhealthy)?.as_ref().ok());
+        state.fresh_readings(cluster).and_then(|readings| readings.results.get(&Purpose::Unhealthy)?.as_ref().ok());
     let mut hosts = Vec::new();
     for node in state.nodes_of(cluster) {
         let absences = state.absences(node);
-        let is_named_unhealthy = unhealthy.is_some_and(|it| it.contains_key(&Some(node.clone())));
+        let is_named_unhealthy = unhealthy.is_some_and(|hosts| hosts.contains_key(&Some(node.clone())));
         if absences.is_empty() && !is_named_unhealthy {
             continue;
         }
         let outdated =
-            absences.iter().find_map(|it| if let Absence::Outdated(why) = it { Some(*why) } else { None });
+            absences.iter().find_map(|absence| if let Absence::Outdated(why) = absence { Some(*why) } else { None });
         hosts.push(Host {
             name: node.clone(),
             should_serve: should_serve(state, node),
@@ -77,7 +77,7 @@ fn hosts(state: &State, cluster: &Name) -> Vec<Host> {
             is_named_unhealthy,
             awaits_healthy_reading: absences
                 .iter()
-                .any(|it| matches!(it, Absence::Unhealthy | Absence::Silent | Absence::Unproven)),
+                .any(|absence| matches!(absence, Absence::Unhealthy | Absence::Silent | Absence::Unproven)),
             stranded_by: stranding(&absences),
             is_outdated: outdated.is_some(),
             release_failure: outdated.flatten().map(str::to_string),
@@ -105,7 +105,7 @@ fn machines(state: &State, cluster: &Name) -> Vec<Machine> {
             is_cordoned: state.cordon(node).is_some(),
             is_in_service: state.is_in_service(node),
             is_load_unknown: state.lacks_sign_of_work(cluster, node),
-            wait: wait.map(|it| (old_wording::machine_wait(&it.reason), now.since(it.since))),
+            wait: wait.map(|wait| (old_wording::machine_wait(&wait.reason), now.since(wait.since))),
         });
     }
     machines
@@ -183,7 +183,7 @@ fn release_splits(state: &State, cluster: &Name) -> Vec<ReleaseSplit> {
                 hosts: Hosts::of(nodes)?,
             })
         });
-        let wanted = state.releases_of(cluster).iter().find(|it| it.job == *job).map(|it| it.run);
+        let wanted = state.releases_of(cluster).iter().find(|release| release.job == *job).map(|release| release.run);
         splits.push(ReleaseSplit { job: job.clone(), installed: installed.collect(), wanted });
     }
     splits
@@ -194,7 +194,7 @@ fn policy(state: &State, cluster: &Name) -> Option<Policy> {
     let row = state.scaling(cluster)?;
     let (_, rules) = state.scaling_verdict(cluster)?;
     let (min, max) = scale::bounds(policy, row);
-    let mut counters = state.objects_of(Kind::Counter).filter_map(|(_, it)| it.spec.get::<Counter>());
+    let mut counters = state.objects_of(Kind::Counter).filter_map(|(_, object)| object.spec.get::<Counter>());
     Some(Policy {
         is_dry_run: policy.dry_run,
         is_held: row.hold.is_some(),
@@ -217,8 +217,8 @@ fn policy(state: &State, cluster: &Name) -> Option<Policy> {
             has_failing_reading: has_failing_reading(state, node),
         }),
         replaces_unreachable: policy.replace_unreachable.is_some(),
-        has_ssh_counter: counters.any(|it| {
-            matches!(it.source, CounterSource::Ssh(_) | CounterSource::Linux(_)) && it.covers(cluster)
+        has_ssh_counter: counters.any(|counter| {
+            matches!(counter.source, CounterSource::Ssh(_) | CounterSource::Linux(_)) && counter.covers(cluster)
         }),
     })
 }
@@ -228,8 +228,8 @@ fn measures_own_hosts(state: &State, cluster: &Name, position: usize, rule: &Sca
     if let Some(counter) = measure.source.counter() {
         return state
             .counter(counter)
-            .is_some_and(|it| matches!(it.source, CounterSource::Ssh(_) | CounterSource::Jmx(_)));
+            .is_some_and(|counter| matches!(counter.source, CounterSource::Ssh(_) | CounterSource::Jmx(_)));
     }
-    let result = state.fresh_readings(cluster).and_then(|it| it.results.get(&Purpose::of_rule(position)));
+    let result = state.fresh_readings(cluster).and_then(|readings| readings.results.get(&Purpose::of_rule(position)));
     matches!(result, Some(Ok(values)) if !values.is_empty() && !values.contains_key(&None))
 }

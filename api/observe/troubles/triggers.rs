@@ -11,16 +11,16 @@ pub(super) fn observe(state: &State) -> Triggers {
     let unmatched = triggers.filter(|name| {
         state.blind_since(name).is_some() && state.current_incidents_of(name).next().is_some()
     });
-    let receivers = state.delivery_troubles().into_iter().map(|(name, it)| FailingReceiver {
+    let receivers = state.delivery_troubles().into_iter().map(|(name, trouble)| FailingReceiver {
         name,
-        since: it.since,
-        why: it.reason,
-        run: it.run,
-        has_run_failed: it
+        since: trouble.since,
+        why: trouble.reason,
+        run: trouble.run,
+        has_run_failed: trouble
             .run
             .and_then(|run| state.run(run))
             .is_some_and(|run| run.state == RunState::Failed),
-        waiting: it.waiting,
+        waiting: trouble.waiting,
     });
     Triggers {
         unrouted: unrouted(state),
@@ -34,13 +34,13 @@ fn unrouted(state: &State) -> BTreeMap<Name, u64> {
     if state.settings().routes.is_empty() {
         return BTreeMap::new();
     }
-    let unrouted = state.current_incidents().filter(|(_, it)| {
-        it.end.is_none()
-            && it.alert.severity() != Severity::Info
-            && it.entries_of(EntryKind::Message).next().is_none()
-            && state.reaches_receiver(&it.trigger, &it.alert) == Some(false)
+    let unrouted = state.current_incidents().filter(|(_, incident)| {
+        incident.end.is_none()
+            && incident.alert.severity() != Severity::Info
+            && incident.entries_of(EntryKind::Message).next().is_none()
+            && state.reaches_receiver(&incident.trigger, &incident.alert) == Some(false)
     });
-    unrouted.map(|(id, it)| (it.trigger.clone(), id)).collect()
+    unrouted.map(|(id, incident)| (incident.trigger.clone(), id)).collect()
 }
 
 fn rules(state: &State) -> Vec<Rule> {
@@ -56,7 +56,7 @@ fn rules(state: &State) -> Vec<Rule> {
                 health: progress.health.clone(),
                 health_since: progress.since,
                 has_open_incident: kind == Kind::Trigger
-                    && state.current_incidents_of(name).any(|(_, it)| it.end.is_none()),
+                    && state.current_incidents_of(name).any(|(_, incident)| incident.end.is_none()),
             });
         }
     }

@@ -148,7 +148,7 @@ fn has_dependent_targets(entries: &[Entry]) -> bool {
             return true;
         }
         let mut results = others.iter().filter(|earlier| earlier.action.result.is_some());
-        if results.any(|other| own.iter().chain([&entry]).all(|it| it.action.result != other.action.result)) {
+        if results.any(|other| own.iter().chain([&entry]).all(|own_entry| own_entry.action.result != other.action.result)) {
             return true;
         }
     }
@@ -160,7 +160,7 @@ fn ids_of(observed: &Balancers, target: &Target) -> Vec<BalancerId> {
     if let Target::Named(host) = target {
         return vec![BalancerId::Host(host.clone())];
     }
-    let entries: Vec<&Entry> = observed.entries.iter().filter(|it| it.step.target == *target).collect();
+    let entries: Vec<&Entry> = observed.entries.iter().filter(|entry| entry.step.target == *target).collect();
     let hosts: Vec<&Name> = entries.iter().take(1).flat_map(|entry| entry.hosts.keys()).collect();
     let are_watched = hosts.iter().all(|host| observed.hosts.contains_key(*host));
     if hosts.is_empty() || !are_watched || !entries.into_iter().all(treats_hosts_separately) {

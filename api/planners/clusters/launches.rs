@@ -19,7 +19,7 @@ pub(super) fn revise(census: &Census<'_>) -> Vec<ClusterChange> {
     let mut changes = Vec::new();
     let mut missing = census.desired.saturating_sub(census.staying());
     let worst =
-        census.select(|host| host.is_capacity && is_replaceable(host)).iter().map(|it| it.verdict).min();
+        census.select(|host| host.is_capacity && is_replaceable(host)).iter().map(|host| host.verdict).min();
     for host in census.select(|host| host.mark() == Some(ReplaceReason::Surplus) && !host.is_leaving()) {
         // Without the mark, the cluster shrinks by its worst machine.
         let is_better = host.is_member && worst.is_some_and(|worst| worst < host.verdict);

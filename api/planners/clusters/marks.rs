@@ -147,10 +147,10 @@ pub(super) fn of_stand_ins(census: &Census<'_>) -> Vec<ClusterChange> {
 
 /// Marks the next batch of a renewal once the last one has been replaced. The worst machines come first, and then the oldest.
 pub(super) fn of_renewal(census: &Census<'_>) -> Vec<ClusterChange> {
-    let Some(renewal) = census.policy.scaling.renewal.filter(|it| !it.paused) else { return Vec::new() };
+    let Some(renewal) = census.policy.scaling.renewal.filter(|renewal| !renewal.paused) else { return Vec::new() };
     if census.cluster.hosts.iter().any(holds_up_renewal) {
         let unreadable = census.select(|host| {
-            let is_old = host.machine.as_ref().is_some_and(|it| renewal.means(it));
+            let is_old = host.machine.as_ref().is_some_and(|machine| renewal.means(machine));
             is_old && host.is_capacity && is_replaceable(host) && is_only_unreadable(host)
         });
         return renew_first(census, &unreadable);
@@ -158,7 +158,7 @@ pub(super) fn of_renewal(census: &Census<'_>) -> Vec<ClusterChange> {
     let mut old = census.select(|host| {
         host.is_set_up()
             && !host.orders.is_protected
-            && host.machine.as_ref().is_some_and(|it| renewal.means(it))
+            && host.machine.as_ref().is_some_and(|machine| renewal.means(machine))
     });
     if old.is_empty() {
         let kind = if renewal.undoes.is_some() { FactType::RenewalUndone } else { FactType::RenewalFinished };

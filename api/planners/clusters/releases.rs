@@ -28,14 +28,14 @@ pub(super) fn plan(cluster: &Cluster, judged: &[Judgement<'_>]) -> Vec<ClusterCh
     let complete = releases
         .incomplete
         .iter()
-        .find(|it| it.has_healthy_host && !it.is_lacking_on_live_host && !it.is_rolled_back);
+        .find(|release| release.has_healthy_host && !release.is_lacking_on_live_host && !release.is_rolled_back);
     if let Some(release) = complete
         && !releases.has_open_run
     {
         return vec![ClusterChange::AcceptRelease(release.number)];
     }
     let hosts: Vec<(&LaggingHost, &Host)> =
-        releases.hosts.iter().filter_map(|it| Some((it, cluster.host(&it.name)?))).collect();
+        releases.hosts.iter().filter_map(|lagging| Some((lagging, cluster.host(&lagging.name)?))).collect();
     let may_drain = may_drain(cluster, &hosts);
     // Hosts that are set up take turns, so that the others serve.
     let mut is_busy =

@@ -133,7 +133,7 @@ fn replaced<'a>(census: &Census<'a>, reasons: &mut Vec<Reason>) -> Vec<&'a Host>
     }
     marked.sort_by_key(|host| (host.verdict, !census.has_never_worked(host)));
     let is_renewal_held = census.policy.renewal_waits_for.is_some()
-        || census.policy.scaling.renewal.is_some_and(|it| it.paused);
+        || census.policy.scaling.renewal.is_some_and(|renewal| renewal.paused);
     let is_at_limit = census.missing() > 0 && census.room() == 0;
     let mut successors = Successors::new(census, marked.len());
     let mut deletions_left = census.deletions_left();

@@ -36,7 +36,7 @@ pub fn plan(receiver: &Receiver) -> Vec<PlannedChange> {
         // If a program's first message is withdrawn, those behind it are sent anew with it.
         let judged = if receiver.needs_each_message { 1 } else { queue.len() };
         // The newest comes first. Otherwise the end of an outdated message would start the next outdated one.
-        for message in queue.iter().take(judged).rev().filter(|it| !it.is_in_flight) {
+        for message in queue.iter().take(judged).rev().filter(|message| !message.is_in_flight) {
             if let Some(reason) = why_outdated(receiver, message) {
                 changes.push(DeliveryChange::Withdraw(message.run, reason.to_string()));
             } else if holds_recoveries && yields_to_firings(receiver, message) {
@@ -50,11 +50,11 @@ pub fn plan(receiver: &Receiver) -> Vec<PlannedChange> {
     if changes.is_empty() {
         changes.extend(probe(receiver));
     }
-    let mut due: Vec<&UnsentThread> = receiver.unsent.iter().filter(|it| !it.is_requested).collect();
+    let mut due: Vec<&UnsentThread> = receiver.unsent.iter().filter(|thread| !thread.is_requested).collect();
     if holds_recoveries {
-        due.retain(|it| it.content == Content::Firing || it.age >= RECOVERY_WAIT_MAX);
+        due.retain(|thread| thread.content == Content::Firing || thread.age >= RECOVERY_WAIT_MAX);
     }
-    changes.extend(to_send(receiver, due).into_iter().map(|it| DeliveryChange::Send(it.id.clone())));
+    changes.extend(to_send(receiver, due).into_iter().map(|thread| DeliveryChange::Send(thread.id.clone())));
     changes
         .into_iter()
         .map(|change| PlannedChange { premises: Vec::new(), operation: Operation::Delivery(change) })
@@ -62,10 +62,10 @@ pub fn plan(receiver: &Receiver) -> Vec<PlannedChange> {
 }
 
 fn has_waiting_firing(receiver: &Receiver) -> bool {
-    let mut queued = receiver.queues.iter().flatten().filter(|it| it.content == Content::Firing);
-    let mut unsent = receiver.unsent.iter().filter(|it| it.content == Content::Firing);
-    queued.any(|it| !it.is_over && !it.is_replaced)
-        || unsent.any(|it| !it.is_requested || it.age < REQUEST_TIME)
+    let mut queued = receiver.queues.iter().flatten().filter(|message| message.content == Content::Firing);
+    let mut unsent = receiver.unsent.iter().filter(|thread| thread.content == Content::Firing);
+    queued.any(|message| !message.is_over && !message.is_replaced)
+        || unsent.any(|thread| !thread.is_requested || thread.age < REQUEST_TIME)
 }
 
 fn why_outdated<'a>(receiver: &Receiver, message: &'a QueuedMessage) -> Option<&'a str> {
@@ -101,11 +101,11 @@ fn probe(receiver: &Receiver) -> Option<DeliveryChange> {
         return None;
     }
     let heads = receiver.queues.iter().filter_map(|queue| queue.first());
-    if heads.clone().any(|it| it.is_in_flight) {
+    if heads.clone().any(|message| message.is_in_flight) {
         return None;
     }
-    let pausing = heads.filter(|it| it.next_attempt_in > LONG_PAUSE && it.since_last_failure.is_some());
-    pausing.max_by_key(|it| it.since_last_failure).map(|it| DeliveryChange::RetryNow(it.run))
+    let pausing = heads.filter(|message| message.next_attempt_in > LONG_PAUSE && message.since_last_failure.is_some());
+    pausing.max_by_key(|message| message.since_last_failure).map(|message| DeliveryChange::RetryNow(message.run))
 }
 
 /// Whether a long pause should end, because the receiver works again, or because a new firing waits behind the message.
@@ -115,17 +115,17 @@ fn is_worth_retrying(receiver: &Receiver, queue: &[QueuedMessage], message: &Que
         return false;
     }
     receiver.outage.is_none()
-        || queue.iter().any(|it| it.content == Content::Firing && it.age < since_failure)
+        || queue.iter().any(|message| message.content == Content::Firing && message.age < since_failure)
 }
 
 /// A working receiver gets all that there is room for. A failing one gets one thread at a time, each in its turn.
 fn to_send<'a>(receiver: &Receiver, mut due: Vec<&'a UnsentThread>) -> Vec<&'a UnsentThread> {
-    let queued = receiver.queues.iter().flatten().map(|it| it.age);
-    let requested = receiver.unsent.iter().filter(|it| it.is_requested).map(|it| it.age);
+    let queued = receiver.queues.iter().flatten().map(|message| message.age);
+    let requested = receiver.unsent.iter().filter(|thread| thread.is_requested).map(|thread| thread.age);
     let ages: Vec<Duration> = queued.chain(requested.filter(|age| *age < REQUEST_TIME)).collect();
     let room = QUEUED_MAX.saturating_sub(ages.len());
     let Some(outage) = receiver.outage else {
-        due.sort_by_key(|it| it.content != Content::Firing);
+        due.sort_by_key(|thread| thread.content != Content::Firing);
         due.truncate(room);
         return due;
     };
@@ -134,5 +134,5 @@ fn to_send<'a>(receiver: &Receiver, mut due: Vec<&'a UnsentThread>) -> Vec<&'a U
         // Any other attempt shows just as well when the receiver works again.
         return Vec::new();
     }
-    due.into_iter().max_by_key(|it| it.age).into_iter().collect()
+    due.into_iter().max_by_key(|thread| thread.age).into_iter().collect()
 }

@@ -33,13 +33,13 @@ pub(super) fn clean_up(observed: &Observed, sizes: &mut Sizes, withdrawals: &mut
     let in_use: BTreeSet<_> = listings.map(|listing| &listing.registration).collect();
     // An instance whose address could not be read may have got one of the old ones.
     let has_unread_host =
-        observed.instances.values().any(|it| it.error.as_ref().is_some_and(|error| error.is_transient));
+        observed.instances.values().any(|instance| instance.error.as_ref().is_some_and(|error| error.is_transient));
     let mut calls = Vec::new();
     for (id, departed) in &observed.departed {
         match departed {
             // Its host may come back, through `follow` or `undo`.
             Departed::InStandby => {
-                withdrawals.instances.entry(id.clone()).and_modify(|it| it.owed_capacity = 0);
+                withdrawals.instances.entry(id.clone()).and_modify(|withdrawal| withdrawal.owed_capacity = 0);
             }
             Departed::Alive => {
                 withdrawals.instances.remove(id);

@@ -151,11 +151,11 @@ pub(super) fn refresh(withdrawals: &mut Withdrawals, observed: &Observed) {
         let maximum = withdrawals.maximums.remove(name);
         let Some(group) = group else { continue };
         let mut minimums = minimum.into_iter().chain(group.moved.min);
-        if let Some(moved) = minimums.find(|it| (it.furthest..=it.original).contains(&group.min)) {
+        if let Some(moved) = minimums.find(|limit| (limit.furthest..=limit.original).contains(&group.min)) {
             withdrawals.minimums.insert(name.clone(), moved);
         }
         let mut maximums = maximum.into_iter().chain(group.moved.max);
-        if let Some(moved) = maximums.find(|it| (it.original..=it.furthest).contains(&group.max)) {
+        if let Some(moved) = maximums.find(|limit| (limit.original..=limit.furthest).contains(&group.max)) {
             withdrawals.maximums.insert(name.clone(), moved);
         }
     }

@@ -87,7 +87,7 @@ impl Case {
     /// That of the first host.
     fn attachment(&self) -> Attachment {
         let host = &self.hosts[0];
-        self.plan().hosts.get(&host.name).map_or(&host.attachment, |it| &it.attachment).clone()
+        self.plan().hosts.get(&host.name).map_or(&host.attachment, |planned| &planned.attachment).clone()
     }
 }
 

@@ -22,9 +22,9 @@ impl Transition {
     }
 
     fn new(name: &Name, instance: &str, at: &[Registration], want: Want) -> Transition {
-        let memberships = at.iter().map(|it| Membership {
-            balancer: it.balancer.clone(),
-            target: Some(it.target.clone()),
+        let memberships = at.iter().map(|registration| Membership {
+            balancer: registration.balancer.clone(),
+            target: Some(registration.target.clone()),
             source: Source::Profile,
         });
         let host = Host {
@@ -52,7 +52,7 @@ impl Transition {
         let instances = [(self.host.instance.clone(), instance)].into();
         let observed = Observed { instances, ..Observed::default() };
         let planned = plan(std::slice::from_ref(&self.host), &Withdrawals::default(), &observed);
-        planned.hosts.into_values().flat_map(|it| it.calls).collect()
+        planned.hosts.into_values().flat_map(|host| host.calls).collect()
     }
 
     /// `None` once it has joined or left.

@@ -47,13 +47,13 @@ pub fn plan(baseline: &Baseline, found: &Found, round: u64) -> Vec<PlannedChange
         for (&id, trouble) in &wanted {
             // A pending alert fires only if it is raised again.
             let is_pending =
-                stored.get(&id).is_some_and(|it| !it.phase.is_active() && it.alert.passing_since.is_none());
+                stored.get(&id).is_some_and(|stored_alert| !stored_alert.phase.is_active() && stored_alert.alert.passing_since.is_none());
             if trouble.is_deferred && is_pending {
                 continue;
             }
             let mut alert = alert_of(trigger, trouble);
             if trouble.keeps_severity
-                && let Some(old) = stored.get(&id).filter(|it| it.phase.is_active())
+                && let Some(old) = stored.get(&id).filter(|stored_alert| stored_alert.phase.is_active())
             {
                 alert.labels.insert("severity".to_string(), old.alert.label("severity").to_string());
             }
@@ -74,8 +74,8 @@ pub fn plan(baseline: &Baseline, found: &Found, round: u64) -> Vec<PlannedChange
         if found.incomplete.contains(&trigger) {
             continue;
         }
-        let own = found.troubles.iter().filter(|it| it.trigger == Some(trigger));
-        let present: BTreeSet<u64> = own.map(|it| id_of(trigger, it)).collect();
+        let own = found.troubles.iter().filter(|trouble| trouble.trigger == Some(trigger));
+        let present: BTreeSet<u64> = own.map(|trouble| id_of(trigger, trouble)).collect();
         for (&id, old) in stored {
             if wanted.contains_key(&id) || !has_known_cause(&old.alert) {
                 continue;
@@ -102,15 +102,15 @@ fn wanted_alerts<'a>(
     troubles: &'a [Trouble],
     stored: &BTreeMap<u64, StoredAlert>,
 ) -> BTreeMap<u64, &'a Trouble> {
-    let own = troubles.iter().filter(|it| it.trigger == Some(trigger));
-    let (inhibited, alerting): (Vec<_>, Vec<_>) = own.partition(|it| it.is_inhibited);
+    let own = troubles.iter().filter(|trouble| trouble.trigger == Some(trigger));
+    let (inhibited, alerting): (Vec<_>, Vec<_>) = own.partition(|trouble| trouble.is_inhibited);
     let mut wanted = BTreeMap::new();
     for trouble in alerting {
         wanted.entry(id_of(trigger, trouble)).or_insert(trouble);
     }
     for trouble in inhibited {
         let id = id_of(trigger, trouble);
-        if stored.get(&id).is_some_and(|it| it.phase.is_active()) {
+        if stored.get(&id).is_some_and(|stored_alert| stored_alert.phase.is_active()) {
             wanted.entry(id).or_insert(trouble);
         }
     }

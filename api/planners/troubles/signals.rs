@@ -13,13 +13,13 @@ const REACH_MS_MAX: i64 = 900_000;
 
 /// The signal of all alerts of an expression. `counter` looks up a stored counter.
 pub fn of<'a>(inputs: &Inputs, counter: impl Fn(&Name) -> Option<&'a Counter>) -> Option<Signal> {
-    let measured = Vec::from_iter(inputs.selectors.iter().filter(|it| exact(it, NAME) != COUNTER_INFO));
+    let measured = Vec::from_iter(inputs.selectors.iter().filter(|input| exact(input, NAME) != COUNTER_INFO));
     let first = of_input(measured.first()?, &counter);
-    let has_own_labels = !["job", "instance", "node"].into_iter().any(|it| inputs.made_labels.contains(it));
-    if first.is_some() && has_own_labels && measured.iter().all(|it| of_input(it, &counter) == first) {
+    let has_own_labels = !["job", "instance", "node"].into_iter().any(|label| inputs.made_labels.contains(label));
+    if first.is_some() && has_own_labels && measured.iter().all(|input| of_input(input, &counter) == first) {
         return first;
     }
-    measured.iter().any(|it| exact(it, NAME).starts_with("probe_")).then_some(Signal::Probe)
+    measured.iter().any(|input| exact(input, NAME).starts_with("probe_")).then_some(Signal::Probe)
 }
 
 /// `None` unless the input is the present status of checks.
@@ -36,13 +36,13 @@ fn of_input<'a>(input: &Input, counter: &impl Fn(&Name) -> Option<&'a Counter>) 
         return Some(Signal::Check(Name::new(exact(input, "job")).ok()));
     }
     let name = Name::new(metric).ok()?;
-    let is_plugin = matches!(&counter(&name)?.source, CounterSource::Ssh(it) if it.parse == Parse::Nagios);
+    let is_plugin = matches!(&counter(&name)?.source, CounterSource::Ssh(ssh) if ssh.parse == Parse::Nagios);
     is_plugin.then_some(Signal::Check(Some(name)))
 }
 
 /// The only value that a selector allows for a label. Empty if it allows several.
 fn exact<'a>(input: &'a Input, label: &str) -> &'a str {
-    input.matchers.iter().filter(|it| it.name() == label).find_map(|it| it.exact()).unwrap_or_default()
+    input.matchers.iter().filter(|matcher| matcher.name() == label).find_map(|matcher| matcher.exact()).unwrap_or_default()
 }
 
 #[cfg(test)]

@@ -25,9 +25,9 @@ fn hour(hours: i64) -> Timestamp {
 
 /// Each cause, with the trigger that it would fire.
 fn outline(troubles: &[Trouble]) -> String {
-    let parts = troubles.iter().map(|it| match it.trigger {
-        Some(trigger) if !it.is_inhibited => format!("{} fires {trigger:?}", it.cause.reason()),
-        _ => it.cause.reason().to_string(),
+    let parts = troubles.iter().map(|trouble| match trouble.trigger {
+        Some(trigger) if !trouble.is_inhibited => format!("{} fires {trigger:?}", trouble.cause.reason()),
+        _ => trouble.cause.reason().to_string(),
     });
     Vec::from_iter(parts).join(", ")
 }
@@ -88,7 +88,7 @@ fn a_confirmed_key_must_open_the_newest_backup() {
     ] {
         let observed =
             Backups { last: Some(hour(0)), recovery_key, key_in_use: 2, saved_key, ..Backups::default() };
-        assert_eq!(backups::missing_key(&observed).map(|it| it.reason()), expected, "{what}");
+        assert_eq!(backups::missing_key(&observed).map(|cause| cause.reason()), expected, "{what}");
     }
 }
 

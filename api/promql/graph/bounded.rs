@@ -97,7 +97,7 @@ impl<'a> Evaluator<'a> {
             Vector::Clamp(inner, Scalar::Number(min), Scalar::Number(max)) => {
                 self.vector(inner, cells.lanes(), &mut |series| {
                     for lanes in series.values.chunks_exact_mut(LANES) {
-                        Bounds::write(Bounds::read(lanes).map(|it| clamp(it, *min, *max)), lanes);
+                        Bounds::write(Bounds::read(lanes).map(|bound| clamp(bound, *min, *max)), lanes);
                     }
                     sink(Series { drops_name: true, ..series })
                 })

@@ -53,7 +53,7 @@ fn series_of(graph: &Graph) -> &[(Labels, crate::Samples)] {
 
 /// What a legend says of the first series, to three decimals.
 fn min_and_max(graph: &Graph) -> [f64; 2] {
-    let extremes = graph.extremes[0].iter().flat_map(|it| [it.min, it.max]);
+    let extremes = graph.extremes[0].iter().flat_map(|extreme| [extreme.min, extreme.max]);
     let all: Vec<_> = series_of(graph)[0].1.values.iter().copied().chain(extremes).collect();
     [f64::min, f64::max].map(|pick| (all.iter().copied().reduce(pick).unwrap() * 1000.0).round() / 1000.0)
 }

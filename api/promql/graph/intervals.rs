@@ -146,6 +146,6 @@ fn target_of(labels: &Labels) -> Labels {
 }
 
 fn is_same(some: &[Matcher], others: &[Matcher]) -> bool {
-    let parts = some.iter().map(|it| (it.name(), it.op(), it.value()));
-    parts.eq(others.iter().map(|it| (it.name(), it.op(), it.value())))
+    let parts = some.iter().map(|matcher| (matcher.name(), matcher.op(), matcher.value()));
+    parts.eq(others.iter().map(|matcher| (matcher.name(), matcher.op(), matcher.value())))
 }

@@ -121,12 +121,12 @@ fn bound_of(text: &str) -> Result<Bound> {
 fn merged(parts: Vec<Part<'_>>) -> Vec<Part<'_>> {
     let mut all: Vec<Part<'_>> = Vec::new();
     for part in parts {
-        let Some(same) = all.iter_mut().find(|it| syntax::are_equal(it.measure, part.measure)) else {
+        let Some(same) = all.iter_mut().find(|other| syntax::are_equal(other.measure, part.measure)) else {
             all.push(part);
             continue;
         };
         same.limits.extend(part.limits);
-        same.guards.retain(|guard| part.guards.iter().any(|it| syntax::are_equal(it, guard)));
+        same.guards.retain(|guard| part.guards.iter().any(|other_guard| syntax::are_equal(other_guard, guard)));
     }
     all
 }
@@ -160,7 +160,7 @@ fn relabelled(mut parts: Vec<Part<'_>>) -> Vec<Part<'_>> {
 fn of_guarded<'a>(binary: &Binary<'a>) -> Vec<Part<'a>> {
     let mut parts = parts_of(binary.left);
     if !binary.right.iter().any(tokens::Token::is_comparison) {
-        parts.iter_mut().filter(|it| it.labels_results).for_each(|it| it.guards.push(binary.tail));
+        parts.iter_mut().filter(|part| part.labels_results).for_each(|part| part.guards.push(binary.tail));
         return parts;
     }
     let of_right = relabelled(parts_of(binary.right));
@@ -172,7 +172,7 @@ fn of_guarded<'a>(binary: &Binary<'a>) -> Vec<Part<'a>> {
         }
     } else if let [Part { measure, limits, .. }] = &of_right[..]
         && let [(op, bound)] = limits[..]
-        && let Some(same) = parts.iter_mut().find(|it| syntax::are_equal(it.measure, measure))
+        && let Some(same) = parts.iter_mut().find(|part| syntax::are_equal(part.measure, measure))
         && syntax::selectors(bound).is_empty()
     {
         same.limits.push((Comparison::of(op).negated, bound));
@@ -205,7 +205,7 @@ enum Variability {
 
 fn variability(side: Tokens<'_>) -> Variability {
     let first_word = side.iter().find(|token| token.kind == tokens::Kind::Word);
-    if !syntax::selectors(side).is_empty() && !first_word.is_some_and(|it| it.is_any(&["scalar"])) {
+    if !syntax::selectors(side).is_empty() && !first_word.is_some_and(|word| word.is_any(&["scalar"])) {
         Variability::Series
     } else if first_word.is_some() {
         Variability::Computed

@@ -28,7 +28,7 @@ pub fn within(query: &str, matcher: &str) -> Result<String> {
     let mut copied = 0;
     for selector in syntax::selectors(&tokens) {
         let selector = &tokens[selector];
-        let (at, added) = match selector.iter().position(|it| it.is_any(&["{"])) {
+        let (at, added) = match selector.iter().position(|token| token.is_any(&["{"])) {
             Some(brace) if brace + 2 == selector.len() => (selector[brace].at + 1, matcher.to_string()),
             Some(brace) => (selector[brace].at + 1, format!("{matcher}, ")),
             None => (selector[0].at + selector[0].text.len(), format!("{{{matcher}}}")),
@@ -49,12 +49,12 @@ pub fn within(query: &str, matcher: &str) -> Result<String> {
 pub fn selector_texts(query: &str) -> Result<Vec<&str>> {
     let tokens = tokens::split(query)?;
     let mut absent = Vec::new();
-    for (at, _) in tokens.iter().enumerate().filter(|(_, it)| it.is_any(&["absent", "absent_over_time"])) {
+    for (at, _) in tokens.iter().enumerate().filter(|(_, token)| token.is_any(&["absent", "absent_over_time"])) {
         absent.extend(tokens::closing(&tokens[at + 1..]).map(|last| at..at + last + 1));
     }
     let mut texts = Vec::new();
     for selector in syntax::selectors(&tokens) {
-        let is_expected = !absent.iter().any(|it| it.contains(&selector.start));
+        let is_expected = !absent.iter().any(|range| range.contains(&selector.start));
         let text = syntax::text(query, &tokens[selector]);
         if is_expected && !texts.contains(&text) {
             texts.push(text);
@@ -94,7 +94,7 @@ pub fn of_alert(query: &str, labels: &BTreeMap<&str, &str>, names: Option<&[&str
 
 /// Whether the results for a host depend only on the series of that host.
 fn keeps_hosts_apart(query: &str) -> Result<bool> {
-    let has_scalar = tokens::split(query)?.iter().any(|it| it.is_any(&["scalar"]));
+    let has_scalar = tokens::split(query)?.iter().any(|token| token.is_any(&["scalar"]));
     Ok(!has_scalar && matches!(prepare::parse(query)?, Expr::Vector(vector) if is_per_host(&vector)))
 }
 

@@ -34,7 +34,7 @@ impl Shape {
         let tokens = syntax::bare(tokens);
         let mut shape = Shape::default();
         let mut window: Option<String> = None;
-        for token in tokens.iter().filter(|it| !it.is_in_braces && !it.is_any(&["{", "}"])) {
+        for token in tokens.iter().filter(|token| !token.is_in_braces && !token.is_any(&["{", "}"])) {
             match (token.text, &mut window) {
                 ("[", _) => window = Some(String::new()),
                 ("]", _) => shape.windows.extend(window.take()),
@@ -42,7 +42,7 @@ impl Shape {
                 (text, None) => shape.skeleton.extend([text, " "]),
             }
         }
-        for matcher in tokens.split(|it| !it.is_in_braces || it.text == ",") {
+        for matcher in tokens.split(|token| !token.is_in_braces || token.text == ",") {
             match matcher {
                 [label, op, tokens::Token { kind: Kind::String(value), .. }] => {
                     shape.matchers.insert((label.text.to_string(), op.text.to_string(), value.clone()));

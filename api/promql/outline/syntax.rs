@@ -89,17 +89,17 @@ impl<'a> Binary<'a> {
 
     /// Whether it is a comparison without `bool`.
     pub(super) fn is_filter(&self) -> bool {
-        self.operator.is_comparison() && !self.modifiers.first().is_some_and(|it| it.is_any(&["bool"]))
+        self.operator.is_comparison() && !self.modifiers.first().is_some_and(|token| token.is_any(&["bool"]))
     }
 }
 
 fn precedence(operator: &Token<'_>) -> u8 {
     match operator {
-        it if it.is_any(&["or"]) => 0,
-        it if it.is_any(&["and", "unless"]) => 1,
-        it if it.is_comparison() => 2,
-        it if it.is_any(&["+", "-"]) => 3,
-        it if it.is_any(&["^"]) => 5,
+        token if token.is_any(&["or"]) => 0,
+        token if token.is_any(&["and", "unless"]) => 1,
+        token if token.is_comparison() => 2,
+        token if token.is_any(&["+", "-"]) => 3,
+        token if token.is_any(&["^"]) => 5,
         _ => 4,
     }
 }
@@ -139,8 +139,8 @@ pub(super) fn selectors(tokens: Tokens<'_>) -> Vec<Range<usize>> {
             continue;
         }
         let mut length = usize::from(is_metric(tokens, at));
-        if rest.get(length).is_some_and(|it| it.is_any(&["{"])) {
-            length = rest.iter().position(|it| it.is_any(&["}"])).map_or(rest.len(), |last| last + 1);
+        if rest.get(length).is_some_and(|token| token.is_any(&["{"])) {
+            length = rest.iter().position(|token| token.is_any(&["}"])).map_or(rest.len(), |last| last + 1);
         }
         if length > 0 {
             found.push(at..at + length);
@@ -153,7 +153,7 @@ pub(super) fn selectors(tokens: Tokens<'_>) -> Vec<Range<usize>> {
 fn is_metric(tokens: Tokens<'_>, at: usize) -> bool {
     let token = &tokens[at];
     let next = tokens.get(at + 1);
-    let is_called = next.is_some_and(|it| it.is_any(&["(", "by", "without"]));
+    let is_called = next.is_some_and(|token| token.is_any(&["(", "by", "without"]));
     let is_infix = token.is_operator() || token.is_any(&["offset"]);
     let is_keyword = token.is_any(&["bool"]) || is_infix && follows_operand(tokens, at);
     token.kind == Kind::Word && !is_called && !is_keyword

@@ -15,7 +15,7 @@ fn outline(query: &str) -> String {
     };
     let measures = measures(query).unwrap().into_iter();
     let lines = measures
-        .map(|it| format!("{}: {}", it.watched, Vec::from_iter(it.limits.iter().map(written)).join(", ")));
+        .map(|measure| format!("{}: {}", measure.watched, Vec::from_iter(measure.limits.iter().map(written)).join(", ")));
     Vec::from_iter(lines).join("; ")
 }
 
@@ -57,7 +57,7 @@ fn an_expression_is_taken_apart_into_measures_and_limits() {
         assert_eq!(outline(query), expected, "{query}");
     }
     assert_eq!(
-        measures(&Vec::from_iter((0..90).map(|it| format!("m{it} > 1"))).join(" or ")).unwrap().len(),
+        measures(&Vec::from_iter((0..90).map(|number| format!("m{number} > 1"))).join(" or ")).unwrap().len(),
         8
     );
 }

@@ -55,10 +55,10 @@ impl Unit {
 }
 
 fn of_metric(matchers: &[Matcher], declared: &dyn Fn(&str) -> Option<String>) -> Unit {
-    let Some(name) = matchers.iter().find(|it| it.name() == NAME).map(Matcher::value) else {
+    let Some(name) = matchers.iter().find(|matcher| matcher.name() == NAME).map(Matcher::value) else {
         return Unit::Unknown;
     };
-    let stem = ["_total", "_sum"].into_iter().find_map(|it| name.strip_suffix(it)).unwrap_or(name);
+    let stem = ["_total", "_sum"].into_iter().find_map(|suffix| name.strip_suffix(suffix)).unwrap_or(name);
     let by_ending = ENDINGS.into_iter().find(|(ending, _)| stem.ends_with(ending));
     declared(name).or(by_ending.map(|(_, unit)| unit.to_string())).map_or(Unit::Unknown, Unit::Named)
 }
@@ -114,7 +114,7 @@ fn of_buckets(buckets: &Vector) -> Unit {
         Vector::Aggregate(inner, ..) => of_buckets(inner),
         Vector::OverTime(_, range, _) => {
             let Source::Stored(matchers) = &range.source else { return Unit::Unknown };
-            let stem = matchers.iter().find_map(|it| it.value().strip_suffix("_bucket")).unwrap_or_default();
+            let stem = matchers.iter().find_map(|matcher| matcher.value().strip_suffix("_bucket")).unwrap_or_default();
             let by_ending = ENDINGS.into_iter().find(|(ending, _)| stem.ends_with(ending));
             by_ending.map_or(Unit::Unknown, |(_, unit)| Unit::named(unit))
         }

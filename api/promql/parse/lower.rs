@@ -43,7 +43,7 @@ impl<'a> Lowering<'a> {
             ast::Expr::NumberLiteral(number) => Ok(Expr::Scalar(Scalar::Number(number.val))),
             ast::Expr::StringLiteral(string) => Ok(Expr::String(self.text(&string.val))),
             ast::Expr::VectorSelector(selector) => {
-                self.selector(selector).map(|it| Vector::Selector(it).into())
+                self.selector(selector).map(|selector| Vector::Selector(selector).into())
             }
             ast::Expr::MatrixSelector(matrix) => self.matrix(matrix),
             ast::Expr::Subquery(subquery) => self.subquery(subquery),
@@ -234,7 +234,7 @@ fn shift(at: Option<&AtModifier>, offset: Option<&Offset>) -> Result<Shift> {
         AtModifier::Start => At::Start,
         AtModifier::End => At::End,
         AtModifier::At(time) => {
-            At::Ms(time.duration_since(UNIX_EPOCH).map_or_else(|it| -ms(it.duration()), ms))
+            At::Ms(time.duration_since(UNIX_EPOCH).map_or_else(|error| -ms(error.duration()), ms))
         }
     });
     if matches!(at, Some(At::Ms(ms)) if ms.abs() > TIME_MS_MAX) {

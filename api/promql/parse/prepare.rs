@@ -83,7 +83,7 @@ fn rewrite(query: &str, tokens: &[Token], texts: &mut Texts) -> Result<String> {
     while let Some(token) = tokens.get(at) {
         let before = tokens[..at].last();
         let rest = &tokens[at + 1..];
-        let follows_operand = before.is_some_and(|it| !it.is_operator() && !it.is_any(&["(", ",", "bool"]));
+        let follows_operand = before.is_some_and(|previous| !previous.is_operator() && !previous.is_any(&["(", ",", "bool"]));
         let unexpected = |why: &str| Err(tokens::error_at(query, token.at, why));
         let _ = match &token.kind {
             Kind::Number(number) => write!(out, "{number:?} "),
@@ -92,7 +92,7 @@ fn rewrite(query: &str, tokens: &[Token], texts: &mut Texts) -> Result<String> {
             }
             Kind::Symbol if match_op(token).is_some() => write!(out, "= "),
             Kind::Word if token.is_in_braces => {
-                if before.is_some_and(|it| matches!(it.kind, Kind::String(_))) {
+                if before.is_some_and(|previous| matches!(previous.kind, Kind::String(_))) {
                     return unexpected(&format!(
                         "unexpected {:?} in label matching, expected \",\" or \"}}\"",
                         token.text
@@ -101,14 +101,14 @@ fn rewrite(query: &str, tokens: &[Token], texts: &mut Texts) -> Result<String> {
                 write!(out, "{} ", texts.add(token.text, MatchOp::Equal))
             }
             _ if token.is_any(&["["]) => {
-                let Some(length) = rest.iter().position(|it| it.is_any(&["]"])) else {
+                let Some(length) = rest.iter().position(|next| next.is_any(&["]"])) else {
                     return unexpected("unclosed left bracket");
                 };
                 at += length + 1;
                 write!(out, "[{}] ", range(query, &rest[..length])?)
             }
             _ if follows_operand && token.is_any(&["offset"]) && !rest.is_empty() => {
-                let signs = rest.iter().take_while(|it| it.is_any(&["+", "-"])).count();
+                let signs = rest.iter().take_while(|next| next.is_any(&["+", "-"])).count();
                 let length = rest.len().min(signs + tokens::closing(&rest[signs..]).unwrap_or(0) + 1);
                 at += length;
                 write!(out, "offset {:?} ", seconds(query, &rest[..length])?)

@@ -79,9 +79,9 @@ struct Times {
 
 impl Times {
     fn of(host: &Host, stretches: &[Stretch], windows: &Maintenance, period: &Range<i64>) -> Times {
-        let measured: Periods = stretches.iter().map(|it| it.time.clone()).collect();
+        let measured: Periods = stretches.iter().map(|stretch| stretch.time.clone()).collect();
         // If counters disagree, the host has answered one of them.
-        let up: Periods = stretches.iter().filter(|it| it.is_up).map(|it| it.time.clone()).collect();
+        let up: Periods = stretches.iter().filter(|stretch| stretch.is_up).map(|stretch| stretch.time.clone()).collect();
         let mut existed = Vec::new();
         let mut maintenance = Vec::new();
         for stay in &host.stays {
@@ -158,7 +158,7 @@ impl Readings {
     ) -> Result<(Vec<Stretch>, Option<String>), StorageError> {
         let is_linux = |series: &&Series| self.linux_counters.contains(series.labels.get("job"));
         let (linux, others): (Vec<_>, Vec<_>) = self.up.of(host).into_iter().partition(is_linux);
-        let jobs: BTreeSet<&str> = others.iter().map(|it| it.labels.get("job")).collect();
+        let jobs: BTreeSet<&str> = others.iter().map(|series| series.labels.get("job")).collect();
         let jobs = Vec::from_iter(jobs.into_iter().take(NAMED_MAX)).join(", ");
         let sources = [
             (linux, Meaning::Up, None),
@@ -173,7 +173,7 @@ impl Readings {
         let mut source = None;
         for (series, meaning, remark) in sources {
             let known = all.len();
-            let until = all.iter().map(|it| it.time.start).min().unwrap_or(*self.time.end());
+            let until = all.iter().map(|stretch| stretch.time.start).min().unwrap_or(*self.time.end());
             // The margin of `time` is no part of the period.
             if until <= self.time.start() + HOUR_MS {
                 break;
@@ -187,7 +187,7 @@ impl Readings {
                 let interval_ms = self.intervals_ms.get(one.labels.get("job")).copied();
                 let own = timeline::stretches(&pieces, interval_ms.unwrap_or(USUAL_INTERVAL_MS), self.now_ms);
                 all.extend(
-                    own.into_iter().map(|it| Stretch { time: it.time.start..it.time.end.min(until), ..it }),
+                    own.into_iter().map(|stretch| Stretch { time: stretch.time.start..stretch.time.end.min(until), ..stretch }),
                 );
             }
             if all.len() > known {
@@ -210,7 +210,7 @@ fn read(
         let from = pieces[*vague.start()].first_ms;
         let to = pieces[*vague.end()].last_ms;
         let mut finer = timeline::pieces(reader.read(series.part.id, from..=to, 0)?, meaning);
-        finer.retain(|it| it.last_ms >= from && it.first_ms <= to);
+        finer.retain(|piece| piece.last_ms >= from && piece.first_ms <= to);
         if !finer.is_empty() {
             pieces.splice(vague, finer);
         }

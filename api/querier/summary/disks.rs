@@ -71,7 +71,7 @@ pub(super) fn fill(querier: &Querier, hosts: &mut [Host], now_ms: i64) -> Result
         Ok(())
     })?;
     // This decides among the many disks without a number of days.
-    let used = |host: &Host| host.cells.get(USED.name).and_then(|it| it.number).unwrap_or_default();
+    let used = |host: &Host| host.cells.get(USED.name).and_then(|cell| cell.number).unwrap_or_default();
     hosts.sort_by(|one, other| used(other).total_cmp(&used(one)));
     Ok(())
 }
@@ -116,7 +116,7 @@ fn disks<'a>(
 ) -> Result<Vec<Disk<'a>>, StorageError> {
     let mut read = |all: &[&Series], mount_point: &str| {
         let mut days = Days::until(at_ms);
-        for series in all.iter().filter(|it| it.labels.get("mountpoint") == mount_point) {
+        for series in all.iter().filter(|series| series.labels.get("mountpoint") == mount_point) {
             days.add(reader.minima(series.part.id, at_ms - DAYS as i64 * DAY_MS..=at_ms)?);
         }
         Ok::<_, StorageError>(days)

@@ -34,7 +34,7 @@ pub(super) fn fill_system(querier: &Querier, hosts: &mut [Host], now_ms: i64) ->
         name => cells::text(name),
     })?;
     facts.of_labels(PROCESSORS, r#"node_cpu_seconds_total{mode="idle"}"#, |all| {
-        count(BTreeSet::from_iter(all.iter().map(|it| it.labels.get("cpu"))).len() as f64)
+        count(BTreeSet::from_iter(all.iter().map(|series| series.labels.get("cpu"))).len() as f64)
     })?;
     facts.of_value(RAM, "node_memory_MemTotal_bytes", |_, bytes| {
         cells::number(bytes, format!("{:.1} GiB", bytes / f64::from(1 << 30)))

@@ -47,7 +47,7 @@ impl Days {
             let begin = times[..end].partition_point(|time| *time <= slice_begins).min(end - 1);
             if let Some(last) = (begin..end).rfind(|at| !is_stale(values[*at])) {
                 let low =
-                    values[begin..end].iter().fold(values[last], |low, it| if *it < low { *it } else { low });
+                    values[begin..end].iter().fold(values[last], |low, value| if *value < low { *value } else { low });
                 self.note(times[begin], low, (times[last], values[last]));
             }
             end = begin;
@@ -110,7 +110,7 @@ impl Days {
         let highs = self
             .slice_lows
             .chunks(SLICES_PER_DAY)
-            .map(|day| day.iter().fold(f64::NAN, |high, it| high.max(*it)));
+            .map(|day| day.iter().fold(f64::NAN, |high, low| high.max(*low)));
         let ranges = highs.zip(self.lows).map(|(high, low)| high - low);
         lower_median(ranges.filter(|range| range.is_finite()).collect())
     }

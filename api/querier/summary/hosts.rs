@@ -55,12 +55,12 @@ pub(super) fn visible(querier: &Querier, left_since_ms: Option<i64>) -> Result<V
 
 fn former_stays(querier: &Querier, since: Timestamp) -> Result<Vec<(Name, Stay)>, StorageError> {
     let all: Vec<_> = querier.step(|state| {
-        state.former_nodes_from(&Name::first()).filter(|it| it.left > since).cloned().collect()
+        state.former_nodes_from(&Name::first()).filter(|former| former.left > since).cloned().collect()
     })?;
     let mut stays = Vec::new();
     for some in all.chunks(HOSTS_AT_ONCE) {
         querier.step(|state| {
-            for former in some.iter().filter(|it| (querier.sees)(state, Owner::Former(it))) {
+            for former in some.iter().filter(|former| (querier.sees)(state, Owner::Former(former))) {
                 let cluster = former.cluster.clone();
                 let labels = former.labels.clone();
                 let stay = Stay { cluster, labels, joined: former.joined, left: Some(former.left) };

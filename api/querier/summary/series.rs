@@ -58,7 +58,7 @@ impl ByHost {
     /// A series without an owner may have the label `node`, too. It counts only if it also names the host's cluster.
     pub(super) fn of<'a>(&'a self, host: &Host) -> Vec<&'a Series> {
         let is_own = |series: &&Series| {
-            host.stays.iter().any(|it| it.cluster.as_str() == series.labels.get("cluster"))
+            host.stays.iter().any(|stay| stay.cluster.as_str() == series.labels.get("cluster"))
         };
         self.0.get(host.name.as_str()).into_iter().flatten().filter(is_own).collect()
     }
@@ -82,7 +82,7 @@ pub(super) fn for_each_host(
             let mut reader = Reader::new(querier);
             workers.push(scope.spawn(move || some.iter_mut().try_for_each(|host| fill(&mut reader, host))));
         }
-        workers.into_iter().try_for_each(|it| it.join().unwrap_or_else(|cause| panic::resume_unwind(cause)))
+        workers.into_iter().try_for_each(|worker| worker.join().unwrap_or_else(|cause| panic::resume_unwind(cause)))
     })
 }
 

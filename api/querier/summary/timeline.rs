@@ -106,7 +106,7 @@ pub(super) fn vague(pieces: &[Piece]) -> Vec<RangeInclusive<usize>> {
     let mut steps: Vec<i64> = pieces.iter().filter_map(Piece::step_ms).collect();
     let middle = steps.len() / 2;
     let usual = if steps.is_empty() { return Vec::new() } else { *steps.select_nth_unstable(middle).1 };
-    let has_gap = |it: &Piece| it.last_ms - it.first_ms > (it.count - 1 + MISSING_MAX) * usual;
+    let has_gap = |piece: &Piece| piece.last_ms - piece.first_ms > (piece.count - 1 + MISSING_MAX) * usual;
     let mut ranges = Vec::<RangeInclusive<usize>>::new();
     for (at, piece) in pieces.iter().enumerate() {
         if piece.is_even || !(piece.is_mixed() || has_gap(piece)) {
@@ -147,12 +147,12 @@ fn step_ms(before: Option<&Piece>, piece: &Piece, after: Option<&Piece>, interva
         Some(own) if piece.is_even || piece.ups == 0 => Some(own),
         // Its mean is too long if it has a gap.
         Some(own) => {
-            let neighbours = before.into_iter().chain(after).filter(|it| it.ups == it.count);
+            let neighbours = before.into_iter().chain(after).filter(|neighbour| neighbour.ups == neighbour.count);
             Some(neighbours.filter_map(Piece::step_ms).max().map_or(own, |theirs| theirs.min(own)))
         }
         None => {
-            let gap_before = before.map(|it| piece.first_ms - it.last_ms);
-            gap_before.into_iter().chain(after.map(|it| it.first_ms - piece.last_ms)).min()
+            let gap_before = before.map(|previous| piece.first_ms - previous.last_ms);
+            gap_before.into_iter().chain(after.map(|next| next.first_ms - piece.last_ms)).min()
         }
     };
     step.filter(|step| (1..=STEP_MS_MAX.max(interval_ms)).contains(step)).unwrap_or(interval_ms)
@@ -221,15 +221,15 @@ mod tests {
         let mut rollups = Vec::<Rollup>::new();
         for (&time, &value) in samples.times.iter().zip(&samples.values) {
             match rollups.last_mut() {
-                Some(it) if it.first_ms / 1000 / width_s == time / 1000 / width_s => {
-                    let min = it.min.min(value);
-                    *it = Rollup {
+                Some(rollup) if rollup.first_ms / 1000 / width_s == time / 1000 / width_s => {
+                    let min = rollup.min.min(value);
+                    *rollup = Rollup {
                         last_ms: time,
                         last: value,
                         min,
-                        sum: it.sum + value,
-                        count: it.count + 1,
-                        ..*it
+                        sum: rollup.sum + value,
+                        count: rollup.count + 1,
+                        ..*rollup
                     };
                 }
                 _ => rollups.push(Rollup::of_sample(time, value)),
@@ -242,8 +242,8 @@ mod tests {
     fn sums(samples: &Samples, now_s: i64) -> [i64; 2] {
         let all = stretches(&pieces(samples, Meaning::Up), 10_000, now_s * 1000);
         [true, false].map(|is_up| {
-            let own = all.iter().filter(|it| it.is_up == is_up);
-            own.map(|it| it.time.end - it.time.start).sum::<i64>() / 1000
+            let own = all.iter().filter(|stretch| stretch.is_up == is_up);
+            own.map(|stretch| stretch.time.end - stretch.time.start).sum::<i64>() / 1000
         })
     }
 

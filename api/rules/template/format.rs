@@ -44,7 +44,7 @@ pub(super) fn printf(format: &str, arguments: &[Value]) -> Result<String, String
             |rest: &mut &str| take_while(rest, |c| c.is_ascii_digit()).parse().unwrap_or(0).min(DIGITS_MAX);
         let width = number(&mut rest);
         let precision = (!take_while(&mut rest, |c| c == '.').is_empty()).then(|| number(&mut rest));
-        if let Some((index, after)) = rest.strip_prefix('[').and_then(|it| it.split_once(']')) {
+        if let Some((index, after)) = rest.strip_prefix('[').and_then(|inner| inner.split_once(']')) {
             (next, rest, is_reordered) = (index.parse::<usize>().unwrap_or(0).wrapping_sub(1), after, true);
         }
         let mut chars = rest.chars();
@@ -60,7 +60,7 @@ pub(super) fn printf(format: &str, arguments: &[Value]) -> Result<String, String
         rest = chars.as_str();
     }
     out.add(rest)?;
-    let extra = arguments.get(next..).filter(|it| !it.is_empty() && !is_reordered);
+    let extra = arguments.get(next..).filter(|extra| !extra.is_empty() && !is_reordered);
     for (position, value) in extra.into_iter().flatten().enumerate() {
         out.add(format_args!(
             "{}{}={value}",
@@ -83,25 +83,25 @@ fn one(spec: &Spec<'_>, verb: char, value: &Value) -> Result<String, String> {
     let mut plain = Bounded::default();
     plain.add(value)?;
     let text = match (verb, value) {
-        ('v' | 'g' | 'G' | 'f' | 'F' | 'e' | 'E', Value::Float(it)) if !it.is_finite() => general(*it, None),
-        ('f' | 'F', Value::Float(it)) => format!("{it:.digits$}"),
-        ('e' | 'E', Value::Float(it)) => go_exponent(&format!("{it:.digits$e}")),
-        ('v' | 'g' | 'G', Value::Float(it)) => general(*it, spec.precision),
-        ('d' | 'v', Value::Int(it)) => {
-            signed(*it, format!("{:01$}", it.unsigned_abs(), spec.precision.unwrap_or(0)))
+        ('v' | 'g' | 'G' | 'f' | 'F' | 'e' | 'E', Value::Float(number)) if !number.is_finite() => general(*number, None),
+        ('f' | 'F', Value::Float(number)) => format!("{number:.digits$}"),
+        ('e' | 'E', Value::Float(number)) => go_exponent(&format!("{number:.digits$e}")),
+        ('v' | 'g' | 'G', Value::Float(number)) => general(*number, spec.precision),
+        ('d' | 'v', Value::Int(number)) => {
+            signed(*number, format!("{:01$}", number.unsigned_abs(), spec.precision.unwrap_or(0)))
         }
-        ('x' | 'X', Value::Int(it)) if spec.flags.contains('#') => {
-            signed(*it, format!("{:#x}", it.unsigned_abs()))
+        ('x' | 'X', Value::Int(number)) if spec.flags.contains('#') => {
+            signed(*number, format!("{:#x}", number.unsigned_abs()))
         }
-        ('x' | 'X', Value::Int(it)) => signed(*it, format!("{:x}", it.unsigned_abs())),
-        ('x' | 'X', Value::Text(it)) => it.bytes().map(|byte| format!("{byte:02x}")).collect(),
-        ('o', Value::Int(it)) => format!("{it:o}"),
-        ('b', Value::Int(it)) => format!("{it:b}"),
-        ('c', Value::Int(it)) => {
-            u32::try_from(*it).ok().and_then(char::from_u32).unwrap_or('\u{fffd}').to_string()
+        ('x' | 'X', Value::Int(number)) => signed(*number, format!("{:x}", number.unsigned_abs())),
+        ('x' | 'X', Value::Text(text)) => text.bytes().map(|byte| format!("{byte:02x}")).collect(),
+        ('o', Value::Int(number)) => format!("{number:o}"),
+        ('b', Value::Int(number)) => format!("{number:b}"),
+        ('c', Value::Int(number)) => {
+            u32::try_from(*number).ok().and_then(char::from_u32).unwrap_or('\u{fffd}').to_string()
         }
-        ('q', Value::Text(it)) => quoted(it),
-        ('s' | 'v', Value::Text(it)) => it.chars().take(spec.precision.unwrap_or(usize::MAX)).collect(),
+        ('q', Value::Text(text)) => quoted(text),
+        ('s' | 'v', Value::Text(text)) => text.chars().take(spec.precision.unwrap_or(usize::MAX)).collect(),
         ('T', _) => value.type_name().to_string(),
         ('v', _) | ('t', Value::Bool(_)) => plain.0,
         ('s', Value::Labels(_) | Value::Map(_) | Value::Time(_) | Value::Duration(_)) => plain.0,
@@ -155,7 +155,7 @@ pub(super) fn general(value: f64, precision: Option<usize>) -> String {
     if exponent < -4 || exponent >= precision.map_or(6, |digits| digits as i64) {
         return go_exponent(&format!("{digits}e{exponent}"));
     }
-    let decimals = digits.split_once('.').map_or(0, |(_, it)| it.len()) as i64 - exponent;
+    let decimals = digits.split_once('.').map_or(0, |(_, fraction)| fraction.len()) as i64 - exponent;
     format!("{value:.*}", decimals.max(0) as usize)
 }
 

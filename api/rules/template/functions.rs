@@ -71,10 +71,10 @@ pub(super) fn call(context: &Context<'_>, name: &str, arguments: &[Value]) -> Re
     Ok(match (name, arguments) {
         ("not", [value]) => Value::Bool(!value.is_true()),
         ("len", [value]) => Value::Int(value.len()? as i64),
-        ("index", [value, keys @ ..]) => keys.iter().try_fold(value.clone(), |it, key| index(&it, key))?,
+        ("index", [value, keys @ ..]) => keys.iter().try_fold(value.clone(), |container, key| index(&container, key))?,
         ("slice", [value, bounds @ ..]) => slice(value, bounds)?,
         ("eq", [left, others @ ..]) => Value::Bool(
-            others.iter().try_fold(false, |any, it| is(left, it, &[Ordering::Equal]).map(|is| any || is))?,
+            others.iter().try_fold(false, |any, right| is(left, right, &[Ordering::Equal]).map(|is| any || is))?,
         ),
         ("ne", [left, right]) => Value::Bool(!is(left, right, &[Ordering::Equal])?),
         ("lt", [left, right]) => Value::Bool(is(left, right, &[Ordering::Less])?),
@@ -88,7 +88,7 @@ pub(super) fn call(context: &Context<'_>, name: &str, arguments: &[Value]) -> Re
         ("urlquery" | "urlQueryEscape", all) => query_escaped(&print(all, false)?).into(),
         ("first", [Value::Samples(samples)]) => samples
             .first()
-            .map(|it| Value::Sample(it.0.clone(), it.1))
+            .map(|sample| Value::Sample(sample.0.clone(), sample.1))
             .ok_or("`first` got a query without results")?,
         ("label", [name, Value::Sample(labels, _)]) => labels.get(name.text()?).into(),
         ("value", [Value::Sample(_, value)]) => Value::Float(*value),
@@ -157,7 +157,7 @@ fn index(value: &Value, key: &Value) -> Result<Value, String> {
         (Value::Samples(samples), Value::Int(at)) => {
             let sample = usize::try_from(*at).ok().and_then(|at| samples.get(at));
             sample
-                .map(|it| Value::Sample(it.0.clone(), it.1))
+                .map(|sample| Value::Sample(sample.0.clone(), sample.1))
                 .ok_or_else(|| format!("there is no result {at}"))
         }
         _ => Err(format!("{} has no index of type {}", value.type_name(), key.type_name())),
@@ -166,11 +166,11 @@ fn index(value: &Value, key: &Value) -> Result<Value, String> {
 
 fn slice(value: &Value, bounds: &[Value]) -> Result<Value, String> {
     let bound =
-        |at: usize, default| bounds.get(at).map_or(Ok(default), |it| it.number().map(|it| it as usize));
+        |at: usize, default| bounds.get(at).map_or(Ok(default), |bound| bound.number().map(|number| number as usize));
     let range = bound(0, 0)?..bound(1, value.len()?)?;
     let part = match value {
         Value::Text(text) => text.get(range).map(Value::from),
-        Value::Samples(samples) => samples.get(range).map(|it| Value::Samples(it.into())),
+        Value::Samples(samples) => samples.get(range).map(|slice| Value::Samples(slice.into())),
         other => return Err(other.is_no("list")),
     };
     part.ok_or_else(|| "`slice` reaches beyond the end".to_string())
@@ -179,18 +179,18 @@ fn slice(value: &Value, bounds: &[Value]) -> Result<Value, String> {
 fn args(all: &[Value]) -> Result<Value, String> {
     if all
         .iter()
-        .any(|it| matches!(it, Value::Map(map) if map.values().any(|it| matches!(it, Value::Map(_)))))
+        .any(|argument| matches!(argument, Value::Map(map) if map.values().any(|inner| matches!(inner, Value::Map(_)))))
     {
         return Err("`args` is nested too deeply".to_string());
     }
-    Ok(Value::Map(Rc::new(all.iter().enumerate().map(|(at, it)| (format!("arg{at}"), it.clone())).collect())))
+    Ok(Value::Map(Rc::new(all.iter().enumerate().map(|(at, argument)| (format!("arg{at}"), argument.clone())).collect())))
 }
 
 /// Unless it `always_spaces`, a blank comes only between two values that are no texts.
 fn print(all: &[Value], always_spaces: bool) -> Result<String, String> {
     let mut out = Bounded::default();
     for (position, value) in all.iter().enumerate() {
-        let is_text = |it: &Value| matches!(it, Value::Text(_));
+        let is_text = |value: &Value| matches!(value, Value::Text(_));
         let has_blank = position > 0 && (always_spaces || !is_text(value) && !is_text(&all[position - 1]));
         out.add(format_args!("{}{value}", if has_blank { " " } else { "" }))?;
     }
@@ -242,7 +242,7 @@ fn title(text: &str) -> String {
 
 fn split_port(text: &str) -> Option<(&str, &str)> {
     let (host, port) = text.rsplit_once(':')?;
-    let in_brackets = host.strip_prefix('[').and_then(|it| it.strip_suffix(']'));
+    let in_brackets = host.strip_prefix('[').and_then(|inner| inner.strip_suffix(']'));
     Some((in_brackets.or((!host.contains([':', '[', ']'])).then_some(host))?, port))
 }
 

@@ -22,16 +22,16 @@ fn with_prefix(mut value: f64, prefixes: [&str; 8], next: impl Fn(f64) -> Option
 
 pub(super) fn metric(value: f64) -> String {
     if value.abs() < 1.0 {
-        return with_prefix(value, SMALL, |it| (it.abs() < 1.0).then_some(it * 1000.0));
+        return with_prefix(value, SMALL, |number| (number.abs() < 1.0).then_some(number * 1000.0));
     }
-    with_prefix(value, ["k", "M", "G", "T", "P", "E", "Z", "Y"], |it| {
-        (it.abs() >= 1000.0).then_some(it / 1000.0)
+    with_prefix(value, ["k", "M", "G", "T", "P", "E", "Z", "Y"], |number| {
+        (number.abs() >= 1000.0).then_some(number / 1000.0)
     })
 }
 
 pub(super) fn binary(value: f64) -> String {
     let prefixes = ["ki", "Mi", "Gi", "Ti", "Pi", "Ei", "Zi", "Yi"];
-    with_prefix(value, prefixes, |it| (it.abs() >= 1024.0).then_some(it / 1024.0))
+    with_prefix(value, prefixes, |number| (number.abs() >= 1024.0).then_some(number / 1024.0))
 }
 
 pub(super) fn percentage(value: f64) -> String {
@@ -69,8 +69,8 @@ pub(super) fn go_duration(seconds: f64) -> String {
 
 /// Prometheus keeps only the milliseconds.
 pub(super) fn to_time(seconds: f64) -> Result<Timestamp, String> {
-    let nanos = Some(seconds * 1e9).filter(|it| it.abs() < i64::MAX as f64);
-    let time = nanos.and_then(|it| Timestamp::from_millisecond(it as i64 / 1_000_000).ok());
+    let nanos = Some(seconds * 1e9).filter(|nanos| nanos.abs() < i64::MAX as f64);
+    let time = nanos.and_then(|nanos| Timestamp::from_millisecond(nanos as i64 / 1_000_000).ok());
     time.ok_or_else(|| format!("{} is no time", general(seconds, None)))
 }
 

@@ -114,14 +114,14 @@ impl<'a> Parser<'a> {
 
     fn action(&mut self) -> Result<Option<Node>, String> {
         if let Some(block) = self.block_word() {
-            return self.nested(|it| it.block(block)).map(Some);
+            return self.nested(|parser| parser.block(block)).map(Some);
         }
         let is_block = self.keyword("block");
         if is_block || self.keyword("define") {
             let name = self.quoted()?;
             let argument = if is_block { Some(self.pipeline()?) } else { None };
             self.close()?;
-            self.nested(|it| it.define(&name))?;
+            self.nested(|parser| parser.define(&name))?;
             return Ok(is_block.then_some(Node::Call(name, argument)));
         }
         let node = if self.keyword("template") {
@@ -163,7 +163,7 @@ impl<'a> Parser<'a> {
             Stop::Nothing => return Err("an `end` is missing".to_string()),
             Stop::End => Vec::new(),
             // `else if` shares the `end`.
-            Stop::Else if let Some(next) = self.block_word() => vec![self.nested(|it| it.block(next))?],
+            Stop::Else if let Some(next) = self.block_word() => vec![self.nested(|parser| parser.block(next))?],
             Stop::Else => {
                 self.close()?;
                 self.until_end()?

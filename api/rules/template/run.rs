@@ -118,7 +118,7 @@ impl<'a> Run<'a> {
                     .defined
                     .get(name)
                     .ok_or_else(|| format!("there is no template `{name}`"))?;
-                let dot = argument.as_ref().map_or(Ok(Value::Nil), |it| self.pipeline(it, dot))?;
+                let dot = argument.as_ref().map_or(Ok(Value::Nil), |argument| self.pipeline(argument, dot))?;
                 let outer = std::mem::replace(&mut self.variables, vec![("$", dot.clone())]);
                 self.list(body, &dot)?;
                 self.variables = outer;
@@ -188,9 +188,9 @@ impl<'a> Run<'a> {
             Term::Function(name) => self.call(name, &std::mem::take(&mut arguments))?,
             Term::Dot => dot.clone(),
             Term::Nil => Value::Nil,
-            Term::Bool(it) => Value::Bool(*it),
-            Term::Int(it) => Value::Int(*it),
-            Term::Float(it) => Value::Float(*it),
+            Term::Bool(flag) => Value::Bool(*flag),
+            Term::Int(number) => Value::Int(*number),
+            Term::Float(number) => Value::Float(*number),
             Term::Text(text) => text.as_str().into(),
             Term::Variable(name) => self.variable(name)?.clone(),
             Term::Pipeline(pipeline) => self.pipeline(pipeline, dot)?,

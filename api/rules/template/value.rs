@@ -39,9 +39,9 @@ impl Value {
     pub(super) fn is_true(&self) -> bool {
         match self {
             Value::Nil => false,
-            Value::Bool(it) => *it,
-            Value::Int(it) => *it != 0,
-            Value::Float(it) | Value::Duration(it) => *it != 0.0,
+            Value::Bool(flag) => *flag,
+            Value::Int(number) => *number != 0,
+            Value::Float(number) | Value::Duration(number) => *number != 0.0,
             Value::Sample(..) | Value::Time(_) => true,
             other => other.len().is_ok_and(|len| len > 0),
         }
@@ -80,8 +80,8 @@ impl Value {
     /// A text counts if it is a number.
     pub(super) fn number(&self) -> Result<f64, String> {
         match self {
-            Value::Int(it) => Ok(*it as f64),
-            Value::Float(it) | Value::Duration(it) => Ok(*it),
+            Value::Int(number) => Ok(*number as f64),
+            Value::Float(number) | Value::Duration(number) => Ok(*number),
             Value::Text(text) => text.parse().map_err(|_| format!("`{text:.40}` is no number")),
             other => Err(other.is_no("number")),
         }
@@ -115,7 +115,7 @@ impl Value {
                     parts
                         .iter()
                         .find(|(part, _)| *part == name)
-                        .map_or(time.year().into(), |(_, it)| (*it).into()),
+                        .map_or(time.year().into(), |(_, number)| (*number).into()),
                 )
             }
             (Value::Time(time), "Add", [by]) => {
@@ -134,13 +134,13 @@ impl Value {
     pub(super) fn entries(&self) -> Result<Box<dyn Iterator<Item = (Value, Value)> + '_>, String> {
         Ok(match self {
             Value::Nil => Box::new(std::iter::empty()),
-            Value::Int(count) => Box::new((0..*count).map(|it| (Value::Int(it), Value::Int(it)))),
+            Value::Int(count) => Box::new((0..*count).map(|index| (Value::Int(index), Value::Int(index)))),
             Value::Labels(labels) => Box::new(labels.iter().map(|(name, value)| (name.into(), value.into()))),
             Value::Map(map) => {
                 Box::new(map.iter().map(|(name, value)| (name.as_str().into(), value.clone())))
             }
             Value::Samples(samples) => Box::new(
-                (0..).zip(samples.iter()).map(|(at, it)| (Value::Int(at), Value::Sample(it.0.clone(), it.1))),
+                (0..).zip(samples.iter()).map(|(at, sample)| (Value::Int(at), Value::Sample(sample.0.clone(), sample.1))),
             ),
             other => return Err(other.is_no("list")),
         })
@@ -166,9 +166,9 @@ impl fmt::Display for Value {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Value::Nil => f.write_str("<nil>"),
-            Value::Bool(it) => it.fmt(f),
-            Value::Int(it) => it.fmt(f),
-            Value::Float(it) => f.write_str(&format::general(*it, None)),
+            Value::Bool(flag) => flag.fmt(f),
+            Value::Int(number) => number.fmt(f),
+            Value::Float(number) => f.write_str(&format::general(*number, None)),
             Value::Text(text) => f.write_str(text),
             Value::Sample(labels, value) => {
                 write!(f, "{{{} {}}}", Value::Labels(labels.clone()), Value::Float(*value))

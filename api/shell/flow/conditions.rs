@@ -14,11 +14,11 @@ const NEED_VALUE: [&str; 14] =
 impl Flow {
     /// Follows the arguments of `test`, as they are written.
     pub(super) fn test(&mut self, arguments: &[&str], known: Known) -> Outcome {
-        if arguments.len() > 3 && !arguments.iter().any(|it| matches!(*it, "\\(" | "'('" | "\"(\"")) {
-            if let Some(at) = arguments.iter().position(|it| *it == "-o") {
+        if arguments.len() > 3 && !arguments.iter().any(|argument| matches!(*argument, "\\(" | "'('" | "\"(\"")) {
+            if let Some(at) = arguments.iter().position(|argument| *argument == "-o") {
                 return self.test(&arguments[..at], known).or(|known| self.test(&arguments[at + 1..], known));
             }
-            if let Some(at) = arguments.iter().position(|it| *it == "-a") {
+            if let Some(at) = arguments.iter().position(|argument| *argument == "-a") {
                 return self
                     .test(&arguments[..at], known)
                     .and(|known| self.test(&arguments[at + 1..], known));

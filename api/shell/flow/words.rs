@@ -35,7 +35,7 @@ pub(super) fn unquoted_pieces(word: &str) -> Option<Vec<WordPiece>> {
     let mut pieces = Vec::new();
     for outer in word::parse(word, &ParserOptions::default()).ok()? {
         match outer.piece {
-            WordPiece::DoubleQuotedSequence(inner) => pieces.extend(inner.into_iter().map(|it| it.piece)),
+            WordPiece::DoubleQuotedSequence(inner) => pieces.extend(inner.into_iter().map(|part| part.piece)),
             piece => pieces.push(piece),
         }
     }

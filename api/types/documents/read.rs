@@ -220,9 +220,9 @@ mod tests {
         let policy = serde_json::json!({"cluster": "a", "min": 0, "max": 1, "deploy": "b", "rules": null, "balancers": null});
         assert!(
             read::<crate::ScalingPolicy>(policy)
-                .is_ok_and(|it| it.rules.is_empty() && it.balancers.is_empty())
+                .is_ok_and(|policy| policy.rules.is_empty() && policy.balancers.is_empty())
         );
         let schedule = serde_json::json!({"every": "1h", "job": "a", "with": null});
-        assert!(read::<crate::Schedule>(schedule).is_ok_and(|it| it.with.is_empty()));
+        assert!(read::<crate::Schedule>(schedule).is_ok_and(|schedule| schedule.with.is_empty()));
     }
 }

@@ -158,7 +158,7 @@ impl Check {
             node,
             counter,
             ok: failure.is_none(),
-            absent: failure.is_none() && definition.is_some_and(|it| Check::says_absent(it, status)),
+            absent: failure.is_none() && definition.is_some_and(|counter| Check::says_absent(counter, status)),
             last: Some(status.last.into()),
             failure,
             warning,
@@ -178,8 +178,8 @@ impl Check {
     /// Whether the last output of a script with `parse: metrics` said that the host does not have what it reads.
     pub fn says_absent(counter: &rscaler_model::Counter, status: &rscaler_model::CheckStatus) -> bool {
         let is_labelled_script = matches!(counter.source, CounterSource::Ssh(_)) && counter.is_labelled();
-        let output = status.output.as_ref().filter(|it| it.exit_code == Some(0));
-        is_labelled_script && output.is_some_and(|it| Check::is_absent_output(&it.stdout))
+        let output = status.output.as_ref().filter(|output| output.exit_code == Some(0));
+        is_labelled_script && output.is_some_and(|output| Check::is_absent_output(&output.stdout))
     }
 
     /// Whether such a script has printed the line `# ABSENT`, and nothing but comments.

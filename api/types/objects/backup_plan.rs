@@ -113,12 +113,12 @@ impl Document for BackupPlan {
             every,
             keep: plan.keep,
             directory,
-            bucket: bucket.map(|it| it.name.clone()),
-            prefix: bucket.map(|it| it.prefix.clone()).filter(|prefix| !prefix.is_empty()),
-            region: bucket.map(|it| it.region.clone()),
-            endpoint_url: bucket.and_then(|it| it.endpoint_url.clone()),
-            credentials: bucket.and_then(|it| it.credentials.as_ref().map(Into::into)),
-            ca: bucket.and_then(|it| it.ca.as_ref().map(Into::into)),
+            bucket: bucket.map(|bucket| bucket.name.clone()),
+            prefix: bucket.map(|bucket| bucket.prefix.clone()).filter(|prefix| !prefix.is_empty()),
+            region: bucket.map(|bucket| bucket.region.clone()),
+            endpoint_url: bucket.and_then(|bucket| bucket.endpoint_url.clone()),
+            credentials: bucket.and_then(|bucket| bucket.credentials.as_ref().map(Into::into)),
+            ca: bucket.and_then(|bucket| bucket.ca.as_ref().map(Into::into)),
         }
     }
 }

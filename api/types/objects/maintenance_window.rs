@@ -137,7 +137,7 @@ impl Document for MaintenanceWindow {
         };
         let recurs = self.cron.is_some() || self.time_zone.is_some() || self.length.is_some();
         let time = |time: Option<Time>, field, default| {
-            time.map(|it| it.0)
+            time.map(|time| time.0)
                 .or(recurs.then_some(default))
                 .ok_or_else(|| wrong(field, "this field is needed"))
         };
@@ -168,7 +168,7 @@ impl Document for MaintenanceWindow {
     fn show(window: &rscaler_model::MaintenanceWindow) -> Self {
         let recurrence = window.recurrence.as_ref();
         let ScheduleTimes { cron, time_zone, .. } =
-            recurrence.map(|it| ScheduleTimes::of(&it.times)).unwrap_or_default();
+            recurrence.map(|recurrence| ScheduleTimes::of(&recurrence.times)).unwrap_or_default();
         let unless =
             |time: Timestamp, default| (recurrence.is_none() || time != default).then(|| time.into());
         let mut shown = MaintenanceWindow {
@@ -181,7 +181,7 @@ impl Document for MaintenanceWindow {
             to: unless(window.to, FOR_GOOD),
             cron,
             time_zone,
-            length: recurrence.map(|it| it.length.into()),
+            length: recurrence.map(|recurrence| recurrence.length.into()),
             reason: window.reason.clone(),
             only: window.only.map(Into::into),
         };

@@ -61,7 +61,7 @@ impl NamedServer {
                 ));
             }
         };
-        let server = server.map(|it| NamedServer::listed_name(pack.as_str(), &it));
+        let server = server.map(|server| NamedServer::listed_name(pack.as_str(), &server));
         let (ca, timeout) = (ca.map(Into::into), timeout.map(|span| span.0));
         Ok(rscaler_model::NamedServer {
             pack,

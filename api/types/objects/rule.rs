@@ -18,7 +18,7 @@ pub(super) fn cluster_selectors(texts: &[String], errors: &mut Vec<FieldError>) 
 }
 
 pub(super) fn show_clusters(clusters: &[ClusterSelector]) -> Vec<String> {
-    clusters.iter().map(|it| it.name().map_or("*", Name::as_str).to_string()).collect()
+    clusters.iter().map(|cluster| cluster.name().map_or("*", Name::as_str).to_string()).collect()
 }
 
 pub(super) fn is_zero(position: &u32) -> bool {

@@ -9,10 +9,10 @@ use crate::{JvmFault, PortFault};
 pub fn jvm_faults(detail: &str) -> Vec<JvmFault> {
     JvmNote::read_all(detail)
         .into_iter()
-        .map(|it| JvmFault {
-            jvm: it.jvm.to_string(),
-            unreachable: it.unreachable,
-            reason: it.reason.to_string(),
+        .map(|note| JvmFault {
+            jvm: note.jvm.to_string(),
+            unreachable: note.unreachable,
+            reason: note.reason.to_string(),
         })
         .collect()
 }

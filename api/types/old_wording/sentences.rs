@@ -128,7 +128,7 @@ pub fn summary(action: &Action) -> Option<String> {
 
 /// What a machine waits for, without the words that every refused launch begins with.
 pub fn machine_wait(stored: &str) -> String {
-    reason(NoCapacity::read(stored).map_or(stored, |it| it.0))
+    reason(NoCapacity::read(stored).map_or(stored, |no_capacity| no_capacity.0))
 }
 
 /// Why a cluster was scaled, in the past tense and with the measured value first.

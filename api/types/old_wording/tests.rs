@@ -53,7 +53,7 @@ fn a_comparison_is_rounded_only_if_it_stays_true() {
 fn each_jvm_of_a_reading_has_its_own_fault() {
     let faults = jvm_faults("jvm `kafka`: no such MBean; a; jvm `tomcat` does not answer: h:1: refused");
     let faults =
-        Vec::from_iter(faults.iter().map(|it| (it.jvm.as_str(), it.unreachable, it.reason.as_str())));
+        Vec::from_iter(faults.iter().map(|fault| (fault.jvm.as_str(), fault.unreachable, fault.reason.as_str())));
     assert_eq!(faults, [("kafka", false, "no such MBean; a"), ("tomcat", true, "h:1: refused")]);
     assert_eq!(jvm_faults("exit code 1: jvm `a`: b"), []);
 }

@@ -122,7 +122,7 @@ impl From<&rscaler_model::Evidence> for Evidence {
         Evidence {
             counter: evidence.series.counter.to_string(),
             node: Some(&*evidence.series.node)
-                .filter(|it| rscaler_model::cluster_of_place(it).is_none())
+                .filter(|place| rscaler_model::cluster_of_place(place).is_none())
                 .unwrap_or_default()
                 .to_string(),
             jvm: evidence.series.jvm.as_deref().map(str::to_string),

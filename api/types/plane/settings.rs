@@ -82,7 +82,7 @@ impl Settings {
             escalate: settings
                 .escalate
                 .as_ref()
-                .map(|it| Escalation { after: it.after.into(), to: it.to.clone() }),
+                .map(|escalation| Escalation { after: escalation.after.into(), to: escalation.to.clone() }),
             public_url: settings.public_url.clone(),
             stall_grace: settings.stall_grace.map(Span::from),
             routes: settings
@@ -112,7 +112,7 @@ impl From<Settings> for rscaler_model::Settings {
             repeat: settings.repeat.map(Into::into),
             escalate: settings
                 .escalate
-                .map(|it| rscaler_model::Escalation { after: it.after.into(), to: it.to }),
+                .map(|escalation| rscaler_model::Escalation { after: escalation.after.into(), to: escalation.to }),
             public_url: settings.public_url,
             stall_grace: settings.stall_grace.map(Into::into),
             routes: settings.routes.into_iter().map(|(name, route)| (name, route.0)).collect(),

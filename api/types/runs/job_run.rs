@@ -149,14 +149,14 @@ pub struct LeftOutNode {
 }
 
 impl From<&rscaler_model::LeftOut> for LeftOutNode {
-    fn from(it: &rscaler_model::LeftOut) -> LeftOutNode {
-        let reason = match it.stage {
-            _ if it.reason == Some(LeftOutFor::Cordoned) => "it is cordoned",
-            _ if it.reason == Some(LeftOutFor::Muted) => "it is muted",
-            _ if it.reason == Some(LeftOutFor::Unreachable) => {
+    fn from(left_out: &rscaler_model::LeftOut) -> LeftOutNode {
+        let reason = match left_out.stage {
+            _ if left_out.reason == Some(LeftOutFor::Cordoned) => "it is cordoned",
+            _ if left_out.reason == Some(LeftOutFor::Muted) => "it is muted",
+            _ if left_out.reason == Some(LeftOutFor::Unreachable) => {
                 "it does not answer or is unhealthy, and gets this release before it serves again"
             }
-            _ if it.reason == Some(LeftOutFor::OtherCluster) => {
+            _ if left_out.reason == Some(LeftOutFor::OtherCluster) => {
                 "it is not in the cluster that the start has chosen"
             }
             MachineStage::Leaving => "it is being removed",
@@ -165,7 +165,7 @@ impl From<&rscaler_model::LeftOut> for LeftOutNode {
             }
             _ => "it is still being set up",
         };
-        LeftOutNode { step: it.step, node: it.node.clone(), reason: reason.to_string() }
+        LeftOutNode { step: left_out.step, node: left_out.node.clone(), reason: reason.to_string() }
     }
 }
 

@@ -477,7 +477,7 @@ impl Run {
         let step = |(step, action): (&rscaler_model::RunStep, &Option<Arc<rscaler_model::Action>>)| RunStep {
             action: step.action.clone(),
             kind: action.as_ref().map_or("", |action| action.kind.as_str()).to_string(),
-            title: action.as_ref().map_or_else(String::new, |it| step_title(step.action.as_ref(), it)),
+            title: action.as_ref().map_or_else(String::new, |action| step_title(step.action.as_ref(), action)),
             summary: action.as_ref().map_or_else(String::new, |action| action.summary()),
             details: None,
             stdin_bytes: None,

@@ -295,7 +295,7 @@ impl Task {
             action: step.and_then(|step| step.action.clone()),
             kind: action.map_or("", |action| action.kind.as_str()).to_string(),
             title: action
-                .map_or_else(String::new, |it| step_title(step.and_then(|it| it.action.as_ref()), it)),
+                .map_or_else(String::new, |action| step_title(step.and_then(|step| step.action.as_ref()), action)),
             summary: action.map_or_else(String::new, rscaler_model::Action::summary),
             node: task.node.clone(),
             state: task.state.into(),

@@ -33,7 +33,7 @@ pub(super) struct Edition {
 
 impl Edition {
     pub(super) fn new(version: &'static str, documents: impl Iterator<Item = Value>) -> Edition {
-        Edition { version, documents: documents.filter_map(|it| normalized(&it)).collect() }
+        Edition { version, documents: documents.filter_map(|document| normalized(&document)).collect() }
     }
 
     /// Whether its objects got no reference to their pack.
@@ -54,7 +54,7 @@ impl Edition {
     }
 
     fn find(&self, kind: &str, member: &str) -> Option<&Value> {
-        self.documents.iter().find(|it| it["kind"] == kind && it["name"] == member)
+        self.documents.iter().find(|document| document["kind"] == kind && document["name"] == member)
     }
 }
 

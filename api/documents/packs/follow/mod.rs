@@ -54,7 +54,7 @@ pub fn names_a_pack(object: &Object) -> bool {
 /// Whether the object has all that this release ships. This is much quicker than [`compare`].
 pub fn is_current(object: &Object) -> bool {
     let reference = object.meta.labels.get(REFERENCE).and_then(|text| Reference::parse(text));
-    reference.is_some_and(|it| it.version == VERSION)
+    reference.is_some_and(|reference| reference.version == VERSION)
 }
 
 /// Says what is wrong with the labels that tie an object to a pack.
@@ -68,7 +68,7 @@ pub fn mistake_in_labels(kind: Kind, labels: &BTreeMap<String, String>) -> Optio
         }
     }
     let reference = Reference::parse(labels.get(REFERENCE)?);
-    if reference.is_some_and(|it| it.is_known(kind)) {
+    if reference.is_some_and(|reference| reference.is_known(kind)) {
         return None;
     }
     Some(format!(
@@ -97,8 +97,8 @@ impl Reference<'_> {
 }
 
 fn pack_of(kind: &str, member: &str) -> Option<&'static str> {
-    let is_it = |it: &super::Member| it.document["kind"] == kind && it.name() == member;
-    super::shipped().find(|pack| pack.members().iter().any(is_it)).map(|pack| pack.name)
+    let is_member = |candidate: &super::Member| candidate.document["kind"] == kind && candidate.name() == member;
+    super::shipped().find(|pack| pack.members().iter().any(is_member)).map(|pack| pack.name)
 }
 
 fn is_pinned(labels: &BTreeMap<String, String>) -> bool {

@@ -7,7 +7,7 @@ use super::*;
 use crate::packs;
 
 fn shipped_in(version: &str, kind: &str, member: &str) -> Value {
-    EDITIONS.iter().find(|it| it.version == version).unwrap().document(kind, member, member).unwrap()
+    EDITIONS.iter().find(|edition| edition.version == version).unwrap().document(kind, member, member).unwrap()
 }
 
 /// Today's editions, and a later one in which a trigger has changed.
@@ -45,15 +45,15 @@ fn the_packs_of_each_release_are_recorded() {
     let manual = include_str!("../../../../docs/operate/upgrade.md");
     let rows = manual.lines().filter(|line| line.contains(", checkpoint "));
     let versions: Vec<&str> =
-        rows.filter_map(|row| row.split(' ').nth(1)).filter(|it| *it != "0.1.0").collect();
-    assert_eq!(Vec::from_iter(EDITIONS.iter().rev().map(|it| it.version)), versions);
+        rows.filter_map(|row| row.split(' ').nth(1)).filter(|version| *version != "0.1.0").collect();
+    assert_eq!(Vec::from_iter(EDITIONS.iter().rev().map(|edition| edition.version)), versions);
 }
 
 #[test]
 fn an_object_follows_in_each_field_that_nobody_has_edited() {
-    let editions = with_later("disk-filling", |it| {
-        it["expr"] = json!("up unless ALERTS{alertname=\"disk-filling\"}");
-        it["annotations"]["runbook"] = json!("later");
+    let editions = with_later("disk-filling", |document| {
+        document["expr"] = json!("up unless ALERTS{alertname=\"disk-filling\"}");
+        document["annotations"]["runbook"] = json!("later");
     });
     let mut own = shipped_in(VERSION, "trigger", "disk-filling");
     packs::rename(&mut own, "disk-filling-web");
@@ -71,9 +71,9 @@ fn an_object_follows_in_each_field_that_nobody_has_edited() {
 
 #[test]
 fn a_conflict_stays_known_until_a_person_decides() {
-    let editions = with_later("memory", |it| {
-        it["for"] = json!("7m");
-        it["description"] = json!("later");
+    let editions = with_later("memory", |document| {
+        document["for"] = json!("7m");
+        document["description"] = json!("later");
     });
     let mut own = shipped_in(VERSION, "trigger", "memory");
     own["for"] = json!("1h");
@@ -91,7 +91,7 @@ fn a_conflict_stays_known_until_a_person_decides() {
 
 #[test]
 fn a_trigger_with_own_steps_never_changes_by_itself() {
-    let editions = with_later("memory", |it| it["for"] = json!("7m"));
+    let editions = with_later("memory", |document| document["for"] = json!("7m"));
     let plain = shipped_in(VERSION, "trigger", "memory");
     let mut with_job = plain.clone();
     with_job["job"] = json!("restart");

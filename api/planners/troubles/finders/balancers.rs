@@ -41,7 +41,7 @@ pub(super) fn find(balancers: &[Balancer], failure: Option<&ScalingFailure>) -> 
             failure: failure.clone(),
         });
     }
-    if let Some(run) = balancers.iter().find(|it| it.lags()).and_then(|it| it.record.run) {
+    if let Some(run) = balancers.iter().find(|balancer| balancer.lags()).and_then(|balancer| balancer.record.run) {
         causes.push(Cause::BalancersLag { balancers: ids(balancers, Balancer::lags), run });
     }
     if balancers.iter().any(Balancer::keeps_differing) {
@@ -51,7 +51,7 @@ pub(super) fn find(balancers: &[Balancer], failure: Option<&ScalingFailure>) -> 
 }
 
 fn ids(balancers: &[Balancer], matches: fn(&Balancer) -> bool) -> Vec<BalancerId> {
-    balancers.iter().filter(|it| matches(it)).map(|it| it.record.id.clone()).collect()
+    balancers.iter().filter(|balancer| matches(balancer)).map(|balancer| balancer.record.id.clone()).collect()
 }
 
 #[cfg(test)]
@@ -77,11 +77,11 @@ mod tests {
         let last = ScalingFailure { run: None, reason: "why".to_string() };
         let failure = RepeatedFailure { last: last.clone(), at: Elapsed(0), count: 1 };
         let all = [
-            balancer("corrected", 60, |it| it.baseline.corrections = 1),
-            balancer("reloading", 1, |it| it.run = Some(RunId(1))),
-            balancer("slow", 60, |it| it.run = Some(RunId(2))),
-            balancer("dead", 60, |it| it.failure = Some(failure)),
-            balancer("edited", 60, |it| it.baseline.corrections = 2),
+            balancer("corrected", 60, |balancer| balancer.baseline.corrections = 1),
+            balancer("reloading", 1, |balancer| balancer.run = Some(RunId(1))),
+            balancer("slow", 60, |balancer| balancer.run = Some(RunId(2))),
+            balancer("dead", 60, |balancer| balancer.failure = Some(failure)),
+            balancer("edited", 60, |balancer| balancer.baseline.corrections = 2),
         ];
         let found = find(&all, Some(&last));
         assert!(matches!(&found[0], Cause::BalancersFail { balancers, .. } if *balancers == [id("dead")]));

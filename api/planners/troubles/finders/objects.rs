@@ -78,7 +78,7 @@ pub fn find(objects: &Objects) -> Vec<Trouble> {
     }
     for (profile, withdrawals) in &objects.withdrawals {
         troubles.extend(
-            of_limits(withdrawals).into_iter().map(|it| Trouble::new(it).about(Kind::Ec2Profile, profile)),
+            of_limits(withdrawals).into_iter().map(|cause| Trouble::new(cause).about(Kind::Ec2Profile, profile)),
         );
     }
     if objects.bytes * 100 > objects.bytes_max * BUDGET_PERCENT_MAX {
@@ -87,14 +87,14 @@ pub fn find(objects: &Objects) -> Vec<Trouble> {
             bytes_max: objects.bytes_max,
         }));
     }
-    for schedule in objects.schedules.iter().filter(|it| has_missed_a_time(it)) {
+    for schedule in objects.schedules.iter().filter(|schedule| has_missed_a_time(schedule)) {
         troubles.push(
             Trouble::new(Cause::ScheduleBlocked { run: schedule.run }).about(Kind::Schedule, &schedule.name),
         );
     }
     for inventory in &objects.inventories {
         troubles.extend(
-            of_inventory(inventory).into_iter().map(|it| Trouble::new(it).in_cluster(&inventory.cluster)),
+            of_inventory(inventory).into_iter().map(|cause| Trouble::new(cause).in_cluster(&inventory.cluster)),
         );
     }
     troubles

@@ -41,7 +41,7 @@ pub fn find(peers: &[Peer], now: Timestamp) -> Vec<Trouble> {
         if let Some(ahead_ms) = peer.clock_ahead_ms {
             troubles.push(of_peer(peer, Cause::ClockWrong { ahead_ms }));
         }
-        if let Some(disk) = peer.disk.as_ref().filter(|it| now.since(it.reported) < FORECAST_AGE_MAX) {
+        if let Some(disk) = peer.disk.as_ref().filter(|disk| now.since(disk.reported) < FORECAST_AGE_MAX) {
             troubles.push(of_peer(peer, Cause::DiskFills { left: disk.full.since(now) }));
         }
         if !peer.unreached.is_empty() {

@@ -148,14 +148,14 @@ pub struct SilentHost {
 impl Cluster {
     /// Whether the cluster has a policy, and all its machines have warmed up.
     pub fn is_warm(&self) -> bool {
-        self.policy.as_ref().is_some_and(|policy| self.machines.iter().all(|it| it.age > policy.warm_up))
+        self.policy.as_ref().is_some_and(|policy| self.machines.iter().all(|machine| machine.age > policy.warm_up))
     }
 }
 
 pub fn find(cluster: &Cluster) -> Vec<Trouble> {
-    let failing = cluster.machines.iter().filter(|it| it.is_failing && it.should_serve);
+    let failing = cluster.machines.iter().filter(|machine| machine.is_failing && machine.should_serve);
     let mut causes =
-        Vec::from_iter(Hosts::of(failing.map(|it| &it.host)).map(|hosts| Cause::MachinesFail { hosts }));
+        Vec::from_iter(Hosts::of(failing.map(|machine| &machine.host)).map(|hosts| Cause::MachinesFail { hosts }));
     causes.extend(of_expressions(&cluster.service));
     causes.extend(rule_without_data(cluster));
     causes.extend(of_balancers_and_provider(cluster));
@@ -165,7 +165,7 @@ pub fn find(cluster: &Cluster) -> Vec<Trouble> {
         causes.extend(cluster.machines.iter().find_map(overdue_wait));
         causes.extend(of_policy(cluster, policy));
         // Another fault is the likely cause, and has its own alert.
-        if causes.iter().all(|it| it.trigger().is_none()) {
+        if causes.iter().all(|cause| cause.trigger().is_none()) {
             causes.extend(stalled_removal(cluster, policy));
         }
     }
@@ -197,24 +197,24 @@ fn is_inhibited(cluster: &Cluster, cause: &Cause, all: &[Cause]) -> bool {
     match cause {
         Cause::RuleAwaitsData { .. } => true,
         Cause::Unhealthy { hosts, .. } | Cause::HealthUnconfirmed { hosts }
-            if all.iter().any(|it| explains_absence(it, hosts)) =>
+            if all.iter().any(|other| explains_absence(other, hosts)) =>
         {
             true
         }
         // The machine that was tried has failed like all others.
         Cause::LaunchFails { .. } => {
-            all.iter().any(|it| matches!(it, Cause::AllUnhealthy) && !is_inhibited(cluster, it, all))
+            all.iter().any(|other| matches!(other, Cause::AllUnhealthy) && !is_inhibited(cluster, other, all))
         }
         Cause::PolicyExpressionFails { .. } | Cause::PolicyExpressionUnmatched { .. } => all
             .iter()
-            .any(|it| matches!(it, Cause::RuleWithoutData { .. }) && trigger_of(cluster, it).is_some()),
+            .any(|other| matches!(other, Cause::RuleWithoutData { .. }) && trigger_of(cluster, other).is_some()),
         Cause::RuleWithoutData { .. }
         | Cause::AdditionWaits { .. }
         | Cause::DeletionWaits { .. }
-        | Cause::DeletionFails { .. } => all.iter().any(|it| matches!(it, Cause::LaunchFails { .. })),
+        | Cause::DeletionFails { .. } => all.iter().any(|other| matches!(other, Cause::LaunchFails { .. })),
         Cause::HostWithoutValues { .. } | Cause::IdlenessUnknown { .. } => {
-            let silent = cluster.policy.as_ref().and_then(|it| it.silent_host.as_ref());
-            silent.is_some_and(|it| it.has_failing_reading)
+            let silent = cluster.policy.as_ref().and_then(|policy| policy.silent_host.as_ref());
+            silent.is_some_and(|host| host.has_failing_reading)
         }
         Cause::Unhealthy { .. }
         | Cause::HealthUnconfirmed { .. }
@@ -222,10 +222,10 @@ fn is_inhibited(cluster: &Cluster, cause: &Cause, all: &[Cause]) -> bool {
         | Cause::ServesAsFallback { .. }
         | Cause::Outdated { .. } => {
             let mut absent =
-                cluster.hosts.iter().filter(|it| it.should_serve && !it.is_in_service).peekable();
-            absent.peek().is_some() && absent.all(|it| it.has_failing_reading)
+                cluster.hosts.iter().filter(|host| host.should_serve && !host.is_in_service).peekable();
+            absent.peek().is_some() && absent.all(|host| host.has_failing_reading)
         }
-        Cause::MachinesFail { .. } => cluster.machines.iter().any(|it| it.is_unreachable),
+        Cause::MachinesFail { .. } => cluster.machines.iter().any(|machine| machine.is_unreachable),
         _ => false,
     }
 }
@@ -257,9 +257,9 @@ fn of_expressions(service: &Service) -> Vec<Cause> {
 
 fn rule_without_data(cluster: &Cluster) -> Option<Cause> {
     let policy = cluster.policy.as_ref()?;
-    let position = policy.rules.iter().position(|it| it.want == Want::NoData)?;
+    let position = policy.rules.iter().position(|rule| rule.want == Want::NoData)?;
     let rule = policy.rules[position].rule.clone();
-    let has_warm_host = policy.has_static_hosts || cluster.machines.iter().any(|it| it.age > policy.warm_up);
+    let has_warm_host = policy.has_static_hosts || cluster.machines.iter().any(|machine| machine.age > policy.warm_up);
     if has_warm_host || cluster.machines.is_empty() {
         let is_empty = policy.staying == 0 && policy.min == 0;
         return Some(Cause::RuleWithoutData { position, rule, is_empty });
@@ -273,13 +273,13 @@ fn of_balancers_and_provider(cluster: &Cluster) -> impl Iterator<Item = Cause> {
     let attachment =
         cluster.service.attachment_failure.clone().map(|(host, why)| Cause::AttachmentFails { host, why });
     // A machine that is set up waits only if its provider can't be asked about it.
-    let wait = cluster.machines.iter().filter(|it| it.is_set_up).find_map(|it| it.wait.clone());
+    let wait = cluster.machines.iter().filter(|machine| machine.is_set_up).find_map(|machine| machine.wait.clone());
     balancers.into_iter().chain(attachment).chain(wait.map(|(why, _)| Cause::ProviderFails { why }))
 }
 
 /// The first matching host, and a summary of all matching hosts.
 fn select<'a>(hosts: &[&'a Host], matches: fn(&Host) -> bool) -> Option<(&'a Host, Hosts)> {
-    let mut selected = hosts.iter().copied().filter(|it| matches(it));
+    let mut selected = hosts.iter().copied().filter(|host| matches(host));
     let first = selected.next()?;
     Some((first, Hosts { first: first.name.clone(), more: selected.count() }))
 }
@@ -287,21 +287,21 @@ fn select<'a>(hosts: &[&'a Host], matches: fn(&Host) -> bool) -> Option<(&'a Hos
 /// Finds the hosts that are unintentionally out of service.
 fn of_hosts(cluster: &Cluster) -> Vec<Cause> {
     let mut causes = Vec::new();
-    let mut candidates: Vec<&Host> = cluster.hosts.iter().filter(|it| !it.is_cordoned).collect();
+    let mut candidates: Vec<&Host> = cluster.hosts.iter().filter(|host| !host.is_cordoned).collect();
     // A host stays stranded during the run that repairs it.
-    if let Some((first, hosts)) = select(&candidates, |it| it.stranded_by.is_some())
+    if let Some((first, hosts)) = select(&candidates, |host| host.stranded_by.is_some())
         && let Some((run, job)) = first.stranded_by.clone()
     {
         causes.push(Cause::Stranded { hosts, run, job });
     }
-    candidates.retain(|it| it.should_serve && it.stranded_by.is_none());
-    if let Some((first, hosts)) = select(&candidates, |it| it.is_named_unhealthy) {
+    candidates.retain(|host| host.should_serve && host.stranded_by.is_none());
+    if let Some((first, hosts)) = select(&candidates, |host| host.is_named_unhealthy) {
         causes.push(Cause::Unhealthy { hosts, is_kept: !first.has_machine && cluster.policy.is_some() });
     }
-    if let Some((_, hosts)) = select(&candidates, |it| it.awaits_healthy_reading && !it.is_named_unhealthy) {
+    if let Some((_, hosts)) = select(&candidates, |host| host.awaits_healthy_reading && !host.is_named_unhealthy) {
         causes.push(Cause::HealthUnconfirmed { hosts });
     }
-    if let Some((first, hosts)) = select(&candidates, |it| it.is_outdated) {
+    if let Some((first, hosts)) = select(&candidates, |host| host.is_outdated) {
         causes.push(Cause::Outdated { hosts, why: first.release_failure.clone() });
     }
     causes
@@ -316,8 +316,8 @@ fn of_members(service: &Service) -> Vec<Cause> {
     causes.extend(
         service.unconfirmed_releases.iter().cloned().map(|release| Cause::ReleaseUnconfirmed { release }),
     );
-    let lasting = service.reasons.iter().filter(|it| it.kind.needs_person());
-    if service.is_all_unhealthy || lasting.clone().any(|it| it.kind == ReasonKind::AllUnhealthy) {
+    let lasting = service.reasons.iter().filter(|reason| reason.kind.needs_person());
+    if service.is_all_unhealthy || lasting.clone().any(|reason| reason.kind == ReasonKind::AllUnhealthy) {
         causes.push(Cause::AllUnhealthy);
     } else if lasting.clone().next().is_some() {
         causes.extend(lasting.cloned().map(|reason| Cause::Unsettled { reason }));
@@ -330,12 +330,12 @@ fn of_members(service: &Service) -> Vec<Cause> {
 /// A removal that waits for better hosts, although no machine is on its way or warming up.
 fn stalled_removal(cluster: &Cluster, policy: &Policy) -> Option<Cause> {
     let patience = policy.warm_up.saturating_add(WAIT_MAX);
-    if cluster.machines.iter().any(|it| it.stage < MachineStage::InService || it.age < patience) {
+    if cluster.machines.iter().any(|machine| machine.stage < MachineStage::InService || machine.age < patience) {
         return None;
     }
     let mut reasons = cluster.service.reasons.iter();
     let reason =
-        reasons.find(|it| matches!(it.kind, ReasonKind::AwaitsSuccessor | ReasonKind::KeptForWorse))?;
+        reasons.find(|reason| matches!(reason.kind, ReasonKind::AwaitsSuccessor | ReasonKind::KeptForWorse))?;
     Some(Cause::RemovalStalls { hosts: reason.hosts.clone() })
 }
 
@@ -367,13 +367,13 @@ fn is_complete(cluster: &Cluster, policy: &Policy) -> bool {
 fn of_policy(cluster: &Cluster, policy: &Policy) -> Vec<Cause> {
     let mut causes = Vec::new();
     let wanted = policy.rules.iter().filter_map(|rule| rule.want.nodes()).max();
-    let would_shrink = wanted.is_some_and(|it| it < policy.desired) && policy.min < policy.desired;
-    if would_shrink && let Some(silent) = policy.silent_host.as_ref().filter(|it| !it.is_in_batch) {
+    let would_shrink = wanted.is_some_and(|wanted| wanted < policy.desired) && policy.min < policy.desired;
+    if would_shrink && let Some(silent) = policy.silent_host.as_ref().filter(|host| !host.is_in_batch) {
         causes.push(Cause::HostWithoutValues { host: silent.name.clone() });
     }
     let is_too_large = would_shrink || cluster.service.serving > policy.desired;
     if is_too_large
-        && let Some(machine) = cluster.machines.iter().find(|it| it.is_in_service && it.is_load_unknown)
+        && let Some(machine) = cluster.machines.iter().find(|machine| machine.is_in_service && machine.is_load_unknown)
     {
         causes.push(Cause::IdlenessUnknown { host: machine.host.clone() });
     }
@@ -391,7 +391,7 @@ fn of_policy(cluster: &Cluster, policy: &Policy) -> Vec<Cause> {
     }
     if !policy.is_dry_run
         && !policy.is_held
-        && let Some(wanted) = wanted.filter(|it| *it > policy.max)
+        && let Some(wanted) = wanted.filter(|wanted| *wanted > policy.max)
     {
         causes.push(Cause::AtMaximum { wanted, max: policy.max });
     }

@@ -45,8 +45,8 @@ impl StoredTrigger {
     /// The selectors from which its results can come. Those after an `unless` are not among them.
     fn selectors(&self) -> &[Input] {
         self.selectors.get_or_init(|| {
-            let query = self.expression().and_then(|it| Query::parse(it).ok());
-            query.map(|it| it.inputs().selectors).unwrap_or_default()
+            let query = self.expression().and_then(|text| Query::parse(text).ok());
+            query.map(|query| query.inputs().selectors).unwrap_or_default()
         })
     }
 }
@@ -57,16 +57,16 @@ pub(super) fn watching_certificate(triggers: &[StoredTrigger], certificate: &Cer
         let Some(spec) = trigger.spec() else { return false };
         spec.covers(&certificate.source.cluster)
             && spec.notify.to.as_ref().is_none_or(|to| !to.is_empty())
-            && trigger.expression().is_some_and(|text| CERTIFICATE_METRICS.iter().any(|it| text.contains(it)))
-            && trigger.selectors().iter().any(|it| selects(&it.matchers, certificate))
+            && trigger.expression().is_some_and(|text| CERTIFICATE_METRICS.iter().any(|metric| text.contains(metric)))
+            && trigger.selectors().iter().any(|selector| selects(&selector.matchers, certificate))
     });
     watching.map(|trigger| trigger.name.clone())
 }
 
 fn selects(matchers: &[Matcher], Certificate { source, labels, .. }: &Certificate) -> bool {
-    matchers.iter().any(|it| it.name() == NAME)
+    matchers.iter().any(|matcher| matcher.name() == NAME)
         && matchers.iter().all(|matcher| match matcher.name() {
-            NAME => CERTIFICATE_METRICS.iter().any(|it| matcher.matches(it)),
+            NAME => CERTIFICATE_METRICS.iter().any(|metric| matcher.matches(metric)),
             "job" => matcher.matches(labels.get("job").map_or(source.counter.as_str(), String::as_str)),
             "node" => matcher.matches(source.node.as_ref().map_or("", Name::as_str)),
             "cluster" => matcher.matches(source.cluster.as_str()),
@@ -102,7 +102,7 @@ mod tests {
         ] {
             let inputs = Query::parse(expr).unwrap().inputs();
             assert_eq!(
-                inputs.selectors.iter().any(|it| selects(&it.matchers, &certificate)),
+                inputs.selectors.iter().any(|selector| selects(&selector.matchers, &certificate)),
                 expected,
                 "{expr}"
             );

@@ -111,8 +111,8 @@ impl From<AnsibleAction> for rscaler_model::AnsibleAction {
             diff,
             extra_vars: action
                 .extra_vars
-                .filter(|it| !it.0.is_empty())
-                .map(|it| Value::Object(it.0).to_string()),
+                .filter(|variables| !variables.0.is_empty())
+                .map(|variables| Value::Object(variables.0).to_string()),
             vault_password: action.vault_password.map(Into::into),
             network,
         }

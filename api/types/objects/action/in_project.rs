@@ -52,9 +52,9 @@ impl ScriptSource {
 /// Refuses an action that has no script, or fields that mean nothing without a project.
 pub(super) fn check(action: &ActionKind) -> Result<(), FieldError> {
     let (kind, field, script, source) = match action {
-        ActionKind::Fabric(it) => ("fabric", "/fabfile", &it.fabfile, it.source()),
-        ActionKind::Ansible(it) => ("ansible", "/playbook", &it.playbook, it.source()),
-        ActionKind::Puppet(it) => ("puppet", "/manifest", &it.manifest, it.source()),
+        ActionKind::Fabric(fabric) => ("fabric", "/fabfile", &fabric.fabfile, fabric.source()),
+        ActionKind::Ansible(ansible) => ("ansible", "/playbook", &ansible.playbook, ansible.source()),
+        ActionKind::Puppet(puppet) => ("puppet", "/manifest", &puppet.manifest, puppet.source()),
         _ => return Ok(()),
     };
     let given = [

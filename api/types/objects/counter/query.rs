@@ -117,7 +117,7 @@ fn grafana_variable(query: &str) -> Option<&str> {
             .find(|c: char| !c.is_ascii_alphanumeric() && !"_{".contains(c))
             .unwrap_or(rest.len() - 1);
         let in_matcher =
-            before.strip_suffix(['"', '\'']).is_some_and(|it| it.trim_end().ends_with(['=', '~']));
+            before.strip_suffix(['"', '\'']).is_some_and(|rest| rest.trim_end().ends_with(['=', '~']));
         (length > 0 && (in_matcher || before.ends_with('['))).then(|| &rest[..=length])
     })
 }

@@ -154,7 +154,7 @@ impl ScalingPolicy {
 
 pub(super) fn mistake(purpose: Purpose, text: &str) -> Option<FieldError> {
     let pointer = purpose.pointer();
-    let detail = if matches!(purpose, Purpose::Rule(_)) || Query::parse(text).is_ok_and(|it| it.filters()) {
+    let detail = if matches!(purpose, Purpose::Rule(_)) || Query::parse(text).is_ok_and(|query| query.filters()) {
         None
     } else if text.split(|c: char| !c.is_alphanumeric() && c != '_').any(|word| word == "bool") {
         Some("each result counts, even if its value is 0: leave out `bool`")

@@ -370,7 +370,7 @@ mod tests {
             panic!("the result is no vector");
         };
         let mut values =
-            Vec::from_iter(series.iter().map(|(it, value)| format!("{} {value}", it.get("node"))));
+            Vec::from_iter(series.iter().map(|(labels, value)| format!("{} {value}", labels.get("node"))));
         values.sort();
         values
     }

@@ -99,7 +99,7 @@ impl Step {
             ActionKind::Verify(VerifyAction {
                 expression,
                 takes_numbers: conditions.clone().any(takes_numbers),
-                names_measures: conditions.any(|it| measures::in_condition(it) != *it),
+                names_measures: conditions.any(|condition| measures::in_condition(condition) != *condition),
                 hold: self.hold.map_or(Duration::ZERO, Into::into),
                 is_strict: self.strict,
                 requests: self.requests.clone(),

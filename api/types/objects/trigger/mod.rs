@@ -196,31 +196,31 @@ impl Document for Trigger {
         let notify = &trigger.notify;
         let usual_wait = usual_group_wait(&trigger.source, trigger.per, &notify.depends_on);
         let (job, with) = show_call(trigger.job.as_ref());
-        let rule = expression.map(|it| &it.rule);
-        let unless_zero = |time: Option<Duration>| time.filter(|it| !it.is_zero()).map(Span::from);
-        let give_up = |it: rscaler_model::GiveUp| GiveUp {
-            after: it.after,
-            within: it.within.into(),
-            per_node: it.is_per_node,
+        let rule = expression.map(|expression| &expression.rule);
+        let unless_zero = |time: Option<Duration>| time.filter(|time| !time.is_zero()).map(Span::from);
+        let give_up = |give_up: rscaler_model::GiveUp| GiveUp {
+            after: give_up.after,
+            within: give_up.within.into(),
+            per_node: give_up.is_per_node,
         };
         Trigger {
-            expr: rule.map(|it| it.expr.clone()),
-            clusters: expression.map(|it| show_clusters(&it.clusters)),
-            interval: expression.map(|it| it.interval.into()),
-            annotations: expression.map(|it| it.annotations.clone()).unwrap_or_default(),
-            keep_firing_for: unless_zero(expression.map(|it| it.keep_firing)),
-            group: rule.and_then(|it| it.group.clone()),
-            position: rule.map_or(0, |it| it.position),
-            query_offset: unless_zero(rule.map(|it| it.offset)),
-            limit: rule.and_then(|it| it.limit),
-            cluster: conditions.map(|it| it.cluster.clone()),
-            when: conditions.map(|it| it.when.iter().map(Into::into).collect()),
-            matching: conditions.map(|it| it.matching.into()),
+            expr: rule.map(|rule| rule.expr.clone()),
+            clusters: expression.map(|expression| show_clusters(&expression.clusters)),
+            interval: expression.map(|expression| expression.interval.into()),
+            annotations: expression.map(|expression| expression.annotations.clone()).unwrap_or_default(),
+            keep_firing_for: unless_zero(expression.map(|expression| expression.keep_firing)),
+            group: rule.and_then(|rule| rule.group.clone()),
+            position: rule.map_or(0, |rule| rule.position),
+            query_offset: unless_zero(rule.map(|rule| rule.offset)),
+            limit: rule.and_then(|rule| rule.limit),
+            cluster: conditions.map(|conditions| conditions.cluster.clone()),
+            when: conditions.map(|conditions| conditions.when.iter().map(Into::into).collect()),
+            matching: conditions.map(|conditions| conditions.matching.into()),
             hold: trigger.hold.into(),
-            aggregate: conditions.map(|it| it.aggregate.into()),
+            aggregate: conditions.map(|conditions| conditions.aggregate.into()),
             per: Some(trigger.per.into()),
             cooldown: trigger.cooldown.into(),
-            no_data: conditions.map(|it| it.no_data.into()),
+            no_data: conditions.map(|conditions| conditions.no_data.into()),
             enabled: trigger.enabled,
             steps: Step::show_all(&trigger.steps),
             job,
@@ -233,7 +233,7 @@ impl Document for Trigger {
             escalate: notify
                 .escalate
                 .as_ref()
-                .map(|it| Escalation { after: it.after.into(), to: it.to.clone() }),
+                .map(|escalation| Escalation { after: escalation.after.into(), to: escalation.to.clone() }),
             depends_on: notify.depends_on.clone(),
             flapping: Some(notify.flapping).filter(|flapping| *flapping != FLAPPING),
         }
@@ -278,10 +278,10 @@ impl TryFrom<Trigger> for rscaler_model::Trigger {
             (source, steps) => return Err(source.err().into_iter().chain(steps.err()).flatten().collect()),
         };
         let usual_wait = usual_group_wait(&source, per, &trigger.depends_on);
-        let give_up = |it: GiveUp| rscaler_model::GiveUp {
-            after: it.after,
-            within: it.within.into(),
-            is_per_node: it.per_node,
+        let give_up = |give_up: GiveUp| rscaler_model::GiveUp {
+            after: give_up.after,
+            within: give_up.within.into(),
+            is_per_node: give_up.per_node,
         };
         Ok(rscaler_model::Trigger {
             source,
@@ -299,7 +299,7 @@ impl TryFrom<Trigger> for rscaler_model::Trigger {
                 repeat: trigger.repeat.map(Into::into),
                 escalate: trigger
                     .escalate
-                    .map(|it| rscaler_model::Escalation { after: it.after.into(), to: it.to }),
+                    .map(|escalation| rscaler_model::Escalation { after: escalation.after.into(), to: escalation.to }),
                 depends_on: trigger.depends_on,
                 flapping: trigger.flapping.unwrap_or(FLAPPING),
             },
@@ -311,10 +311,10 @@ impl Trigger {
     /// Refuses the fields of the other form.
     fn check_form(&self) -> Result<(), FieldError> {
         let of_conditions = [
-            ("when", self.when.as_ref().is_some_and(|it| !it.is_empty())),
-            ("match", self.matching.is_some_and(|it| it != Match::Any)),
-            ("aggregate", self.aggregate.is_some_and(|it| it != Aggregate::Each)),
-            ("no_data", self.no_data.is_some_and(|it| it != NoData::Ignore)),
+            ("when", self.when.as_ref().is_some_and(|when| !when.is_empty())),
+            ("match", self.matching.is_some_and(|matching| matching != Match::Any)),
+            ("aggregate", self.aggregate.is_some_and(|aggregate| aggregate != Aggregate::Each)),
+            ("no_data", self.no_data.is_some_and(|no_data| no_data != NoData::Ignore)),
         ];
         let of_expression = [
             ("clusters", self.clusters.is_some()),
