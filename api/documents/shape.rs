@@ -280,7 +280,12 @@ fn as_ansible_reads(node: &Node) -> Value {
     match &*node.content {
         _ if node.is_null() => Value::Null,
         // `y` and `n` are texts there.
-        Content::Plain(text) if let Some(flag) = parse_flag(text).filter(|_| text.len() > 1) => flag.into(),
+        Content::Plain(text)
+            if text.len() > 1
+                && let Some(flag) = parse_flag(text) =>
+        {
+            flag.into()
+        }
         Content::Plain(_) | Content::Text(_) => UNKNOWN.convert(node),
         Content::List(items) => items.iter().map(as_ansible_reads).collect(),
         Content::Map(fields) => {

@@ -125,7 +125,11 @@ impl Endings {
     pub(crate) fn forget_old(&self) {
         let mut all = self.0.lock();
         let now = Instant::now();
-        let freed: usize = all.readings.extract_if(|_, reading| reading.until < now).map(|(_, reading)| reading.bytes()).sum();
+        let freed: usize = all
+            .readings
+            .extract_if(|_, reading| reading.until < now)
+            .map(|(_, reading)| reading.bytes())
+            .sum();
         all.bytes -= freed;
     }
 

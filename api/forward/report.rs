@@ -22,7 +22,9 @@ type Metric = (&'static str, &'static str, MetricType, fn(&Status) -> u64);
 
 const METRICS: [Metric; 5] = [
     ("forward_samples_sent", "Samples that a remote store has taken.", Counter, |status| status.sent),
-    ("forward_retries", "Requests to a remote store that had to be repeated.", Counter, |status| status.retries),
+    ("forward_retries", "Requests to a remote store that had to be repeated.", Counter, |status| {
+        status.retries
+    }),
     ("forward_samples_waiting", "Samples in the queue for a remote store.", Gauge, |status| status.waiting),
     ("forward_queue_bytes", "Memory of that queue.", Gauge, |status| status.bytes as u64),
     ("forward_queue_max_bytes", "Beyond this, the queue drops its oldest samples.", Gauge, |_| {

@@ -58,16 +58,24 @@ pub(crate) struct Configuration(Vec<(Name, Arc<Object>)>);
 
 impl Configuration {
     pub(crate) fn if_changed(state: &State, known: &Configuration) -> Option<Configuration> {
-        let has_stores = state.objects_of(Kind::RemoteStore).next().is_some();
-        let kinds = || std::iter::once(Kind::RemoteStore).chain(READERS).take_while(|_| has_stores);
-        let now = || kinds().flat_map(|kind| state.objects_of(kind));
-        let is_same = now().map(|(_, object)| Arc::as_ptr(object)).eq(known.0.iter().map(|(_, object)| Arc::as_ptr(object)));
-        (!is_same).then(|| Configuration(now().map(|(name, object)| (name.clone(), Arc::clone(object))).collect()))
+        let current = relevant_objects(state).map(|(_, object)| Arc::as_ptr(object));
+        if current.eq(known.0.iter().map(|(_, object)| Arc::as_ptr(object))) {
+            return None;
+        }
+        let objects = relevant_objects(state).map(|(name, object)| (name.clone(), Arc::clone(object)));
+        Some(Configuration(objects.collect()))
     }
 
     fn counters(&self) -> impl Iterator<Item = (&Name, &Counter)> {
         self.0.iter().filter_map(|(name, object)| Some((name, object.spec.get()?)))
     }
+}
+
+/// Returns the remote stores and the objects that read series. Without a remote store, it returns nothing.
+fn relevant_objects(state: &State) -> impl Iterator<Item = (&Name, &Arc<Object>)> {
+    let has_stores = state.objects_of(Kind::RemoteStore).next().is_some();
+    let readers: &[Kind] = if has_stores { &READERS } else { &[] };
+    std::iter::once(&Kind::RemoteStore).chain(readers).flat_map(move |kind| state.objects_of(*kind))
 }
 
 #[derive(Default)]
@@ -105,7 +113,9 @@ impl Routes {
                 continue;
             }
             let mut route = Route { counter: Arc::clone(name.as_arc()), stores, ..Route::default() };
-            for query in configuration.0.iter().flat_map(|(name, object)| expressions_over(name, object, counter)) {
+            for query in
+                configuration.0.iter().flat_map(|(name, object)| expressions_over(name, object, counter))
+            {
                 let parse = || {
                     parsed
                         .remove(query)

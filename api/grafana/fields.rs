@@ -106,11 +106,15 @@ pub(crate) fn mappings(fields: &Value, notes: &mut Notes) -> Vec<ValueMapping> {
         text: text(&result["text"]).to_string(),
         color: color(text(&result["color"])).unwrap_or_default(),
     };
-    let single =
-        |value: &str, result: &Value| match value.trim().parse().ok().filter(|number: &f64| number.is_finite()) {
-            Some(number) => mapping(Some(number), Some(number), result),
-            None => ValueMapping { equals: value.to_string(), ..mapping(None, None, result) },
-        };
+    let single = |value: &str, result: &Value| match value
+        .trim()
+        .parse()
+        .ok()
+        .filter(|number: &f64| number.is_finite())
+    {
+        Some(number) => mapping(Some(number), Some(number), result),
+        None => ValueMapping { equals: value.to_string(), ..mapping(None, None, result) },
+    };
     let mut all = Vec::new();
     for source in list(&fields["mappings"]) {
         let options = &source["options"];
@@ -157,7 +161,9 @@ pub(crate) fn no_data(fields: &Value) -> String {
 
 /// Reads `semi-dark-red`, `#f00`, `#ff000080` and `rgba(255, 0, 0, 0.5)`. Shades and opacity are dropped.
 pub(crate) fn color(written: &str) -> Option<String> {
-    if let Some(digits) = written.strip_prefix('#').filter(|digits| digits.chars().all(|c| c.is_ascii_hexdigit())) {
+    if let Some(digits) =
+        written.strip_prefix('#').filter(|digits| digits.chars().all(|c| c.is_ascii_hexdigit()))
+    {
         let doubled: String = digits.chars().flat_map(|digit| [digit, digit]).collect();
         return Some(format!("#{}", digits.get(..6).or(doubled.get(..6))?.to_ascii_lowercase()));
     }

@@ -81,7 +81,10 @@ fn is_among(word: &str, words: &[&str]) -> bool {
 }
 
 fn tokens(expr: &str) -> Vec<Token<'_>> {
-    let Some(token) = TOKEN.as_ref().filter(|_| expr.len() <= QUERY_BYTES_MAX) else { return Vec::new() };
+    if expr.len() > QUERY_BYTES_MAX {
+        return Vec::new();
+    }
+    let Some(token) = TOKEN.as_ref() else { return Vec::new() };
     let tokens = token.captures_iter(expr).filter_map(|found| {
         if let (Some(clause), Some(labels)) = (found.name("clause"), found.name("labels")) {
             return Some(Token::Clause(clause.as_str(), labels.as_str(), labels.start()));
@@ -89,7 +92,8 @@ fn tokens(expr: &str) -> Vec<Token<'_>> {
         match found.name("other").map(|other| other.as_str()) {
             Some("(") => Some(Token::Open),
             Some(")") => Some(Token::Close),
-            Some(word) => Some(Token::Word(word)).filter(|_| !is_among(word, &KEYWORDS)),
+            Some(word) if is_among(word, &KEYWORDS) => None,
+            Some(word) => Some(Token::Word(word)),
             None => found.name("matchers").map(|_| Token::Matchers),
         }
     });

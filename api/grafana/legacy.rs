@@ -186,8 +186,8 @@ fn table(old: &Value) -> Value {
     // The first style that fits a column counts, but the last override.
     let overrides: Vec<_> = list(&old["styles"]).iter().rev().map(column_override).collect();
     let is_reduced = old["transform"] == "timeseries_aggregations";
-    let columns = list(&old["columns"]).iter().filter(|_| is_reduced);
-    let calculations: Vec<_> = columns.map(|column| calculation(text(&column["value"]))).collect();
+    let columns = if is_reduced { list(&old["columns"]) } else { &[] };
+    let calculations: Vec<_> = columns.iter().map(|column| calculation(text(&column["value"]))).collect();
     let options = json!({"reduceOptions": {"calcs": calculations}});
     json!({"type": "table", "options": options, "fieldConfig": {"overrides": overrides}})
 }

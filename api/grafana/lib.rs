@@ -46,7 +46,8 @@ pub fn convert(
     jobs: &[(String, String)],
     store: Option<&dyn Store>,
 ) -> Result<GrafanaImport, String> {
-    let source = [&file["dashboard"], &file["spec"]].into_iter().find(|part| part.is_object()).unwrap_or(file);
+    let source =
+        [&file["dashboard"], &file["spec"]].into_iter().find(|part| part.is_object()).unwrap_or(file);
     if source["elements"].is_object() {
         return Err("this is Grafana's model V2: export the dashboard with the model \"Classic\"".to_string());
     }

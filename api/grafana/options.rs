@@ -33,7 +33,9 @@ pub(crate) fn note_unknown(what: &str, kind: &str, source: &Value, notes: &mut N
 
 /// The options of a panel, of its fields and of its transformations. `kind` is its type in Grafana.
 pub(crate) fn note_unknown_of_panel(kind: &str, source: &Value, notes: &mut Notes) {
-    for transformation in list(&source["transformations"]).iter().filter(|transformation| transformation["disabled"] != true) {
+    for transformation in
+        list(&source["transformations"]).iter().filter(|transformation| transformation["disabled"] != true)
+    {
         note_unknown("transformation", text(&transformation["id"]), transformation, notes);
     }
     // Other types have become something else, which has its own note.

@@ -72,8 +72,14 @@ fn content(source: &Value, notes: &mut Notes) -> Result<Panel, String> {
         table::convert(source, &mut targets, &mut panel, notes);
     } else {
         panel.styles = styles::convert(source, kind, &targets, notes);
-        panel.shows = name_series(source, &mut targets, notes).filter(|_| kind == PanelType::Number);
-        for transformation in list(&source["transformations"]).iter().filter(|transformation| transformation["disabled"] != true) {
+        let shows = name_series(source, &mut targets, notes);
+        if kind == PanelType::Number {
+            panel.shows = shows;
+        }
+        for transformation in list(&source["transformations"])
+            .iter()
+            .filter(|transformation| transformation["disabled"] != true)
+        {
             match text(&transformation["id"]) {
                 "renameByRegex" => panel.styles.extend(styles::renaming(&transformation["options"])),
                 "reduce" if kind != PanelType::Graph => {}
@@ -89,7 +95,8 @@ fn content(source: &Value, notes: &mut Notes) -> Result<Panel, String> {
     {
         panel.draw = Some(DrawStyle::Lines);
     }
-    let sums_points = panel.statistics.iter().chain(&panel.reduce).any(|reduction| *reduction == Reduction::Sum);
+    let sums_points =
+        panel.statistics.iter().chain(&panel.reduce).any(|reduction| *reduction == Reduction::Sum);
     panel.step = queries::step(source, &targets, sums_points, notes);
     panel.queries = targets.into_iter().map(|target| target.query).collect();
     let reads_range = panel.queries.iter().any(|query| query.expr.contains("__range"));
@@ -133,7 +140,7 @@ fn kind(source: &Value, notes: &mut Notes) -> Result<PanelType, String> {
 fn span(written: &Value, what: &str, notes: &mut Notes) -> Option<Span> {
     let written = text(written);
     // For Grafana, `M` is a month.
-    let span = written.trim_start_matches("now-").parse().ok().filter(|_| !written.ends_with('M'));
+    let span = if written.ends_with('M') { None } else { written.trim_start_matches("now-").parse().ok() };
     let span = span.map(|span: Span| span.clamp(Span::secs(10), Span::secs(RANGE_SECS_MAX)));
     notes.add_if(
         span.is_none() && !written.is_empty(),
@@ -164,13 +171,12 @@ fn set_graph_options(source: &Value, panel: &mut Panel, notes: &mut Notes) {
         _ => None,
     };
     let legend = &source["options"]["legend"];
-    let is_shown = legend["showLegend"] != false && legend["displayMode"] != "hidden";
-    panel.legend = if is_shown {
-        (legend["hideZero"] == true).then_some(LegendContent::NonZero)
-    } else {
-        Some(LegendContent::Hidden)
-    };
-    for name in list(&legend["calcs"]).iter().map(text).filter(|_| is_shown) {
+    if legend["showLegend"] == false || legend["displayMode"] == "hidden" {
+        panel.legend = Some(LegendContent::Hidden);
+        return;
+    }
+    panel.legend = (legend["hideZero"] == true).then_some(LegendContent::NonZero);
+    for name in list(&legend["calcs"]).iter().map(text) {
         match reduction(name) {
             // Every legend has the last value.
             Some(Reduction::Last) => {}
@@ -182,9 +188,11 @@ fn set_graph_options(source: &Value, panel: &mut Panel, notes: &mut Notes) {
 }
 
 fn set_value_options(source: &Value, panel: &mut Panel, notes: &mut Notes) {
-    let reduce = list(&source["transformations"]).iter().find(|transformation| transformation["id"] == "reduce");
-    let calculations =
-        reduce.map_or(&source["options"]["reduceOptions"]["calcs"], |transformation| &transformation["options"]["reducers"]);
+    let reduce =
+        list(&source["transformations"]).iter().find(|transformation| transformation["id"] == "reduce");
+    let calculations = reduce.map_or(&source["options"]["reduceOptions"]["calcs"], |transformation| {
+        &transformation["options"]["reducers"]
+    });
     let name = text(&calculations[0]);
     notes.add_if(reduction(name).is_none(), format!("the calculation `{name}`: the last value is shown"));
     notes.add_if(list(calculations).len() > 1, "further calculations: only the first is shown");
@@ -201,11 +209,16 @@ fn shows_states(source: &Value) -> bool {
 
 fn set_mappings(source: &Value, panel: &mut Panel, notes: &mut Notes) {
     let mappings = fields::mappings(&source["fieldConfig"]["defaults"], notes);
-    let is_word = |mapping: &ValueMapping| mapping.from.is_some() && mapping.from == mapping.to && mapping.color.is_empty();
+    let is_word = |mapping: &ValueMapping| {
+        mapping.from.is_some() && mapping.from == mapping.to && mapping.color.is_empty()
+    };
     if mappings.iter().all(is_word) {
         // The first mapping of a value counts.
-        panel.texts =
-            mappings.into_iter().rev().filter_map(|mapping| Some((mapping.from?.to_string(), mapping.text))).collect();
+        panel.texts = mappings
+            .into_iter()
+            .rev()
+            .filter_map(|mapping| Some((mapping.from?.to_string(), mapping.text)))
+            .collect();
     } else {
         panel.mappings = mappings;
     }
@@ -233,7 +246,9 @@ fn name_series(source: &Value, targets: &mut [Target], notes: &mut Notes) -> Opt
     }
     let field = text(&source["options"]["reduceOptions"]["fields"]);
     let label = field.trim_matches(['/', '^', '$', '(', ')']);
-    let splits_labels = list(&source["transformations"]).iter().any(|transformation| transformation["id"] == "labelsToFields");
+    let splits_labels = list(&source["transformations"])
+        .iter()
+        .any(|transformation| transformation["id"] == "labelsToFields");
     let has_labels = splits_labels || targets.iter().all(|target| target.is_table);
     let is_label = label != "Time" && label.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
     match label {

@@ -53,7 +53,9 @@ pub(crate) fn make_optional(dashboard: &mut Dashboard) {
 
 fn rewrite(text: &mut String, rewrites: &[Rewrite]) {
     for (regex, replacement) in rewrites {
-        if let Some(regex) = regex.as_ref().filter(|_| text.contains(':')) {
+        if let Some(regex) = regex.as_ref()
+            && text.contains(':')
+        {
             *text = regex.replace_all(text, *replacement).into_owned();
         }
     }

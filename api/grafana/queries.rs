@@ -38,8 +38,10 @@ pub(crate) fn convert(source: &Value, notes: &mut Notes) -> Result<Vec<Target>, 
     let mut targets = Vec::new();
     for (position, target) in list(&source["targets"]).iter().enumerate() {
         let expr = text(&target["expr"]).trim();
-        let store =
-            [target, source].map(|owner| text(&owner["datasource"]["type"])).into_iter().find(|kind| !kind.is_empty());
+        let store = [target, source]
+            .map(|owner| text(&owner["datasource"]["type"]))
+            .into_iter()
+            .find(|kind| !kind.is_empty());
         if target["hide"] == true {
             notes.add("queries that are switched off");
         } else if let Some(store) = store.filter(|store| !speaks_promql(store)) {
@@ -81,24 +83,29 @@ pub(crate) fn convert(source: &Value, notes: &mut Notes) -> Result<Vec<Target>, 
 pub(crate) fn all_mut(dashboard: &mut Dashboard) -> impl Iterator<Item = &mut String> {
     let panels = dashboard.rows.iter_mut().flat_map(|row| &mut row.panels);
     let of_panels = panels.flat_map(|panel| &mut panel.queries).map(|query| &mut query.expr);
-    let of_variables = dashboard.variables.iter_mut().flat_map(|variable| [&mut variable.of, &mut variable.query]);
+    let of_variables =
+        dashboard.variables.iter_mut().flat_map(|variable| [&mut variable.of, &mut variable.query]);
     of_panels.chain(of_variables).filter(|expr| expr.len() <= variables::QUERY_BYTES_MAX)
 }
 
 /// A step may hold only one reading, which gives no rate. A rate means the same over a longer window.
 fn with_rate_interval(expr: &str) -> String {
     let expr = expr.replace("[${__interval}]", "[$__interval]").replace("[$__auto]", "[$__interval]");
-    match RATE_OVER_STEP.as_ref().filter(|_| expr.len() <= variables::QUERY_BYTES_MAX) {
-        Some(rate) => rate.replace_all(&expr, "${1}[$$__rate_interval]").into_owned(),
-        None => expr,
+    match RATE_OVER_STEP.as_ref() {
+        Some(rate) if expr.len() <= variables::QUERY_BYTES_MAX => {
+            rate.replace_all(&expr, "${1}[$$__rate_interval]").into_owned()
+        }
+        _ => expr,
     }
 }
 
 /// Like Prometheus 3, a scrape stores `le="1"` as `le="1.0"`. Agents may send either.
 fn with_decimal_bounds(expr: &str) -> String {
-    match WHOLE_BOUND.as_ref().filter(|_| expr.len() <= variables::QUERY_BYTES_MAX) {
-        Some(bound) => bound.replace_all(expr, r#"${1}=~"${2}([.]0)?""#).into_owned(),
-        None => expr.to_string(),
+    match WHOLE_BOUND.as_ref() {
+        Some(bound) if expr.len() <= variables::QUERY_BYTES_MAX => {
+            bound.replace_all(expr, r#"${1}=~"${2}([.]0)?""#).into_owned()
+        }
+        _ => expr.to_string(),
     }
 }
 
@@ -106,8 +113,10 @@ fn with_decimal_bounds(expr: &str) -> String {
 pub(crate) fn step(source: &Value, targets: &[Target], sums_points: bool, notes: &mut Notes) -> Option<Span> {
     let has_window = targets.iter().any(|target| target.query.expr.contains("$__interval"));
     let intervals = list(&source["targets"]).iter().chain([source]).map(|owner| text(&owner["interval"]));
-    let written =
-        intervals.map(|interval| interval.trim_start_matches('>')).find(|interval| !interval.is_empty()).unwrap_or_default();
+    let written = intervals
+        .map(|interval| interval.trim_start_matches('>'))
+        .find(|interval| !interval.is_empty())
+        .unwrap_or_default();
     let given = written.parse().ok().filter(|Span(step)| (1..=STEP_SECS_MAX).contains(&step.as_secs()));
     if !has_window && !sums_points {
         // A shorter one only tells Grafana how often samples come, which peers measure.

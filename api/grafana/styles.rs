@@ -54,7 +54,7 @@ fn style(given: &Value, kind: PanelType, notes: &mut Notes) -> SeriesStyle {
     SeriesStyle {
         name: if name.contains("${__") { String::new() } else { name.to_string() },
         color: fields::color(text(&given["color"]["fixedColor"])).unwrap_or_default(),
-        draw: fields::draw_style(custom).filter(|_| !has_values),
+        draw: if has_values { None } else { fields::draw_style(custom) },
         negative: custom["transform"] == "negative-Y",
         dashed: custom["lineStyle"].is_object() && custom["lineStyle"]["fill"] != "solid",
         // In the group `false`, a series is alone.
@@ -81,12 +81,16 @@ fn matching(
     let options = &matcher["options"];
     match text(&matcher["id"]) {
         "byName" | "byRegexp" if text(options).is_empty() => return None,
-        "byName" => match targets.iter().position(|target| target.value_name == text(options) && target.is_table) {
-            Some(position) => style.query = Some(position + 1),
-            None => style.series = text(options).to_string(),
-        },
+        "byName" => {
+            match targets.iter().position(|target| target.value_name == text(options) && target.is_table) {
+                Some(position) => style.query = Some(position + 1),
+                None => style.series = text(options).to_string(),
+            }
+        }
         "byRegexp" => style.pattern = pattern(text(options)),
-        "byFrameRefID" => style.query = Some(targets.iter().position(|target| target.id == text(options))? + 1),
+        "byFrameRefID" => {
+            style.query = Some(targets.iter().position(|target| target.id == text(options))? + 1)
+        }
         "byType" if options == "number" => style.pattern = ".*".to_string(),
         "byType" => return None,
         "byNames" => {

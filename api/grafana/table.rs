@@ -71,10 +71,14 @@ struct Table {
 pub(crate) fn convert(source: &Value, targets: &mut Vec<Target>, panel: &mut Panel, notes: &mut Notes) {
     let mut table = Table::of(targets);
     let overrides = list(&source["fieldConfig"]["overrides"]);
-    let headings =
-        overrides.iter().flat_map(|rule| list(&rule["properties"])).filter(|property| property["id"] == "displayName");
+    let headings = overrides
+        .iter()
+        .flat_map(|rule| list(&rule["properties"]))
+        .filter(|property| property["id"] == "displayName");
     let headings: Vec<_> = headings.map(|property| text(&property["value"])).take(COLUMNS_MAX).collect();
-    for transformation in list(&source["transformations"]).iter().filter(|transformation| transformation["disabled"] != true) {
+    for transformation in
+        list(&source["transformations"]).iter().filter(|transformation| transformation["disabled"] != true)
+    {
         table.transform(text(&transformation["id"]), &transformation["options"], notes);
     }
     // A pattern also applies to the labels that only a later override mentions.
@@ -129,7 +133,8 @@ impl Table {
         }
         let first = copy.map(|_| format!("{label} 1"));
         for name in first.into_iter().chain([name.to_string()]) {
-            if self.columns.len() < COLUMNS_MAX && !self.columns.iter().any(|column| column.is_called(&name)) {
+            if self.columns.len() < COLUMNS_MAX && !self.columns.iter().any(|column| column.is_called(&name))
+            {
                 let hidden = self.hides(label);
                 self.columns.push(Column {
                     label: label.into(),
@@ -142,7 +147,8 @@ impl Table {
     }
 
     fn hides(&self, label: &str) -> bool {
-        let fits = |column: &&TableColumn| Regex::new(&column.pattern).is_ok_and(|regex| regex.is_match(label));
+        let fits =
+            |column: &&TableColumn| Regex::new(&column.pattern).is_ok_and(|regex| regex.is_match(label));
         self.patterns.iter().find(fits).is_some_and(|column| column.hidden)
     }
 
@@ -193,8 +199,8 @@ impl Table {
                 let Some(regex) = regex(&pattern(text(&options["regex"])), notes) else { return };
                 // `$1a` would be another group here than in JavaScript.
                 let written = text(&options["renamePattern"]).to_string();
-                let template =
-                    (1..=9).fold(written, |template, n| template.replace(&format!("${n}"), &format!("${{{n}}}")));
+                let template = (1..=9)
+                    .fold(written, |template, n| template.replace(&format!("${n}"), &format!("${{{n}}}")));
                 for column in self.columns.iter_mut().filter(|column| column.matches(&regex)) {
                     let name = column.names.last().cloned().unwrap_or_default();
                     let renamed = regex.replace(&name, template.as_str());
@@ -216,7 +222,9 @@ impl Table {
         self.keep_only(&Vec::from_iter(used.iter().map(|(name, _)| *name)), None);
         self.group_by.clear();
         for (name, how) in used {
-            let Some(column) = self.columns.iter_mut().find(|column| column.is_called(name)) else { continue };
+            let Some(column) = self.columns.iter_mut().find(|column| column.is_called(name)) else {
+                continue;
+            };
             let calculations = list(&how["aggregations"]);
             let calculation = text(&how["aggregations"][0]);
             if how["operation"] == "groupby" {
@@ -247,8 +255,9 @@ impl Table {
             // The line break ends a comment.
             Some(format!("({}\n)", self.exprs.get(number - 1)?))
         };
-        let constant =
-            |name: &str| name.parse().ok().filter(|number: &f64| number.is_finite()).map(|number| format!("({number})"));
+        let constant = |name: &str| {
+            name.parse().ok().filter(|number: &f64| number.is_finite()).map(|number| format!("({number})"))
+        };
         let expr = match (query_of(left), query_of(right)) {
             (Some(left), Some(right)) if self.join.is_empty() => format!("{left} {operator} {right}"),
             (Some(left), Some(right)) => format!("{left} {operator} on ({}) {right}", self.join.join(", ")),
@@ -343,7 +352,9 @@ impl Table {
             column.hidden |= is_hidden(&column.fields).or(is_hidden(defaults)) == Some(true);
         }
         // Of the copies of a label, one that is shown stands for all.
-        self.columns.sort_by_key(|column| (column.query, column.label.clone(), column.hidden, column.heading.is_empty()));
+        self.columns.sort_by_key(|column| {
+            (column.query, column.label.clone(), column.hidden, column.heading.is_empty())
+        });
         self.columns.dedup_by(|one, other| (one.query, &one.label) == (other.query, &other.label));
         let place = |column: &Column| column.place.unwrap_or(f64::MAX);
         self.columns.sort_by(|one, other| place(one).total_cmp(&place(other)));
@@ -359,14 +370,18 @@ impl Table {
         let end = self.patterns.iter().position(|column| column.pattern == ".*");
         self.patterns.truncate(end.map_or(usize::MAX, |position| position + 1));
 
-        let mut columns: Vec<_> = self.columns.into_iter().map(|column| finished(column, defaults, notes)).collect();
+        let mut columns: Vec<_> =
+            self.columns.into_iter().map(|column| finished(column, defaults, notes)).collect();
         let says_nothing =
             |column: &TableColumn| *column == TableColumn { query: column.query, ..TableColumn::default() };
         if self.patterns.is_empty() && columns.iter().all(says_nothing) {
             return Vec::new();
         }
-        let first_value = columns.iter().position(|column| column.query.is_some()).filter(|_| !is_ordered);
-        let rest_at = first_value.unwrap_or(columns.len());
+        let first_value = columns.iter().position(|column| column.query.is_some());
+        let rest_at = match first_value {
+            Some(position) if !is_ordered => position,
+            _ => columns.len(),
+        };
         columns.splice(rest_at..rest_at, self.patterns);
         columns
     }
@@ -394,7 +409,7 @@ fn finished(column: Column, defaults: &Value, notes: &mut Notes) -> TableColumn 
     let merged = Value::from(merged);
     let mode = [&own, defaults].map(fields::cell_mode).into_iter().find(|mode| !mode.is_empty());
     let is_bar = mode.is_some_and(|mode| mode.contains("gauge") || mode == "basic");
-    let whole = crate::units::whole(text(&merged["unit"])).filter(|_| is_bar);
+    let whole = if is_bar { crate::units::whole(text(&merged["unit"])) } else { None };
     notes.add_if(is_bar && whole.is_none(), "the bars of a column whose values are no percentages");
     let thresholds = match whole {
         Some(whole) => fields::colors_of_bar(&merged, whole, notes),

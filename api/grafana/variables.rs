@@ -56,7 +56,10 @@ fn is_word(text: &str) -> bool {
 
 /// Whether a query is a metric, perhaps with matchers. Grafana offers its series, and a pattern takes a label from each.
 fn is_selector(query: &str) -> bool {
-    let metric = query.split_once('{').filter(|_| query.ends_with('}')).map_or(query, |(metric, _)| metric);
+    let metric = match query.split_once('{') {
+        Some((metric, _)) if query.ends_with('}') => metric,
+        _ => query,
+    };
     !query.is_empty() && metric.trim().split(':').all(is_word)
 }
 
@@ -87,7 +90,9 @@ fn variable(source: &Value, inputs: &[Value], notes: &mut Notes) -> Option<Dashb
             } else if let Some(expr) = argument_of("query_result", query) {
                 note_unknown(expr, notes);
                 variable.query = expr.to_string();
-            } else if let Some(names) = argument_of("metrics", query).filter(|_| regex.is_empty()) {
+            } else if regex.is_empty()
+                && let Some(names) = argument_of("metrics", query)
+            {
                 variable.label = "__name__".to_string();
                 variable.pattern = format!("^(?<value>.*(?:{names}).*)$");
             } else if is_selector(query) && !regex.is_empty() {

@@ -138,8 +138,9 @@ fn values(range: &str, max: usize) -> Result<Vec<String>, String> {
         }
         _ => return Err(RANGE_FORM.to_string()),
     };
-    let letter = |text: &str| LETTERS.find(text).filter(|_| text.len() == 1);
-    let values: Vec<String> = if let (Some(first), Some(last)) = (letter(first), letter(last)) {
+    let values: Vec<String> = if let (Some(first), Some(last)) =
+        (letter_position(first), letter_position(last))
+    {
         LETTERS.chars().take(last + 1).skip(first).step_by(step).map(String::from).collect()
     } else {
         let width = if first.len() > 1 && first.starts_with('0') { first.len() } else { 0 };
@@ -157,4 +158,8 @@ fn values(range: &str, max: usize) -> Result<Vec<String>, String> {
         count if count > max => Err(format!("the range has more than {HOSTS_MAX} hosts")),
         _ => Ok(values),
     }
+}
+
+fn letter_position(text: &str) -> Option<usize> {
+    if text.len() == 1 { LETTERS.find(text) } else { None }
 }

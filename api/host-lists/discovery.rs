@@ -32,7 +32,10 @@ pub(super) fn read(file: &File, notes: &mut Notes) -> Result<Vec<Host>, String> 
         let place = format!("Target group {number}");
         let wrong = || format!("{place} must have a list `targets`, and may have `labels` with texts");
         let group = group.to_texts();
-        let targets = group.get("targets").filter(|targets| targets.is_array() || targets.is_null()).ok_or_else(wrong)?;
+        let targets = group
+            .get("targets")
+            .filter(|targets| targets.is_array() || targets.is_null())
+            .ok_or_else(wrong)?;
         if !group["labels"].is_object() && !group["labels"].is_null() {
             return Err(wrong());
         }

@@ -175,6 +175,8 @@ impl Choice {
     }
 
     fn keeps(&self, label: &str) -> bool {
-        self.labels.is_empty() || label.starts_with(GROUP_LABEL) || self.labels.iter().any(|kept| kept == label)
+        self.labels.is_empty()
+            || label.starts_with(GROUP_LABEL)
+            || self.labels.iter().any(|kept| kept == label)
     }
 }

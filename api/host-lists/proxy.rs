@@ -24,9 +24,12 @@ impl Arguments {
         let mut words = words.into_iter();
         while let Some(word) = words.next() {
             // Options may follow the destination, but not the first word of the command.
-            let Some(flags) = word.strip_prefix('-').filter(|_| arguments.words.len() < 2) else {
-                arguments.words.push(word);
-                continue;
+            let flags = match word.strip_prefix('-') {
+                Some(flags) if arguments.words.len() < 2 => flags,
+                _ => {
+                    arguments.words.push(word);
+                    continue;
+                }
             };
             let Some(at) = flags.find(|flag| WITH_VALUE.contains(flag)) else { continue };
             let (flag, attached) = flags[at..].split_at(1);

@@ -92,7 +92,8 @@ impl Builtin {
             sources: Vec::new(),
         };
         for (index, source) in SOURCES.iter().enumerate() {
-            let wanted = source.metrics.iter().filter(|metric| metric.name == START_TIME || wants(metric.name));
+            let wanted =
+                source.metrics.iter().filter(|metric| metric.name == START_TIME || wants(metric.name));
             let attributes: BTreeSet<_> = wanted.map(|metric| metric.attribute.to_string()).collect();
             if !attributes.is_empty() {
                 let pattern = source.pattern.to_string();
@@ -129,9 +130,11 @@ impl Builtin {
         }
         let deadlocked = DEADLOCKED.into_iter().zip(answer.deadlocked.into_iter().flatten());
         samples.extend(deadlocked.map(|(name, count)| (Labels::new([(NAME, name)]), f64::from(count))));
-        for state in STATES.into_iter().filter(|_| !answer.states.is_empty()) {
-            let count = answer.states.get(state).copied().unwrap_or_default();
-            samples.push((Labels::new([(NAME, STATE), ("state", state)]), count.into()));
+        if !answer.states.is_empty() {
+            for state in STATES {
+                let count = answer.states.get(state).copied().unwrap_or_default();
+                samples.push((Labels::new([(NAME, STATE), ("state", state)]), count.into()));
+            }
         }
         Metrics { samples, metadata: Vec::new(), trouble: answer.trouble.clone() }
     }
@@ -177,7 +180,8 @@ pub fn runtime_request() -> Request {
 pub fn runtime_info(answer: &Answer) -> Labels {
     let property = |key: &str| {
         // Jolokia shows a table as a map.
-        let has_key = |value: &&Value| value.name == key || value.row.first().is_some_and(|(_, index)| index == key);
+        let has_key =
+            |value: &&Value| value.name == key || value.row.first().is_some_and(|(_, index)| index == key);
         answer
             .mbeans
             .iter()
@@ -212,8 +216,12 @@ mod tests {
 
     fn read(pattern: &str, name: &str, values: &str) -> Vec<String> {
         let builtin = Builtin::new(|_| true);
-        let selection =
-            builtin.request().selections.iter().position(|selection| selection.pattern.contains(pattern)).unwrap();
+        let selection = builtin
+            .request()
+            .selections
+            .iter()
+            .position(|selection| selection.pattern.contains(pattern))
+            .unwrap();
         let metrics =
             builtin.metrics(&Answer { mbeans: vec![mbean(selection, name, values)], ..Answer::default() });
         assert!(metrics.samples.iter().all(|(labels, _)| metadata(labels.name()).is_some()));

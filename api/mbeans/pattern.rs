@@ -128,8 +128,10 @@ mod tests {
             (r"=([-a-z+&@#/%?=~_|!:.,;]*+)>", "a=/b,c>", "$1", Some("/b,c")),
         ] {
             let regex = compile(pattern).unwrap();
-            let filled =
-                regex.captures(text).unwrap().map(|groups| Template::new(template, &regex).unwrap().fill(&groups));
+            let filled = regex
+                .captures(text)
+                .unwrap()
+                .map(|groups| Template::new(template, &regex).unwrap().fill(&groups));
             assert_eq!(filled.as_deref(), expected, "{pattern}");
         }
     }

@@ -127,7 +127,10 @@ impl Rules {
         let value = placed.value;
         let prefix_end = line.len();
         let snake_case = snake_case(&value.name);
-        for (position, rule) in self.rules.iter().enumerate().take_while(|_| Instant::now() <= deadline) {
+        for (position, rule) in self.rules.iter().enumerate() {
+            if Instant::now() > deadline {
+                break;
+            }
             let attribute = if rule.given.is_snake_case { &snake_case } else { &value.name };
             line.truncate(prefix_end);
             line.extend([
@@ -140,7 +143,9 @@ impl Rules {
             let Some(groups) = rule.pattern.captures(line.as_str()).map_err(too_hard)? else { continue };
             let factor = rule.given.value_factor.unwrap_or(1.0);
             let number = match &rule.value {
-                Some(template) => template.fill(&groups).trim().parse().ok().map(|number: f64| number * factor),
+                Some(template) => {
+                    template.fill(&groups).trim().parse().ok().map(|number: f64| number * factor)
+                }
                 None if value.kind == ValueKind::Flag => value.number(),
                 None => value.number().map(|number| number * factor),
             };
@@ -157,14 +162,10 @@ impl Rules {
             let help = rule.help.as_ref().map_or_else(|| source.clone(), |help| help.fill(&groups));
             let labels = self.labels(labels);
             let kind = rule.given.kind;
-            return Ok(number.filter(|_| !name.is_empty()).map(|value| Series {
-                name,
-                labels,
-                value,
-                kind,
-                help,
-                source,
-            }));
+            if name.is_empty() {
+                return Ok(None);
+            }
+            return Ok(number.map(|value| Series { name, labels, value, kind, help, source }));
         }
         Ok(None)
     }
@@ -228,13 +229,15 @@ impl<'a> Placed<'a> {
 /// Adds the series of one metric. If some have equal labels, all get a label that tells them apart.
 fn add_family(family: &[Series], metrics: &mut Metrics) {
     let Some(first) = family.first() else { return };
-    let kind = if family.iter().all(|series| series.kind == first.kind) { first.kind } else { JvmRuleType::Untyped };
+    let kind =
+        if family.iter().all(|series| series.kind == first.kind) { first.kind } else { JvmRuleType::Untyped };
     let (metric, kind) = match kind {
         JvmRuleType::Counter => (format!("{}_total", first.name), "counter"),
         JvmRuleType::Gauge => (first.name.clone(), "gauge"),
         JvmRuleType::Untyped => (first.name.clone(), "unknown"),
     };
-    let are_distinct = family.iter().map(|series| &series.labels).collect::<HashSet<_>>().len() == family.len();
+    let are_distinct =
+        family.iter().map(|series| &series.labels).collect::<HashSet<_>>().len() == family.len();
     for series in family {
         let source = if are_distinct { "" } else { series.source.as_str() };
         let labels =

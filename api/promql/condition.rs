@@ -27,10 +27,16 @@ type Values = Vec<(Labels, f64)>;
 impl Evaluator<'_> {
     pub(crate) fn judge(&self, expr: &Expr, grid: Grid) -> Result<Verdict> {
         // A range still has the samples of a series that has ended.
-        for input in
-            Inputs::of(expr).selectors.into_iter().filter(|input| !input.is_alternative && input.offset_ms == 0)
+        for input in Inputs::of(expr)
+            .selectors
+            .into_iter()
+            .filter(|input| !input.is_alternative && input.offset_ms == 0)
         {
-            let name = input.matchers.iter().find(|matcher| matcher.name() == NAME).map(|matcher| matcher.value().to_string());
+            let name = input
+                .matchers
+                .iter()
+                .find(|matcher| matcher.name() == NAME)
+                .map(|matcher| matcher.value().to_string());
             let selector = Vector::Selector(Selector { matchers: input.matchers, shift: Shift::default() });
             if self.table(&selector, grid)?.drain().next().is_none() {
                 return Ok(Verdict::NoData(name));

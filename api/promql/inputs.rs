@@ -214,8 +214,10 @@ mod tests {
     #[test]
     fn the_other_side_of_a_join_is_tied_only_by_what_it_is_joined_on() {
         let inputs = Query::parse("max_over_time(a[1m:]) > 1 and on (node) b > scalar(c)").unwrap().inputs();
-        let found =
-            inputs.selectors.iter().map(|input| (input.is_tied_by("node"), input.is_tied_by("job"), input.kept_ms));
+        let found = inputs
+            .selectors
+            .iter()
+            .map(|input| (input.is_tied_by("node"), input.is_tied_by("job"), input.kept_ms));
         assert_eq!(found.collect::<Vec<_>>(), [(true, true, 60_000), (true, false, 0), (false, false, 0)]);
         assert_eq!(Query::parse("max_over_time(a[1m:2s])").unwrap().inputs().selectors[0].late_ms, 2000);
     }
@@ -224,7 +226,8 @@ mod tests {
     fn the_inputs_are_what_a_result_cannot_do_without() {
         let query = "label_replace(rate(a[1m]) / b offset 2s, 'to', '', '', '') > scalar(c) unless d or absent(e) or deriv(f[5m])";
         let inputs = Query::parse(query).unwrap().inputs();
-        let found = inputs.selectors.iter().map(|input| (input.matchers[0].value(), input.need, input.offset_ms));
+        let found =
+            inputs.selectors.iter().map(|input| (input.matchers[0].value(), input.need, input.offset_ms));
         let expected = [
             ("a", Need::Whole(60_000), 0),
             ("b", Need::Latest, 2000),

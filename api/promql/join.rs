@@ -127,8 +127,9 @@ impl<'a> Evaluator<'a> {
 }
 
 fn check_clashes(join: &Join, clashes: &Clashes, values: &[f64]) -> Result<()> {
-    let mut steps = clashes.as_deref().unwrap_or_default().iter().zip(values);
-    let Some((a, b)) = steps.find_map(|(clash, value)| clash.as_ref().filter(|_| is_present(*value))) else {
+    let steps = clashes.as_deref().unwrap_or_default().iter().zip(values);
+    let mut present = steps.filter(|(_, value)| is_present(**value));
+    let Some((a, b)) = present.find_map(|(clash, _)| clash.as_ref()) else {
         return Ok(());
     };
     let shown = |labels: &Labels| {

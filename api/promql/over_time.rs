@@ -76,7 +76,9 @@ impl Windows<'_> {
         let Samples { times, values, .. } = self.samples;
         match function {
             OverTime::Rate | OverTime::Increase | OverTime::Delta => self.extrapolate(function, out),
-            OverTime::Idelta => self.slide(2, out, |_, window| Ok(values[window.end - 1] - values[window.end - 2])),
+            OverTime::Idelta => {
+                self.slide(2, out, |_, window| Ok(values[window.end - 1] - values[window.end - 2]))
+            }
             OverTime::Irate => self.slide(2, out, |_, window| {
                 let before = window.end - 2;
                 let last = window.end - 1;
@@ -126,7 +128,8 @@ impl Windows<'_> {
             has_any |= summary.is_some();
             // The others keep what they have made of the raw samples.
             if reading.is_some() {
-                *out = summary.and_then(|summary| self.of_summary(function, &summary, end_ms)).unwrap_or(ABSENT);
+                *out =
+                    summary.and_then(|summary| self.of_summary(function, &summary, end_ms)).unwrap_or(ABSENT);
             }
         }
         Ok(has_any)
@@ -134,8 +137,11 @@ impl Windows<'_> {
 
     fn of_summary(&self, function: OverTime, summary: &crate::Rollup, end_ms: i64) -> Option<f64> {
         let extrapolated = |change: f64, divisor: f64| {
-            let spacing =
-                (summary.first_ms - (end_ms - self.length_ms), end_ms - summary.last_ms, summary.count as usize - 1);
+            let spacing = (
+                summary.first_ms - (end_ms - self.length_ms),
+                end_ms - summary.last_ms,
+                summary.count as usize - 1,
+            );
             let stretch = Stretch::new(spacing, self.length_ms, divisor);
             stretch.apply(change, (function != OverTime::Delta).then_some(summary.first), divisor)
         };
@@ -144,7 +150,9 @@ impl Windows<'_> {
             OverTime::Rate if has_two => Some(extrapolated(summary.increase, seconds(self.length_ms))),
             OverTime::Increase if has_two => Some(extrapolated(summary.increase, 1.0)),
             OverTime::Delta if has_two => Some(extrapolated(summary.last - summary.first, 1.0)),
-            OverTime::Irate if has_two => Some(summary.increase / seconds(summary.last_ms - summary.first_ms)),
+            OverTime::Irate if has_two => {
+                Some(summary.increase / seconds(summary.last_ms - summary.first_ms))
+            }
             OverTime::Sum => Some(summary.sum),
             OverTime::Avg => Some(summary.sum / f64::from(summary.count)),
             OverTime::Min => Some(summary.min),

@@ -104,7 +104,11 @@ impl Query {
                 Expr::String(text) => Value::String(at_ms, text.clone()),
                 Expr::Vector(vector) => Value::Vector(
                     at_ms,
-                    evaluator.table(vector, grid)?.drain().map(|(labels, values)| (labels, values[0])).collect(),
+                    evaluator
+                        .table(vector, grid)?
+                        .drain()
+                        .map(|(labels, values)| (labels, values[0]))
+                        .collect(),
                 ),
                 Expr::Matrix(range) => window(evaluator, range, grid)?,
             })

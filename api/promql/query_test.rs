@@ -316,7 +316,11 @@ fn a_public_dashboard_and_public_rules_can_be_evaluated() {
     let Some(data) = public_data() else { return };
     let found = |file: &str, pattern: &str| {
         let text = std::fs::read_to_string(data.join(file)).unwrap();
-        Regex::new(pattern).unwrap().captures_iter(&text).map(|found| found[1].to_string()).collect::<Vec<_>>()
+        Regex::new(pattern)
+            .unwrap()
+            .captures_iter(&text)
+            .map(|found| found[1].to_string())
+            .collect::<Vec<_>>()
     };
     let panels = found("dashboards/node-exporter-full.json", r#""expr": (".+")"#);
     let panels = panels

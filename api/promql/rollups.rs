@@ -112,7 +112,8 @@ impl Cursor {
     ) -> (Option<Rollup>, usize) {
         let Samples { times, values, rollups } = samples;
         let rollups = self.begun(rollups, end_ms);
-        self.rollups.start += count_while(&rollups[self.rollups.start..], |rollup| rollup.last_ms <= start_ms);
+        self.rollups.start +=
+            count_while(&rollups[self.rollups.start..], |rollup| rollup.last_ms <= start_ms);
         self.raw = first_after(times, self.raw.start, start_ms)..first_after(times, self.raw.end, end_ms);
         let mut whole = None;
         let mut add = |part: Rollup| whole = Some(whole.map_or(part, |before| join(before, part)));

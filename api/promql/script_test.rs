@@ -92,7 +92,7 @@ fn run(script: &str, file: &str, tally: &mut Tally) {
 /// With `is_converted`, each classic histogram is also a native one, under its name without `_bucket`.
 fn load(memory: &mut Memory, step_ms: i64, lines: &[&str], is_converted: bool) {
     for (labels, samples) in lines.iter().map(|line| series(line, 0, step_ms)) {
-        if let Some(name) = labels.name().strip_suffix("_bucket").filter(|_| is_converted) {
+        if is_converted && let Some(name) = labels.name().strip_suffix("_bucket") {
             memory
                 .add(labels.with("le", "").with(NAME, name), samples.iter().map(|(time, _)| (*time, NATIVE)));
         }
@@ -269,7 +269,10 @@ fn points(value: &Value) -> Vec<(Labels, Points)> {
             series
                 .iter()
                 .map(|(labels, samples)| {
-                    (labels.clone(), samples.times.iter().copied().zip(samples.values.iter().copied()).collect())
+                    (
+                        labels.clone(),
+                        samples.times.iter().copied().zip(samples.values.iter().copied()).collect(),
+                    )
                 })
                 .collect()
         }

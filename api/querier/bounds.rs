@@ -18,7 +18,10 @@ fn is_of_bound(matcher: &Matcher) -> bool {
 }
 
 fn widened(matcher: &Matcher) -> Option<Matcher> {
-    let value = Some(matcher.value()).filter(|_| is_of_bound(matcher))?;
+    if !is_of_bound(matcher) {
+        return None;
+    }
+    let value = matcher.value();
     let whole = |text: &'_ str| {
         let digits = text.strip_suffix("\\.0").or(text.strip_suffix(".0")).unwrap_or(text);
         digits.parse::<i64>().ok().map(|number| format!("{number}|{number}\\.0"))
@@ -27,7 +30,8 @@ fn widened(matcher: &Matcher) -> Option<Matcher> {
         MatchOp::Equal => (MatchOp::Matches, whole(value)?),
         MatchOp::NotEqual => (MatchOp::DoesNotMatch, whole(value)?),
         op => {
-            let others: String = value.split('|').filter_map(whole).map(|spellings| format!("|{spellings}")).collect();
+            let others: String =
+                value.split('|').filter_map(whole).map(|spellings| format!("|{spellings}")).collect();
             (op, format!("{value}{others}"))
         }
     };
@@ -52,7 +56,8 @@ mod tests {
             let matchers = rscaler_promql::parse_selector(selector).unwrap();
             let matchers = in_both_spellings(&matchers);
             let bounds = ["0.5", "1", "1.0", "10", "10.0", "+Inf"].into_iter();
-            let found: Vec<_> = bounds.filter(|bound| matchers.iter().all(|matcher| matcher.matches(bound))).collect();
+            let found: Vec<_> =
+                bounds.filter(|bound| matchers.iter().all(|matcher| matcher.matches(bound))).collect();
             assert_eq!(found.join(" "), expected, "{selector}");
         }
     }

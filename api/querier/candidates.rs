@@ -47,7 +47,9 @@ impl Querier {
     pub(crate) fn candidates(&self, matchers: &[Matcher]) -> Result<Candidates, StorageError> {
         let mut candidates = Candidates::default();
         // The index has no series by what they lack, and the cluster of a node is not in it.
-        let usable = matchers.iter().filter(|matcher| !matcher.matches("") && !["cluster", PLACE].contains(&matcher.name()));
+        let usable = matchers
+            .iter()
+            .filter(|matcher| !matcher.matches("") && !["cluster", PLACE].contains(&matcher.name()));
         let (exact, patterns): (Vec<_>, Vec<_>) = usable.partition(|matcher| matcher.exact().is_some());
         for matcher in exact {
             candidates.narrow(self.lists_of_value(matcher.name(), matcher.exact().unwrap_or_default())?);

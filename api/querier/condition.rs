@@ -92,7 +92,9 @@ pub fn missing_metric(handle: &Handle, expression: &str, node: &Name, at: Timest
     let needed =
         Query::parse(expression).ok()?.inputs().selectors.into_iter().filter(|input| !input.is_alternative);
     // Other labels may well change with a release.
-    let mut names = needed.flat_map(|input| input.matchers).filter(|matcher| matcher.name() == NAME && matcher.exact().is_some());
+    let mut names = needed
+        .flat_map(|input| input.matchers)
+        .filter(|matcher| matcher.name() == NAME && matcher.exact().is_some());
     let is_missing = |name: &Matcher| {
         let mut found = BTreeSet::new();
         let times = (at.0 - RECENT_MS, at.0);

@@ -267,7 +267,8 @@ impl Window<'_> {
                 (Need::Unbroken(_), []) => true,
                 (Need::Unbroken(_), _) => {
                     // Only a marker shows a gap. What is pushed when something happens has none.
-                    let ends = times.iter().zip(values).filter(|(_, value)| is_stale(**value)).map(|(at, _)| *at);
+                    let ends =
+                        times.iter().zip(values).filter(|(_, value)| is_stale(**value)).map(|(at, _)| *at);
                     let length = |ended: i64| {
                         real.get(real.partition_point(|at| *at < ended))
                             .map(|next| next - ended.max(self.start_ms))

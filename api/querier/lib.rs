@@ -144,7 +144,9 @@ impl Querier {
         let clusters = clusters.to_vec();
         let is_within = move |owner: Owner<'_>| match owner {
             Owner::Rule(read) => read.iter().all(|selector| clusters.contains(selector)),
-            _ => owner.cluster().is_some_and(|cluster| clusters.iter().any(|selector| selector.covers(cluster))),
+            _ => owner
+                .cluster()
+                .is_some_and(|cluster| clusters.iter().any(|selector| selector.covers(cluster))),
         };
         Querier { sees: Box::new(move |state, owner| is_within(owner) && sees(state, owner)), ..self }
     }
@@ -247,7 +249,9 @@ impl Querier {
             by_node.sort_by(|one, other| (one.0, one.1).cmp(&(other.0, other.1)));
             found = by_node.into_iter().map(|(_, labels, part)| (labels.clone(), part)).collect();
         }
-        if let Some(metric) = matchers.iter().find(|matcher| matcher.name() == NAME).filter(|_| found.is_empty()) {
+        if found.is_empty()
+            && let Some(metric) = matchers.iter().find(|matcher| matcher.name() == NAME)
+        {
             self.unmatched.get_or_init(|| metric.value().to_string());
         }
         Ok(Box::new(Selected::new(&self.handle, found, from_ms, to_ms)))

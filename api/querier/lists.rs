@@ -64,7 +64,9 @@ impl Querier {
             None => Vec::new(),
         };
         let values = |label: &Arc<str>| -> Result<usize, StorageError> {
-            self.step(|state| indexed_as(label).map(|indexed| state.series().postings().count_of_values(indexed)).sum())
+            self.step(|state| {
+                indexed_as(label).map(|indexed| state.series().postings().count_of_values(indexed)).sum()
+            })
         };
         // A choice of lists can't be intersected, so the search for a series might go through all that have a value.
         let is_direct = candidates.any.is_none() && !labels.is_empty();

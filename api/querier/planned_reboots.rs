@@ -99,7 +99,9 @@ impl Maintenance {
         for (_, window) in state.maintenance_windows() {
             found.add_window(window, now);
         }
-        for event in state.events_before(None).take(SEARCHED_MAX).take_while(|event| now.since(event.at) < RECENT) {
+        for event in
+            state.events_before(None).take(SEARCHED_MAX).take_while(|event| now.since(event.at) < RECENT)
+        {
             if let Some(Revision::Object(Some(before), _)) = &event.revision
                 && let Some(window) = before.spec.get::<MaintenanceWindow>()
             {

@@ -26,7 +26,8 @@ pub fn place(state: &State, counter: &Counter, cluster: &Name, labels: &Labels) 
         return Some(Arc::clone(only.as_arc()));
     }
     let has_left = |name: &Name| {
-        cluster_of(name) != Some(cluster) && state.former_nodes_named(name).any(|former| former.cluster == *cluster)
+        cluster_of(name) != Some(cluster)
+            && state.former_nodes_named(name).any(|former| former.cluster == *cluster)
     };
     let labelled = cluster_named(state, labels);
     let home = labelled.as_ref().or_else(|| named.iter().find_map(cluster_of));
@@ -45,8 +46,10 @@ pub(crate) fn locate(
     let named = nodes_named(state, labels);
     let own = cluster_named(state, labels);
     let may_have = |cluster: &Name| covers(cluster) && own.as_ref().is_none_or(|own| own == cluster);
-    let mut nodes =
-        named.iter().filter_map(|name| Some((name, &state.node(name)?.cluster))).filter(|located| may_have(located.1));
+    let mut nodes = named
+        .iter()
+        .filter_map(|name| Some((name, &state.node(name)?.cluster)))
+        .filter(|located| may_have(located.1));
     if let (Some((node, cluster)), None) = (nodes.next(), nodes.next()) {
         return (Some(node.clone()), Some(cluster.clone()));
     }
@@ -72,7 +75,7 @@ pub(crate) fn host_of_instance(instance: &str) -> &str {
 /// The labels that only repeat the place are left out. The others become the instance: the value of one, or all as a selector.
 pub fn key(place: Arc<str>, cluster: &Name, labels: &Labels) -> Key {
     let is_of_node = cluster_of_place(&place).is_none();
-    let jvm = Name::new(labels.get("jvm")).ok().filter(|_| is_of_node);
+    let jvm = if is_of_node { Name::new(labels.get("jvm")).ok() } else { None };
     let rest = labels.filter(|name| match name {
         NAME => false,
         "node" => !is_of_node,

@@ -101,8 +101,10 @@ impl Storage for Store {
         to: i64,
         _: usize,
     ) -> Result<Box<dyn SeriesSet + '_>, StorageError> {
-        let matching =
-            self.series.iter().filter(|(labels, _)| matchers.iter().all(|one| one.matches(labels.get(one.name()))));
+        let matching = self
+            .series
+            .iter()
+            .filter(|(labels, _)| matchers.iter().all(|one| one.matches(labels.get(one.name()))));
         let (labels, ids) = matching.cloned().unzip();
         Ok(Box::new(Selected { store: self, labels, ids, range: (from, to), rollup_ms: 0 }))
     }
@@ -178,7 +180,8 @@ fn error(query: &str, found: &BTreeMap<i64, f64>, expected: &BTreeMap<i64, f64>)
 }
 
 fn queries(window: &str) -> Vec<String> {
-    let of_gauge = ["sum", "avg", "count", "min", "max"].map(|function| format!("{function}_over_time(load[{window}])"));
+    let of_gauge =
+        ["sum", "avg", "count", "min", "max"].map(|function| format!("{function}_over_time(load[{window}])"));
     let of_counter = ["rate", "increase"].map(|function| format!("{function}(requests_total[{window}])"));
     let quantile = format!("histogram_quantile(0.9, rate(seconds_bucket[{window}]))");
     of_gauge.into_iter().chain(of_counter).chain([quantile]).collect()
@@ -190,8 +193,10 @@ fn assert_kept(window: &str, (raw_ms, five_minutes_ms): (i64, i64)) {
     let queries = queries(window);
     let expected: Vec<_> = queries.iter().map(|query| store.points(query)).collect();
     store.keep(raw_ms, five_minutes_ms);
-    let errors =
-        queries.iter().zip(&expected).map(|(query, points)| (query, error(query, &store.points(query), points)));
+    let errors = queries
+        .iter()
+        .zip(&expected)
+        .map(|(query, points)| (query, error(query, &store.points(query), points)));
     let errors: Vec<_> = errors.collect();
     assert!(errors.iter().all(|(_, error)| *error <= 0.01), "{errors:#?}");
     assert_eq!(store.answer(&queries[0]).warnings, [""; 0]);
@@ -227,7 +232,8 @@ fn nothing_is_counted_twice_where_hours_meet_raw_samples() {
             &mut all,
         )
         .unwrap();
-        let counted = all.rollups.iter().map(|rollup| i64::from(rollup.count)).sum::<i64>() + all.times.len() as i64;
+        let counted =
+            all.rollups.iter().map(|rollup| i64::from(rollup.count)).sum::<i64>() + all.times.len() as i64;
         assert_eq!(counted, (END - START) / INTERVAL, "{kept_ms} ms are kept");
     }
 }

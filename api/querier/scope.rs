@@ -39,7 +39,9 @@ pub(crate) fn writer<'a>(state: &'a State, counter: &str) -> Option<(Name, &'a O
 /// The scope of those series of `counter` that belong to no node and no cluster.
 pub(crate) fn of_counter(state: &State, counter: &str) -> Vec<ClusterSelector> {
     match writer(state, counter).map(|(_, object)| &object.spec) {
-        Some(Spec::Counter(counter)) if matches!(counter.source, CounterSource::Peers(_)) && counter.clusters.is_empty() => {
+        Some(Spec::Counter(counter))
+            if matches!(counter.source, CounterSource::Peers(_)) && counter.clusters.is_empty() =>
+        {
             vec![ClusterSelector::All]
         }
         Some(Spec::Counter(counter)) => counter.clusters.clone(),

@@ -129,7 +129,8 @@ impl<'a> Selection<'a> {
         from_ms: i64,
         to_ms: i64,
     ) -> Selection<'a> {
-        let (of_targets, of_sets) = matchers.iter().partition(|matcher| TARGET_LABELS.contains(&matcher.name()));
+        let (of_targets, of_sets) =
+            matchers.iter().partition(|matcher| TARGET_LABELS.contains(&matcher.name()));
         let (places, verdicts) = Default::default();
         Selection {
             querier,
@@ -237,8 +238,9 @@ impl<'a> Selection<'a> {
     }
 
     fn is_match(&mut self, Candidate { key, place, .. }: &Candidate, found: &Found<'_>) -> bool {
-        let Some(set) = key.instance.as_ref().filter(|_| key.is_labelled()) else {
-            return found.matches(&self.of_targets) && found.matches(&self.of_sets);
+        let set = match &key.instance {
+            Some(set) if key.is_labelled() => set,
+            _ => return found.matches(&self.of_targets) && found.matches(&self.of_sets),
         };
         if !*place.is_match.get_or_init(|| found.matches(&self.of_targets)) {
             return false;
@@ -298,15 +300,16 @@ impl<'a> Selection<'a> {
         };
         let last_counts_ms = || {
             if let Some(trigger) = trigger_of_counter(counter) {
-                let is_evaluated =
-                    state.trigger(&trigger).is_some_and(|trigger| trigger.enabled && trigger.expression().is_some());
+                let is_evaluated = state
+                    .trigger(&trigger)
+                    .is_some_and(|trigger| trigger.enabled && trigger.expression().is_some());
                 return (!is_evaluated).then_some(DELETED_COUNTS_MS);
             }
             match name.as_ref().map(|_| definition)? {
                 // The next result may take an interval to be due, and its timeout to come.
-                Some(counter) => {
-                    Some(counter).filter(is_unmarked).map(|counter| (counter.interval + counter.timeout).as_millis() as i64)
-                }
+                Some(counter) => Some(counter)
+                    .filter(is_unmarked)
+                    .map(|counter| (counter.interval + counter.timeout).as_millis() as i64),
                 None => Some(DELETED_COUNTS_MS),
             }
         };
@@ -314,10 +317,14 @@ impl<'a> Selection<'a> {
         if self.from_ms < store.raw_since() && !store.rolls_up_counter(counter, key.is_labelled()) {
             self.querier.lacks_rollups.store(true, Ordering::Relaxed);
         }
+        let longer_ms = match definition {
+            Some(counter) if self.is_of_latest => {
+                (2 * counter.interval.as_millis() as i64 - LOOKBACK_MS).max(0)
+            }
+            _ => 0,
+        };
         Some(Place {
-            longer_ms: definition
-                .filter(|_| self.is_of_latest)
-                .map_or(0, |counter| (2 * counter.interval.as_millis() as i64 - LOOKBACK_MS).max(0)),
+            longer_ms,
             node: node.clone(),
             is_match: OnceCell::new(),
             last_counts_ms: last_counts_ms(),

@@ -106,7 +106,8 @@ impl Querier {
             has_sources |= !sources.is_empty();
             let mut lags = BTreeMap::new();
             for counter in sources.keys().map(|(_, counter, _)| counter).collect::<BTreeSet<_>>() {
-                let interval = self.step(|state| state.counter(counter).map(|definition| definition.interval))?;
+                let interval =
+                    self.step(|state| state.counter(counter).map(|definition| definition.interval))?;
                 signs.slowest = signs.slowest.max(interval.unwrap_or_default());
                 // The sample of a rule is younger than those from which it was computed.
                 if question.evidence != Evidence::AnySeries
@@ -171,7 +172,10 @@ impl Querier {
     /// The first metric of an expression that has had no series lately, whatever its other labels are.
     pub(crate) fn unknown_metric(&self, inputs: &Inputs, at: Timestamp) -> Option<String> {
         inputs.selectors.iter().find_map(|input| {
-            let metric = input.matchers.iter().find(|matcher| matcher.name() == NAME && matcher.value() != "ALERTS")?;
+            let metric = input
+                .matchers
+                .iter()
+                .find(|matcher| matcher.name() == NAME && matcher.value() != "ALERTS")?;
             let mut found = BTreeSet::new();
             let times = ((at - REMEMBERED).0, at.0);
             self.label_texts(&whole_metric(input), times, Some(NAME), 1, &mut found).ok()?;
@@ -190,7 +194,11 @@ impl Querier {
         Selection::new(self, &matchers, (question.at - REMEMBERED).0, question.at.0).visit_all(
             &mut |series| {
                 let label = |name: &str| {
-                    series.labels().find(|(label, _)| *label == name).map_or("", |(_, value)| value).to_string()
+                    series
+                        .labels()
+                        .find(|(label, _)| *label == name)
+                        .map_or("", |(_, value)| value)
+                        .to_string()
                 };
                 let (_, ids) = found
                     .entry(["node", "instance", "job"].map(label))
@@ -250,7 +258,9 @@ fn sign_without_series(state: &State, inputs: &Inputs, node: &Name, at: Timestam
     let mut signs = Vec::new();
     for (name, counter) in state.counters_of(&host.cluster) {
         let mut matchers = inputs.selectors.iter().flat_map(|input| &input.matchers);
-        if matchers.any(|matcher| [NAME, "job"].contains(&matcher.name()) && matcher.exact() == Some(name.as_str())) {
+        if matchers
+            .any(|matcher| [NAME, "job"].contains(&matcher.name()) && matcher.exact() == Some(name.as_str()))
+        {
             return sign_of_reading(state, name, node, at);
         }
         let reads_application = matches!(
@@ -286,7 +296,10 @@ fn sign_of(
     question: &Question<'_>,
 ) -> Option<Sign> {
     let at = question.at;
-    let counter = state.counter(name).filter(|_| state.former_node(place).is_none())?;
+    let counter = state.counter(name)?;
+    if state.former_node(place).is_some() {
+        return None;
+    }
     let store = state.series();
     let lookback = Duration::from_millis(if counter.is_labelled() { LOOKBACK_MS.unsigned_abs() } else { 0 });
     let current = series

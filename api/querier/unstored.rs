@@ -23,7 +23,8 @@ const SAMPLES_MAX: i64 = 1440;
 impl Querier {
     /// The series that match, as far as the caller may see them. `None` if the selector names no such metric.
     pub(crate) fn unstored(&self, matchers: &[Matcher]) -> Result<Option<Vec<Labels>>, StorageError> {
-        let exact = |name: &str| matchers.iter().filter(|matcher| matcher.name() == name).find_map(Matcher::exact);
+        let exact =
+            |name: &str| matchers.iter().filter(|matcher| matcher.name() == name).find_map(Matcher::exact);
         let mut all = match exact(NAME) {
             Some(NODE_LABELS) => self.node_labels()?,
             Some(COUNTER_INFO) => self.counter_types()?,

@@ -140,8 +140,8 @@ mod tests {
 
     #[test]
     fn only_new_readings_without_a_break_add_up() {
-        let rows =
-            ["old", "holds", "old", "fails", "holds", "unknown", "holds", "holds"].map(|outcome| (Full, outcome, ""));
+        let rows = ["old", "holds", "old", "fails", "holds", "unknown", "holds", "holds"]
+            .map(|outcome| (Full, outcome, ""));
         assert_eq!(play(false, &rows), "waiting holding holding waiting holding waiting holding passed");
     }
 

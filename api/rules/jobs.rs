@@ -22,15 +22,17 @@ pub fn job_names(text: &str) -> Result<(String, String), String> {
 
 /// The expression with the job `to` in each matcher that names the job `from`.
 pub fn map_job(expr: &str, from: &str, to: &str) -> String {
-    let replace =
-        |found: &Captures<'_>| format!("{}{}{}", &found[1], if found[2] == *from { to } else { &found[2] }, &found[3]);
+    let replace = |found: &Captures<'_>| {
+        format!("{}{}{}", &found[1], if found[2] == *from { to } else { &found[2] }, &found[3])
+    };
     MATCHER.as_ref().map_or(expr.to_string(), |matcher| matcher.replace_all(expr, replace).into_owned())
 }
 
 /// The metric of each selector that names one, and its matcher of `job` if it has one.
 pub fn named_jobs(expr: &str) -> Vec<(String, Option<rscaler_labels::Matcher>)> {
     let of_selector = |matchers: Vec<rscaler_labels::Matcher>| {
-        let metric = matchers.iter().find(|matcher| matcher.name() == rscaler_labels::NAME)?.exact()?.to_string();
+        let metric =
+            matchers.iter().find(|matcher| matcher.name() == rscaler_labels::NAME)?.exact()?.to_string();
         Some((metric, matchers.into_iter().find(|matcher| matcher.name() == "job" && !matcher.matches(""))))
     };
     rscaler_promql::selectors(expr).unwrap_or_default().into_iter().filter_map(of_selector).collect()

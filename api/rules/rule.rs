@@ -75,8 +75,11 @@ impl Rule {
         let templates =
             definition.labels.iter().filter(|(_, text)| definition.is_alert && text.contains("{{"));
         let labels = templates.map(|label| parse("label", label)).collect::<Result<_, String>>()?;
-        let annotations =
-            definition.annotations.iter().map(|annotation| parse("annotation", annotation)).collect::<Result<_, String>>()?;
+        let annotations = definition
+            .annotations
+            .iter()
+            .map(|annotation| parse("annotation", annotation))
+            .collect::<Result<_, String>>()?;
         Ok(Rule { definition, query, labels, annotations })
     }
 
@@ -126,15 +129,18 @@ impl Rule {
                 twin.labels
             ));
         }
-        let unmatched =
-            storage.unmatched.into_inner().filter(|_| series.is_empty() && !storage.has_matched.get());
+        let has_found_nothing = series.is_empty() && !storage.has_matched.get();
+        let unmatched = if has_found_nothing { storage.unmatched.into_inner() } else { None };
         Ok(Results { series, unmatched, partial })
     }
 
     fn series(&self, context: &Context<'_>, own_labels: Labels, value: f64) -> Series {
         let Definition { name, is_alert, labels: fixed, .. } = &self.definition;
-        let filled: Vec<_> =
-            self.labels.iter().map(|(name, template)| (name, template.expand(context, &own_labels, value))).collect();
+        let filled: Vec<_> = self
+            .labels
+            .iter()
+            .map(|(name, template)| (name, template.expand(context, &own_labels, value)))
+            .collect();
         let filled = || filled.iter().map(|(name, text)| (name.as_str(), text.as_str()));
         let unnamed = || own_labels.iter().filter(|(name, _)| *name != NAME);
         let fixed = fixed.iter().map(|(name, value)| (name.as_str(), value.as_str()));

@@ -63,7 +63,10 @@ impl Choices {
 
     /// The variables of a query that have nothing to choose from.
     pub(super) fn empty_in(&self, expr: &str) -> Vec<String> {
-        names_in(expr).into_iter().filter(|name| self.0.get(name).is_some_and(|choice| choice.is_empty)).collect()
+        names_in(expr)
+            .into_iter()
+            .filter(|name| self.0.get(name).is_some_and(|choice| choice.is_empty))
+            .collect()
     }
 
     /// The query with the values of its variables. `None` if a value is not known, or the query gets too long.
@@ -90,7 +93,8 @@ impl Choices {
         }
         let options = self.options(variable, Among::Present, store)?;
         let is_empty = options.is_empty();
-        let mut chosen = Vec::from_iter(variable.default.iter().filter(|value| options.contains(value)).cloned());
+        let mut chosen =
+            Vec::from_iter(variable.default.iter().filter(|value| options.contains(value)).cloned());
         let mut better_default = None;
         if chosen.is_empty() && variable.all {
             chosen = options;
@@ -129,7 +133,9 @@ impl Choices {
         let found = if !variable.query.is_empty() {
             let query = Query::parse(&self.expand(&variable.query)?);
             match query.and_then(|query| store.evaluate(&query)).ok()? {
-                Value::Vector(at, series) => series.iter().map(|(labels, value)| line(labels, *value, at)).collect(),
+                Value::Vector(at, series) => {
+                    series.iter().map(|(labels, value)| line(labels, *value, at)).collect()
+                }
                 Value::Scalar(at, value) => vec![format!("{value} {at}")],
                 _ => return None,
             }
@@ -148,7 +154,13 @@ impl Choices {
         let Ok(pattern) = pattern else { return variable.query.is_empty().then_some(found) };
         let part = |value: &String| {
             let groups = pattern.captures(value)?;
-            Some(groups.name("value").or(groups.get(1)).map_or(value.as_str(), |group| group.as_str()).to_string())
+            Some(
+                groups
+                    .name("value")
+                    .or(groups.get(1))
+                    .map_or(value.as_str(), |group| group.as_str())
+                    .to_string(),
+            )
         };
         let mut options = Vec::from_iter(found.iter().filter_map(part));
         options.sort();
@@ -161,7 +173,8 @@ impl Choices {
 fn present_values(selector: &str, label: &str, store: &dyn Store) -> Option<BTreeSet<String>> {
     let query = Query::parse(&format!("group by ({label}) ({selector})")).ok()?;
     let Value::Vector(_, series) = store.evaluate(&query).ok()? else { return None };
-    let values = series.iter().map(|(labels, _)| labels.get(label).to_string()).filter(|value| !value.is_empty());
+    let values =
+        series.iter().map(|(labels, _)| labels.get(label).to_string()).filter(|value| !value.is_empty());
     Some(BTreeSet::from_iter(values)).filter(|values| !values.is_empty())
 }
 

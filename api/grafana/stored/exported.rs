@@ -86,7 +86,8 @@ impl Renaming {
             query.legend = self.in_text(&query.legend);
         }
         let columns = panel.columns.iter_mut().map(|column| &mut column.label);
-        for label in columns.chain(&mut panel.join).chain(&mut panel.group_by).filter(|label| *label == self.label)
+        for label in
+            columns.chain(&mut panel.join).chain(&mut panel.group_by).filter(|label| *label == self.label)
         {
             label.clone_from(&self.exported);
         }

@@ -46,18 +46,28 @@ struct Selector {
 }
 
 fn selectors(expr: &str, dashboard: &Dashboard) -> Vec<Selector> {
-    let Some(reference) = REFERENCE.as_ref().filter(|_| expr.len() <= QUERY_BYTES_MAX) else {
+    if expr.len() > QUERY_BYTES_MAX {
         return Vec::new();
-    };
+    }
+    let Some(reference) = REFERENCE.as_ref() else { return Vec::new() };
     let value = |found: &Captures<'_>| {
-        let variable = dashboard.variables.iter().find(|variable| variable.name == referenced(found) && is_fixed_job(variable));
+        let variable = dashboard
+            .variables
+            .iter()
+            .find(|variable| variable.name == referenced(found) && is_fixed_job(variable));
         let value = variable.and_then(|variable| variable.default.first().or(variable.values.first()));
-        value.filter(|value| value.len() < 200 && !value.contains('$')).map_or(PLACEHOLDER, String::as_str).to_string()
+        value
+            .filter(|value| value.len() < 200 && !value.contains('$'))
+            .map_or(PLACEHOLDER, String::as_str)
+            .to_string()
     };
     let named = named_jobs(&reference.replace_all(expr, value)).into_iter();
     let known = named.filter(|(metric, _)| !metric.contains(PLACEHOLDER) && is_plain(metric));
     known
-        .map(|(metric, job)| Selector { metric, job: job.filter(|matcher| !matcher.value().contains(PLACEHOLDER)) })
+        .map(|(metric, job)| Selector {
+            metric,
+            job: job.filter(|matcher| !matcher.value().contains(PLACEHOLDER)),
+        })
         .collect()
 }
 
@@ -68,7 +78,8 @@ fn is_plain(metric: &str) -> bool {
 
 /// Most exporters have these metrics, so they say nothing about which job is meant.
 fn is_common(metric: &str) -> bool {
-    metric == "up" || ["go_", "process_", "promhttp_", "scrape_"].iter().any(|prefix| metric.starts_with(prefix))
+    metric == "up"
+        || ["go_", "process_", "promhttp_", "scrape_"].iter().any(|prefix| metric.starts_with(prefix))
 }
 
 fn of_dashboard(dashboard: &Dashboard) -> impl Iterator<Item = Selector> {

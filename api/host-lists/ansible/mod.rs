@@ -44,7 +44,9 @@ pub fn read(
     let files = paths.iter().filter(|path| path.as_os_str() != "-");
     let beside = files.filter_map(|path| if path.is_dir() { Some(path.as_path()) } else { path.parent() });
     let directories: Vec<&Path> = beside.chain(playbook_dir).collect();
-    let existing = |name: &str| directories.iter().map(|directory| directory.join(name)).filter(|path| path.is_dir()).collect();
+    let existing = |name: &str| {
+        directories.iter().map(|directory| directory.join(name)).filter(|path| path.is_dir()).collect()
+    };
     let labels = match labels {
         Some(names) => names.iter().map(|name| name.trim()).filter(|name| !name.is_empty()).collect(),
         None => usual_labels(&inventory),

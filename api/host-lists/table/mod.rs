@@ -145,7 +145,9 @@ impl Header {
         let mut given = self.addresses.iter().filter_map(|position| Some((*position, cell(*position)?)));
         let (address_at, text) = given.find(is_address).ok_or("it has no address")?;
         let mut host = Host::from(address::parse(address::without_prefix_length(text))?);
-        if let Some(name) = cell(self.name).filter(|_| self.name != address_at) {
+        if self.name != address_at
+            && let Some(name) = cell(self.name)
+        {
             host.name = name.to_string();
         }
         if address_at != self.addresses[0] {
@@ -154,10 +156,10 @@ impl Header {
             notes.remark(&host.name, &format!("it has no `{best}`, so its address comes from `{taken}`"));
         }
         for (position, (title, column)) in self.titles.iter().zip(&self.columns).enumerate() {
-            let Some(value) = cell(position).filter(|_| position != self.name && position != address_at)
-            else {
+            if position == self.name || position == address_at {
                 continue;
-            };
+            }
+            let Some(value) = cell(position) else { continue };
             if self.addresses == [self.name]
                 && *column == Column::Label
                 && !address::is_ip(&host.hostname)

@@ -17,9 +17,11 @@ pub(super) fn unfollowed(state: &State) -> Vec<UnfollowedServer> {
 
 fn obstacle(state: &State, cluster: &Name, entry: &NamedServer) -> Option<Unfollowed> {
     let counters = state.counters_of(cluster).map(|(name, _)| name);
-    let counters =
-        Vec::from_iter(counters.filter(|counter| servers::pack_of(state, counter) == Some(entry.pack.as_str())));
-    if let Some(old) = counters.iter().find(|counter| entry.server.is_some() && !servers::follows_names(state, counter))
+    let counters = Vec::from_iter(
+        counters.filter(|counter| servers::pack_of(state, counter) == Some(entry.pack.as_str())),
+    );
+    if let Some(old) =
+        counters.iter().find(|counter| entry.server.is_some() && !servers::follows_names(state, counter))
     {
         return Some(Unfollowed::Script((*old).clone()));
     }
@@ -31,6 +33,7 @@ fn obstacle(state: &State, cluster: &Name, entry: &NamedServer) -> Option<Unfoll
         return Some(Unfollowed::NoCounter);
     }
     let host = entry.node.as_ref()?;
-    let can_read = state.node(host).is_some_and(|node| node.cluster == *cluster && node.ssh_profile.is_some());
+    let can_read =
+        state.node(host).is_some_and(|node| node.cluster == *cluster && node.ssh_profile.is_some());
     (!can_read).then(|| Unfollowed::NoHost(host.clone()))
 }

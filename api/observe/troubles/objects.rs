@@ -79,10 +79,11 @@ pub fn follow_state(state: &State, cluster: &Name) -> Option<FollowState> {
         })
     };
     let missing: Vec<Name> = report.missing.iter().filter(is_left).cloned().collect();
+    let is_doubt_current = !missing.is_empty() || report.listed == Some(0);
     Some(FollowState {
         listed: report.listed,
         failure: report.failure.clone(),
-        doubt: report.doubt.clone().filter(|_| !missing.is_empty() || report.listed == Some(0)),
+        doubt: if is_doubt_current { report.doubt.clone() } else { None },
         missing,
         refused: report.refused.clone(),
         remarks: report.remarks.clone(),
@@ -96,7 +97,8 @@ pub fn withhold_reasons(state: &State, cluster: &Name, follow: &mut FollowState)
         "only a viewer of all clusters sees the reason, which may name what belongs to others";
     let inventory =
         state.spec(Kind::Cluster, cluster).and_then(|spec| spec.get::<Cluster>()?.inventory.as_ref());
-    let is_shared = inventory.and_then(|inventory| inventory.group.as_deref()).is_some_and(|group| group != "all");
+    let is_shared =
+        inventory.and_then(|inventory| inventory.group.as_deref()).is_some_and(|group| group != "all");
     if state.objects_of(Kind::Cluster).nth(1).is_some() && !follow.refused.is_empty() {
         follow.refused = vec![WITHHELD.to_string()];
     }

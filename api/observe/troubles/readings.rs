@@ -60,14 +60,19 @@ fn failing(state: &State) -> Readings {
         reported: None,
         reader: state
             .triggers_on(counter)
-            .find(|name| state.trigger(name).is_some_and(|trigger| trigger.enabled && trigger.covers(cluster)))
+            .find(|name| {
+                state.trigger(name).is_some_and(|trigger| trigger.enabled && trigger.covers(cluster))
+            })
             .cloned(),
     });
     let triggers = state.watching_triggers().filter_map(|name| {
         Some(StoredTrigger::new(name.clone(), Arc::clone(state.object(Kind::Trigger, name)?)))
     });
     Readings {
-        counters: state.objects_of(Kind::Counter).map(|(name, object)| (name.clone(), Arc::clone(object))).collect(),
+        counters: state
+            .objects_of(Kind::Counter)
+            .map(|(name, object)| (name.clone(), Arc::clone(object)))
+            .collect(),
         is_cut_off: on_hosts.len() == FAILING_MAX,
         on_hosts,
         of_clusters: of_clusters.collect(),
@@ -145,7 +150,8 @@ fn failing_servers(state: &State, host: &Name, name: &Name, counter: &Counter) -
     if !matches!(counter.source, CounterSource::Ssh(_)) || !counter.is_labelled() {
         return Vec::new();
     }
-    let failing = servers::last_read(state, host, name).into_iter().filter(|server| server.health.is_failure());
+    let failing =
+        servers::last_read(state, host, name).into_iter().filter(|server| server.health.is_failure());
     failing
         .map(|server| FailingServer {
             name: server.name,

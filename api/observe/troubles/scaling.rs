@@ -56,8 +56,9 @@ fn stranding(absences: &[Absence<'_>]) -> Option<(RunId, Name)> {
 }
 
 fn hosts(state: &State, cluster: &Name) -> Vec<Host> {
-    let unhealthy =
-        state.fresh_readings(cluster).and_then(|readings| readings.results.get(&Purpose::Unhealthy)?.as_ref().ok());
+    let unhealthy = state
+        .fresh_readings(cluster)
+        .and_then(|readings| readings.results.get(&Purpose::Unhealthy)?.as_ref().ok());
     let mut hosts = Vec::new();
     for node in state.nodes_of(cluster) {
         let absences = state.absences(node);
@@ -65,8 +66,9 @@ fn hosts(state: &State, cluster: &Name) -> Vec<Host> {
         if absences.is_empty() && !is_named_unhealthy {
             continue;
         }
-        let outdated =
-            absences.iter().find_map(|absence| if let Absence::Outdated(why) = absence { Some(*why) } else { None });
+        let outdated = absences
+            .iter()
+            .find_map(|absence| if let Absence::Outdated(why) = absence { Some(*why) } else { None });
         hosts.push(Host {
             name: node.clone(),
             should_serve: should_serve(state, node),
@@ -183,7 +185,8 @@ fn release_splits(state: &State, cluster: &Name) -> Vec<ReleaseSplit> {
                 hosts: Hosts::of(nodes)?,
             })
         });
-        let wanted = state.releases_of(cluster).iter().find(|release| release.job == *job).map(|release| release.run);
+        let wanted =
+            state.releases_of(cluster).iter().find(|release| release.job == *job).map(|release| release.run);
         splits.push(ReleaseSplit { job: job.clone(), installed: installed.collect(), wanted });
     }
     splits
@@ -218,7 +221,8 @@ fn policy(state: &State, cluster: &Name) -> Option<Policy> {
         }),
         replaces_unreachable: policy.replace_unreachable.is_some(),
         has_ssh_counter: counters.any(|counter| {
-            matches!(counter.source, CounterSource::Ssh(_) | CounterSource::Linux(_)) && counter.covers(cluster)
+            matches!(counter.source, CounterSource::Ssh(_) | CounterSource::Linux(_))
+                && counter.covers(cluster)
         }),
     })
 }
@@ -230,6 +234,7 @@ fn measures_own_hosts(state: &State, cluster: &Name, position: usize, rule: &Sca
             .counter(counter)
             .is_some_and(|counter| matches!(counter.source, CounterSource::Ssh(_) | CounterSource::Jmx(_)));
     }
-    let result = state.fresh_readings(cluster).and_then(|readings| readings.results.get(&Purpose::of_rule(position)));
+    let result =
+        state.fresh_readings(cluster).and_then(|readings| readings.results.get(&Purpose::of_rule(position)));
     matches!(result, Some(Ok(values)) if !values.is_empty() && !values.contains_key(&None))
 }

@@ -148,7 +148,9 @@ fn has_dependent_targets(entries: &[Entry]) -> bool {
             return true;
         }
         let mut results = others.iter().filter(|earlier| earlier.action.result.is_some());
-        if results.any(|other| own.iter().chain([&entry]).all(|own_entry| own_entry.action.result != other.action.result)) {
+        if results.any(|other| {
+            own.iter().chain([&entry]).all(|own_entry| own_entry.action.result != other.action.result)
+        }) {
             return true;
         }
     }

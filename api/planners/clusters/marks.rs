@@ -147,7 +147,9 @@ pub(super) fn of_stand_ins(census: &Census<'_>) -> Vec<ClusterChange> {
 
 /// Marks the next batch of a renewal once the last one has been replaced. The worst machines come first, and then the oldest.
 pub(super) fn of_renewal(census: &Census<'_>) -> Vec<ClusterChange> {
-    let Some(renewal) = census.policy.scaling.renewal.filter(|renewal| !renewal.paused) else { return Vec::new() };
+    let Some(renewal) = census.policy.scaling.renewal.filter(|renewal| !renewal.paused) else {
+        return Vec::new();
+    };
     if census.cluster.hosts.iter().any(holds_up_renewal) {
         let unreadable = census.select(|host| {
             let is_old = host.machine.as_ref().is_some_and(|machine| renewal.means(machine));

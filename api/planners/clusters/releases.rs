@@ -25,10 +25,9 @@ pub(super) fn plan(cluster: &Cluster, judged: &[Judgement<'_>]) -> Vec<ClusterCh
         return identified;
     }
     // Without a healthy host, the release itself may be what has killed the others.
-    let complete = releases
-        .incomplete
-        .iter()
-        .find(|release| release.has_healthy_host && !release.is_lacking_on_live_host && !release.is_rolled_back);
+    let complete = releases.incomplete.iter().find(|release| {
+        release.has_healthy_host && !release.is_lacking_on_live_host && !release.is_rolled_back
+    });
     if let Some(release) = complete
         && !releases.has_open_run
     {

@@ -25,7 +25,8 @@ pub(super) fn may_go_on(cluster: &Cluster, census: Option<&Census<'_>>) -> bool 
 }
 
 fn is_list_due(cluster: &Cluster) -> bool {
-    let Some(Operation::Balancers(planned)) = balancers::plan(cluster).map(|planned| planned.operation) else {
+    let Some(Operation::Balancers(planned)) = balancers::plan(cluster).map(|planned| planned.operation)
+    else {
         return false;
     };
     planned.changes.iter().any(|(_, change)| matches!(change, BalancerChange::Tell { .. }))

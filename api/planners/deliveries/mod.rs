@@ -104,8 +104,11 @@ fn probe(receiver: &Receiver) -> Option<DeliveryChange> {
     if heads.clone().any(|message| message.is_in_flight) {
         return None;
     }
-    let pausing = heads.filter(|message| message.next_attempt_in > LONG_PAUSE && message.since_last_failure.is_some());
-    pausing.max_by_key(|message| message.since_last_failure).map(|message| DeliveryChange::RetryNow(message.run))
+    let pausing =
+        heads.filter(|message| message.next_attempt_in > LONG_PAUSE && message.since_last_failure.is_some());
+    pausing
+        .max_by_key(|message| message.since_last_failure)
+        .map(|message| DeliveryChange::RetryNow(message.run))
 }
 
 /// Whether a long pause should end, because the receiver works again, or because a new firing waits behind the message.

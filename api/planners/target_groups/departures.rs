@@ -32,8 +32,10 @@ pub(super) fn clean_up(observed: &Observed, sizes: &mut Sizes, withdrawals: &mut
     let listings = observed.instances.values().flat_map(|instance| &instance.listings);
     let in_use: BTreeSet<_> = listings.map(|listing| &listing.registration).collect();
     // An instance whose address could not be read may have got one of the old ones.
-    let has_unread_host =
-        observed.instances.values().any(|instance| instance.error.as_ref().is_some_and(|error| error.is_transient));
+    let has_unread_host = observed
+        .instances
+        .values()
+        .any(|instance| instance.error.as_ref().is_some_and(|error| error.is_transient));
     let mut calls = Vec::new();
     for (id, departed) in &observed.departed {
         match departed {

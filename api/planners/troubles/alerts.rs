@@ -46,8 +46,9 @@ pub fn plan(baseline: &Baseline, found: &Found, round: u64) -> Vec<PlannedChange
         let wanted = wanted_alerts(trigger, &found.troubles, stored);
         for (&id, trouble) in &wanted {
             // A pending alert fires only if it is raised again.
-            let is_pending =
-                stored.get(&id).is_some_and(|stored_alert| !stored_alert.phase.is_active() && stored_alert.alert.passing_since.is_none());
+            let is_pending = stored.get(&id).is_some_and(|stored_alert| {
+                !stored_alert.phase.is_active() && stored_alert.alert.passing_since.is_none()
+            });
             if trouble.is_deferred && is_pending {
                 continue;
             }

@@ -15,7 +15,8 @@ const REACH_MS_MAX: i64 = 900_000;
 pub fn of<'a>(inputs: &Inputs, counter: impl Fn(&Name) -> Option<&'a Counter>) -> Option<Signal> {
     let measured = Vec::from_iter(inputs.selectors.iter().filter(|input| exact(input, NAME) != COUNTER_INFO));
     let first = of_input(measured.first()?, &counter);
-    let has_own_labels = !["job", "instance", "node"].into_iter().any(|label| inputs.made_labels.contains(label));
+    let has_own_labels =
+        !["job", "instance", "node"].into_iter().any(|label| inputs.made_labels.contains(label));
     if first.is_some() && has_own_labels && measured.iter().all(|input| of_input(input, &counter) == first) {
         return first;
     }
@@ -42,7 +43,12 @@ fn of_input<'a>(input: &Input, counter: &impl Fn(&Name) -> Option<&'a Counter>) 
 
 /// The only value that a selector allows for a label. Empty if it allows several.
 fn exact<'a>(input: &'a Input, label: &str) -> &'a str {
-    input.matchers.iter().filter(|matcher| matcher.name() == label).find_map(|matcher| matcher.exact()).unwrap_or_default()
+    input
+        .matchers
+        .iter()
+        .filter(|matcher| matcher.name() == label)
+        .find_map(|matcher| matcher.exact())
+        .unwrap_or_default()
 }
 
 #[cfg(test)]

@@ -629,7 +629,8 @@ fn differing_releases(ReleaseSplit { job, installed, wanted }: &ReleaseSplit) ->
 fn outdated_object(object: &PackObject) -> String {
     let PackObject { pack, kind, name, standing, .. } = object;
     let pointers = object.outdated.iter().chain(object.conflicts.iter().map(|conflict| &conflict.pointer));
-    let fields: Vec<String> = pointers.map(|pointer| pointer.trim_start_matches('/').replace('/', ".")).collect();
+    let fields: Vec<String> =
+        pointers.map(|pointer| pointer.trim_start_matches('/').replace('/', ".")).collect();
     let why = match standing {
         PackStanding::Pinned => "is pinned",
         _ if object.has_own_steps => "has your own steps",

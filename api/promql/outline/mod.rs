@@ -126,7 +126,8 @@ fn merged(parts: Vec<Part<'_>>) -> Vec<Part<'_>> {
             continue;
         };
         same.limits.extend(part.limits);
-        same.guards.retain(|guard| part.guards.iter().any(|other_guard| syntax::are_equal(other_guard, guard)));
+        same.guards
+            .retain(|guard| part.guards.iter().any(|other_guard| syntax::are_equal(other_guard, guard)));
     }
     all
 }

@@ -49,7 +49,9 @@ pub fn within(query: &str, matcher: &str) -> Result<String> {
 pub fn selector_texts(query: &str) -> Result<Vec<&str>> {
     let tokens = tokens::split(query)?;
     let mut absent = Vec::new();
-    for (at, _) in tokens.iter().enumerate().filter(|(_, token)| token.is_any(&["absent", "absent_over_time"])) {
+    for (at, _) in
+        tokens.iter().enumerate().filter(|(_, token)| token.is_any(&["absent", "absent_over_time"]))
+    {
         absent.extend(tokens::closing(&tokens[at + 1..]).map(|last| at..at + last + 1));
     }
     let mut texts = Vec::new();

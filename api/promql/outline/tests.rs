@@ -14,8 +14,9 @@ fn outline(query: &str) -> String {
         Bound::Series(expr) => format!("{} [{expr}]", limit.op),
     };
     let measures = measures(query).unwrap().into_iter();
-    let lines = measures
-        .map(|measure| format!("{}: {}", measure.watched, Vec::from_iter(measure.limits.iter().map(written)).join(", ")));
+    let lines = measures.map(|measure| {
+        format!("{}: {}", measure.watched, Vec::from_iter(measure.limits.iter().map(written)).join(", "))
+    });
     Vec::from_iter(lines).join("; ")
 }
 

@@ -114,7 +114,10 @@ fn of_buckets(buckets: &Vector) -> Unit {
         Vector::Aggregate(inner, ..) => of_buckets(inner),
         Vector::OverTime(_, range, _) => {
             let Source::Stored(matchers) = &range.source else { return Unit::Unknown };
-            let stem = matchers.iter().find_map(|matcher| matcher.value().strip_suffix("_bucket")).unwrap_or_default();
+            let stem = matchers
+                .iter()
+                .find_map(|matcher| matcher.value().strip_suffix("_bucket"))
+                .unwrap_or_default();
             let by_ending = ENDINGS.into_iter().find(|(ending, _)| stem.ends_with(ending));
             by_ending.map_or(Unit::Unknown, |(_, unit)| Unit::named(unit))
         }

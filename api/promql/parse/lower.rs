@@ -100,7 +100,9 @@ impl<'a> Lowering<'a> {
         for matcher in &selector.matchers.matchers {
             let name = self.text(&matcher.name);
             let (value, op) = self.texts.get(&matcher.value);
-            if let Some(metric) = metric.as_ref().filter(|_| name == NAME) {
+            if let Some(metric) = &metric
+                && name == NAME
+            {
                 return bad(format!("metric name must not be set twice: {metric:?} or {value:?}"));
             }
             matchers.push(self.matcher(&name, op, value)?);

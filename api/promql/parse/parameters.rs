@@ -66,10 +66,14 @@ mod tests {
         let expected = r#"info{a="1.4", b=~"v1\\.4-.*$", c="Outer$Inner"} # $empty"#;
         assert_eq!(fill(query).as_deref(), Ok(expected));
 
-        let inputs =
-            fill(r#"info{a="$odd"}"#).and_then(|text| Query::parse(&text)).map(|query| query.inputs().selectors);
+        let inputs = fill(r#"info{a="$odd"}"#)
+            .and_then(|text| Query::parse(&text))
+            .map(|query| query.inputs().selectors);
         let [input] = inputs.as_deref().unwrap_or_default() else { panic!("{inputs:?}") };
-        assert!(input.matchers.iter().any(|matcher| matcher.value() == "\"} or up{a=\"\\\n$version"), "{input:?}");
+        assert!(
+            input.matchers.iter().any(|matcher| matcher.value() == "\"} or up{a=\"\\\n$version"),
+            "{input:?}"
+        );
 
         assert_eq!(fill(r#"info{a!="$empty"}"#), bad("`empty` has no value"));
         assert!(fill(r#"info{a!="$verison"}"#).is_err());

@@ -83,7 +83,8 @@ fn rewrite(query: &str, tokens: &[Token], texts: &mut Texts) -> Result<String> {
     while let Some(token) = tokens.get(at) {
         let before = tokens[..at].last();
         let rest = &tokens[at + 1..];
-        let follows_operand = before.is_some_and(|previous| !previous.is_operator() && !previous.is_any(&["(", ",", "bool"]));
+        let follows_operand =
+            before.is_some_and(|previous| !previous.is_operator() && !previous.is_any(&["(", ",", "bool"]));
         let unexpected = |why: &str| Err(tokens::error_at(query, token.at, why));
         let _ = match &token.kind {
             Kind::Number(number) => write!(out, "{number:?} "),

@@ -81,7 +81,8 @@ impl Times {
     fn of(host: &Host, stretches: &[Stretch], windows: &Maintenance, period: &Range<i64>) -> Times {
         let measured: Periods = stretches.iter().map(|stretch| stretch.time.clone()).collect();
         // If counters disagree, the host has answered one of them.
-        let up: Periods = stretches.iter().filter(|stretch| stretch.is_up).map(|stretch| stretch.time.clone()).collect();
+        let up: Periods =
+            stretches.iter().filter(|stretch| stretch.is_up).map(|stretch| stretch.time.clone()).collect();
         let mut existed = Vec::new();
         let mut maintenance = Vec::new();
         for stay in &host.stays {
@@ -186,9 +187,10 @@ impl Readings {
                 }
                 let interval_ms = self.intervals_ms.get(one.labels.get("job")).copied();
                 let own = timeline::stretches(&pieces, interval_ms.unwrap_or(USUAL_INTERVAL_MS), self.now_ms);
-                all.extend(
-                    own.into_iter().map(|stretch| Stretch { time: stretch.time.start..stretch.time.end.min(until), ..stretch }),
-                );
+                all.extend(own.into_iter().map(|stretch| Stretch {
+                    time: stretch.time.start..stretch.time.end.min(until),
+                    ..stretch
+                }));
             }
             if all.len() > known {
                 source = remark.map(|remark| if known > 0 { format!("at first {remark}") } else { remark });

@@ -46,8 +46,9 @@ impl Days {
             let slice_begins = self.now_ms - (self.slice_of(times[end - 1]) as i64 + 1) * SLICE_MS;
             let begin = times[..end].partition_point(|time| *time <= slice_begins).min(end - 1);
             if let Some(last) = (begin..end).rfind(|at| !is_stale(values[*at])) {
-                let low =
-                    values[begin..end].iter().fold(values[last], |low, value| if *value < low { *value } else { low });
+                let low = values[begin..end]
+                    .iter()
+                    .fold(values[last], |low, value| if *value < low { *value } else { low });
                 self.note(times[begin], low, (times[last], values[last]));
             }
             end = begin;

@@ -20,14 +20,20 @@ impl<'a> LastReading<'a> {
     /// A new kernel begins a new series, at the time at which a marker ends the old one.
     pub(super) fn of(querier: &Querier, series: Vec<&'a Series>) -> Result<Option<Self>, StorageError> {
         let latest: Vec<(&Series, (i64, f64))> = querier.step(|state| {
-            series.into_iter().filter_map(|series| Some((series, state.series().latest(series.part.id)?))).collect()
+            series
+                .into_iter()
+                .filter_map(|series| Some((series, state.series().latest(series.part.id)?)))
+                .collect()
         })?;
         let rank = |(time, value): (i64, f64)| (time, !is_stale(value));
         let Some(last) = latest.iter().map(|(_, sample)| *sample).max_by_key(|sample| rank(*sample)) else {
             return Ok(None);
         };
-        let series =
-            latest.into_iter().filter(|(_, sample)| rank(*sample) == rank(last)).map(|(series, _)| series).collect();
+        let series = latest
+            .into_iter()
+            .filter(|(_, sample)| rank(*sample) == rank(last))
+            .map(|(series, _)| series)
+            .collect();
         let (time, value) = last;
         Ok(Some(LastReading { series, time, value: (!is_stale(value)).then_some(value) }))
     }

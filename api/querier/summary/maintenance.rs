@@ -35,7 +35,8 @@ impl Maintenance {
         let mut windows = Vec::new();
         for Version { object, counts } in stored(querier)?.into_iter().chain(replaced(querier)?) {
             // Triggers still fire in a window that holds back only their messages or steps.
-            let Some(window) = object.spec.get::<MaintenanceWindow>().filter(|window| window.only.is_none()) else {
+            let Some(window) = object.spec.get::<MaintenanceWindow>().filter(|window| window.only.is_none())
+            else {
                 continue;
             };
             querier.check_time()?;

@@ -82,7 +82,9 @@ pub(super) fn for_each_host(
             let mut reader = Reader::new(querier);
             workers.push(scope.spawn(move || some.iter_mut().try_for_each(|host| fill(&mut reader, host))));
         }
-        workers.into_iter().try_for_each(|worker| worker.join().unwrap_or_else(|cause| panic::resume_unwind(cause)))
+        workers
+            .into_iter()
+            .try_for_each(|worker| worker.join().unwrap_or_else(|cause| panic::resume_unwind(cause)))
     })
 }
 

@@ -147,7 +147,8 @@ fn step_ms(before: Option<&Piece>, piece: &Piece, after: Option<&Piece>, interva
         Some(own) if piece.is_even || piece.ups == 0 => Some(own),
         // Its mean is too long if it has a gap.
         Some(own) => {
-            let neighbours = before.into_iter().chain(after).filter(|neighbour| neighbour.ups == neighbour.count);
+            let neighbours =
+                before.into_iter().chain(after).filter(|neighbour| neighbour.ups == neighbour.count);
             Some(neighbours.filter_map(Piece::step_ms).max().map_or(own, |theirs| theirs.min(own)))
         }
         None => {

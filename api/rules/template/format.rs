@@ -83,7 +83,9 @@ fn one(spec: &Spec<'_>, verb: char, value: &Value) -> Result<String, String> {
     let mut plain = Bounded::default();
     plain.add(value)?;
     let text = match (verb, value) {
-        ('v' | 'g' | 'G' | 'f' | 'F' | 'e' | 'E', Value::Float(number)) if !number.is_finite() => general(*number, None),
+        ('v' | 'g' | 'G' | 'f' | 'F' | 'e' | 'E', Value::Float(number)) if !number.is_finite() => {
+            general(*number, None)
+        }
         ('f' | 'F', Value::Float(number)) => format!("{number:.digits$}"),
         ('e' | 'E', Value::Float(number)) => go_exponent(&format!("{number:.digits$e}")),
         ('v' | 'g' | 'G', Value::Float(number)) => general(*number, spec.precision),
@@ -119,7 +121,10 @@ fn signed(number: i64, digits: String) -> String {
 
 fn padded(spec: &Spec<'_>, mut text: String, is_number: bool) -> String {
     let sign = ['+', ' '].into_iter().find(|flag| spec.flags.contains(*flag));
-    if let Some(sign) = sign.filter(|_| is_number && !text.starts_with(['-', '+'])) {
+    if let Some(sign) = sign
+        && is_number
+        && !text.starts_with(['-', '+'])
+    {
         text.insert(0, sign);
     }
     let missing = spec.width.saturating_sub(text.chars().count());

@@ -71,10 +71,14 @@ pub(super) fn call(context: &Context<'_>, name: &str, arguments: &[Value]) -> Re
     Ok(match (name, arguments) {
         ("not", [value]) => Value::Bool(!value.is_true()),
         ("len", [value]) => Value::Int(value.len()? as i64),
-        ("index", [value, keys @ ..]) => keys.iter().try_fold(value.clone(), |container, key| index(&container, key))?,
+        ("index", [value, keys @ ..]) => {
+            keys.iter().try_fold(value.clone(), |container, key| index(&container, key))?
+        }
         ("slice", [value, bounds @ ..]) => slice(value, bounds)?,
         ("eq", [left, others @ ..]) => Value::Bool(
-            others.iter().try_fold(false, |any, right| is(left, right, &[Ordering::Equal]).map(|is| any || is))?,
+            others
+                .iter()
+                .try_fold(false, |any, right| is(left, right, &[Ordering::Equal]).map(|is| any || is))?,
         ),
         ("ne", [left, right]) => Value::Bool(!is(left, right, &[Ordering::Equal])?),
         ("lt", [left, right]) => Value::Bool(is(left, right, &[Ordering::Less])?),
@@ -165,8 +169,9 @@ fn index(value: &Value, key: &Value) -> Result<Value, String> {
 }
 
 fn slice(value: &Value, bounds: &[Value]) -> Result<Value, String> {
-    let bound =
-        |at: usize, default| bounds.get(at).map_or(Ok(default), |bound| bound.number().map(|number| number as usize));
+    let bound = |at: usize, default| {
+        bounds.get(at).map_or(Ok(default), |bound| bound.number().map(|number| number as usize))
+    };
     let range = bound(0, 0)?..bound(1, value.len()?)?;
     let part = match value {
         Value::Text(text) => text.get(range).map(Value::from),
@@ -183,7 +188,9 @@ fn args(all: &[Value]) -> Result<Value, String> {
     {
         return Err("`args` is nested too deeply".to_string());
     }
-    Ok(Value::Map(Rc::new(all.iter().enumerate().map(|(at, argument)| (format!("arg{at}"), argument.clone())).collect())))
+    Ok(Value::Map(Rc::new(
+        all.iter().enumerate().map(|(at, argument)| (format!("arg{at}"), argument.clone())).collect(),
+    )))
 }
 
 /// Unless it `always_spaces`, a blank comes only between two values that are no texts.

@@ -14,7 +14,10 @@ fn four_digits(value: f64) -> String {
 fn with_prefix(mut value: f64, prefixes: [&str; 8], next: impl Fn(f64) -> Option<f64>) -> String {
     let mut chosen = "";
     for prefix in prefixes {
-        let Some(scaled) = next(value).filter(|_| value != 0.0 && value.is_finite()) else { break };
+        if value == 0.0 || !value.is_finite() {
+            break;
+        }
+        let Some(scaled) = next(value) else { break };
         (value, chosen) = (scaled, prefix);
     }
     format!("{}{chosen}", four_digits(value))

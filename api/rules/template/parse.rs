@@ -163,7 +163,9 @@ impl<'a> Parser<'a> {
             Stop::Nothing => return Err("an `end` is missing".to_string()),
             Stop::End => Vec::new(),
             // `else if` shares the `end`.
-            Stop::Else if let Some(next) = self.block_word() => vec![self.nested(|parser| parser.block(next))?],
+            Stop::Else if let Some(next) = self.block_word() => {
+                vec![self.nested(|parser| parser.block(next))?]
+            }
             Stop::Else => {
                 self.close()?;
                 self.until_end()?

@@ -118,7 +118,8 @@ impl<'a> Run<'a> {
                     .defined
                     .get(name)
                     .ok_or_else(|| format!("there is no template `{name}`"))?;
-                let dot = argument.as_ref().map_or(Ok(Value::Nil), |argument| self.pipeline(argument, dot))?;
+                let dot =
+                    argument.as_ref().map_or(Ok(Value::Nil), |argument| self.pipeline(argument, dot))?;
                 let outer = std::mem::replace(&mut self.variables, vec![("$", dot.clone())]);
                 self.list(body, &dot)?;
                 self.variables = outer;

@@ -140,7 +140,9 @@ impl Value {
                 Box::new(map.iter().map(|(name, value)| (name.as_str().into(), value.clone())))
             }
             Value::Samples(samples) => Box::new(
-                (0..).zip(samples.iter()).map(|(at, sample)| (Value::Int(at), Value::Sample(sample.0.clone(), sample.1))),
+                (0..)
+                    .zip(samples.iter())
+                    .map(|(at, sample)| (Value::Int(at), Value::Sample(sample.0.clone(), sample.1))),
             ),
             other => return Err(other.is_no("list")),
         })

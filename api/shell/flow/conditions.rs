@@ -14,7 +14,9 @@ const NEED_VALUE: [&str; 14] =
 impl Flow {
     /// Follows the arguments of `test`, as they are written.
     pub(super) fn test(&mut self, arguments: &[&str], known: Known) -> Outcome {
-        if arguments.len() > 3 && !arguments.iter().any(|argument| matches!(*argument, "\\(" | "'('" | "\"(\"")) {
+        if arguments.len() > 3
+            && !arguments.iter().any(|argument| matches!(*argument, "\\(" | "'('" | "\"(\""))
+        {
             if let Some(at) = arguments.iter().position(|argument| *argument == "-o") {
                 return self.test(&arguments[..at], known).or(|known| self.test(&arguments[at + 1..], known));
             }

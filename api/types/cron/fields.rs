@@ -63,11 +63,15 @@ impl Fields {
     }
 
     fn has(&self, day: Date) -> bool {
-        // A July that begins on the same day of the week answers for December.
-        let in_july = (2000..2028).map(|year| date(year, 7, day.day()));
-        let twin = in_july.take_while(|_| day.month() == 12).find(|twin| twin.weekday() == day.weekday());
-        self.days.matches(format!("{}T00:00:00Z", twin.unwrap_or(day)).as_str()).unwrap_or(false)
+        let day = if day.month() == 12 { same_day_in_july(day).unwrap_or(day) } else { day };
+        self.days.matches(format!("{day}T00:00:00Z").as_str()).unwrap_or(false)
     }
+}
+
+/// Finds a date in July with the same day of the month and day of the week. Both months have 31 days, so it can stand for a date
+/// in December.
+fn same_day_in_july(day: Date) -> Option<Date> {
+    (2000..2028).map(|year| date(year, 7, day.day())).find(|in_july| in_july.weekday() == day.weekday())
 }
 
 fn parse(fields: [&str; 5]) -> Result<Crontab, cronexpr::Error> {

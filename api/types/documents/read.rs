@@ -57,7 +57,8 @@ fn explain(error: serde_path_to_error::Error<serde_json::Error>, taken: &[&str])
         }
         let is_outermost = pointer.matches('/').count() <= 1;
         let known = detail.split_once("`, expected ").map_or("", |(_, known)| known);
-        let known = known.split('`').skip(1).step_by(2).chain(taken.iter().copied().filter(|_| is_outermost));
+        let also_known = if is_outermost { taken } else { &[] };
+        let known = known.split('`').skip(1).step_by(2).chain(also_known.iter().copied());
         return FieldError::new(pointer, with_odd_space_named(unknown_field(field, known)));
     }
     FieldError::new(pointer, with_odd_space_named(in_words(&detail)))

@@ -89,7 +89,10 @@ fn times(number: &str, unit_ms: u64) -> Option<u64> {
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     let scale = 10u128.checked_pow(fraction.len().try_into().ok()?)?;
     let scaled = format!("{whole}{fraction}").parse::<u128>().ok()?.checked_mul(unit_ms.into())?;
-    u64::try_from(scaled / scale).ok().filter(|_| scaled.is_multiple_of(scale))
+    if !scaled.is_multiple_of(scale) {
+        return None;
+    }
+    u64::try_from(scaled / scale).ok()
 }
 
 impl fmt::Display for Span {

@@ -158,7 +158,8 @@ impl Check {
             node,
             counter,
             ok: failure.is_none(),
-            absent: failure.is_none() && definition.is_some_and(|counter| Check::says_absent(counter, status)),
+            absent: failure.is_none()
+                && definition.is_some_and(|counter| Check::says_absent(counter, status)),
             last: Some(status.last.into()),
             failure,
             warning,

@@ -56,8 +56,9 @@ impl Document for Cluster {
             target_groups,
             services: NamedServer::convert_all(self.services).map_err(|error| vec![error])?,
         };
-        let Some(follow) = self.follow.filter(|_| cluster.follow.is_none()) else {
-            return Ok(Fields::Ready(Spec::Cluster(cluster)));
+        let follow = match self.follow {
+            Some(follow) if cluster.follow.is_none() => follow,
+            _ => return Ok(Fields::Ready(Spec::Cluster(cluster))),
         };
         Ok(Fields::Credentials(Box::new(move |seal| {
             let inventory = follow.inventory(seal)?.map(Box::new);

@@ -64,6 +64,7 @@ impl Document for RemoteStore {
 /// Whether it has a host, and a valid port if it has one.
 pub(super) fn is_url(text: &str) -> bool {
     text.parse().is_ok_and(|uri: http::Uri| {
-        uri.port_u16().is_some() || uri.authority().is_some_and(|authority| authority.as_str().ends_with(authority.host()))
+        uri.port_u16().is_some()
+            || uri.authority().is_some_and(|authority| authority.as_str().ends_with(authority.host()))
     })
 }

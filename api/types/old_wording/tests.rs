@@ -52,8 +52,9 @@ fn a_comparison_is_rounded_only_if_it_stays_true() {
 #[test]
 fn each_jvm_of_a_reading_has_its_own_fault() {
     let faults = jvm_faults("jvm `kafka`: no such MBean; a; jvm `tomcat` does not answer: h:1: refused");
-    let faults =
-        Vec::from_iter(faults.iter().map(|fault| (fault.jvm.as_str(), fault.unreachable, fault.reason.as_str())));
+    let faults = Vec::from_iter(
+        faults.iter().map(|fault| (fault.jvm.as_str(), fault.unreachable, fault.reason.as_str())),
+    );
     assert_eq!(faults, [("kafka", false, "no such MBean; a"), ("tomcat", true, "h:1: refused")]);
     assert_eq!(jvm_faults("exit code 1: jvm `a`: b"), []);
 }

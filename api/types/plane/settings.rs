@@ -110,9 +110,10 @@ impl From<Settings> for rscaler_model::Settings {
             keep_audit: settings.keep_audit.into(),
             notify: settings.notify,
             repeat: settings.repeat.map(Into::into),
-            escalate: settings
-                .escalate
-                .map(|escalation| rscaler_model::Escalation { after: escalation.after.into(), to: escalation.to }),
+            escalate: settings.escalate.map(|escalation| rscaler_model::Escalation {
+                after: escalation.after.into(),
+                to: escalation.to,
+            }),
             public_url: settings.public_url,
             stall_grace: settings.stall_grace.map(Into::into),
             routes: settings.routes.into_iter().map(|(name, route)| (name, route.0)).collect(),

@@ -477,7 +477,9 @@ impl Run {
         let step = |(step, action): (&rscaler_model::RunStep, &Option<Arc<rscaler_model::Action>>)| RunStep {
             action: step.action.clone(),
             kind: action.as_ref().map_or("", |action| action.kind.as_str()).to_string(),
-            title: action.as_ref().map_or_else(String::new, |action| step_title(step.action.as_ref(), action)),
+            title: action
+                .as_ref()
+                .map_or_else(String::new, |action| step_title(step.action.as_ref(), action)),
             summary: action.as_ref().map_or_else(String::new, |action| action.summary()),
             details: None,
             stdin_bytes: None,
@@ -493,8 +495,8 @@ impl Run {
             when: step.when.into(),
             with: Arguments::new(),
             approval: step.approval.as_ref().map(|approval| {
-                let deadline =
-                    approval.deadline.filter(|_| step.state == rscaler_model::StepState::NeedsApproval);
+                let is_waiting = step.state == rscaler_model::StepState::NeedsApproval;
+                let deadline = if is_waiting { approval.deadline } else { None };
                 Approval {
                     role: approval.rule.role.into(),
                     until: deadline.map(|deadline| (clock.wall + deadline.since(clock.elapsed)).into()),

@@ -294,8 +294,9 @@ impl Task {
             step: task.step,
             action: step.and_then(|step| step.action.clone()),
             kind: action.map_or("", |action| action.kind.as_str()).to_string(),
-            title: action
-                .map_or_else(String::new, |action| step_title(step.and_then(|step| step.action.as_ref()), action)),
+            title: action.map_or_else(String::new, |action| {
+                step_title(step.and_then(|step| step.action.as_ref()), action)
+            }),
             summary: action.map_or_else(String::new, rscaler_model::Action::summary),
             node: task.node.clone(),
             state: task.state.into(),

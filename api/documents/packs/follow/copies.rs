@@ -75,7 +75,8 @@ fn fixed_script(editions: &[Edition], script: &Value) -> Option<String> {
     let (today, earlier) = editions.split_last()?;
     let mut shipped =
         earlier.iter().flat_map(|edition| edition.documents.iter().map(move |document| (edition, document)));
-    let (edition, counter) = shipped.find(|(_, document)| is_copy_of(Some(script), document.get("script")))?;
+    let (edition, counter) =
+        shipped.find(|(_, document)| is_copy_of(Some(script), document.get("script")))?;
     let fixed = today.counterpart(counter)?["script"].as_str()?;
     if !fixed.contains(&format!("${{{AS_OF}")) {
         return Some(fixed.to_string());
@@ -87,8 +88,9 @@ fn fixed_script(editions: &[Edition], script: &Value) -> Option<String> {
 fn fixed_step(editions: &[Edition], member: Option<&str>, step: &Value) -> Option<Value> {
     let shipped = editions.iter().rev().flat_map(|edition| &edition.documents);
     // Several triggers may have had the same step.
-    let trigger =
-        shipped.filter(|document| steps_of(document).contains(step)).min_by_key(|document| document["name"].as_str() != member)?;
+    let trigger = shipped
+        .filter(|document| steps_of(document).contains(step))
+        .min_by_key(|document| document["name"].as_str() != member)?;
     let position = steps_of(trigger).iter().position(|shipped_step| shipped_step == step)?;
     steps_of(editions.last()?.counterpart(trigger)?).get(position).cloned()
 }

@@ -97,7 +97,8 @@ impl Reference<'_> {
 }
 
 fn pack_of(kind: &str, member: &str) -> Option<&'static str> {
-    let is_member = |candidate: &super::Member| candidate.document["kind"] == kind && candidate.name() == member;
+    let is_member =
+        |candidate: &super::Member| candidate.document["kind"] == kind && candidate.name() == member;
     super::shipped().find(|pack| pack.members().iter().any(is_member)).map(|pack| pack.name)
 }
 

@@ -7,7 +7,12 @@ use super::*;
 use crate::packs;
 
 fn shipped_in(version: &str, kind: &str, member: &str) -> Value {
-    EDITIONS.iter().find(|edition| edition.version == version).unwrap().document(kind, member, member).unwrap()
+    EDITIONS
+        .iter()
+        .find(|edition| edition.version == version)
+        .unwrap()
+        .document(kind, member, member)
+        .unwrap()
 }
 
 /// Today's editions, and a later one in which a trigger has changed.

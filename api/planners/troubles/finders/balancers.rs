@@ -41,7 +41,9 @@ pub(super) fn find(balancers: &[Balancer], failure: Option<&ScalingFailure>) -> 
             failure: failure.clone(),
         });
     }
-    if let Some(run) = balancers.iter().find(|balancer| balancer.lags()).and_then(|balancer| balancer.record.run) {
+    if let Some(run) =
+        balancers.iter().find(|balancer| balancer.lags()).and_then(|balancer| balancer.record.run)
+    {
         causes.push(Cause::BalancersLag { balancers: ids(balancers, Balancer::lags), run });
     }
     if balancers.iter().any(Balancer::keeps_differing) {

@@ -78,7 +78,9 @@ pub fn find(objects: &Objects) -> Vec<Trouble> {
     }
     for (profile, withdrawals) in &objects.withdrawals {
         troubles.extend(
-            of_limits(withdrawals).into_iter().map(|cause| Trouble::new(cause).about(Kind::Ec2Profile, profile)),
+            of_limits(withdrawals)
+                .into_iter()
+                .map(|cause| Trouble::new(cause).about(Kind::Ec2Profile, profile)),
         );
     }
     if objects.bytes * 100 > objects.bytes_max * BUDGET_PERCENT_MAX {
@@ -94,7 +96,9 @@ pub fn find(objects: &Objects) -> Vec<Trouble> {
     }
     for inventory in &objects.inventories {
         troubles.extend(
-            of_inventory(inventory).into_iter().map(|cause| Trouble::new(cause).in_cluster(&inventory.cluster)),
+            of_inventory(inventory)
+                .into_iter()
+                .map(|cause| Trouble::new(cause).in_cluster(&inventory.cluster)),
         );
     }
     troubles

@@ -102,7 +102,10 @@ impl Readings {
 
 pub fn find(all: &Readings, now: Timestamp) -> Vec<Trouble> {
     let on_hosts = all.on_hosts.iter().filter_map(|reading| of_host(all, reading, now));
-    let of_servers = all.on_hosts.iter().flat_map(|reading| reading.servers.iter().map(|server| of_server(reading, server)));
+    let of_servers = all
+        .on_hosts
+        .iter()
+        .flat_map(|reading| reading.servers.iter().map(|server| of_server(reading, server)));
     let of_clusters = all.of_clusters.iter().filter_map(|reading| of_cluster(all, reading));
     let certificates = all.certificates.iter().filter_map(|certificate| of_certificate(all, certificate));
     let of_minorities = all.minority_errors.iter().map(|MinorityError { source, site, statuses }| {
@@ -190,7 +193,8 @@ fn of_cluster(all: &Readings, reading: &ClusterReading) -> Option<Trouble> {
 fn of_certificate(all: &Readings, certificate: &Certificate) -> Option<Trouble> {
     let Certificate { source, labels, days_left, has_probe_failed } = certificate;
     let has_ended = *days_left < 0.0;
-    let is_verified = matches!(&all.counter(source)?.source, CounterSource::Scrape(scrape) if !scrape.insecure);
+    let is_verified =
+        matches!(&all.counter(source)?.source, CounterSource::Scrape(scrape) if !scrape.insecure);
     // A trusted site may also send an expired certificate of an authority, which no client needs.
     let is_unused = has_ended && is_verified && !has_probe_failed;
     if *days_left >= CERTIFICATE_DAYS_MIN || is_unused {

@@ -148,14 +148,17 @@ pub struct SilentHost {
 impl Cluster {
     /// Whether the cluster has a policy, and all its machines have warmed up.
     pub fn is_warm(&self) -> bool {
-        self.policy.as_ref().is_some_and(|policy| self.machines.iter().all(|machine| machine.age > policy.warm_up))
+        self.policy
+            .as_ref()
+            .is_some_and(|policy| self.machines.iter().all(|machine| machine.age > policy.warm_up))
     }
 }
 
 pub fn find(cluster: &Cluster) -> Vec<Trouble> {
     let failing = cluster.machines.iter().filter(|machine| machine.is_failing && machine.should_serve);
-    let mut causes =
-        Vec::from_iter(Hosts::of(failing.map(|machine| &machine.host)).map(|hosts| Cause::MachinesFail { hosts }));
+    let mut causes = Vec::from_iter(
+        Hosts::of(failing.map(|machine| &machine.host)).map(|hosts| Cause::MachinesFail { hosts }),
+    );
     causes.extend(of_expressions(&cluster.service));
     causes.extend(rule_without_data(cluster));
     causes.extend(of_balancers_and_provider(cluster));
@@ -205,9 +208,11 @@ fn is_inhibited(cluster: &Cluster, cause: &Cause, all: &[Cause]) -> bool {
         Cause::LaunchFails { .. } => {
             all.iter().any(|other| matches!(other, Cause::AllUnhealthy) && !is_inhibited(cluster, other, all))
         }
-        Cause::PolicyExpressionFails { .. } | Cause::PolicyExpressionUnmatched { .. } => all
-            .iter()
-            .any(|other| matches!(other, Cause::RuleWithoutData { .. }) && trigger_of(cluster, other).is_some()),
+        Cause::PolicyExpressionFails { .. } | Cause::PolicyExpressionUnmatched { .. } => {
+            all.iter().any(|other| {
+                matches!(other, Cause::RuleWithoutData { .. }) && trigger_of(cluster, other).is_some()
+            })
+        }
         Cause::RuleWithoutData { .. }
         | Cause::AdditionWaits { .. }
         | Cause::DeletionWaits { .. }
@@ -259,7 +264,8 @@ fn rule_without_data(cluster: &Cluster) -> Option<Cause> {
     let policy = cluster.policy.as_ref()?;
     let position = policy.rules.iter().position(|rule| rule.want == Want::NoData)?;
     let rule = policy.rules[position].rule.clone();
-    let has_warm_host = policy.has_static_hosts || cluster.machines.iter().any(|machine| machine.age > policy.warm_up);
+    let has_warm_host =
+        policy.has_static_hosts || cluster.machines.iter().any(|machine| machine.age > policy.warm_up);
     if has_warm_host || cluster.machines.is_empty() {
         let is_empty = policy.staying == 0 && policy.min == 0;
         return Some(Cause::RuleWithoutData { position, rule, is_empty });
@@ -273,7 +279,8 @@ fn of_balancers_and_provider(cluster: &Cluster) -> impl Iterator<Item = Cause> {
     let attachment =
         cluster.service.attachment_failure.clone().map(|(host, why)| Cause::AttachmentFails { host, why });
     // A machine that is set up waits only if its provider can't be asked about it.
-    let wait = cluster.machines.iter().filter(|machine| machine.is_set_up).find_map(|machine| machine.wait.clone());
+    let wait =
+        cluster.machines.iter().filter(|machine| machine.is_set_up).find_map(|machine| machine.wait.clone());
     balancers.into_iter().chain(attachment).chain(wait.map(|(why, _)| Cause::ProviderFails { why }))
 }
 
@@ -298,7 +305,9 @@ fn of_hosts(cluster: &Cluster) -> Vec<Cause> {
     if let Some((first, hosts)) = select(&candidates, |host| host.is_named_unhealthy) {
         causes.push(Cause::Unhealthy { hosts, is_kept: !first.has_machine && cluster.policy.is_some() });
     }
-    if let Some((_, hosts)) = select(&candidates, |host| host.awaits_healthy_reading && !host.is_named_unhealthy) {
+    if let Some((_, hosts)) =
+        select(&candidates, |host| host.awaits_healthy_reading && !host.is_named_unhealthy)
+    {
         causes.push(Cause::HealthUnconfirmed { hosts });
     }
     if let Some((first, hosts)) = select(&candidates, |host| host.is_outdated) {
@@ -330,12 +339,16 @@ fn of_members(service: &Service) -> Vec<Cause> {
 /// A removal that waits for better hosts, although no machine is on its way or warming up.
 fn stalled_removal(cluster: &Cluster, policy: &Policy) -> Option<Cause> {
     let patience = policy.warm_up.saturating_add(WAIT_MAX);
-    if cluster.machines.iter().any(|machine| machine.stage < MachineStage::InService || machine.age < patience) {
+    if cluster
+        .machines
+        .iter()
+        .any(|machine| machine.stage < MachineStage::InService || machine.age < patience)
+    {
         return None;
     }
     let mut reasons = cluster.service.reasons.iter();
-    let reason =
-        reasons.find(|reason| matches!(reason.kind, ReasonKind::AwaitsSuccessor | ReasonKind::KeptForWorse))?;
+    let reason = reasons
+        .find(|reason| matches!(reason.kind, ReasonKind::AwaitsSuccessor | ReasonKind::KeptForWorse))?;
     Some(Cause::RemovalStalls { hosts: reason.hosts.clone() })
 }
 
@@ -373,7 +386,8 @@ fn of_policy(cluster: &Cluster, policy: &Policy) -> Vec<Cause> {
     }
     let is_too_large = would_shrink || cluster.service.serving > policy.desired;
     if is_too_large
-        && let Some(machine) = cluster.machines.iter().find(|machine| machine.is_in_service && machine.is_load_unknown)
+        && let Some(machine) =
+            cluster.machines.iter().find(|machine| machine.is_in_service && machine.is_load_unknown)
     {
         causes.push(Cause::IdlenessUnknown { host: machine.host.clone() });
     }

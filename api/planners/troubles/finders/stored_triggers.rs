@@ -57,7 +57,9 @@ pub(super) fn watching_certificate(triggers: &[StoredTrigger], certificate: &Cer
         let Some(spec) = trigger.spec() else { return false };
         spec.covers(&certificate.source.cluster)
             && spec.notify.to.as_ref().is_none_or(|to| !to.is_empty())
-            && trigger.expression().is_some_and(|text| CERTIFICATE_METRICS.iter().any(|metric| text.contains(metric)))
+            && trigger
+                .expression()
+                .is_some_and(|text| CERTIFICATE_METRICS.iter().any(|metric| text.contains(metric)))
             && trigger.selectors().iter().any(|selector| selects(&selector.matchers, certificate))
     });
     watching.map(|trigger| trigger.name.clone())

@@ -49,7 +49,9 @@ impl HostOptions {
     /// Completes the `details` of a step.
     pub fn put_into(mut self, action: &mut Action) {
         self.swap_with(action);
-        if let Some(steps) = action.of.steps_mut().filter(|_| !self.steps.is_empty()) {
+        if let Some(steps) = action.of.steps_mut()
+            && !self.steps.is_empty()
+        {
             *steps = self.steps;
         }
     }

@@ -299,10 +299,10 @@ impl Document for Action {
         let action = rscaler_model::Action::from(self);
         // A document that 0.1.0 could have had gets a warning instead.
         let is_newer = action.feature_level() >= rscaler_model::level::JOBS;
-        match action.idle_field().filter(|_| is_newer) {
-            Some((field, why)) => Err(vec![FieldError::new(format!("/{field}"), why)]),
-            None => Ok(Fields::Ready(Spec::Action(Arc::new(action)))),
+        if is_newer && let Some((field, why)) = action.idle_field() {
+            return Err(vec![FieldError::new(format!("/{field}"), why)]);
         }
+        Ok(Fields::Ready(Spec::Action(Arc::new(action))))
     }
 
     fn show(action: &rscaler_model::Action) -> Self {

@@ -231,7 +231,9 @@ impl Document for Job {
             cluster: job.cluster.clone(),
             batch: pace.and_then(|pace| pace.batch).map(Into::into),
             canary: pace.map(|pace| pace.canary).filter(|hosts| *hosts > 0),
-            max_failures: pace.map(|pace| pace.max_failures.into()).filter(|count| *count != HostCount::Hosts(0)),
+            max_failures: pace
+                .map(|pace| pace.max_failures.into())
+                .filter(|count| *count != HostCount::Hosts(0)),
             drain: pace.is_some_and(|pace| pace.drains),
             stop_on_alert: pace.is_some_and(|pace| pace.stops_on_alert),
             parameters: job.parameters.iter().map(Into::into).collect(),

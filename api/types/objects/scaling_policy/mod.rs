@@ -154,13 +154,14 @@ impl ScalingPolicy {
 
 pub(super) fn mistake(purpose: Purpose, text: &str) -> Option<FieldError> {
     let pointer = purpose.pointer();
-    let detail = if matches!(purpose, Purpose::Rule(_)) || Query::parse(text).is_ok_and(|query| query.filters()) {
-        None
-    } else if text.split(|c: char| !c.is_alphanumeric() && c != '_').any(|word| word == "bool") {
-        Some("each result counts, even if its value is 0: leave out `bool`")
-    } else {
-        Some("each result counts, even if its value is 0: add a comparison, such as `> 0`")
-    };
+    let detail =
+        if matches!(purpose, Purpose::Rule(_)) || Query::parse(text).is_ok_and(|query| query.filters()) {
+            None
+        } else if text.split(|c: char| !c.is_alphanumeric() && c != '_').any(|word| word == "bool") {
+            Some("each result counts, even if its value is 0: leave out `bool`")
+        } else {
+            Some("each result counts, even if its value is 0: add a comparison, such as `> 0`")
+        };
     expression_error(&pointer, text).or_else(|| detail.map(|detail| FieldError::new(pointer, detail)))
 }
 

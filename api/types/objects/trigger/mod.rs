@@ -240,7 +240,10 @@ impl Document for Trigger {
     }
 
     fn check_labels(&self, labels: &BTreeMap<String, String>) -> Vec<FieldError> {
-        template_errors("labels", labels).filter(|_| self.expr.is_some()).collect()
+        if self.expr.is_none() {
+            return Vec::new();
+        }
+        template_errors("labels", labels).collect()
     }
 }
 
@@ -297,9 +300,10 @@ impl TryFrom<Trigger> for rscaler_model::Trigger {
                 to: trigger.notify,
                 group_wait: trigger.group_wait.unwrap_or(usual_wait).into(),
                 repeat: trigger.repeat.map(Into::into),
-                escalate: trigger
-                    .escalate
-                    .map(|escalation| rscaler_model::Escalation { after: escalation.after.into(), to: escalation.to }),
+                escalate: trigger.escalate.map(|escalation| rscaler_model::Escalation {
+                    after: escalation.after.into(),
+                    to: escalation.to,
+                }),
                 depends_on: trigger.depends_on,
                 flapping: trigger.flapping.unwrap_or(FLAPPING),
             },
