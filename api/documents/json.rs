@@ -38,10 +38,13 @@ impl<'t> Events<'t> {
 
     /// The number, `true`, `false` or `null` that begins at `start`.
     fn plain(&mut self, start: usize) -> String {
-        let is_part = |byte: &u8| byte.is_ascii_alphanumeric() || b"+-.".contains(byte);
-        self.next += self.text.bytes().skip(self.next).take_while(is_part).count();
+        self.next += self.text.bytes().skip(self.next).take_while(is_plain_byte).count();
         self.text[start..self.next].to_string()
     }
+}
+
+fn is_plain_byte(byte: &u8) -> bool {
+    byte.is_ascii_alphanumeric() || b"+-.".contains(byte)
 }
 
 impl Iterator for Events<'_> {

@@ -90,16 +90,23 @@ pub fn parse_json_body(body: &[u8]) -> Result<Node, Error> {
 }
 
 fn parse_yaml(text: &str) -> Result<Vec<Node>, Error> {
-    let build = |text: &str| tree::build(libyaml::Events::new(text)?);
-    let explain = |text: &str, error: Error| match error {
-        Error::Syntax(..) => spaces::behind_syntax_error(text).unwrap_or(error),
-        other => other,
-    };
-    match build(text) {
+    match build_tree(text) {
         Err(error @ Error::Syntax(..)) => match quoting::repair(text) {
-            Some(repaired) => build(&repaired).map_err(|error| explain(&repaired, error)),
+            Some(repaired) => build_tree(&repaired).map_err(|error| explain(&repaired, error)),
             None => Err(explain(text, error)),
         },
+        other => other,
+    }
+}
+
+fn build_tree(text: &str) -> Result<Vec<Node>, Error> {
+    tree::build(libyaml::Events::new(text)?)
+}
+
+/// Replaces a syntax error with one about an unusual space character, if such a character has caused it.
+fn explain(text: &str, error: Error) -> Error {
+    match error {
+        Error::Syntax(..) => spaces::behind_syntax_error(text).unwrap_or(error),
         other => other,
     }
 }

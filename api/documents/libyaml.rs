@@ -59,13 +59,12 @@ impl<'t> Events<'t> {
             return Error::Syntax("YAML", format!("{why} at line {line}"));
         }
         why += &format!(" at {}", position(parser.problem_mark));
-        let byte_at = |mark: unsafe_sys::yaml_mark_t| self.text.as_bytes().get(mark.index as usize).copied();
         if let Some(context) = context {
             why += &format!(", {context}");
             if parser.context_mark.index != parser.problem_mark.index {
                 why += &format!(" at {}", position(parser.context_mark));
             }
-            match (byte_at(parser.context_mark), byte_at(parser.problem_mark)) {
+            match (self.byte_at(parser.context_mark), self.byte_at(parser.problem_mark)) {
                 (_, Some(b'\t')) => why += ": indent with spaces, not tabs",
                 (Some(sign @ (b'*' | b'&' | b'!' | b'>' | b'%' | b'`')), _) => {
                     why += &format!(": put text that begins with {} in quotes", char::from(sign));
@@ -74,6 +73,10 @@ impl<'t> Events<'t> {
             }
         }
         Error::Syntax("YAML", why)
+    }
+
+    fn byte_at(&self, mark: unsafe_sys::yaml_mark_t) -> Option<u8> {
+        self.text.as_bytes().get(mark.index as usize).copied()
     }
 }
 

@@ -93,11 +93,14 @@ pub fn form_of(kind: Kind, path: &[&str]) -> Option<Form> {
 
 /// Reads `true` and `false`, `yes` and `no`, `y` and `n`, `on` and `off`, in any case.
 pub fn parse_flag(text: &str) -> Option<bool> {
-    let is_among = |words: [&str; 4]| words.iter().any(|word| text.eq_ignore_ascii_case(word));
-    if is_among(["true", "yes", "y", "on"]) {
+    if is_among(text, ["true", "yes", "y", "on"]) {
         return Some(true);
     }
-    is_among(["false", "no", "n", "off"]).then_some(false)
+    is_among(text, ["false", "no", "n", "off"]).then_some(false)
+}
+
+fn is_among(text: &str, words: [&str; 4]) -> bool {
+    words.iter().any(|word| text.eq_ignore_ascii_case(word))
 }
 
 /// What a place in a document takes. If it takes one of several forms, this has them all.
@@ -156,12 +159,11 @@ impl Shape {
             }
         }
         let types = schema["type"].as_array().map_or(std::slice::from_ref(&schema["type"]), Vec::as_slice);
-        let has = |name: &str| types.iter().any(|one| one.as_str() == Some(name));
-        self.takes_null |= has("null");
-        self.takes_text |= has("string");
-        self.takes_flag |= has("boolean");
-        self.takes_number |= has("integer") || has("number");
-        if has("array") {
+        self.takes_null |= has_type(types, "null");
+        self.takes_text |= has_type(types, "string");
+        self.takes_flag |= has_type(types, "boolean");
+        self.takes_number |= has_type(types, "integer") || has_type(types, "number");
+        if has_type(types, "array") {
             self.items = Some(Box::new(Shape::new(&schema["items"], named)));
         }
         if schema["additionalProperties"].is_object() {
@@ -274,6 +276,10 @@ impl Shape {
             },
         }
     }
+}
+
+fn has_type(types: &[Value], name: &str) -> bool {
+    types.iter().any(|one| one.as_str() == Some(name))
 }
 
 fn as_ansible_reads(node: &Node) -> Value {

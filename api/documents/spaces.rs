@@ -22,12 +22,16 @@ pub(super) fn behind_syntax_error(text: &str) -> Option<Error> {
         return None;
     }
     let reached = progress(text);
-    let is_spoilt_up_to = |&(at, space): &(usize, &str)| {
-        let (head, tail) = text.split_at(at + space.len());
-        progress(&(head.replace(is_odd, " ") + tail)) <= reached
-    };
-    let (at, space) = *suspects.get(suspects.partition_point(is_spoilt_up_to))?;
+    let culprit =
+        suspects.partition_point(|(at, space)| progress_with_plain_spaces(text, at + space.len()) <= reached);
+    let (at, space) = *suspects.get(culprit)?;
     error(text[..at].matches('\n').count() + 1, space)
+}
+
+/// Returns how far the parser gets if the odd spaces before `end` are replaced with plain ones.
+fn progress_with_plain_spaces(text: &str, end: usize) -> usize {
+    let (head, tail) = text.split_at(end);
+    progress(&(head.replace(is_odd, " ") + tail))
 }
 
 /// An odd space that has become part of an outermost key, or has made one text of a whole document. Neither is ever valid.

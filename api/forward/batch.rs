@@ -133,13 +133,14 @@ pub fn has_valid_names(set: &str) -> bool {
 
 /// Remote write 1.0 allows only letters, digits after the first place, and `also`. Others become `_`, as in Prometheus.
 fn escaped<'a>(name: &'a str, also: &[u8]) -> Cow<'a, str> {
-    let is_allowed = |at: usize, c: char| {
-        c.is_ascii_alphabetic() || c.is_ascii_digit() && at > 0 || c.is_ascii() && also.contains(&(c as u8))
-    };
-    if name.char_indices().all(|(at, c)| is_allowed(at, c)) {
+    if name.char_indices().all(|(at, c)| is_allowed(at, c, also)) {
         return Cow::Borrowed(name);
     }
-    name.char_indices().map(|(at, c)| if is_allowed(at, c) { c } else { '_' }).collect()
+    name.char_indices().map(|(at, c)| if is_allowed(at, c, also) { c } else { '_' }).collect()
+}
+
+fn is_allowed(at: usize, c: char, also: &[u8]) -> bool {
+    c.is_ascii_alphabetic() || c.is_ascii_digit() && at > 0 || c.is_ascii() && also.contains(&(c as u8))
 }
 
 fn begin_field(number: u32, length: usize, out: &mut Vec<u8>) {

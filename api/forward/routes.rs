@@ -116,16 +116,14 @@ impl Routes {
             for query in
                 configuration.0.iter().flat_map(|(name, object)| expressions_over(name, object, counter))
             {
-                let parse = || {
+                let selectors = self.selectors.entry(query.to_string()).or_insert_with(|| {
                     parsed
                         .remove(query)
                         .unwrap_or_else(|| rscaler_promql::selectors(query).unwrap_or_default())
-                };
-                self.selectors
-                    .entry(query.to_string())
-                    .or_insert_with(parse)
-                    .iter()
-                    .for_each(|selector| route.keep_for(selector));
+                });
+                for selector in selectors.iter() {
+                    route.keep_for(selector);
+                }
             }
             self.by_counter.insert(name.clone(), Arc::new(route));
         }
@@ -135,9 +133,8 @@ impl Routes {
 
 /// The expressions of an object that can see series of `read`.
 fn expressions_over<'a>(name: &'a Name, object: &'a Object, read: &Counter) -> Vec<&'a str> {
-    let is_shared = |selector: &ClusterSelector| selector.name().is_none_or(|cluster| read.covers(cluster));
     if let Some(stored) = StoredRule::of(name, object)
-        && stored.clusters.iter().any(is_shared)
+        && shares_a_cluster(stored.clusters, read)
     {
         return vec![&stored.rule.expr];
     }
@@ -147,11 +144,15 @@ fn expressions_over<'a>(name: &'a Name, object: &'a Object, read: &Counter) -> V
         return policy.expressions().map(|(_, text)| text).collect();
     }
     if let Some(Counter { source: CounterSource::Query(query), clusters, .. }) = object.spec.get()
-        && (query.scope == QueryScope::All || clusters.iter().any(is_shared))
+        && (query.scope == QueryScope::All || shares_a_cluster(clusters, read))
     {
         return vec![&query.query];
     }
     Vec::new()
+}
+
+fn shares_a_cluster(clusters: &[ClusterSelector], read: &Counter) -> bool {
+    clusters.iter().any(|selector| selector.name().is_none_or(|cluster| read.covers(cluster)))
 }
 
 #[cfg(test)]

@@ -89,63 +89,71 @@ pub(crate) fn thresholds(fields: &Value, notes: &mut Notes) -> Vec<PanelThreshol
         start = min.unwrap_or(0.0);
         length = Some(max - start);
     }
-    let step = |(position, step): (usize, &Value)| {
-        // The first step is the base, whatever its value is.
-        let from = if position == 0 { None } else { Some(number(&step["value"])?) };
-        let from = from.map(|from| length.map_or(from, |length| start + length * from / 100.0));
-        Some(PanelThreshold { from, color: color(text(&step["color"])).unwrap_or_else(|| "gray".into()) })
-    };
-    list(&source["steps"]).iter().enumerate().filter_map(step).collect()
+    let mut thresholds = Vec::new();
+    for (position, step) in list(&source["steps"]).iter().enumerate() {
+        let from = match number(&step["value"]) {
+            // The first step is the base, whatever its value is.
+            _ if position == 0 => None,
+            Some(value) => Some(length.map_or(value, |length| start + length * value / 100.0)),
+            None => continue,
+        };
+        let color = color(text(&step["color"])).unwrap_or_else(|| "gray".into());
+        thresholds.push(PanelThreshold { from, color });
+    }
+    thresholds
 }
 
 pub(crate) fn mappings(fields: &Value, notes: &mut Notes) -> Vec<ValueMapping> {
-    let mapping = |from: Option<f64>, to: Option<f64>, result: &Value| ValueMapping {
-        from,
-        to,
-        equals: String::new(),
-        text: text(&result["text"]).to_string(),
-        color: color(text(&result["color"])).unwrap_or_default(),
-    };
-    let single = |value: &str, result: &Value| match value
-        .trim()
-        .parse()
-        .ok()
-        .filter(|number: &f64| number.is_finite())
-    {
-        Some(number) => mapping(Some(number), Some(number), result),
-        None => ValueMapping { equals: value.to_string(), ..mapping(None, None, result) },
-    };
     let mut all = Vec::new();
     for source in list(&fields["mappings"]) {
         let options = &source["options"];
         match text(&source["type"]) {
             "value" => {
                 for (value, result) in options.as_object().into_iter().flatten() {
-                    all.push(single(value, result));
+                    all.push(value_mapping(value, result));
                 }
             }
             "range" => {
-                all.push(mapping(number(&options["from"]), number(&options["to"]), &options["result"]))
+                all.push(range_mapping(number(&options["from"]), number(&options["to"]), &options["result"]))
             }
             // See `no_data`.
             "special" if matches!(text(&options["match"]), "null" | "null+nan") => {}
             // Before Grafana 8, the type was a number.
             "" if source["type"] == 2 => {
-                all.push(mapping(number(&source["from"]), number(&source["to"]), source))
+                all.push(range_mapping(number(&source["from"]), number(&source["to"]), source))
             }
-            "" if source["value"].is_number() => all.push(single(&source["value"].to_string(), source)),
+            "" if source["value"].is_number() => {
+                all.push(value_mapping(&source["value"].to_string(), source))
+            }
             "" if source["value"] == "null" => {}
-            "" => all.push(single(text(&source["value"]), source)),
+            "" => all.push(value_mapping(text(&source["value"]), source)),
             other => notes.add(format!("words for values of the type `{other}`")),
         }
     }
     for (value, word) in ["0", "1"].into_iter().zip(units::words(text(&fields["unit"]))) {
-        all.push(ValueMapping { text: (*word).to_string(), ..single(value, &Value::Null) });
+        all.push(ValueMapping { text: (*word).to_string(), ..value_mapping(value, &Value::Null) });
     }
     all.retain(|mapping| mapping.from.or(mapping.to).is_some() || !mapping.equals.is_empty());
     all.retain(|mapping| mapping.from.zip(mapping.to).is_none_or(|(from, to)| from <= to));
     all.retain(|mapping| !mapping.text.is_empty() || !mapping.color.is_empty());
     all
+}
+
+fn value_mapping(value: &str, result: &Value) -> ValueMapping {
+    match value.trim().parse().ok().filter(|number: &f64| number.is_finite()) {
+        Some(number) => range_mapping(Some(number), Some(number), result),
+        None => ValueMapping { equals: value.to_string(), ..range_mapping(None, None, result) },
+    }
+}
+
+fn range_mapping(from: Option<f64>, to: Option<f64>, result: &Value) -> ValueMapping {
+    ValueMapping {
+        from,
+        to,
+        equals: String::new(),
+        text: text(&result["text"]).to_string(),
+        color: color(text(&result["color"])).unwrap_or_default(),
+    }
 }
 
 /// The text in place of a missing value, if it says more than "No data".

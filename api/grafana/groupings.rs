@@ -102,8 +102,6 @@ fn tokens(expr: &str) -> Vec<Token<'_>> {
 
 /// The groupings by `instance` whose results are matched with whole series.
 fn matched_groupings(tokens: Vec<Token<'_>>) -> BTreeMap<usize, &str> {
-    let is_grouping =
-        |token: &Token<'_>| matches!(token, Token::Clause(word, ..) if is_among(word, &["by", "without"]));
     let mut tokens = tokens.into_iter().chain([Token::Close]).peekable();
     let mut matched = BTreeMap::new();
     let mut outer = Vec::new();
@@ -125,7 +123,8 @@ fn matched_groupings(tokens: Vec<Token<'_>>) -> BTreeMap<usize, &str> {
             Token::Close => {
                 let mut inner = std::mem::replace(&mut level, outer.pop().unwrap_or_default());
                 if inner.has_on {
-                    (inner.has_whole, inner.groupings) = (false, BTreeMap::new());
+                    inner.has_whole = false;
+                    inner.groupings.clear();
                 } else if inner.has_whole {
                     matched.append(&mut inner.groupings);
                 }
@@ -146,6 +145,10 @@ fn matched_groupings(tokens: Vec<Token<'_>>) -> BTreeMap<usize, &str> {
         }
     }
     matched
+}
+
+fn is_grouping(token: &Token<'_>) -> bool {
+    matches!(token, Token::Clause(word, ..) if is_among(word, &["by", "without"]))
 }
 
 #[cfg(test)]

@@ -16,13 +16,6 @@ static BY_BUCKET: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new(r"\bby\s
 
 /// The buckets of a histogram become its percentiles. Other series are drawn as they are.
 pub(crate) fn as_graph(source: &Value, notes: &mut Notes) -> Value {
-    let has_buckets = |target: &Value| {
-        let expr = text(&target["expr"]);
-        let keeps_buckets = BY_BUCKET.as_ref().is_some_and(|regex| regex.is_match(expr));
-        expr.contains("_bucket")
-            && !expr.contains("histogram_quantile")
-            && (keeps_buckets || target["format"] == "heatmap")
-    };
     let (targets, note) = match list(&source["targets"]) {
         [target] if has_buckets(target) => {
             (percentiles(target), "it is drawn as a graph of three percentiles")
@@ -34,13 +27,22 @@ pub(crate) fn as_graph(source: &Value, notes: &mut Notes) -> Value {
     json!({"type": "timeseries", "targets": targets, "fieldConfig": {"defaults": {"unit": unit}}})
 }
 
+fn has_buckets(target: &Value) -> bool {
+    let expr = text(&target["expr"]);
+    let keeps_buckets = BY_BUCKET.as_ref().is_some_and(|regex| regex.is_match(expr));
+    expr.contains("_bucket")
+        && !expr.contains("histogram_quantile")
+        && (keeps_buckets || target["format"] == "heatmap")
+}
+
 fn percentiles(target: &Value) -> Value {
     let buckets = text(&target["expr"]).trim();
     // A line break ends a comment.
     let end = if buckets.contains('#') { "\n" } else { "" };
-    let query = |(share, legend): (&str, &str)| {
+    let mut queries = Vec::new();
+    for (share, legend) in PERCENTILES {
         let expr = format!("histogram_quantile({share}, {buckets}{end})");
-        json!({"expr": expr, "legendFormat": legend, "datasource": target["datasource"], "hide": target["hide"]})
-    };
-    PERCENTILES.into_iter().map(query).collect()
+        queries.push(json!({"expr": expr, "legendFormat": legend, "datasource": target["datasource"], "hide": target["hide"]}));
+    }
+    Value::Array(queries)
 }

@@ -55,9 +55,11 @@ fn graph(old: &Value, notes: &mut Notes) -> Value {
     let colors = colors.map(|(alias, color)| json!({"alias": alias, "color": color}));
     let overrides = colors.chain(list(&old["seriesOverrides"]).iter().cloned());
     let overrides: Vec<_> = overrides.map(|series| series_override(&series, old)).collect();
-    let has_statistic = |name: &&str| old["legend"]["values"] == true && old["legend"][*name] == true;
-    let statistics: Vec<_> =
-        ["min", "max", "avg", "total"].into_iter().filter(has_statistic).map(calculation).collect();
+    let statistics: Vec<_> = ["min", "max", "avg", "total"]
+        .into_iter()
+        .filter(|name| shows_statistic(&old["legend"], name))
+        .map(calculation)
+        .collect();
     let custom = json!({
         "stacking": {"mode": stacking},
         "drawStyle": draw_style(old),
@@ -77,6 +79,10 @@ fn graph(old: &Value, notes: &mut Notes) -> Value {
         "options": {"legend": {"calcs": statistics, "showLegend": old["legend"]["show"], "hideZero": old["legend"]["hideZero"]}},
         "fieldConfig": {"defaults": defaults, "overrides": overrides},
     })
+}
+
+fn shows_statistic(legend: &Value, name: &str) -> bool {
+    legend["values"] == true && legend[name] == true
 }
 
 /// An old graph can draw several styles at once. A line with points is still a line.
@@ -151,17 +157,13 @@ fn singlestat(old: &Value, notes: &mut Notes) -> Value {
 /// In Grafana 6, numbers and gauges had their unit, limits and calculation in `fieldOptions`.
 fn field_options(old: &Value) -> Value {
     let given = &old["options"]["fieldOptions"];
-    let field = |name: &str| {
-        let places = [&old["fieldConfig"]["defaults"], &given["defaults"], given];
-        places.into_iter().find_map(|place| place.get(name)).unwrap_or(&Value::Null)
-    };
-    let thresholds = field("thresholds");
+    let thresholds = field_option(old, "thresholds");
     let defaults = json!({
-        "unit": field("unit"),
-        "decimals": field("decimals"),
-        "min": field("min"),
-        "max": field("max"),
-        "mappings": field("mappings"),
+        "unit": field_option(old, "unit"),
+        "decimals": field_option(old, "decimals"),
+        "min": field_option(old, "min"),
+        "max": field_option(old, "max"),
+        "mappings": field_option(old, "mappings"),
         "thresholds": if thresholds.is_array() { json!({"steps": thresholds}) } else { thresholds.clone() },
     });
     let overrides = old["fieldConfig"].get("overrides").unwrap_or(&given["overrides"]);
@@ -174,6 +176,13 @@ fn field_options(old: &Value) -> Value {
         },
         "fieldConfig": {"defaults": defaults, "overrides": overrides},
     })
+}
+
+/// Finds an option in any of the places in which versions of Grafana have kept it.
+fn field_option<'a>(old: &'a Value, name: &str) -> &'a Value {
+    let given = &old["options"]["fieldOptions"];
+    let places = [&old["fieldConfig"]["defaults"], &given["defaults"], given];
+    places.into_iter().find_map(|place| place.get(name)).unwrap_or(&Value::Null)
 }
 
 fn pie(old: &Value) -> Value {
@@ -211,12 +220,15 @@ fn column_override(style: &Value) -> Value {
 }
 
 fn mappings(old: &Value) -> Value {
-    let range = |mapping: &Value| json!({"type": 2, "from": mapping["from"], "to": mapping["to"], "text": mapping["text"]});
     if old["mappingType"] == 2 {
-        list(&old["rangeMaps"]).iter().map(range).collect()
+        list(&old["rangeMaps"]).iter().map(range_mapping).collect()
     } else {
         old["valueMaps"].clone()
     }
+}
+
+fn range_mapping(mapping: &Value) -> Value {
+    json!({"type": 2, "from": mapping["from"], "to": mapping["to"], "text": mapping["text"]})
 }
 
 /// Today's name of a calculation.

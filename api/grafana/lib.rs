@@ -59,8 +59,8 @@ pub fn convert(
     }
     let mut notes = Notes::default();
     notes.enter("the dashboard".to_string());
-    let is_own = |annotation: &Value| annotation["builtIn"].is_null();
-    notes.add_if(list(&source["annotations"]["list"]).iter().any(is_own), "annotations");
+    let annotations = list(&source["annotations"]["list"]);
+    notes.add_if(annotations.iter().any(|annotation| annotation["builtIn"].is_null()), "annotations");
     notes.add_if(!list(&source["links"]).is_empty(), "links");
     options::note_unknown("dashboard", "", source, &mut notes);
     let mut dashboard = Dashboard {
@@ -73,9 +73,9 @@ pub fn convert(
     };
     variables::forget_unknown_repeats(&mut dashboard);
     dashboard.check().map_err(|errors| {
-        let told: Vec<_> =
+        let details: Vec<_> =
             errors.iter().map(|error| format!("{}: {}", error.pointer, error.detail)).collect();
-        format!("the converted dashboard would be refused: {}", told.join("; "))
+        format!("the converted dashboard would be refused: {}", details.join("; "))
     })?;
     let SampleCheck { jobs, without_samples } = fit_queries(&mut dashboard, jobs, store, &mut notes);
     let mut document = json!(dashboard);
@@ -139,12 +139,15 @@ fn name(title: &str, uid: &str) -> String {
         }
         name = "imported".to_string();
     }
-    let is_kept = |c: char| c.is_ascii_alphanumeric() || c.is_whitespace() || SEPARATORS.contains(c);
-    if name.len() <= Name::BYTES_MAX && plain.chars().all(is_kept) {
+    if name.len() <= Name::BYTES_MAX && plain.chars().all(is_kept_in_name) {
         return name;
     }
     name.truncate(Name::BYTES_MAX - HASH_DIGITS - 1);
     format!("{}-{}", name.trim_end_matches('-'), &sha256_hex(title.as_bytes())[..HASH_DIGITS])
+}
+
+fn is_kept_in_name(c: char) -> bool {
+    c.is_ascii_alphanumeric() || c.is_whitespace() || SEPARATORS.contains(c)
 }
 
 /// The runs of ASCII letters and digits, with `-` between them.

@@ -49,11 +49,12 @@ impl Notes {
     }
 
     pub(crate) fn into_list(self) -> Vec<LeftOut> {
-        let told = |(what, places): (String, Vec<String>)| {
-            let (named, rest) = places.split_at(places.len().min(NAMED_MAX));
-            let more = if rest.is_empty() { String::new() } else { format!(" and {} more", rest.len()) };
-            LeftOut { place: named.join(", ") + &more, what }
-        };
-        self.found.into_iter().map(told).collect()
+        self.found.into_iter().map(|(what, places)| left_out(what, &places)).collect()
     }
+}
+
+fn left_out(what: String, places: &[String]) -> LeftOut {
+    let (named, rest) = places.split_at(places.len().min(NAMED_MAX));
+    let more = if rest.is_empty() { String::new() } else { format!(" and {} more", rest.len()) };
+    LeftOut { place: named.join(", ") + &more, what }
 }

@@ -104,7 +104,8 @@ fn content(source: &Value, notes: &mut Notes) -> Result<Panel, String> {
         && !reads_range
         && panel.range.is_some_and(|range| range <= Span::secs(PRESENT_SECS))
     {
-        (panel.range, panel.reduce) = (None, None);
+        panel.range = None;
+        panel.reduce = None;
     }
     Ok(panel)
 }
@@ -209,10 +210,7 @@ fn shows_states(source: &Value) -> bool {
 
 fn set_mappings(source: &Value, panel: &mut Panel, notes: &mut Notes) {
     let mappings = fields::mappings(&source["fieldConfig"]["defaults"], notes);
-    let is_word = |mapping: &ValueMapping| {
-        mapping.from.is_some() && mapping.from == mapping.to && mapping.color.is_empty()
-    };
-    if mappings.iter().all(is_word) {
+    if mappings.iter().all(is_plain_text) {
         // The first mapping of a value counts.
         panel.texts = mappings
             .into_iter()
@@ -222,6 +220,11 @@ fn set_mappings(source: &Value, panel: &mut Panel, notes: &mut Notes) {
     } else {
         panel.mappings = mappings;
     }
+}
+
+/// Whether the mapping only gives a text to a single number.
+fn is_plain_text(mapping: &ValueMapping) -> bool {
+    mapping.from.is_some() && mapping.from == mapping.to && mapping.color.is_empty()
 }
 
 pub(crate) fn reduction(name: &str) -> Option<Reduction> {

@@ -72,10 +72,13 @@ fn placed(panels: &[Value]) -> Vec<(PanelPosition, &Value)> {
 }
 
 fn position(grid: &Value) -> PanelPosition {
-    let whole = |field: &str, usual| number(&grid[field]).map_or(usual, |number| number.round() as u16);
-    let w = whole("w", 12).clamp(1, COLUMNS);
-    let h = whole("h", 8).clamp(1, PanelPosition::HEIGHT_MAX);
-    PanelPosition { x: whole("x", 0).min(COLUMNS - w), y: whole("y", 0), w, h }
+    let w = whole_number(&grid["w"], 12).clamp(1, COLUMNS);
+    let h = whole_number(&grid["h"], 8).clamp(1, PanelPosition::HEIGHT_MAX);
+    PanelPosition { x: whole_number(&grid["x"], 0).min(COLUMNS - w), y: whole_number(&grid["y"], 0), w, h }
+}
+
+fn whole_number(value: &Value, default: u16) -> u16 {
+    number(value).map_or(default, |number| number.round() as u16)
 }
 
 /// Before Grafana 5, a row had a height in pixels, and its panels had widths in twelfths.

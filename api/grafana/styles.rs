@@ -38,8 +38,12 @@ pub(crate) fn renaming(options: &Value) -> Option<SeriesStyle> {
 /// Grafana saves an author's click on the legend as an override that hides all other series. If it names series of the author's
 /// own hosts, it would hide everything here.
 fn is_stale_click(source: &Value, targets: &[Target]) -> bool {
-    let is_legend = |name: &Value| targets.iter().any(|target| target.query.legend == text(name));
-    source["__systemRef"].is_string() && !list(&source["matcher"]["options"]["names"]).iter().all(is_legend)
+    source["__systemRef"].is_string()
+        && !list(&source["matcher"]["options"]["names"]).iter().all(|name| is_legend(text(name), targets))
+}
+
+fn is_legend(name: &str, targets: &[Target]) -> bool {
+    targets.iter().any(|target| target.query.legend == name)
 }
 
 fn style(given: &Value, kind: PanelType, notes: &mut Notes) -> SeriesStyle {

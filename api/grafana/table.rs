@@ -105,17 +105,11 @@ pub(crate) fn convert(source: &Value, targets: &mut Vec<Target>, panel: &mut Pan
 
 impl Table {
     fn of(targets: &[Target]) -> Table {
-        let column = |(position, target): (usize, &Target)| {
-            let mut names = vec![format!("Value #{}", target.id), format!("Value {}", position + 1)];
-            if position == 0 && (targets.len() == 1 || !target.is_table) {
-                names.extend(REDUCED.map(String::from));
-            }
-            let legend = &target.query.legend;
-            let has_legend = !target.is_table && !legend.is_empty() && !legend.contains("{{");
-            names.push(if has_legend { legend } else { &target.value_name }.clone());
-            Column { query: Some(position + 1), names, ..Column::default() }
-        };
-        let columns = targets.iter().enumerate().map(column).collect();
+        let columns = targets
+            .iter()
+            .enumerate()
+            .map(|(position, target)| value_column(position, target, targets.len() == 1))
+            .collect();
         let exprs = targets.iter().map(|target| target.query.expr.clone()).collect();
         Table { columns, exprs, ..Table::default() }
     }
@@ -147,9 +141,11 @@ impl Table {
     }
 
     fn hides(&self, label: &str) -> bool {
-        let fits =
-            |column: &&TableColumn| Regex::new(&column.pattern).is_ok_and(|regex| regex.is_match(label));
-        self.patterns.iter().find(fits).is_some_and(|column| column.hidden)
+        let first_match = self
+            .patterns
+            .iter()
+            .find(|column| Regex::new(&column.pattern).is_ok_and(|regex| regex.is_match(label)));
+        first_match.is_some_and(|column| column.hidden)
     }
 
     fn change(&mut self, name: &str, change: impl FnMut(&mut Column)) {
@@ -243,22 +239,9 @@ impl Table {
     fn calculate(&mut self, options: &Value) -> Option<()> {
         let binary = &options["binary"];
         let operator = text(&binary["operator"]);
-        // In later versions of Grafana, an operand is an object.
-        let name_of = |side: &str| {
-            let operand = &binary[side];
-            [operand, &operand["matcher"]["options"], &operand["fixed"]].into_iter().find_map(Value::as_str)
-        };
-        let left = name_of("left")?;
-        let right = name_of("right")?;
-        let query_of = |name: &str| {
-            let number = self.columns.iter().find(|column| column.is_called(name))?.query?;
-            // The line break ends a comment.
-            Some(format!("({}\n)", self.exprs.get(number - 1)?))
-        };
-        let constant = |name: &str| {
-            name.parse().ok().filter(|number: &f64| number.is_finite()).map(|number| format!("({number})"))
-        };
-        let expr = match (query_of(left), query_of(right)) {
+        let left = operand_name(&binary["left"])?;
+        let right = operand_name(&binary["right"])?;
+        let expr = match (self.query_of(left), self.query_of(right)) {
             (Some(left), Some(right)) if self.join.is_empty() => format!("{left} {operator} {right}"),
             (Some(left), Some(right)) => format!("{left} {operator} on ({}) {right}", self.join.join(", ")),
             (Some(left), None) => format!("{left} {operator} {}", constant(right)?),
@@ -287,14 +270,19 @@ impl Table {
         Some(())
     }
 
+    /// Returns the query of the column with this name, in parentheses.
+    fn query_of(&self, name: &str) -> Option<String> {
+        let number = self.columns.iter().find(|column| column.is_called(name))?.query?;
+        // The line break ends a comment.
+        Some(format!("({}\n)", self.exprs.get(number - 1)?))
+    }
+
     fn organize(&mut self, options: &Value) {
-        let chosen =
-            |field: &str| entries(&options[field]).filter(|(_, is)| **is == true).map(|(name, _)| name);
-        let included: Vec<_> = chosen("includeByName").collect();
+        let included: Vec<_> = names_set_to_true(&options["includeByName"]).collect();
         if !included.is_empty() {
             self.keep_only(&included, None);
         }
-        for name in chosen("excludeByName") {
+        for name in names_set_to_true(&options["excludeByName"]) {
             self.change(name, |column| column.hidden = true);
         }
         for (name, place) in entries(&options["indexByName"]) {
@@ -327,18 +315,21 @@ impl Table {
         let option = text(&source["matcher"]["options"]);
         let regex = if id == "byRegexp" { regex(&pattern(option), notes) } else { None };
         let query = targets.iter().position(|target| target.id == option).map(|position| position + 1);
-        let fits = |column: &Column| match id {
-            "byName" => column.is_called(option),
-            "byRegexp" => regex.as_ref().is_some_and(|regex| column.matches(regex)),
-            "byFrameRefID" => query.is_some() && column.query == query,
-            "byType" => option == if column.query.is_some() { "number" } else { "string" },
-            _ => false,
-        };
         let is_known = matches!(id, "byName" | "byRegexp" | "byFrameRefID" | "byType");
         notes.add_if(!is_known, format!("overrides that choose their columns with `{id}`"));
         let mut given = json!({});
         fields::apply(&mut given, &source["properties"], notes);
-        for column in self.columns.iter_mut().filter(|column| fits(column)) {
+        for column in &mut self.columns {
+            let is_selected = match id {
+                "byName" => column.is_called(option),
+                "byRegexp" => regex.as_ref().is_some_and(|regex| column.matches(regex)),
+                "byFrameRefID" => query.is_some() && column.query == query,
+                "byType" => option == if column.query.is_some() { "number" } else { "string" },
+                _ => false,
+            };
+            if !is_selected {
+                continue;
+            }
             fields::apply(&mut column.fields, &source["properties"], notes);
             column.rename(text(&given["displayName"]));
         }
@@ -356,8 +347,7 @@ impl Table {
             (column.query, column.label.clone(), column.hidden, column.heading.is_empty())
         });
         self.columns.dedup_by(|one, other| (one.query, &one.label) == (other.query, &other.label));
-        let place = |column: &Column| column.place.unwrap_or(f64::MAX);
-        self.columns.sort_by(|one, other| place(one).total_cmp(&place(other)));
+        self.columns.sort_by(|one, other| place_or_last(one).total_cmp(&place_or_last(other)));
         let is_ordered = self.columns.iter().any(|column| column.place.is_some());
         let hides_rest = is_hidden(defaults) == Some(true);
         if is_ordered || hides_rest {
@@ -372,9 +362,7 @@ impl Table {
 
         let mut columns: Vec<_> =
             self.columns.into_iter().map(|column| finished(column, defaults, notes)).collect();
-        let says_nothing =
-            |column: &TableColumn| *column == TableColumn { query: column.query, ..TableColumn::default() };
-        if self.patterns.is_empty() && columns.iter().all(says_nothing) {
+        if self.patterns.is_empty() && columns.iter().all(has_only_defaults) {
             return Vec::new();
         }
         let first_value = columns.iter().position(|column| column.query.is_some());
@@ -385,6 +373,40 @@ impl Table {
         columns.splice(rest_at..rest_at, self.patterns);
         columns
     }
+}
+
+fn has_only_defaults(column: &TableColumn) -> bool {
+    *column == TableColumn { query: column.query, ..TableColumn::default() }
+}
+
+fn place_or_last(column: &Column) -> f64 {
+    column.place.unwrap_or(f64::MAX)
+}
+
+fn names_set_to_true(flags: &Value) -> impl Iterator<Item = &str> {
+    entries(flags).filter(|(_, flag)| **flag == true).map(|(name, _)| name)
+}
+
+/// Returns the number in parentheses, if `name` is a finite number.
+fn constant(name: &str) -> Option<String> {
+    name.parse().ok().filter(|number: &f64| number.is_finite()).map(|number| format!("({number})"))
+}
+
+/// In early versions of Grafana an operand is a text, and in later ones an object.
+fn operand_name(operand: &Value) -> Option<&str> {
+    [operand, &operand["matcher"]["options"], &operand["fixed"]].into_iter().find_map(Value::as_str)
+}
+
+/// Returns the column with the values of a query, with each name by which Grafana may refer to it.
+fn value_column(position: usize, target: &Target, is_only_query: bool) -> Column {
+    let mut names = vec![format!("Value #{}", target.id), format!("Value {}", position + 1)];
+    if position == 0 && (is_only_query || !target.is_table) {
+        names.extend(REDUCED.map(String::from));
+    }
+    let legend = &target.query.legend;
+    let has_legend = !target.is_table && !legend.is_empty() && !legend.contains("{{");
+    names.push(if has_legend { legend } else { &target.value_name }.clone());
+    Column { query: Some(position + 1), names, ..Column::default() }
 }
 
 fn finished(column: Column, defaults: &Value, notes: &mut Notes) -> TableColumn {

@@ -81,12 +81,13 @@ fn variable(source: &Value, inputs: &[Value], notes: &mut Notes) -> Option<Dashb
         // There is only one.
         "datasource" => return None,
         "query" => {
-            // What was chosen at the export are the hosts of whoever has published it.
+            // The values that were chosen at the export name the author's own hosts, so they are dropped.
             chosen.retain(|value| *value == "$__all" && variable.all);
             let regex = text(&source["regex"]);
             variable.pattern = if regex.is_empty() { String::new() } else { pattern(regex) };
             if let Some((of, label)) = label_values(query) {
-                (variable.of, variable.label) = (of.to_string(), label.to_string());
+                variable.of = of.to_string();
+                variable.label = label.to_string();
             } else if let Some(expr) = argument_of("query_result", query) {
                 note_unknown(expr, notes);
                 variable.query = expr.to_string();
@@ -100,7 +101,10 @@ fn variable(source: &Value, inputs: &[Value], notes: &mut Notes) -> Option<Dashb
             } else {
                 variable.pattern.clear();
                 notes.add(format!("the query `{query}`: type the value, or give the variable a `label`"));
-                (variable.multi, variable.all, variable.hidden, chosen) = (false, false, false, Vec::new());
+                variable.multi = false;
+                variable.all = false;
+                variable.hidden = false;
+                chosen.clear();
             }
         }
         "custom" | "interval" => {
@@ -130,14 +134,17 @@ fn variable(source: &Value, inputs: &[Value], notes: &mut Notes) -> Option<Dashb
 /// Grafana draws a panel once if its variable is gone, and the variable of a data source is gone here.
 pub(crate) fn forget_unknown_repeats(dashboard: &mut Dashboard) {
     let variables = &dashboard.variables;
-    let forget = |repeat: &mut String| {
-        if !variables.iter().any(|variable| variable.name == *repeat) {
-            repeat.clear();
-        }
-    };
     for row in &mut dashboard.rows {
-        forget(&mut row.repeat);
-        row.panels.iter_mut().for_each(|panel| forget(&mut panel.repeat));
+        clear_if_unknown(&mut row.repeat, variables);
+        for panel in &mut row.panels {
+            clear_if_unknown(&mut panel.repeat, variables);
+        }
+    }
+}
+
+fn clear_if_unknown(repeat: &mut String, variables: &[DashboardVariable]) {
+    if !variables.iter().any(|variable| variable.name == *repeat) {
+        repeat.clear();
     }
 }
 
@@ -169,8 +176,11 @@ fn argument_of<'a>(function: &str, query: &'a str) -> Option<&'a str> {
 
 /// The values of `a, b\,c, Title : d`.
 fn choices(query: &str) -> Vec<String> {
-    let value = |item: &str| item.rsplit(" : ").next().unwrap_or(item).trim().replace('\0', ",");
-    query.replace("\\,", "\0").split(',').map(value).filter(|value| !value.is_empty()).collect()
+    query.replace("\\,", "\0").split(',').map(value_of_choice).filter(|value| !value.is_empty()).collect()
+}
+
+fn value_of_choice(item: &str) -> String {
+    item.rsplit(" : ").next().unwrap_or(item).trim().replace('\0', ",")
 }
 
 /// Notes the built-in variables of Grafana in a query that the page does not know.

@@ -138,9 +138,8 @@ fn values(range: &str, max: usize) -> Result<Vec<String>, String> {
         }
         _ => return Err(RANGE_FORM.to_string()),
     };
-    let values: Vec<String> = if let (Some(first), Some(last)) =
-        (letter_position(first), letter_position(last))
-    {
+    let letters = letter_position(first).zip(letter_position(last));
+    let values: Vec<String> = if let Some((first, last)) = letters {
         LETTERS.chars().take(last + 1).skip(first).step_by(step).map(String::from).collect()
     } else {
         let width = if first.len() > 1 && first.starts_with('0') { first.len() } else { 0 };
@@ -149,15 +148,22 @@ fn values(range: &str, max: usize) -> Result<Vec<String>, String> {
                 "a range with leading zeros needs as many digits at both ends: `[001:100]`".to_string()
             );
         }
-        let number = |text: &str| text.parse::<u64>().map_err(|_| RANGE_FORM);
-        let first = if first.is_empty() { 0 } else { number(first)? };
-        (first..=number(last)?).step_by(step).take(max + 1).map(|value| format!("{value:0width$}")).collect()
+        let first = if first.is_empty() { 0 } else { range_end(first)? };
+        (first..=range_end(last)?)
+            .step_by(step)
+            .take(max + 1)
+            .map(|value| format!("{value:0width$}"))
+            .collect()
     };
     match values.len() {
         0 => Err("the range ends before it begins".to_string()),
         count if count > max => Err(format!("the range has more than {HOSTS_MAX} hosts")),
         _ => Ok(values),
     }
+}
+
+fn range_end(text: &str) -> Result<u64, &'static str> {
+    text.parse::<u64>().map_err(|_| RANGE_FORM)
 }
 
 fn letter_position(text: &str) -> Option<usize> {

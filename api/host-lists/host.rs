@@ -177,14 +177,14 @@ pub(super) fn link_jumps(hosts: &[Host], notes: &mut Notes) -> Vec<Host> {
     for (name, host) in by_name.chain(hosts.iter().map(|host| (&host.hostname, host))) {
         listed.entry(name.to_lowercase()).or_insert(host);
     }
-    let link = |host: &Host| {
-        let linked = linked(host, &listed, 0);
-        if linked.is_none() {
-            notes.leave_out(&host.name, TOO_MANY_JUMPS);
+    let mut linked_hosts = Vec::new();
+    for host in hosts {
+        match linked(host, &listed, 0) {
+            Some(host) => linked_hosts.push(host),
+            None => notes.leave_out(&host.name, TOO_MANY_JUMPS),
         }
-        linked
-    };
-    hosts.iter().filter_map(link).collect()
+    }
+    linked_hosts
 }
 
 fn linked(host: &Host, listed: &BTreeMap<String, &Host>, depth: usize) -> Option<Host> {

@@ -112,12 +112,13 @@ impl Notes {
 }
 
 fn lines(notes: &BTreeMap<String, BTreeSet<String>>, shown_max: usize) -> Vec<String> {
-    let line = |(text, subjects): (&String, &BTreeSet<String>)| {
-        let shown: Vec<&str> = subjects.iter().take(shown_max).map(String::as_str).collect();
-        match subjects.len() - shown.len() {
-            0 => format!("{}: {text}", shown.join(", ")),
-            more => format!("{} and {more} more: {text}", shown.join(", ")),
-        }
-    };
-    notes.iter().map(line).collect()
+    notes.iter().map(|(text, subjects)| line(text, subjects, shown_max)).collect()
+}
+
+fn line(text: &str, subjects: &BTreeSet<String>, shown_max: usize) -> String {
+    let shown: Vec<&str> = subjects.iter().take(shown_max).map(String::as_str).collect();
+    match subjects.len() - shown.len() {
+        0 => format!("{}: {text}", shown.join(", ")),
+        more => format!("{} and {more} more: {text}", shown.join(", ")),
+    }
 }

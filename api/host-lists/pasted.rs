@@ -65,20 +65,19 @@ impl Listing {
 }
 
 pub(super) fn read_any_format(file: &File, wanted: Wanted<'_>, notes: &mut Notes) -> Result<Listing, String> {
-    let has_line = |is_wanted: fn(&str) -> bool| content(file).any(|(_, line)| is_wanted(line));
-    if has_line(|line| KEY_STARTS.iter().any(|start| line.starts_with(start))) {
+    if has_line(file, |line| KEY_STARTS.iter().any(|start| line.starts_with(start))) {
         return Err("This is a key, not a list of hosts".to_string());
     }
-    if ansible::begins_like_yaml(file) || has_line(ansible::is_section) {
+    if ansible::begins_like_yaml(file) || has_line(file, ansible::is_section) {
         return ansible::read_pasted(file, wanted, notes).map(Listing::by_name);
     }
-    let listing = if has_line(begins_ssh_block) {
+    let listing = if has_line(file, begins_ssh_block) {
         Listing::by_name(ssh_config::read_pasted(file, notes)?)
     } else if content(file).next().is_some_and(|(_, line)| !LIKELY_HOSTS.contains(&line))
         && let Some(hosts) = table::read(file, None, notes)?
     {
         Listing::by_line(hosts)
-    } else if has_line(|line| line.split_whitespace().skip(1).any(|word| word.contains('='))) {
+    } else if has_line(file, |line| line.split_whitespace().skip(1).any(|word| word.contains('='))) {
         return ansible::read_pasted(file, wanted, notes).map(Listing::by_name);
     } else {
         Listing::by_line(read_list(file, wanted, notes)?)
@@ -87,6 +86,10 @@ pub(super) fn read_any_format(file: &File, wanted: Wanted<'_>, notes: &mut Notes
         listing.hosts.iter().for_each(|(_, host)| note_unused(host, notes));
     }
     Ok(listing)
+}
+
+fn has_line(file: &File, is_wanted: fn(&str) -> bool) -> bool {
+    content(file).any(|(_, line)| is_wanted(line))
 }
 
 /// The lines of a text without its comments.
@@ -118,9 +121,10 @@ fn read_list(file: &File, wanted: Wanted<'_>, notes: &mut Notes) -> Result<Vec<(
         }
     }
     // Nobody looks at the hosts before they are added, and `Unauthorized` is a valid host name.
-    let is_word =
-        |(_, host): &(String, Host)| host.hostname.chars().all(|c| c.is_alphabetic() || "-_".contains(c));
-    if matches!(wanted, Wanted::Labels(_)) && !hosts.is_empty() && hosts.iter().all(is_word) {
+    if matches!(wanted, Wanted::Labels(_))
+        && !hosts.is_empty()
+        && hosts.iter().all(|(_, host)| is_bare_word(&host.hostname))
+    {
         return Err(
             "it has only bare words, like a message: if they are hosts, write `[all]` above them".to_string()
         );
@@ -128,24 +132,37 @@ fn read_list(file: &File, wanted: Wanted<'_>, notes: &mut Notes) -> Result<Vec<(
     Ok(hosts)
 }
 
+fn is_bare_word(hostname: &str) -> bool {
+    hostname.chars().all(|c| c.is_alphabetic() || "-_".contains(c))
+}
+
 /// Splits a line that has several hosts. A line of `/etc/hosts` stays whole.
 fn entries(line: &str) -> Result<Vec<&str>, &'static str> {
     let words: Vec<&str> = line.split(',').flat_map(str::split_whitespace).collect();
-    let is_address = |word: &&str| is_ip(word) || word.contains(['@', ':']);
     if words.len() > 1
         && let Ok(ip) = words[0].parse::<IpAddr>()
         && !line.contains(',')
-        && !words[1..].iter().any(is_address)
+        && !words[1..].iter().copied().any(looks_like_address)
     {
         let is_machine = !ip.is_loopback() && !ip.is_multicast();
         return if is_machine { Ok(vec![line]) } else { Err("this address is not that of another machine") };
     }
     // `web01 10.0.0.1` may be one host or two, and `ssh web01` is a command.
-    let is_name = |word: &&str| !is_address(word) && word.contains(|c: char| c.is_ascii_digit() || c == '.');
-    if words.len() > 1 && !words.iter().all(is_name) && !words.iter().all(is_address) {
+    if words.len() > 1
+        && !words.iter().copied().all(looks_like_name)
+        && !words.iter().copied().all(looks_like_address)
+    {
         return Err("write one host on a line, or an IP address and then its name");
     }
     Ok(words)
+}
+
+fn looks_like_address(word: &str) -> bool {
+    is_ip(word) || word.contains(['@', ':'])
+}
+
+fn looks_like_name(word: &str) -> bool {
+    !looks_like_address(word) && word.contains(|c: char| c.is_ascii_digit() || c == '.')
 }
 
 fn note_unused(host: &Host, notes: &mut Notes) {
@@ -186,6 +203,9 @@ fn check(host: &Host) -> Result<(), &'static str> {
 
 /// Whether it consists of letters, digits and `_`, and after its first character also of `punctuation`.
 fn is_word(text: &str, punctuation: &str) -> bool {
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || c == '_';
-    text.starts_with(is_plain) && text.chars().all(|c| is_plain(c) || punctuation.contains(c))
+    text.starts_with(is_word_char) && text.chars().all(|c| is_word_char(c) || punctuation.contains(c))
+}
+
+fn is_word_char(c: char) -> bool {
+    c.is_ascii_alphanumeric() || c == '_'
 }

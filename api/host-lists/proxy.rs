@@ -71,9 +71,11 @@ pub(super) fn of_jump(text: &str) -> Result<Vec<Host>, String> {
     if text.split(',').count() > JUMPS_MAX {
         return Err(TOO_MANY_JUMPS.to_string());
     }
-    let hop =
-        |hop: &str| address::parse(hop.trim()).map(Host::from).map_err(|why| format!("its jump host: {why}"));
-    text.split(',').map(hop).collect()
+    text.split(',').map(|hop| jump_host(hop.trim())).collect()
+}
+
+fn jump_host(text: &str) -> Result<Host, String> {
+    address::parse(text).map(Host::from).map_err(|why| format!("its jump host: {why}"))
 }
 
 /// The jump hosts of a `ProxyCommand`, the outermost first. The command is only read. The error does not quote it, because it
@@ -95,23 +97,25 @@ pub(super) fn of_command(command: &str) -> Result<Vec<Host>, String> {
     let remote = remote.trim_end_matches("2>/dev/null").trim_end_matches("2> /dev/null").trim();
     let forwards = match arguments.get("-W") {
         Some(target) => ["%h:%p", "[%h]:%p"].contains(&target) && remote.is_empty(),
-        None => {
-            let mut words = remote.split(' ').skip_while(|word| *word == "exec");
-            let is_option = |word: &str| word.starts_with(['-', '%']) || word.parse::<u32>().is_ok();
-            words.next().is_some_and(|program| ["nc", "ncat", "netcat"].contains(&program))
-                && words.all(is_option)
-                && remote.ends_with(" %h %p")
-        }
+        None => is_netcat_to_target(remote),
     };
     let is_plain = ["-F", "proxycommand", "hostname"].iter().all(|option| arguments.get(option).is_none());
     if !(is_ssh && forwards && is_plain) {
         return Err(OTHER_PROXY.to_string());
     }
     let mut hops = of_jump(arguments.get("proxyjump").unwrap_or("none"))?;
-    let mut hop = Host::from(address::parse(destination).map_err(|why| format!("its jump host: {why}"))?);
+    let mut hop = jump_host(destination)?;
     hop.port = arguments.get("port").map(address::port).transpose()?.or(hop.port);
     hop.login.user = arguments.get("user").map(str::to_string).or(hop.login.user);
     hop.login.key = arguments.get("identityfile").map(|path| Secret::File(path.to_string()));
     hops.push(hop);
     Ok(hops)
+}
+
+/// Whether the command that runs on the jump host only connects to the target, as `nc %h %p` does.
+fn is_netcat_to_target(command: &str) -> bool {
+    let mut words = command.split(' ').skip_while(|word| *word == "exec");
+    words.next().is_some_and(|program| ["nc", "ncat", "netcat"].contains(&program))
+        && words.all(|word| word.starts_with(['-', '%']) || word.parse::<u32>().is_ok())
+        && command.ends_with(" %h %p")
 }

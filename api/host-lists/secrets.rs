@@ -83,17 +83,23 @@ pub fn is_secret_name(name: &str) -> bool {
 
 /// Whether a text looks like a key, a token or a password hash, or contains a password.
 pub fn is_secret_value(value: &str) -> bool {
-    let is_token = |run: &str| {
-        let kinds = [char::is_ascii_lowercase, char::is_ascii_uppercase, char::is_ascii_digit];
-        run.len() >= TOKEN_CHARS_MIN && kinds.iter().all(|is_kind| run.chars().any(|c| is_kind(&c)))
-    };
-    let has_login =
-        |word: &str| word.rsplit_once('@').is_some_and(|(user, _)| user.replace("://", "").contains(':'));
-    let is_assigned =
-        |(at, _): (usize, &str)| value[..at].split_whitespace().next_back().is_some_and(is_secret_name);
     value.contains("-----BEGIN")
         || value.starts_with('$') && value.matches('$').count() >= 3
-        || value.split(|c: char| !c.is_ascii_alphanumeric() && c != '+').any(is_token)
+        || value.split(|c: char| !c.is_ascii_alphanumeric() && c != '+').any(looks_like_token)
         || value.split_whitespace().any(has_login)
-        || value.match_indices(['=', ':']).any(is_assigned)
+        || value.match_indices(['=', ':']).any(|(at, _)| ends_with_secret_name(&value[..at]))
+}
+
+fn looks_like_token(run: &str) -> bool {
+    let kinds = [char::is_ascii_lowercase, char::is_ascii_uppercase, char::is_ascii_digit];
+    run.len() >= TOKEN_CHARS_MIN && kinds.iter().all(|is_kind| run.chars().any(|c| is_kind(&c)))
+}
+
+/// Whether the word has the form `user:password@host`.
+fn has_login(word: &str) -> bool {
+    word.rsplit_once('@').is_some_and(|(user, _)| user.replace("://", "").contains(':'))
+}
+
+fn ends_with_secret_name(text: &str) -> bool {
+    text.split_whitespace().next_back().is_some_and(is_secret_name)
 }

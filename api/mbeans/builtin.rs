@@ -178,20 +178,21 @@ pub fn runtime_request() -> Request {
 
 /// The labels of [`RUNTIME_INFO`].
 pub fn runtime_info(answer: &Answer) -> Labels {
-    let property = |key: &str| {
-        // Jolokia shows a table as a map.
-        let has_key =
-            |value: &&Value| value.name == key || value.row.first().is_some_and(|(_, index)| index == key);
-        answer
-            .mbeans
-            .iter()
-            .flat_map(|mbean| &mbean.values)
-            .find(has_key)
-            .map_or("unknown", |value| value.text.as_str())
-    };
     let keys =
         [("version", "java.runtime.version"), ("vendor", "java.vm.vendor"), ("runtime", "java.runtime.name")];
-    Labels::new(keys.map(|(label, key)| (label, property(key))).into_iter().chain([(NAME, RUNTIME_INFO)]))
+    Labels::new(
+        keys.map(|(label, key)| (label, system_property(answer, key)))
+            .into_iter()
+            .chain([(NAME, RUNTIME_INFO)]),
+    )
+}
+
+fn system_property<'a>(answer: &'a Answer, key: &str) -> &'a str {
+    let mut values = answer.mbeans.iter().flat_map(|mbean| &mbean.values);
+    // Jolokia shows a table as a map.
+    let found =
+        values.find(|value| value.name == key || value.row.first().is_some_and(|(_, index)| index == key));
+    found.map_or("unknown", |value| value.text.as_str())
 }
 
 /// What one of these metrics measures. `None` for other names.

@@ -10,13 +10,10 @@ const BACKTRACKS_MAX: usize = 200_000;
 
 /// Compiles a pattern that may match anywhere in a line. Of several places, the last counts, as in the JMX exporter.
 pub(crate) fn compile(pattern: &str) -> Result<Regex, String> {
-    let build = |pattern: &str| {
-        RegexBuilder::new(pattern)
-            .delegate_size_limit(COMPILED_BYTES_MAX)
-            .backtrack_limit(BACKTRACKS_MAX)
-            .build()
-    };
-    build(&format!("^.*(?:{}).*$", translate(pattern)))
+    RegexBuilder::new(&format!("^.*(?:{}).*$", translate(pattern)))
+        .delegate_size_limit(COMPILED_BYTES_MAX)
+        .backtrack_limit(BACKTRACKS_MAX)
+        .build()
         .map_err(|error| format!("this regular expression is wrong, or not supported: {error}"))
 }
 
@@ -75,16 +72,15 @@ impl Template {
                     Piece::Group(group.ok_or_else(|| format!("the pattern has no group named `{name}`"))?)
                 }
                 '$' => {
-                    let digit = |c: &char| c.to_digit(10).map(|digit| digit as usize);
                     let mut group = chars
                         .next()
-                        .as_ref()
                         .and_then(digit)
                         .ok_or(r"write `$1` for a group, and `\$` for a dollar")?;
                     if group >= pattern.captures_len() {
                         return Err(format!("the pattern has no group {group}"));
                     }
-                    while let Some(longer) = chars.peek().and_then(digit).map(|digit| group * 10 + digit)
+                    while let Some(longer) =
+                        chars.peek().copied().and_then(digit).map(|digit| group * 10 + digit)
                         && longer < pattern.captures_len()
                     {
                         group = longer;
@@ -110,6 +106,10 @@ impl Template {
         }
         text
     }
+}
+
+fn digit(c: char) -> Option<usize> {
+    c.to_digit(10).map(|digit| digit as usize)
 }
 
 #[cfg(test)]

@@ -57,15 +57,20 @@ impl Rule {
     fn new(given: &JvmRule) -> Result<Rule, (&'static str, String)> {
         let pattern =
             pattern::compile(given.pattern.as_deref().unwrap_or_default()).map_err(|why| ("pattern", why))?;
-        let template = |field, text: &String| Template::new(text, &pattern).map_err(|why| (field, why));
-        let optional = |field, text: Option<&String>| text.map(|text| template(field, text)).transpose();
-        let name = optional("name", given.name.as_ref())?;
-        let value = optional("value", given.value.as_ref().filter(|value| !value.is_empty()))?;
-        let help = optional("help", given.help.as_ref())?;
-        let label = |(name, value)| Ok((template("labels", name)?, template("labels", value)?));
-        let labels = given.labels.iter().map(label).collect::<Result<_, _>>()?;
+        let name = given.name.as_ref().map(|name| template("name", name, &pattern)).transpose()?;
+        let value = given.value.as_ref().filter(|value| !value.is_empty());
+        let value = value.map(|value| template("value", value, &pattern)).transpose()?;
+        let help = given.help.as_ref().map(|help| template("help", help, &pattern)).transpose()?;
+        let mut labels = Vec::new();
+        for (name, value) in &given.labels {
+            labels.push((template("labels", name, &pattern)?, template("labels", value, &pattern)?));
+        }
         Ok(Rule { given: given.clone(), pattern, name, value, help, labels })
     }
+}
+
+fn template(field: &'static str, text: &str, pattern: &Regex) -> Result<Template, (&'static str, String)> {
+    Template::new(text, pattern).map_err(|why| (field, why))
 }
 
 impl Rules {
@@ -74,10 +79,10 @@ impl Rules {
     pub fn new(counter: &JvmCounter) -> Result<Rules, (String, String)> {
         // Without rules, the MBeans that are named get the exporter's own names.
         let usual = (counter.rules.is_empty() && !counter.include.is_empty()).then(JvmRule::default);
-        let compile = |(position, rule)| {
-            Rule::new(rule).map_err(|(field, why)| (format!("/rules/{position}/{field}"), why))
-        };
-        let rules = counter.rules.iter().chain(&usual).enumerate().map(compile).collect::<Result<_, _>>()?;
+        let mut rules = Vec::new();
+        for (position, rule) in counter.rules.iter().chain(&usual).enumerate() {
+            rules.push(Rule::new(rule).map_err(|(field, why)| (format!("/rules/{position}/{field}"), why))?);
+        }
         let patterns =
             if counter.include.is_empty() { vec!["*:*".to_string()] } else { counter.include.clone() };
         let selections =
@@ -138,9 +143,10 @@ impl Rules {
                 ": ",
                 if rule.given.hides_value { "<cache>" } else { &value.text },
             ]);
-            let too_hard =
-                |_| format!("the pattern of rule {} takes too long on `{line:.200}`", position + 1);
-            let Some(groups) = rule.pattern.captures(line.as_str()).map_err(too_hard)? else { continue };
+            let Ok(groups) = rule.pattern.captures(line.as_str()) else {
+                return Err(format!("the pattern of rule {} takes too long on `{line:.200}`", position + 1));
+            };
+            let Some(groups) = groups else { continue };
             let factor = rule.given.value_factor.unwrap_or(1.0);
             let number = match &rule.value {
                 Some(template) => {

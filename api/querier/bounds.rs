@@ -22,20 +22,25 @@ fn widened(matcher: &Matcher) -> Option<Matcher> {
         return None;
     }
     let value = matcher.value();
-    let whole = |text: &'_ str| {
-        let digits = text.strip_suffix("\\.0").or(text.strip_suffix(".0")).unwrap_or(text);
-        digits.parse::<i64>().ok().map(|number| format!("{number}|{number}\\.0"))
-    };
     let (op, pattern) = match matcher.op() {
-        MatchOp::Equal => (MatchOp::Matches, whole(value)?),
-        MatchOp::NotEqual => (MatchOp::DoesNotMatch, whole(value)?),
+        MatchOp::Equal => (MatchOp::Matches, both_spellings(value)?),
+        MatchOp::NotEqual => (MatchOp::DoesNotMatch, both_spellings(value)?),
         op => {
-            let others: String =
-                value.split('|').filter_map(whole).map(|spellings| format!("|{spellings}")).collect();
+            let others: String = value
+                .split('|')
+                .filter_map(both_spellings)
+                .map(|spellings| format!("|{spellings}"))
+                .collect();
             (op, format!("{value}{others}"))
         }
     };
     Matcher::new(matcher.name(), op, &pattern).ok()
+}
+
+/// Returns a pattern that matches both `1` and `1.0`, if the text is a whole number.
+fn both_spellings(text: &str) -> Option<String> {
+    let digits = text.strip_suffix("\\.0").or(text.strip_suffix(".0")).unwrap_or(text);
+    digits.parse::<i64>().ok().map(|number| format!("{number}|{number}\\.0"))
 }
 
 #[cfg(test)]

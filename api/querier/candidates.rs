@@ -73,10 +73,9 @@ impl Querier {
     }
 
     fn lists_of_value(&self, label: &str, value: &str) -> Result<Vec<PostingList>, StorageError> {
-        let list = |label| self.step(|state| state.series().postings().list(label, value));
-        let mut lists = Vec::from_iter(list(label)?);
+        let mut lists = Vec::from_iter(self.list_of(label, value)?);
         if label == "node" {
-            lists.extend(list(PLACE)?);
+            lists.extend(self.list_of(PLACE, value)?);
             let former = format!("{value}~");
             let is_former = |place: &str| {
                 if place.starts_with(&former) { ControlFlow::Continue(true) } else { ControlFlow::Break(()) }
@@ -86,6 +85,10 @@ impl Querier {
         Ok(lists)
     }
 
+    fn list_of(&self, label: &str, value: &str) -> Result<Option<PostingList>, StorageError> {
+        self.step(|state| state.series().postings().list(label, value))
+    }
+
     fn lists_of_pattern<'a>(
         &self,
         matcher: &Matcher,
@@ -93,14 +96,9 @@ impl Querier {
     ) -> Result<Vec<PostingList>, StorageError> {
         let mut lists = Vec::new();
         for label in labels {
-            let matches = |value: &str| {
-                matcher.matches(if label == PLACE {
-                    Owner::of(value).node().unwrap_or_default()
-                } else {
-                    value
-                })
-            };
-            lists.append(&mut self.lists_where(label, "", |value| ControlFlow::Continue(matches(value)))?);
+            lists.append(&mut self.lists_where(label, "", |value| {
+                ControlFlow::Continue(matches_indexed(matcher, label, value))
+            })?);
         }
         Ok(lists)
     }
@@ -145,4 +143,10 @@ impl Querier {
             (after, wanted) = (some.last().map(|(value, _)| Arc::clone(value)), (wanted * 8).min(AT_ONCE));
         }
     }
+}
+
+/// Applies the matcher to a value in the index. Of a place, only the name of its node is compared.
+fn matches_indexed(matcher: &Matcher, label: &str, value: &str) -> bool {
+    let compared = if label == PLACE { Owner::of(value).node().unwrap_or_default() } else { value };
+    matcher.matches(compared)
 }

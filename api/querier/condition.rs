@@ -86,7 +86,7 @@ fn evaluate(
     Ok((sign.unwrap_or(Sign::Measured(at)), verdict))
 }
 
-/// A metric that a condition needs, and of which a node has had no sample for an hour. It blocks.
+/// Finds a metric that the condition needs, and of which the node has had no sample for an hour. This call blocks.
 pub fn missing_metric(handle: &Handle, expression: &str, node: &Name, at: Timestamp) -> Option<String> {
     let querier = querier_of(handle, node);
     let needed =
@@ -95,13 +95,15 @@ pub fn missing_metric(handle: &Handle, expression: &str, node: &Name, at: Timest
     let mut names = needed
         .flat_map(|input| input.matchers)
         .filter(|matcher| matcher.name() == NAME && matcher.exact().is_some());
-    let is_missing = |name: &Matcher| {
-        let mut found = BTreeSet::new();
-        let times = (at.0 - RECENT_MS, at.0);
-        querier.label_texts(std::slice::from_ref(name), times, Some(NAME), 1, &mut found).is_ok()
-            && found.is_empty()
-    };
-    names.find(is_missing).map(|name| name.value().to_string())
+    names.find(|name| has_no_recent_samples(&querier, name, at)).map(|name| name.value().to_string())
+}
+
+/// Returns `false` if the lookup fails, because the metric may exist then.
+fn has_no_recent_samples(querier: &Querier, name: &Matcher, at: Timestamp) -> bool {
+    let mut found = BTreeSet::new();
+    let times = (at.0 - RECENT_MS, at.0);
+    querier.label_texts(std::slice::from_ref(name), times, Some(NAME), 1, &mut found).is_ok()
+        && found.is_empty()
 }
 
 fn querier_of(handle: &Handle, node: &Name) -> Querier {

@@ -38,24 +38,30 @@ struct Search<'a> {
 }
 
 impl Search<'_> {
-    /// The results that are not settled yet, and may have come from a series: none of their labels contradicts it.
+    /// Returns the indexes of the results that are not settled yet and may have come from `series`: none of their labels contradicts it.
     fn related(&self, series: &Labels, input: &Input, made: &BTreeSet<String>) -> Vec<usize> {
-        let counts = |name: &str| name != NAME && !made.contains(name) && input.is_tied_by(name);
-        let agrees = |at: &usize| {
-            let fits = |(name, value): (&str, &str)| ["", value].contains(&series.get(name)) || !counts(name);
-            self.missing[*at].is_none() && self.vanished[*at].labels.iter().all(fits)
+        let node = series.get("node");
+        let is_related = |at: &usize| {
+            self.missing[*at].is_none() && may_come_from(&self.vanished[*at].labels, series, input, made)
         };
-        match series.get("node") {
-            node if node.is_empty() || !counts("node") => (0..self.vanished.len()).filter(agrees).collect(),
-            node => [node, ""]
-                .iter()
-                .filter_map(|name| self.by_node.get(name))
-                .flatten()
-                .copied()
-                .filter(agrees)
-                .collect(),
+        if node.is_empty() || !is_inherited("node", input, made) {
+            return (0..self.vanished.len()).filter(is_related).collect();
         }
+        let candidates = [node, ""].into_iter().filter_map(|name| self.by_node.get(name)).flatten();
+        candidates.copied().filter(is_related).collect()
     }
+}
+
+/// Whether the series has the same value, or none, for each label that the result inherits.
+fn may_come_from(result: &Labels, series: &Labels, input: &Input, made: &BTreeSet<String>) -> bool {
+    result
+        .iter()
+        .all(|(name, value)| ["", value].contains(&series.get(name)) || !is_inherited(name, input, made))
+}
+
+/// Whether a result gets this label from the series of `input`. `made` has the labels that the query creates itself.
+fn is_inherited(label: &str, input: &Input, made: &BTreeSet<String>) -> bool {
+    label != NAME && !made.contains(label) && input.is_tied_by(label)
 }
 
 impl Querier {
@@ -266,14 +272,11 @@ impl Window<'_> {
                 (Need::Latest | Need::One(_), _) => inside.is_empty(),
                 (Need::Unbroken(_), []) => true,
                 (Need::Unbroken(_), _) => {
-                    // Only a marker shows a gap. What is pushed when something happens has none.
+                    // Only a stale marker proves a gap. A series that is pushed only when something happens has no markers.
                     let ends =
                         times.iter().zip(values).filter(|(_, value)| is_stale(**value)).map(|(at, _)| *at);
-                    let length = |ended: i64| {
-                        real.get(real.partition_point(|at| *at < ended))
-                            .map(|next| next - ended.max(self.start_ms))
-                    };
-                    ends.filter_map(length).filter(|length| *length > 0).sum::<i64>() > tolerated_ms
+                    let gaps = ends.filter_map(|ended_ms| self.gap_after(ended_ms, &real));
+                    gaps.filter(|length| *length > 0).sum::<i64>() > tolerated_ms
                 }
                 (Need::Whole(_), [first, .., last]) => {
                     let is_older = real.len() > inside.len() || seen_ms < *first;
@@ -282,6 +285,13 @@ impl Window<'_> {
                 }
                 (Need::Two(_) | Need::Whole(_), _) => inside.len() < 2,
             }
+    }
+
+    /// Returns the time from a stale marker, or from the start of the window if that is later, to the next sample.
+    /// Returns `None` if no sample follows.
+    fn gap_after(&self, ended_ms: i64, sample_times: &[i64]) -> Option<i64> {
+        let next_ms = sample_times.get(sample_times.partition_point(|at| *at < ended_ms))?;
+        Some(next_ms - ended_ms.max(self.start_ms))
     }
 }
 

@@ -142,13 +142,10 @@ impl Querier {
         }
         let sees = self.sees;
         let clusters = clusters.to_vec();
-        let is_within = move |owner: Owner<'_>| match owner {
-            Owner::Rule(read) => read.iter().all(|selector| clusters.contains(selector)),
-            _ => owner
-                .cluster()
-                .is_some_and(|cluster| clusters.iter().any(|selector| selector.covers(cluster))),
-        };
-        Querier { sees: Box::new(move |state, owner| is_within(owner) && sees(state, owner)), ..self }
+        Querier {
+            sees: Box::new(move |state, owner| is_within(&clusters, owner) && sees(state, owner)),
+            ..self
+        }
     }
 
     /// The metric of the first selector that has found nothing.
@@ -175,9 +172,9 @@ impl Querier {
     }
 
     /// Locks the state for one step.
-    fn step<T>(&self, look: impl FnOnce(&State) -> T) -> Result<T, StorageError> {
+    fn step<T>(&self, read: impl FnOnce(&State) -> T) -> Result<T, StorageError> {
         self.check_time()?;
-        Ok(self.handle.read(look))
+        Ok(self.handle.read(read))
     }
 
     fn check_time(&self) -> Result<(), StorageError> {
@@ -185,6 +182,14 @@ impl Querier {
             return Err(StorageError::Failed("the query took too long to find its series".to_string()));
         }
         Ok(())
+    }
+}
+
+/// Whether the owner is in one of the clusters. For a rule, each selector that it reads must be among them.
+fn is_within(clusters: &[ClusterSelector], owner: Owner<'_>) -> bool {
+    match owner {
+        Owner::Rule(read) => read.iter().all(|selector| clusters.contains(selector)),
+        _ => owner.cluster().is_some_and(|cluster| clusters.iter().any(|selector| selector.covers(cluster))),
     }
 }
 

@@ -63,14 +63,9 @@ impl Querier {
             None if candidates.count() == usize::MAX => self.label_names()?,
             None => Vec::new(),
         };
-        let values = |label: &Arc<str>| -> Result<usize, StorageError> {
-            self.step(|state| {
-                indexed_as(label).map(|indexed| state.series().postings().count_of_values(indexed)).sum()
-            })
-        };
         // A choice of lists can't be intersected, so the search for a series might go through all that have a value.
         let is_direct = candidates.any.is_none() && !labels.is_empty();
-        if !is_direct || values(&labels[0])?.saturating_mul(LOOKUP_COST) > candidates.count() {
+        if !is_direct || self.count_values(&labels[0])?.saturating_mul(LOOKUP_COST) > candidates.count() {
             return selection
                 .visit(candidates, &mut |series| list.add(series.labels()).map(ControlFlow::Continue));
         }
@@ -88,6 +83,12 @@ impl Querier {
             }
         }
         Ok(())
+    }
+
+    fn count_values(&self, label: &str) -> Result<usize, StorageError> {
+        self.step(|state| {
+            indexed_as(label).map(|indexed| state.series().postings().count_of_values(indexed)).sum()
+        })
     }
 
     fn label_names(&self) -> Result<Vec<Arc<str>>, StorageError> {

@@ -37,7 +37,6 @@ pub fn read<'a>(
             signs.extend((!found.is_empty()).then_some((purpose, found)));
             values
         });
-        let short = |text: &str| text.chars().take(REASON_CHARS_MAX).collect::<String>();
         // `ALERTS` has series only while something fires.
         let metric = querier
             .unmatched()
@@ -49,10 +48,14 @@ pub fn read<'a>(
             }
             other => other.map(String::from),
         };
-        unmatched.extend(metric.map(|metric| (purpose, short(&metric))));
-        results.insert(purpose, measured.map_err(|why| short(&why)));
+        unmatched.extend(metric.map(|metric| (purpose, truncated(&metric))));
+        results.insert(purpose, measured.map_err(|why| truncated(&why)));
     }
     PolicyReadings { cluster: cluster.clone(), version: (0, 0), at, results, unmatched, signs }
+}
+
+fn truncated(text: &str) -> String {
+    text.chars().take(REASON_CHARS_MAX).collect()
 }
 
 type ByNode<T> = BTreeMap<Option<Name>, T>;
@@ -65,17 +68,13 @@ fn measure_with_signs(
     at: Timestamp,
 ) -> Result<(ByNode<Vec<f64>>, ByNode<Sign>), String> {
     let (has_rotation, nodes) = handle.read(|state| {
-        let matters = |node: &&Name| match purpose {
-            Purpose::Rule(_) => state.is_in_service(node),
-            Purpose::Unhealthy => state.awaits_health(node),
-            Purpose::Busy => state.machine(node).is_some(),
-        };
-        (state.has_rotation(), state.nodes_of(cluster).filter(matters).cloned().collect::<BTreeSet<_>>())
+        let nodes = state.nodes_of(cluster).filter(|node| is_relevant(state, node, purpose));
+        (state.has_rotation(), nodes.cloned().collect::<BTreeSet<_>>())
     });
     let is_rule = matches!(purpose, Purpose::Rule(_));
-    let measure = || measure(handle, querier, cluster, (purpose, expression), at);
     if !has_rotation || nodes.is_empty() && !is_rule {
-        return Ok((measure()?, ByNode::new()));
+        let values = measure(handle, querier, cluster, (purpose, expression), at)?;
+        return Ok((values, ByNode::new()));
     }
     let inputs = Query::parse(expression).map_err(|error| error.to_string())?.inputs();
     let evidence = match purpose {
@@ -84,9 +83,8 @@ fn measure_with_signs(
         Purpose::Busy => Evidence::AllSeries,
     };
     let question = Question { cluster, at, nodes: &nodes, evidence };
-    let look = || querier.signs(&inputs, &question).map_err(|error| error.to_string());
-    let before = look()?;
-    let values = measure()?;
+    let before = querier.signs(&inputs, &question).map_err(|error| error.to_string())?;
+    let values = measure(handle, querier, cluster, (purpose, expression), at)?;
     if is_rule {
         let silent =
             before.of_nodes.into_iter().filter(|(_, sign)| sign.measured().is_none()).take(SILENT_MAX);
@@ -94,12 +92,20 @@ fn measure_with_signs(
         return Ok((values, silent.map(|(node, sign)| (Some(node), sign)).chain(sampled).collect()));
     }
     // A reading may have come, or failed, during the evaluation.
-    let after = look()?.of_nodes;
+    let after = querier.signs(&inputs, &question).map_err(|error| error.to_string())?.of_nodes;
     let both = before
         .of_nodes
         .into_iter()
         .filter_map(|(node, sign)| Some((Some(node.clone()), sign.weaker(*after.get(&node)?))));
     Ok((values, both.collect()))
+}
+
+fn is_relevant(state: &State, node: &Name, purpose: Purpose) -> bool {
+    match purpose {
+        Purpose::Rule(_) => state.is_in_service(node),
+        Purpose::Unhealthy => state.awaits_health(node),
+        Purpose::Busy => state.machine(node).is_some(),
+    }
 }
 
 fn measure(

@@ -36,8 +36,8 @@ pub(crate) struct Selected<'a> {
     labels: Vec<Labels>,
     /// The first stored series that has each of the labels.
     parts: Vec<Part>,
-    /// Further ones, by index: those of a new node with an old name, or of another counter.
-    namesakes: HashMap<usize, Vec<Part>, RandomState>,
+    /// The other stored series with the same labels, by index. They come from a new node with an old name, or from another counter.
+    more_parts: HashMap<usize, Vec<Part>, RandomState>,
     /// The plans of the next indexes.
     planned: VecDeque<(usize, RawPlan)>,
     scratch: Vec<u8>,
@@ -53,14 +53,14 @@ impl<'a> Selected<'a> {
         let mut indexes = HashMap::with_capacity_and_hasher(found.len(), RandomState::default());
         let mut labels = Vec::with_capacity(found.len());
         let mut parts = Vec::with_capacity(found.len());
-        let mut namesakes: HashMap<usize, Vec<Part>, RandomState> = HashMap::default();
+        let mut more_parts: HashMap<usize, Vec<Part>, RandomState> = HashMap::default();
         for (own, part) in &found {
             let index = *indexes.entry(own).or_insert(labels.len());
             if index == labels.len() {
                 labels.push(own.clone());
                 parts.push(*part);
             } else {
-                namesakes.entry(index).or_default().push(*part);
+                more_parts.entry(index).or_default().push(*part);
             }
         }
         Selected {
@@ -70,7 +70,7 @@ impl<'a> Selected<'a> {
             rollup_ms: 0,
             labels,
             parts,
-            namesakes,
+            more_parts,
             planned: VecDeque::new(),
             scratch: Vec::new(),
         }
@@ -102,8 +102,10 @@ impl<'a> Selected<'a> {
         out: &mut Samples,
     ) -> Result<(), StorageError> {
         for _ in 0..PLANS_MAX {
-            let anew = || self.handle.read(|state| self.plan_part(state, part));
-            let plan = plan.take().unwrap_or_else(anew);
+            let plan = match plan.take() {
+                Some(plan) => plan,
+                None => self.handle.read(|state| self.plan_part(state, part)),
+            };
             match rollups::read(&plan, &**self.handle.blocks(), &mut self.scratch, out) {
                 Ok(()) => {
                     let last = out.times.last().or(out.rollups.last().map(|rollup| &rollup.last_ms));
@@ -137,14 +139,12 @@ impl SeriesSet for Selected<'_> {
     fn read(&mut self, index: usize, out: &mut Samples) -> Result<(), StorageError> {
         let plan = self.plan(index);
         self.read_part(self.parts[index], plan, out)?;
-        let Some(namesakes) = self.namesakes.get(&index).cloned() else { return Ok(()) };
-        let pairs =
-            |samples: &Samples| samples.times.iter().copied().zip(samples.values.iter().copied()).collect();
-        let mut all: Vec<(i64, f64)> = pairs(out);
+        let Some(more_parts) = self.more_parts.get(&index).cloned() else { return Ok(()) };
+        let mut all = points(out);
         let mut all_rollups = std::mem::take(&mut out.rollups);
-        for part in namesakes {
+        for part in more_parts {
             self.read_part(part, None, out)?;
-            all.append(&mut pairs(out));
+            all.append(&mut points(out));
             all_rollups.append(&mut out.rollups);
         }
         // At the same time, a value counts more than the end of another series.
@@ -160,7 +160,11 @@ impl SeriesSet for Selected<'_> {
     }
 
     fn longer_lookback_ms(&self, index: usize) -> i64 {
-        let namesakes = self.namesakes.get(&index).into_iter().flatten();
-        namesakes.map(|part| part.longer_ms).fold(self.parts[index].longer_ms, i64::max)
+        let more_parts = self.more_parts.get(&index).into_iter().flatten();
+        more_parts.map(|part| part.longer_ms).fold(self.parts[index].longer_ms, i64::max)
     }
+}
+
+fn points(samples: &Samples) -> Vec<(i64, f64)> {
+    samples.times.iter().copied().zip(samples.values.iter().copied()).collect()
 }

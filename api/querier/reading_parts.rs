@@ -52,9 +52,8 @@ impl EndedSeries<'_> {
     /// Whether its own server or JVM was read or is no longer watched, while another one explains the failure of the reading.
     fn was_server_read(&self, state: &State, counter: &Name) -> bool {
         let Ok(host) = Name::new(self.key.node) else { return false };
-        let label = |wanted| self.key.labels().find(|(label, _)| *label == wanted).map(|(_, value)| value);
-        let jvm = label("instance").and_then(|instance| Some(instance.split_once('/')?.1));
-        let Some(own) = jvm.or(servers::of_series(self.key)).or(label("engine")) else { return false };
+        let jvm = self.label("instance").and_then(|instance| Some(instance.split_once('/')?.1));
+        let Some(own) = jvm.or(servers::of_series(self.key)).or(self.label("engine")) else { return false };
         let all = servers::last_read(state, &host, counter);
         let is_read = self.sibling("up", &mut []) == Some(1.0);
         all.iter().any(|part| part.health.is_failure())
@@ -63,6 +62,10 @@ impl EndedSeries<'_> {
                 // Each JVM has its own `up`, which ends with it.
                 None => is_read || jvm.is_some(),
             }
+    }
+
+    fn label(&self, wanted: &str) -> Option<&str> {
+        self.key.labels().find(|(label, _)| *label == wanted).map(|(_, value)| value)
     }
 
     fn was_read_on_linux(&self) -> bool {

@@ -11,7 +11,7 @@ use crate::instance_name;
 use crate::scope::cluster_named;
 
 /// How many nodes with the same hostname are looked at.
-const NAMESAKES_MAX: usize = 16;
+const NODES_PER_HOSTNAME_MAX: usize = 16;
 
 /// A series of the counter: its place, its JVM and its instance.
 pub type Key = (Arc<str>, Option<Arc<str>>, Option<Arc<str>>);
@@ -20,20 +20,25 @@ pub type Key = (Arc<str>, Option<Arc<str>>, Option<Arc<str>>);
 /// left, or if the evaluation for another cluster sees and stores it.
 pub fn place(state: &State, counter: &Counter, cluster: &Name, labels: &Labels) -> Option<Arc<str>> {
     let named = nodes_named(state, labels);
-    let cluster_of = |name: &Name| state.node(name).map(|node| &node.cluster);
-    let mut own = named.iter().filter(|name| cluster_of(name) == Some(cluster));
+    let mut own = named.iter().filter(|name| cluster_of(state, name) == Some(cluster));
     if let (Some(only), None) = (own.next(), own.next()) {
         return Some(Arc::clone(only.as_arc()));
     }
-    let has_left = |name: &Name| {
-        cluster_of(name) != Some(cluster)
-            && state.former_nodes_named(name).any(|former| former.cluster == *cluster)
-    };
     let labelled = cluster_named(state, labels);
-    let home = labelled.as_ref().or_else(|| named.iter().find_map(cluster_of));
+    let home = labelled.as_ref().or_else(|| named.iter().find_map(|name| cluster_of(state, name)));
     let is_of_other = matches!(&counter.source, CounterSource::Query(query) if query.scope == QueryScope::All)
         && home.is_some_and(|home| home != cluster && counter.covers(home));
-    (!is_of_other && !named.iter().any(has_left)).then(|| cluster_place(cluster.as_str()).into())
+    (!is_of_other && !named.iter().any(|name| has_left(state, name, cluster)))
+        .then(|| cluster_place(cluster.as_str()).into())
+}
+
+fn cluster_of<'a>(state: &'a State, name: &Name) -> Option<&'a Name> {
+    state.node(name).map(|node| &node.cluster)
+}
+
+fn has_left(state: &State, node: &Name, cluster: &Name) -> bool {
+    cluster_of(state, node) != Some(cluster)
+        && state.former_nodes_named(node).any(|former| former.cluster == *cluster)
 }
 
 /// The node and the cluster that a result is about, among the clusters that a rule `covers`. It believes the labels, so a rule that
@@ -45,11 +50,10 @@ pub(crate) fn locate(
 ) -> (Option<Name>, Option<Name>) {
     let named = nodes_named(state, labels);
     let own = cluster_named(state, labels);
-    let may_have = |cluster: &Name| covers(cluster) && own.as_ref().is_none_or(|own| own == cluster);
     let mut nodes = named
         .iter()
         .filter_map(|name| Some((name, &state.node(name)?.cluster)))
-        .filter(|located| may_have(located.1));
+        .filter(|&(_, cluster)| covers(cluster) && own.as_ref().is_none_or(|own| own == cluster));
     if let (Some((node, cluster)), None) = (nodes.next(), nodes.next()) {
         return (Some(node.clone()), Some(cluster.clone()));
     }
@@ -62,7 +66,7 @@ pub(crate) fn nodes_named(state: &State, labels: &Labels) -> BTreeSet<Name> {
         return Name::new(labels.get("node")).into_iter().collect();
     }
     let host = host_of_instance(labels.get("instance"));
-    let at_host = state.nodes_at_host(host).take(NAMESAKES_MAX).cloned();
+    let at_host = state.nodes_at_host(host).take(NODES_PER_HOSTNAME_MAX).cloned();
     Name::new(host).into_iter().chain(at_host).collect()
 }
 

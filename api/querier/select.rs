@@ -10,7 +10,7 @@ use std::sync::atomic::Ordering;
 use foldhash::fast::RandomState;
 use rscaler_labels::{Labels, Matcher};
 use rscaler_model::{
-    ClusterSelector, Counter, CounterSource, Kind, Name, SeriesId, SeriesKey, trigger_of_counter,
+    ClusterSelector, Counter, CounterSource, Kind, Name, Node, SeriesId, SeriesKey, trigger_of_counter,
 };
 use rscaler_promql::StorageError;
 use rscaler_series::labelled::{PostingList, TARGET_LABELS};
@@ -48,10 +48,13 @@ impl<'a> Found<'a> {
         self.key.labels().chain(self.of_owner.into_iter().filter(|(_, value)| !value.is_empty()))
     }
 
+    /// Returns an empty text if the series lacks the label.
+    pub(super) fn label(&self, wanted: &str) -> &'a str {
+        self.labels().find(|(name, _)| *name == wanted).map_or("", |(_, value)| value)
+    }
+
     fn matches(&self, matchers: &[&Matcher]) -> bool {
-        let value =
-            |label: &str| self.labels().find(|(name, _)| *name == label).map_or("", |(_, value)| value);
-        matchers.iter().all(|matcher| matcher.matches(value(matcher.name())))
+        matchers.iter().all(|matcher| matcher.matches(self.label(matcher.name())))
     }
 }
 
@@ -288,30 +291,17 @@ impl<'a> Selection<'a> {
         }
         let name = Name::new(counter).ok();
         let definition = name.as_ref().and_then(|name| state.counter(name));
-        // Queries of earlier releases wrote no marker, and a counter that is no longer read here writes none.
-        let is_unmarked = |counter: &&Counter| {
-            matches!(counter.source, CounterSource::Query(_))
-                || match owner {
-                    Owner::Node(..) => host.is_none_or(|host| !state.measures(counter, host)),
-                    Owner::Cluster(_) => !rscaler_state::may_have_cluster_series(state, counter),
-                    Owner::Former(_) | Owner::Rule(_) | Owner::Nobody => false,
-                }
-                || owner.cluster().is_some_and(|cluster| !counter.covers(cluster))
-        };
-        let last_counts_ms = || {
-            if let Some(trigger) = trigger_of_counter(counter) {
-                let is_evaluated = state
-                    .trigger(&trigger)
-                    .is_some_and(|trigger| trigger.enabled && trigger.expression().is_some());
-                return (!is_evaluated).then_some(DELETED_COUNTS_MS);
-            }
-            match name.as_ref().map(|_| definition)? {
-                // The next result may take an interval to be due, and its timeout to come.
-                Some(counter) => Some(counter)
-                    .filter(is_unmarked)
-                    .map(|counter| (counter.interval + counter.timeout).as_millis() as i64),
-                None => Some(DELETED_COUNTS_MS),
-            }
+        let last_counts_ms = if let Some(trigger) = trigger_of_counter(counter) {
+            let is_evaluated = state
+                .trigger(&trigger)
+                .is_some_and(|trigger| trigger.enabled && trigger.expression().is_some());
+            (!is_evaluated).then_some(DELETED_COUNTS_MS)
+        } else if let Some(definition) = definition {
+            // The next result may take an interval to be due, and its timeout to come.
+            may_lack_stale_marker(state, definition, owner, host)
+                .then(|| (definition.interval + definition.timeout).as_millis() as i64)
+        } else {
+            name.is_some().then_some(DELETED_COUNTS_MS)
         };
         let store = state.series();
         if self.from_ms < store.raw_since() && !store.rolls_up_counter(counter, key.is_labelled()) {
@@ -327,9 +317,21 @@ impl<'a> Selection<'a> {
             longer_ms,
             node: node.clone(),
             is_match: OnceCell::new(),
-            last_counts_ms: last_counts_ms(),
+            last_counts_ms,
             cluster: owner.cluster().cloned(),
             left_ms: if let Owner::Former(former) = owner { Some(former.left.0) } else { None },
         })
     }
+}
+
+/// Whether a series of this counter may end without a stale marker. Query counters of earlier releases wrote no marker, and a
+/// counter that is no longer read for this owner writes none.
+fn may_lack_stale_marker(state: &State, counter: &Counter, owner: Owner<'_>, host: Option<&Node>) -> bool {
+    matches!(counter.source, CounterSource::Query(_))
+        || match owner {
+            Owner::Node(..) => host.is_none_or(|host| !state.measures(counter, host)),
+            Owner::Cluster(_) => !rscaler_state::may_have_cluster_series(state, counter),
+            Owner::Former(_) | Owner::Rule(_) | Owner::Nobody => false,
+        }
+        || owner.cluster().is_some_and(|cluster| !counter.covers(cluster))
 }

@@ -57,6 +57,22 @@ pub(crate) struct Signs {
     slowest: Duration,
 }
 
+impl Signs {
+    /// Merges `sign` with the one that the node already has. The weaker one stays, unless any sample is enough evidence and both are
+    /// measurements: then the newer one stays.
+    fn add(&mut self, node: &Name, sign: Sign, evidence: Evidence) {
+        let known = self.of_nodes.entry(node.clone()).or_insert(sign);
+        *known = match (*known, sign) {
+            (Sign::Measured(one), Sign::Measured(other))
+                if matches!(evidence, Evidence::AnySeries | Evidence::Reading) =>
+            {
+                Sign::Measured(one.max(other))
+            }
+            (known, sign) => known.weaker(sign),
+        };
+    }
+}
+
 /// The node that some series are about, and the counter and the place that have them.
 type Source = (Option<Name>, Name, String);
 
@@ -74,17 +90,6 @@ impl Querier {
         depth: usize,
     ) -> Result<Signs, StorageError> {
         let mut signs = Signs::default();
-        let mut add = |node: &Name, sign: Sign| {
-            let known = signs.of_nodes.entry(node.clone()).or_insert(sign);
-            *known = match (*known, sign) {
-                (Sign::Measured(one), Sign::Measured(other))
-                    if matches!(question.evidence, Evidence::AnySeries | Evidence::Reading) =>
-                {
-                    Sign::Measured(one.max(other))
-                }
-                (known, sign) => known.weaker(sign),
-            };
-        };
         // Alerts end only on evidence themselves, and have series only while they fire.
         let selectors: Vec<_> = inputs
             .selectors
@@ -92,7 +97,9 @@ impl Querier {
             .filter(|input| input.matchers.iter().all(|matcher| matcher.value() != "ALERTS"))
             .collect();
         if selectors.is_empty() {
-            question.nodes.iter().for_each(|node| add(node, Sign::Measured(question.at)));
+            for node in question.nodes {
+                signs.add(node, Sign::Measured(question.at), question.evidence);
+            }
         }
         let counts_readings = question.evidence == Evidence::Reading;
         let mut has_sources = selectors.is_empty();
@@ -115,11 +122,11 @@ impl Querier {
                     && let Some((inner, mut lag_ms)) = self.inputs_of_rule(counter, (inputs, input), 0)
                 {
                     let behind = self.signs_within(&inner, question, depth - 1)?;
-                    behind
-                        .of_nodes
-                        .iter()
-                        .filter(|(_, sign)| sign.measured().is_none())
-                        .for_each(|(node, sign)| add(node, *sign));
+                    for (node, sign) in &behind.of_nodes {
+                        if sign.measured().is_none() {
+                            signs.add(node, *sign, question.evidence);
+                        }
+                    }
                     if question.evidence == Evidence::Strict {
                         lag_ms += inner.selectors.iter().map(range_ms).max().unwrap_or(0);
                     }
@@ -142,7 +149,7 @@ impl Querier {
                 oldest = [oldest, sign.measured()].into_iter().flatten().min();
                 if let Some(node) = node {
                     lacking.remove(node);
-                    add(node, sign);
+                    signs.add(node, sign, question.evidence);
                 }
             }
             signs.sampled = signs.sampled.max(oldest);
@@ -152,7 +159,7 @@ impl Querier {
                 for node in &lacking {
                     let sign = self.step(|state| sign_of_reading(state, counter, node, question.at))?;
                     if let Some(sign) = sign.filter(|sign| counts_readings || sign.measured().is_some()) {
-                        add(node, sign);
+                        signs.add(node, sign, question.evidence);
                     }
                 }
             }
@@ -162,7 +169,7 @@ impl Querier {
                 if let Some(sign) =
                     self.step(|state| sign_without_series(state, inputs, node, question.at))?
                 {
-                    add(node, sign);
+                    signs.add(node, sign, question.evidence);
                 }
             }
         }
@@ -193,15 +200,8 @@ impl Querier {
         let mut found = BTreeMap::<[String; 3], (Labels, Vec<SeriesId>)>::new();
         Selection::new(self, &matchers, (question.at - REMEMBERED).0, question.at.0).visit_all(
             &mut |series| {
-                let label = |name: &str| {
-                    series
-                        .labels()
-                        .find(|(label, _)| *label == name)
-                        .map_or("", |(_, value)| value)
-                        .to_string()
-                };
                 let (_, ids) = found
-                    .entry(["node", "instance", "job"].map(label))
+                    .entry(["node", "instance", "job"].map(|name| series.label(name).to_string()))
                     .or_insert_with(|| (Labels::new(series.labels()), Vec::new()));
                 ids.push(series.id);
                 Ok(ControlFlow::Continue(()))
@@ -315,12 +315,12 @@ fn sign_of(
         return last_reading(state, name, place, at).map(Sign::Measured);
     }
     // A strict step waits only until a second reading has had time to arrive, because the balancers need time too.
-    let patience = if question.evidence == Evidence::Strict {
+    let max_silence = if question.evidence == Evidence::Strict {
         counter.interval * 3 / 2
     } else {
         counter.interval * INTERVALS
     };
-    let since = at - patience;
+    let since = at - max_silence;
     let last = series.iter().filter_map(|id| Some(Timestamp(store.latest(*id)?.0))).max()?;
     let Ok(node) = Name::new(place) else { return Some(Sign::Silent) };
     // Without a failure, it may be that no peer has tried.

@@ -23,15 +23,13 @@ const SAMPLES_MAX: i64 = 1440;
 impl Querier {
     /// The series that match, as far as the caller may see them. `None` if the selector names no such metric.
     pub(crate) fn unstored(&self, matchers: &[Matcher]) -> Result<Option<Vec<Labels>>, StorageError> {
-        let exact =
-            |name: &str| matchers.iter().filter(|matcher| matcher.name() == name).find_map(Matcher::exact);
-        let mut all = match exact(NAME) {
+        let mut all = match exact_value(matchers, NAME) {
             Some(NODE_LABELS) => self.node_labels()?,
             Some(COUNTER_INFO) => self.counter_types()?,
             Some(LOG_INFO) => self.logs()?,
             Some(planned_reboots::METRIC) => self.planned_reboots()?,
             Some(CHECK_FAILURE) => {
-                self.check_failures(exact("node").and_then(|node| Name::new(node).ok()))?
+                self.check_failures(exact_value(matchers, "node").and_then(|node| Name::new(node).ok()))?
             }
             _ => return Ok(None),
         };
@@ -115,16 +113,23 @@ impl Querier {
     }
 }
 
+fn exact_value<'a>(matchers: &'a [Matcher], name: &str) -> Option<&'a str> {
+    matchers.iter().filter(|matcher| matcher.name() == name).find_map(Matcher::exact)
+}
+
 /// A node's `role` becomes `label_role`, as in kube-state-metrics.
 fn labels<'a>(
     node: &Name,
     cluster: &Name,
     own: impl IntoIterator<Item = (&'a String, &'a String)>,
 ) -> Labels {
-    let name = |key: &str| format!("label_{}", key.replace(|c: char| !c.is_ascii_alphanumeric(), "_"));
-    let own: Vec<_> = own.into_iter().map(|(key, value)| (name(key), value.as_str())).collect();
+    let own: Vec<_> = own.into_iter().map(|(key, value)| (label_name(key), value.as_str())).collect();
     let own = own.iter().map(|(name, value)| (name.as_str(), *value));
     Labels::new(own.chain([(NAME, NODE_LABELS), ("node", node.as_str()), ("cluster", cluster.as_str())]))
+}
+
+fn label_name(key: &str) -> String {
+    format!("label_{}", key.replace(|c: char| !c.is_ascii_alphanumeric(), "_"))
 }
 
 /// Series that are 1 during the whole selected time.
@@ -141,15 +146,25 @@ impl SeriesSet for Constant {
 
     fn read(&mut self, _: usize, out: &mut Samples) -> Result<(), StorageError> {
         let count = self.to_ms.saturating_sub(self.from_ms) / SPACING_MS + 1;
-        let time = |before: i64| self.to_ms.saturating_sub(before.saturating_mul(SPACING_MS));
-        out.times = (0..count.min(SAMPLES_MAX)).rev().map(time).collect();
+        out.times = (0..count.min(SAMPLES_MAX)).rev().map(|steps| self.time_before_end(steps)).collect();
         out.values = vec![1.0; out.times.len()];
         out.rollups.clear();
         // Fifteen years are enough, and keep products of times and counts within their type.
         if let Ok(older @ 1..) = u32::try_from((count - SAMPLES_MAX).min(1 << 23)) {
-            let first = Rollup::of_sample(time(SAMPLES_MAX + i64::from(older) - 1), 1.0);
-            out.rollups.push(Rollup { last_ms: time(SAMPLES_MAX), sum: older.into(), count: older, ..first });
+            let first = Rollup::of_sample(self.time_before_end(SAMPLES_MAX + i64::from(older) - 1), 1.0);
+            out.rollups.push(Rollup {
+                last_ms: self.time_before_end(SAMPLES_MAX),
+                sum: older.into(),
+                count: older,
+                ..first
+            });
         }
         Ok(())
+    }
+}
+
+impl Constant {
+    fn time_before_end(&self, steps: i64) -> i64 {
+        self.to_ms.saturating_sub(steps.saturating_mul(SPACING_MS))
     }
 }

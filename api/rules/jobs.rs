@@ -13,29 +13,36 @@ static MATCHER: LazyLock<Option<Regex>> =
 /// # Errors
 /// What would be right.
 pub fn job_names(text: &str) -> Result<(String, String), String> {
-    let is_plain = |name: &str| !name.is_empty() && !name.contains(['"', '\'', '`', '\\', '\n']);
-    let names = text.split_once('=').filter(|(from, to)| is_plain(from) && is_plain(to));
+    let names = text.split_once('=').filter(|(from, to)| is_plain_name(from) && is_plain_name(to));
     names
         .map(|(from, to)| (from.to_string(), to.to_string()))
         .ok_or("write two names of jobs, such as node=linux".to_string())
 }
 
+fn is_plain_name(name: &str) -> bool {
+    !name.is_empty() && !name.contains(['"', '\'', '`', '\\', '\n'])
+}
+
 /// The expression with the job `to` in each matcher that names the job `from`.
 pub fn map_job(expr: &str, from: &str, to: &str) -> String {
-    let replace = |found: &Captures<'_>| {
-        format!("{}{}{}", &found[1], if found[2] == *from { to } else { &found[2] }, &found[3])
-    };
-    MATCHER.as_ref().map_or(expr.to_string(), |matcher| matcher.replace_all(expr, replace).into_owned())
+    let Some(matcher) = MATCHER.as_ref() else { return expr.to_string() };
+    let mapped = matcher.replace_all(expr, |found: &Captures<'_>| {
+        let job = if found[2] == *from { to } else { &found[2] };
+        format!("{}{job}{}", &found[1], &found[3])
+    });
+    mapped.into_owned()
 }
 
 /// The metric of each selector that names one, and its matcher of `job` if it has one.
 pub fn named_jobs(expr: &str) -> Vec<(String, Option<rscaler_labels::Matcher>)> {
-    let of_selector = |matchers: Vec<rscaler_labels::Matcher>| {
-        let metric =
-            matchers.iter().find(|matcher| matcher.name() == rscaler_labels::NAME)?.exact()?.to_string();
-        Some((metric, matchers.into_iter().find(|matcher| matcher.name() == "job" && !matcher.matches(""))))
-    };
-    rscaler_promql::selectors(expr).unwrap_or_default().into_iter().filter_map(of_selector).collect()
+    rscaler_promql::selectors(expr).unwrap_or_default().into_iter().filter_map(metric_and_job).collect()
+}
+
+fn metric_and_job(
+    matchers: Vec<rscaler_labels::Matcher>,
+) -> Option<(String, Option<rscaler_labels::Matcher>)> {
+    let metric = matchers.iter().find(|matcher| matcher.name() == rscaler_labels::NAME)?.exact()?.to_string();
+    Some((metric, matchers.into_iter().find(|matcher| matcher.name() == "job" && !matcher.matches(""))))
 }
 
 #[cfg(test)]

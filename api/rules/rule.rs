@@ -69,17 +69,10 @@ impl Rule {
     /// What is wrong with the expression or a template.
     pub fn new(definition: Definition) -> Result<Rule, String> {
         let query = Query::parse(&definition.expr).map_err(|error| error.to_string())?;
-        let parse = |what: &str, (name, text): (&String, &String)| {
-            Ok((name.clone(), Template::parse(text).map_err(|why| format!("the {what} `{name}`: {why}"))?))
-        };
         let templates =
             definition.labels.iter().filter(|(_, text)| definition.is_alert && text.contains("{{"));
-        let labels = templates.map(|label| parse("label", label)).collect::<Result<_, String>>()?;
-        let annotations = definition
-            .annotations
-            .iter()
-            .map(|annotation| parse("annotation", annotation))
-            .collect::<Result<_, String>>()?;
+        let labels = parse_templates("label", templates)?;
+        let annotations = parse_templates("annotation", definition.annotations.iter())?;
         Ok(Rule { definition, query, labels, annotations })
     }
 
@@ -141,32 +134,51 @@ impl Rule {
             .iter()
             .map(|(name, template)| (name, template.expand(context, &own_labels, value)))
             .collect();
-        let filled = || filled.iter().map(|(name, text)| (name.as_str(), text.as_str()));
+        let filled = filled.iter().map(|(name, text)| (name.as_str(), text.as_str()));
         let unnamed = || own_labels.iter().filter(|(name, _)| *name != NAME);
         let fixed = fixed.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         let name = (if *is_alert { "alertname" } else { NAME }, name.as_str());
-        let labels = Labels::new(unnamed().chain(fixed).chain(filled()).chain([name]));
+        let labels = Labels::new(unnamed().chain(fixed).chain(filled.clone()).chain([name]));
         // A label of the series that the rule replaces no longer tells it apart.
         let kept =
             unnamed().filter(|(name, _)| *name != "alertname" && !self.definition.labels.contains_key(*name));
-        // Otherwise each new value would be a new alert, with a new repair.
-        let is_steady = |(name, _): &(&str, &str)| {
-            !own_labels.get(name).is_empty() || !follows_value(&self.definition.labels[*name])
+        let identity = if *is_alert {
+            Labels::new(kept.chain(filled.filter(|(name, _)| self.is_steady(name, &own_labels))))
+        } else {
+            Labels::default()
         };
-        let identity =
-            if *is_alert { Labels::new(kept.chain(filled().filter(is_steady))) } else { Labels::default() };
         Series { labels, identity, value, own_labels }
+    }
+
+    /// Whether a label with a template belongs to the identity of an alert. A new label that follows the value does not, because each
+    /// new value would then be a new alert, with a new repair.
+    fn is_steady(&self, name: &str, own_labels: &Labels) -> bool {
+        !own_labels.get(name).is_empty() || !follows_value(&self.definition.labels[name])
     }
 
     /// Fills in the annotations for a result. As in Prometheus, one that fails says so in its text.
     pub fn annotations(&self, context: &Context<'_>, series: &Series) -> BTreeMap<String, String> {
-        let fill = |(name, template): &(String, Template)| {
+        let mut annotations = BTreeMap::new();
+        for (name, template) in &self.annotations {
             let mut text = template.expand(context, &series.own_labels, series.value);
             text.truncate(text.floor_char_boundary(ANNOTATION_BYTES_MAX));
-            (name.clone(), text)
-        };
-        self.annotations.iter().map(fill).collect()
+            annotations.insert(name.clone(), text);
+        }
+        annotations
     }
+}
+
+/// Parses the texts of labels or annotations. `what` names their kind in an error.
+fn parse_templates<'a>(
+    what: &str,
+    texts: impl Iterator<Item = (&'a String, &'a String)>,
+) -> Result<Vec<(String, Template)>, String> {
+    let mut templates = Vec::new();
+    for (name, text) in texts {
+        let template = Template::parse(text).map_err(|why| format!("the {what} `{name}`: {why}"))?;
+        templates.push((name.clone(), template));
+    }
+    Ok(templates)
 }
 
 /// Whether the template of a label has the value of its alert.

@@ -155,8 +155,8 @@ impl Problem {
         let detail = format!("not ready: {}", words.join("; "));
         let mut problem = Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not_ready", detail);
         problem.retry_after = Some(1);
-        let field = |(layer, why): (String, String)| FieldError::new(format!("/{layer}"), why);
-        problem.errors = problems.into_iter().map(field).collect();
+        problem.errors =
+            problems.into_iter().map(|(layer, why)| FieldError::new(format!("/{layer}"), why)).collect();
         problem
     }
 

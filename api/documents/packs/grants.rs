@@ -14,16 +14,17 @@ const GRANTS: [(&str, &str, &str); 4] = [
 /// `None` if the pack has no grant, or if the host has sent a name that is not plain.
 pub fn for_server(pack: &str, server: &str, login: &str) -> Option<ServiceGrant> {
     let (_, title, script) = GRANTS.iter().find(|(known, ..)| *known == pack)?;
-    let is_plain = |text: &str, signs: &str| {
-        let has_only_those = text.chars().all(|c| c.is_ascii_alphanumeric() || signs.contains(c));
-        has_only_those && !text.is_empty() && !text.starts_with('-')
-    };
     if !is_plain(server, "_./@-") || !is_plain(login, "_.@-") {
         return None;
     }
     let lines = script.lines().filter(|line| !line.trim_start().starts_with("# shellcheck"));
     let script = format!("server={server} login={login}\n{}\n", Vec::from_iter(lines).join("\n"));
     Some(ServiceGrant { title: (*title).to_string(), script })
+}
+
+fn is_plain(text: &str, signs: &str) -> bool {
+    let has_only_those = text.chars().all(|c| c.is_ascii_alphanumeric() || signs.contains(c));
+    has_only_those && !text.is_empty() && !text.starts_with('-')
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use regex_lite::{Captures, RegexBuilder};
+use regex_lite::{Captures, Regex, RegexBuilder};
 use rscaler_labels::{Labels, Matcher, NAME};
 use rscaler_promql::{Query, Value, parse_selector};
 use rscaler_types::{Dashboard, DashboardVariable};
@@ -41,11 +41,7 @@ impl Choices {
         let mut choices = Choices(BTreeMap::new());
         let mut open = Vec::from_iter(&dashboard.variables);
         while !open.is_empty() {
-            let waits = |variable: &&DashboardVariable| {
-                let parents = names_in(&format!("{} {} {}", variable.of, variable.query, variable.pattern));
-                open.iter().any(|other| other.name != variable.name && parents.contains(&other.name))
-            };
-            let next = open.iter().position(|variable| !waits(variable)).unwrap_or(0);
+            let next = open.iter().position(|variable| !depends_on_any(variable, &open)).unwrap_or(0);
             let variable = open.remove(next);
             // Grafana lets a variable name itself. It has no value yet, so it stands for any.
             choices
@@ -121,9 +117,10 @@ impl Choices {
             return None;
         }
         let offered = self.options(variable, Among::Recent, store).filter(|options| options.len() > 1)?;
-        let values_of =
-            |metric: &String| store.label_values(&[Matcher::equal(NAME, metric)], &variable.label);
-        let votes: Vec<_> = voters.iter().map(values_of).collect::<Option<_>>()?;
+        let mut votes = Vec::new();
+        for metric in voters {
+            votes.push(store.label_values(&[Matcher::equal(NAME, metric)], &variable.label)?);
+        }
         let count = |option: &&String| votes.iter().filter(|values| values.contains(*option)).count();
         let best = present.iter().rev().max_by_key(count)?;
         (2 * count(&offered.first()?) < count(&best)).then(|| best.clone())
@@ -144,29 +141,30 @@ impl Choices {
         } else {
             let of = self.expand(&variable.of)?;
             let matchers = if of.is_empty() { Vec::new() } else { parse_selector(&of).ok()? };
-            let recent = || store.label_values(&matchers, &variable.label);
             let present =
                 if among == Among::Present { present_values(&of, &variable.label, store) } else { None };
-            Vec::from_iter(present.or_else(recent)?)
+            Vec::from_iter(present.or_else(|| store.label_values(&matchers, &variable.label))?)
         };
         // The browser knows more syntax, such as `(?!a)`. Then all values are tried.
         let pattern = RegexBuilder::new(&self.expand(&variable.pattern)?).size_limit(1 << 16).build();
         let Ok(pattern) = pattern else { return variable.query.is_empty().then_some(found) };
-        let part = |value: &String| {
-            let groups = pattern.captures(value)?;
-            Some(
-                groups
-                    .name("value")
-                    .or(groups.get(1))
-                    .map_or(value.as_str(), |group| group.as_str())
-                    .to_string(),
-            )
-        };
-        let mut options = Vec::from_iter(found.iter().filter_map(part));
+        let mut options = Vec::from_iter(found.iter().filter_map(|value| captured(&pattern, value)));
         options.sort();
         options.dedup();
         Some(options)
     }
+}
+
+/// Returns the group `value`, or else the first group, or else the whole value. Returns `None` if the pattern does not match.
+fn captured(pattern: &Regex, value: &str) -> Option<String> {
+    let groups = pattern.captures(value)?;
+    Some(groups.name("value").or(groups.get(1)).map_or(value, |group| group.as_str()).to_string())
+}
+
+/// Whether the variable refers to another one that has no value yet.
+fn depends_on_any(variable: &DashboardVariable, open: &[&DashboardVariable]) -> bool {
+    let parents = names_in(&format!("{} {} {}", variable.of, variable.query, variable.pattern));
+    open.iter().any(|other| other.name != variable.name && parents.contains(&other.name))
 }
 
 /// The values of a label among the series that have not ended. On a removed host, all panels would seem empty.
@@ -188,20 +186,27 @@ fn line(labels: &Labels, value: f64, at: i64) -> String {
 /// The values as they stand between the quotes of a matcher.
 fn written(variable: &DashboardVariable, values: &[String]) -> String {
     let is_pattern = variable.multi || variable.all;
-    let escape = |value: &String| {
-        if let Some(window) = value.strip_prefix('$').and_then(built_in) {
-            return window.to_string();
-        }
-        let backslashes = |c: char| match c {
-            '\\' if is_pattern => 3,
-            '\\' | '"' => 1,
-            _ if is_pattern && ESCAPED.contains(c) => 2,
-            _ => 0,
-        };
-        value.chars().flat_map(|c| std::iter::repeat_n('\\', backslashes(c)).chain([c])).collect()
-    };
-    let joined = Vec::from_iter(values.iter().map(escape)).join("|");
+    let joined = Vec::from_iter(values.iter().map(|value| escaped(value, is_pattern))).join("|");
     if values.len() > 1 { format!("({joined})") } else { joined }
+}
+
+fn escaped(value: &str, is_pattern: bool) -> String {
+    if let Some(window) = value.strip_prefix('$').and_then(built_in) {
+        return window.to_string();
+    }
+    value
+        .chars()
+        .flat_map(|c| std::iter::repeat_n('\\', backslashes_before(c, is_pattern)).chain([c]))
+        .collect()
+}
+
+fn backslashes_before(c: char, is_pattern: bool) -> usize {
+    match c {
+        '\\' if is_pattern => 3,
+        '\\' | '"' => 1,
+        _ if is_pattern && ESCAPED.contains(c) => 2,
+        _ => 0,
+    }
 }
 
 fn built_in(name: &str) -> Option<&'static str> {

@@ -62,12 +62,12 @@ impl Renaming {
     }
 
     fn in_query(&self, expr: &str) -> String {
-        let rename = |found: &Captures<'_>| {
-            let token = &found[0];
-            let word = token.strip_prefix(',').map_or(token, |rest| rest.trim().trim_matches(['"', '\'']));
-            if word == self.label { token.replace(self.label, &self.exported) } else { token.to_string() }
-        };
-        self.token.replace_all(expr, rename).into_owned()
+        self.token.replace_all(expr, |found: &Captures<'_>| self.in_token(&found[0])).into_owned()
+    }
+
+    fn in_token(&self, token: &str) -> String {
+        let word = token.strip_prefix(',').map_or(token, |rest| rest.trim().trim_matches(['"', '\'']));
+        if word == self.label { token.replace(self.label, &self.exported) } else { token.to_string() }
     }
 
     fn in_text(&self, text: &str) -> String {

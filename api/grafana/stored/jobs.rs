@@ -50,18 +50,9 @@ fn selectors(expr: &str, dashboard: &Dashboard) -> Vec<Selector> {
         return Vec::new();
     }
     let Some(reference) = REFERENCE.as_ref() else { return Vec::new() };
-    let value = |found: &Captures<'_>| {
-        let variable = dashboard
-            .variables
-            .iter()
-            .find(|variable| variable.name == referenced(found) && is_fixed_job(variable));
-        let value = variable.and_then(|variable| variable.default.first().or(variable.values.first()));
-        value
-            .filter(|value| value.len() < 200 && !value.contains('$'))
-            .map_or(PLACEHOLDER, String::as_str)
-            .to_string()
-    };
-    let named = named_jobs(&reference.replace_all(expr, value)).into_iter();
+    let expanded =
+        reference.replace_all(expr, |found: &Captures<'_>| job_or_placeholder(dashboard, referenced(found)));
+    let named = named_jobs(&expanded).into_iter();
     let known = named.filter(|(metric, _)| !metric.contains(PLACEHOLDER) && is_plain(metric));
     known
         .map(|(metric, job)| Selector {
@@ -69,6 +60,17 @@ fn selectors(expr: &str, dashboard: &Dashboard) -> Vec<Selector> {
             job: job.filter(|matcher| !matcher.value().contains(PLACEHOLDER)),
         })
         .collect()
+}
+
+/// Returns the job that a variable always stands for, or else [`PLACEHOLDER`].
+fn job_or_placeholder(dashboard: &Dashboard, name: &str) -> String {
+    let variable =
+        dashboard.variables.iter().find(|variable| variable.name == name && is_fixed_job(variable));
+    let value = variable.and_then(|variable| variable.default.first().or(variable.values.first()));
+    value
+        .filter(|value| value.len() < 200 && !value.contains('$'))
+        .map_or(PLACEHOLDER, String::as_str)
+        .to_string()
 }
 
 /// `ALERTS` has series only while an alert fires.
@@ -102,11 +104,12 @@ pub(super) fn metrics(dashboard: &Dashboard) -> BTreeSet<String> {
 
 /// The jobs that the dashboard asks for in vain. A metric that can't be looked up is not judged.
 pub(super) fn offers(dashboard: &Dashboard, store: &dyn Store) -> Vec<JobOffer> {
-    let with_jobs = |metric: String| {
-        let jobs = store.label_values(&[Matcher::equal(NAME, &metric)], "job")?;
-        Some((metric, jobs))
-    };
-    let stored: BTreeMap<_, _> = metrics(dashboard).into_iter().filter_map(with_jobs).collect();
+    let mut stored = BTreeMap::new();
+    for metric in metrics(dashboard) {
+        if let Some(jobs) = store.label_values(&[Matcher::equal(NAME, &metric)], "job") {
+            stored.insert(metric, jobs);
+        }
+    }
     let mut metrics_by_job = BTreeMap::<String, BTreeSet<String>>::new();
     let mut answered = BTreeSet::new();
     for Selector { metric, job } in of_dashboard(dashboard) {
@@ -119,17 +122,21 @@ pub(super) fn offers(dashboard: &Dashboard, store: &dyn Store) -> Vec<JobOffer> 
             .or_default()
             .extend(Some(metric).filter(|metric| !is_common(metric)));
     }
-    let offer = |(asked, metrics): (String, BTreeSet<String>)| {
-        let mut counts = BTreeMap::<&String, usize>::new();
-        for job in metrics.iter().filter_map(|metric| stored.get(metric)).flatten() {
-            *counts.entry(job).or_default() += 1;
-        }
-        // A few shared metrics don't make a job the right one.
-        let best = counts
-            .into_iter()
-            .max_by_key(|(_, count)| *count)
-            .filter(|(_, count)| 2 * count >= metrics.len());
-        JobOffer { asked, stored: best.map(|(job, _)| job.clone()) }
-    };
-    metrics_by_job.into_iter().filter(|(asked, _)| !answered.contains(asked)).map(offer).collect()
+    metrics_by_job
+        .into_iter()
+        .filter(|(asked, _)| !answered.contains(asked))
+        .map(|(asked, metrics)| offer(asked, &metrics, &stored))
+        .collect()
+}
+
+/// Offers the stored job that has most of the metrics. `stored` has the jobs of each metric.
+fn offer(asked: String, metrics: &BTreeSet<String>, stored: &BTreeMap<String, BTreeSet<String>>) -> JobOffer {
+    let mut counts = BTreeMap::<&String, usize>::new();
+    for job in metrics.iter().filter_map(|metric| stored.get(metric)).flatten() {
+        *counts.entry(job).or_default() += 1;
+    }
+    // A few shared metrics don't make a job the right one.
+    let best =
+        counts.into_iter().max_by_key(|(_, count)| *count).filter(|(_, count)| 2 * count >= metrics.len());
+    JobOffer { asked, stored: best.map(|(job, _)| job.clone()) }
 }

@@ -20,15 +20,19 @@ pub(super) fn run(dashboard: &Dashboard, choices: &Choices, store: &dyn Store) -
         notes.enter_panel(&panel.title);
         let mut missing = BTreeSet::new();
         for query in &panel.queries {
-            let lacks = |metric: &String| has_series(store, &[Matcher::equal(NAME, metric)]) == Some(false);
-            let (lacking, stored): (Vec<_>, Vec<_>) = jobs::metrics_in(&query.expr).partition(lacks);
-            let why = || why_empty(&query.expr, choices, store);
+            let (lacking, stored): (Vec<_>, Vec<_>) =
+                jobs::metrics_in(&query.expr).partition(|metric: &String| lacks_metric(store, metric));
             if lacking.is_empty() {
-                why().into_iter().for_each(|why| notes.add(why));
+                if let Some(why) = why_empty(&query.expr, choices, store) {
+                    notes.add(why);
+                }
                 continue;
             }
             // `old_name or new_name` needs only one of its metrics.
-            if stored.is_empty() || has_fallback(&query.expr) || why().is_some() {
+            if stored.is_empty()
+                || has_fallback(&query.expr)
+                || why_empty(&query.expr, choices, store).is_some()
+            {
                 missing.extend(lacking);
             }
         }
@@ -38,6 +42,11 @@ pub(super) fn run(dashboard: &Dashboard, choices: &Choices, store: &dyn Store) -
         notes.add_if(!missing.is_empty(), format!("no series of {}{more}", named.join(", ")));
     }
     notes.into_list()
+}
+
+/// Returns `false` if the store cannot be asked.
+fn lacks_metric(store: &dyn Store, metric: &str) -> bool {
+    has_series(store, &[Matcher::equal(NAME, metric)]) == Some(false)
 }
 
 /// With `or vector(0)`, a query has a result even if it selects nothing, but not a true one.

@@ -54,23 +54,19 @@ pub(super) fn host(scope: &Scope<'_>, origin: Origin, notes: &mut Notes) -> Resu
         return Err(format!("its connection is `{plugin}`, not SSH"));
     }
     let arguments = arguments(scope, origin, notes)?;
-    let text = |names: &[&'static str], option: &str| {
-        scope.text(names).map(|text| text.or_else(|| arguments.get(option).map(str::to_string)))
-    };
     let hostname = scope.text(HOST)?.unwrap_or_else(|| scope.host.to_string());
     // `ssh` also takes `user@host`.
     let address = address::parse(&hostname)?;
     if address.port.is_some() {
         return Err("write the port into ansible_port, not into ansible_host".to_string());
     }
-    let password = |names: &[&'static str]| scope.get(names)?.password();
     let key = scope.get(KEY).map(|key| key.key()).or_else(|| scope.get(KEY_FILE).map(|path| path.key_file()));
     let login = Login {
-        user: text(USER, "user")?.or(address.user),
+        user: variable_or_option(scope, USER, &arguments, "user")?.or(address.user),
         key: key.or_else(|| arguments.get("identityfile").map(|path| Secret::File(path.to_string()))),
-        passphrase: password(PASSPHRASE),
-        password: password(PASSWORD),
-        sudo_password: password(SUDO_PASSWORD),
+        passphrase: password(scope, PASSPHRASE),
+        password: password(scope, PASSWORD),
+        sudo_password: password(scope, SUDO_PASSWORD),
         host_key: arguments.get("stricthostkeychecking").map(HostKey::of_openssh),
         legacy_algorithms: algorithms::legacy(|option| arguments.get(option)),
         ..Login::default()
@@ -81,7 +77,8 @@ pub(super) fn host(scope: &Scope<'_>, origin: Origin, notes: &mut Notes) -> Resu
                 .into(),
         );
     }
-    let port = text(PORT, "port")?.as_deref().map(address::port).transpose()?;
+    let port =
+        variable_or_option(scope, PORT, &arguments, "port")?.as_deref().map(address::port).transpose()?;
     let mut host =
         Host { name: scope.host.to_string(), hostname: address.host, port, login, ..Host::default() };
     if let Some((option, value)) =
@@ -94,6 +91,20 @@ pub(super) fn host(scope: &Scope<'_>, origin: Origin, notes: &mut Notes) -> Resu
     Ok(host)
 }
 
+fn password(scope: &Scope<'_>, names: &[&'static str]) -> Option<Secret> {
+    scope.get(names)?.password()
+}
+
+/// Returns the value of one of the variables, or else that of the option in the arguments of `ssh`.
+fn variable_or_option(
+    scope: &Scope<'_>,
+    names: &[&'static str],
+    arguments: &Arguments,
+    option: &str,
+) -> Result<Option<String>, String> {
+    scope.text(names).map(|text| text.or_else(|| arguments.get(option).map(str::to_string)))
+}
+
 fn arguments(scope: &Scope<'_>, origin: Origin, notes: &mut Notes) -> Result<Arguments, String> {
     let mut words = Vec::new();
     for &name in ARGUMENTS {
@@ -101,8 +112,7 @@ fn arguments(scope: &Scope<'_>, origin: Origin, notes: &mut Notes) -> Result<Arg
         words.extend(shlex::split(&text).ok_or_else(|| format!("a quote in {name} is not closed"))?);
     }
     let arguments = Arguments::parse(words);
-    let is_read = |option: &str| OPTIONS.contains(&option) || algorithms::OPTIONS.contains(&option);
-    for (option, _) in arguments.options.iter().filter(|(option, _)| !is_read(option)) {
+    for (option, _) in arguments.options.iter().filter(|(option, _)| !is_imported_option(option)) {
         // Peers connect to a pasted host before anybody has read a document for it.
         if origin == Origin::Pasted && !HARMLESS.iter().any(|start| option.starts_with(start)) {
             return Err("it needs options of ssh".to_string());
@@ -110,4 +120,8 @@ fn arguments(scope: &Scope<'_>, origin: Origin, notes: &mut Notes) -> Result<Arg
         notes.leave_out(option, "this option of ssh is not imported");
     }
     Ok(arguments)
+}
+
+fn is_imported_option(option: &str) -> bool {
+    OPTIONS.contains(&option) || algorithms::OPTIONS.contains(&option)
 }

@@ -44,23 +44,24 @@ pub fn read(
     let files = paths.iter().filter(|path| path.as_os_str() != "-");
     let beside = files.filter_map(|path| if path.is_dir() { Some(path.as_path()) } else { path.parent() });
     let directories: Vec<&Path> = beside.chain(playbook_dir).collect();
-    let existing = |name: &str| {
-        directories.iter().map(|directory| directory.join(name)).filter(|path| path.is_dir()).collect()
-    };
     let labels = match labels {
         Some(names) => names.iter().map(|name| name.trim()).filter(|name| !name.is_empty()).collect(),
         None => usual_labels(&inventory),
     };
     let mut importer = Importer {
         sources,
-        group_vars: existing("group_vars"),
-        host_vars: existing("host_vars"),
+        group_vars: existing_subdirectories(&directories, "group_vars"),
+        host_vars: existing_subdirectories(&directories, "host_vars"),
         labels,
         ..Importer::new(Origin::Local, notes)
     };
     let hosts = importer.hosts(&inventory)?;
     importer.note_unused();
     Ok(link_jumps(&hosts, notes))
+}
+
+fn existing_subdirectories(directories: &[&Path], name: &str) -> Vec<PathBuf> {
+    directories.iter().map(|directory| directory.join(name)).filter(|path| path.is_dir()).collect()
 }
 
 /// The hosts of an inventory that is no file of this machine. Their groups always become labels.
@@ -210,8 +211,10 @@ impl<'a> Importer<'a> {
 
     /// Names the variables that had no effect.
     fn note_unused(self) {
-        let is_used = |name: &str| self.labels.contains(name) || connection::is_read(name);
-        for name in self.names.iter().filter(|name| !is_used(name)) {
+        for name in &self.names {
+            if self.labels.contains(&**name) || connection::is_read(name) {
+                continue;
+            }
             let why = if is_setting(name) {
                 "this setting of Ansible is not imported"
             } else {

@@ -91,15 +91,10 @@ impl GroupReader<'_> {
                 );
                 continue;
             }
-            let bare_name = |node: &Rc<Node>| {
-                let Node::Scalar(Value::Text(name)) = &**node else { return None };
-                let value = Rc::new(Node::Scalar(Value::Null));
-                Some(Entry { key: name.as_str().into(), line: section.line, value })
-            };
             let items: Option<Vec<Entry>> = match &*section.value {
-                Node::Scalar(Value::Text(_)) => bare_name(&section.value).map(|one| vec![one]),
+                Node::Scalar(Value::Text(_)) => bare_name(&section.value, section.line).map(|one| vec![one]),
                 Node::List(names) if self.file.origin == Origin::Pasted => {
-                    names.iter().map(bare_name).collect()
+                    names.iter().map(|name| bare_name(name, section.line)).collect()
                 }
                 other => entries(other).map(<[Entry]>::to_vec),
             };
@@ -124,6 +119,13 @@ impl GroupReader<'_> {
         }
         Ok(())
     }
+}
+
+/// Reads a name without a `:` as an entry without a value.
+fn bare_name(node: &Node, line: usize) -> Option<Entry> {
+    let Node::Scalar(Value::Text(name)) = node else { return None };
+    let value = Rc::new(Node::Scalar(Value::Null));
+    Some(Entry { key: name.as_str().into(), line, value })
 }
 
 /// The entries of a map, for which nothing or an empty text may stand.

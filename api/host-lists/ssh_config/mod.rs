@@ -154,17 +154,21 @@ fn key(
 ) -> Result<Option<Secret>, String> {
     let keys: Vec<&String> = options.keys.iter().filter(|path| !path.eq_ignore_ascii_case("none")).collect();
     let Some(first) = keys.first() else { return Ok(None) };
-    // A public key stands for its private one in an agent.
-    let private = |path: &str| {
-        expand(path, tokens, Origin::Local).map(|path| path.strip_suffix(".pub").unwrap_or(&path).to_string())
-    };
     if keys.iter().all(|other| other == first) {
-        return Ok(Some(Secret::File(private(first)?)));
+        return Ok(Some(Secret::File(private_key_path(first, tokens)?)));
     }
-    let existing = keys.iter().filter_map(|path| private(path).ok()).find(|path| local::path(path).is_file());
-    let path = existing.map_or_else(|| private(first), Ok)?;
+    let existing = keys
+        .iter()
+        .filter_map(|path| private_key_path(path, tokens).ok())
+        .find(|path| local::path(path).is_file());
+    let path = existing.map_or_else(|| private_key_path(first, tokens), Ok)?;
     notes.remark(alias, &format!("it has several keys, and its profile takes only {path}"));
     Ok(Some(Secret::File(path)))
+}
+
+/// Expands the path and removes `.pub`, because a public key stands for its private one in an agent.
+fn private_key_path(path: &str, tokens: &[(char, &str)]) -> Result<String, String> {
+    expand(path, tokens, Origin::Local).map(|path| path.strip_suffix(".pub").unwrap_or(&path).to_string())
 }
 
 /// Replaces tokens such as `%h`, and variables of the environment such as `${HOME}`.

@@ -95,9 +95,12 @@ impl Patterns {
     }
 
     pub(super) fn matches(&self, text: &str) -> bool {
-        let is_among = |patterns: &[WildMatch]| patterns.iter().any(|pattern| pattern.matches(text));
-        (self.names.contains(text) || is_among(&self.wildcards)) && !is_among(&self.negated)
+        (self.names.contains(text) || matches_any(&self.wildcards, text)) && !matches_any(&self.negated, text)
     }
+}
+
+fn matches_any(patterns: &[WildMatch], text: &str) -> bool {
+    patterns.iter().any(|pattern| pattern.matches(text))
 }
 
 /// `reader` has read `file`, and reads the files that it includes.

@@ -92,8 +92,9 @@ impl Header {
         let mut columns = Vec::new();
         for (position, title) in titles.iter().enumerate() {
             let column = Column::of(title);
-            let is_same = |earlier: &String| columns::plain(earlier) == columns::plain(title);
-            if column != Column::Label && titles[..position].iter().any(is_same) {
+            let mut earlier = titles[..position].iter();
+            if column != Column::Label && earlier.any(|other| columns::plain(other) == columns::plain(title))
+            {
                 return Err(format!("two columns are named `{title}`: rename or delete one"));
             }
             columns.push(if columns.contains(&column) { Column::Label } else { column });
@@ -124,29 +125,23 @@ impl Header {
     }
 
     fn host(&self, row: &Row, place: &str, notes: &mut Notes) -> Result<Host, String> {
-        let cells = &row.cells;
-        let cell = |position: usize| {
-            let cell = cells.get(position)?.as_str();
-            (!NO_VALUE.iter().any(|none| cell.eq_ignore_ascii_case(none))).then_some(cell)
-        };
-        if cells.len() > self.titles.len() {
+        if row.cells.len() > self.titles.len() {
             return Err(
                 "it has more cells than the header; a value that contains the separator needs quotes"
                     .to_string(),
             );
         }
-        if cell(self.name).is_some_and(|name| columns::plain(name) == columns::plain(&self.titles[self.name]))
+        if cell(row, self.name)
+            .is_some_and(|name| columns::plain(name) == columns::plain(&self.titles[self.name]))
         {
             return Err("it repeats the header".to_string());
         }
-        let is_address = |(position, text): &(usize, &str)| {
-            *position == self.name || !NO_ADDRESS.iter().any(|none| text.eq_ignore_ascii_case(none))
-        };
-        let mut given = self.addresses.iter().filter_map(|position| Some((*position, cell(*position)?)));
-        let (address_at, text) = given.find(is_address).ok_or("it has no address")?;
+        let mut given = self.addresses.iter().filter_map(|position| Some((*position, cell(row, *position)?)));
+        let (address_at, text) =
+            given.find(|(position, text)| self.may_be_address(*position, text)).ok_or("it has no address")?;
         let mut host = Host::from(address::parse(address::without_prefix_length(text))?);
         if self.name != address_at
-            && let Some(name) = cell(self.name)
+            && let Some(name) = cell(row, self.name)
         {
             host.name = name.to_string();
         }
@@ -159,7 +154,7 @@ impl Header {
             if position == self.name || position == address_at {
                 continue;
             }
-            let Some(value) = cell(position) else { continue };
+            let Some(value) = cell(row, position) else { continue };
             if self.addresses == [self.name]
                 && *column == Column::Label
                 && !address::is_ip(&host.hostname)
@@ -176,6 +171,17 @@ impl Header {
         }
         Ok(host)
     }
+
+    /// Whether the cell can be an address. In the column of names, the words in `NO_ADDRESS` are ordinary names.
+    fn may_be_address(&self, position: usize, text: &str) -> bool {
+        position == self.name || !NO_ADDRESS.iter().any(|none| text.eq_ignore_ascii_case(none))
+    }
+}
+
+/// Returns `None` if the cell is missing, or says that it has no value.
+fn cell(row: &Row, position: usize) -> Option<&str> {
+    let cell = row.cells.get(position)?.as_str();
+    (!NO_VALUE.iter().any(|none| cell.eq_ignore_ascii_case(none))).then_some(cell)
 }
 
 /// Gives a host the value of one cell.

@@ -70,11 +70,13 @@ impl<'a> Sheet<'a> {
 
     /// The sheet in which most of the first rows have so many columns.
     pub(super) fn with_columns(file: &'a File, columns: usize) -> Option<Sheet<'a>> {
-        let fit = |sheet: &Sheet<'_>| {
-            let widths: Vec<usize> = sheet.rows().take(TITLE_ROWS_MAX).map(|row| row.cells.len()).collect();
-            (widths.iter().filter(|width| **width == columns).count(), widths.iter().sum::<usize>())
-        };
-        Sheet::candidates(file).into_iter().max_by_key(fit)
+        Sheet::candidates(file).into_iter().max_by_key(|sheet| sheet.fit(columns))
+    }
+
+    /// Counts, in the first rows, the rows with exactly so many columns, and then all cells. A greater result is a better fit.
+    fn fit(&self, columns: usize) -> (usize, usize) {
+        let widths: Vec<usize> = self.rows().take(TITLE_ROWS_MAX).map(|row| row.cells.len()).collect();
+        (widths.iter().filter(|width| **width == columns).count(), widths.iter().sum::<usize>())
     }
 
     pub(super) fn rows(self) -> impl Iterator<Item = Row> {

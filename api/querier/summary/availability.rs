@@ -157,8 +157,8 @@ impl Readings {
         reader: &mut Reader<'_>,
         host: &Host,
     ) -> Result<(Vec<Stretch>, Option<String>), StorageError> {
-        let is_linux = |series: &&Series| self.linux_counters.contains(series.labels.get("job"));
-        let (linux, others): (Vec<_>, Vec<_>) = self.up.of(host).into_iter().partition(is_linux);
+        let (linux, others): (Vec<_>, Vec<_>) =
+            self.up.of(host).into_iter().partition(|series| self.is_of_linux_counter(series));
         let jobs: BTreeSet<&str> = others.iter().map(|series| series.labels.get("job")).collect();
         let jobs = Vec::from_iter(jobs.into_iter().take(NAMED_MAX)).join(", ");
         let sources = [
@@ -197,6 +197,10 @@ impl Readings {
             }
         }
         Ok((all, source))
+    }
+
+    fn is_of_linux_counter(&self, series: &Series) -> bool {
+        self.linux_counters.contains(series.labels.get("job"))
     }
 }
 

@@ -70,10 +70,13 @@ pub(super) fn fill(querier: &Querier, hosts: &mut [Host], now_ms: i64) -> Result
         }
         Ok(())
     })?;
-    // This decides among the many disks without a number of days.
-    let used = |host: &Host| host.cells.get(USED.name).and_then(|cell| cell.number).unwrap_or_default();
-    hosts.sort_by(|one, other| used(other).total_cmp(&used(one)));
+    // Many disks have no number of days, so the usage decides their order.
+    hosts.sort_by(|one, other| percent_used(other).total_cmp(&percent_used(one)));
     Ok(())
+}
+
+fn percent_used(host: &Host) -> f64 {
+    host.cells.get(USED.name).and_then(|cell| cell.number).unwrap_or_default()
 }
 
 /// The disks of each host that fits the `matchers`, which are written as in a selector.
@@ -114,20 +117,14 @@ fn disks<'a>(
     sizes: &[&Series],
     at_ms: i64,
 ) -> Result<Vec<Disk<'a>>, StorageError> {
-    let mut read = |all: &[&Series], mount_point: &str| {
-        let mut days = Days::until(at_ms);
-        for series in all.iter().filter(|series| series.labels.get("mountpoint") == mount_point) {
-            days.add(reader.minima(series.part.id, at_ms - DAYS as i64 * DAY_MS..=at_ms)?);
-        }
-        Ok::<_, StorageError>(days)
-    };
     let mut disks = Vec::new();
     for (mount_point, &percent) in percents {
         let (forecast, doubt) = if percent >= FULL_PERCENT {
             (Forecast::FullIn { days: 0.0 }, None)
         } else {
-            let free = read(free, mount_point)?;
-            let size = free.may_be_resized().then(|| read(sizes, mount_point)).transpose()?;
+            let free = read_days(reader, free, mount_point, at_ms)?;
+            let size =
+                free.may_be_resized().then(|| read_days(reader, sizes, mount_point, at_ms)).transpose()?;
             forecast(&free, size.as_ref())
         };
         disks.push(Disk { mount_point, percent, forecast, doubt });
@@ -135,10 +132,24 @@ fn disks<'a>(
     Ok(disks)
 }
 
+fn read_days(
+    reader: &mut Reader<'_>,
+    all: &[&Series],
+    mount_point: &str,
+    at_ms: i64,
+) -> Result<Days, StorageError> {
+    let mut days = Days::until(at_ms);
+    for series in all.iter().filter(|series| series.labels.get("mountpoint") == mount_point) {
+        days.add(reader.minima(series.part.id, at_ms - DAYS as i64 * DAY_MS..=at_ms)?);
+    }
+    Ok(days)
+}
+
 /// The cells are about the disk that is full first, or else about the fullest one. The note has the others.
 fn describe(host: &mut Host, mut disks: Vec<Disk<'_>>) {
-    let days = |disk: &Disk<'_>| disk.days().unwrap_or(f64::INFINITY);
-    disks.sort_by(|one, other| days(one).total_cmp(&days(other)).then(other.percent.total_cmp(&one.percent)));
+    disks.sort_by(|one, other| {
+        days_or_infinity(one).total_cmp(&days_or_infinity(other)).then(other.percent.total_cmp(&one.percent))
+    });
     let Some((first, others)) = disks.split_first() else { return };
     let of_others = others.iter().filter_map(|disk| match disk.forecast {
         Forecast::TooLittleHistory if first.forecast == disk.forecast => None,
@@ -165,6 +176,10 @@ fn describe(host: &mut Host, mut disks: Vec<Disk<'_>>) {
     host.set(FULL, cell);
     host.set(MOUNT_POINT, cells::text(first.mount_point));
     host.set(USED, cells::number((first.percent * 10.0).round() / 10.0, format!("{:.0}%", first.percent)));
+}
+
+fn days_or_infinity(disk: &Disk<'_>) -> f64 {
+    disk.days().unwrap_or(f64::INFINITY)
 }
 
 fn days_text(days: f64) -> String {

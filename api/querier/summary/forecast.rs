@@ -94,16 +94,20 @@ impl Days {
     /// The loss per day that each of the last three slices has had beyond the same hours three days and a week earlier. A copy has
     /// ended by then, and what recurs has happened on one of those days.
     fn sudden_pace(&self) -> f64 {
-        let loss = |slice: usize| self.slice_lows[slice + 1] - self.slice_lows[slice];
         let mut least = f64::INFINITY;
         for slice in 0..3 {
-            let earlier = loss(slice + DAYS_MIN * SLICES_PER_DAY);
-            if earlier.is_nan() || loss(slice).is_nan() {
+            let earlier = self.loss_in(slice + DAYS_MIN * SLICES_PER_DAY);
+            if earlier.is_nan() || self.loss_in(slice).is_nan() {
                 return 0.0;
             }
-            least = least.min(loss(slice) - earlier.max(loss(slice + WEEK * SLICES_PER_DAY)).max(0.0));
+            least = least
+                .min(self.loss_in(slice) - earlier.max(self.loss_in(slice + WEEK * SLICES_PER_DAY)).max(0.0));
         }
         least * SLICES_PER_DAY as f64
+    }
+
+    fn loss_in(&self, slice: usize) -> f64 {
+        self.slice_lows[slice + 1] - self.slice_lows[slice]
     }
 
     /// How far the value usually moves within a day.
@@ -174,9 +178,9 @@ pub(super) fn forecast(free: &Days, size: Option<&Days>) -> (Forecast, Option<Do
 /// the disk grow in the week before that, too.
 fn is_first_rotation(losses: &[Option<f64>], day: usize, free_now: f64) -> bool {
     let Some(gain) = losses[day].map(|loss| -loss) else { return false };
-    let earlier = || losses.iter().skip(day + 2);
-    let Some(pace) = mean(losses[..day].iter().chain(earlier().take(WEEK - 2))) else { return false };
-    let has_grown_for_longer = mean(earlier().skip(WEEK - 1)).is_some_and(|before| before > pace / 2.0);
+    let earlier = losses.iter().skip(day + 2);
+    let Some(pace) = mean(losses[..day].iter().chain(earlier.clone().take(WEEK - 2))) else { return false };
+    let has_grown_for_longer = mean(earlier.skip(WEEK - 1)).is_some_and(|before| before > pace / 2.0);
     day < WEEK
         && gain > 0.0
         && gain <= pace * ROTATED_DAYS_MAX
@@ -191,20 +195,24 @@ fn mean<'a>(losses: impl Iterator<Item = &'a Option<f64>>) -> Option<f64> {
 
 /// The days on which free space has grown because the size has.
 fn resizes(losses: &[Option<f64>], of_size: &[Option<f64>]) -> Vec<usize> {
-    let is_resize = |day: &usize| match (losses[*day], of_size[*day]) {
-        (Some(loss), Some(of_size)) => loss < 0.0 && of_size < loss / 2.0,
-        _ => false,
-    };
-    (0..losses.len().min(of_size.len())).filter(is_resize).collect()
+    (0..losses.len().min(of_size.len())).filter(|day| is_resize(losses[*day], of_size[*day])).collect()
+}
+
+fn is_resize(free_loss: Option<f64>, size_loss: Option<f64>) -> bool {
+    let (Some(free_loss), Some(size_loss)) = (free_loss, size_loss) else { return false };
+    free_loss < 0.0 && size_loss < free_loss / 2.0
 }
 
 /// The days with a jump for which no other day has one of at least half its size.
 fn single_jumps(losses: &[Option<f64>]) -> Vec<usize> {
     let limit = JUMP * usual(losses);
-    let recurs = |jump: f64| losses.iter().flatten().filter(|other| **other / jump >= 0.5).count() > 1;
     (0..losses.len())
-        .filter(|day| losses[*day].is_some_and(|loss| loss.abs() > limit && !recurs(loss)))
+        .filter(|day| losses[*day].is_some_and(|loss| loss.abs() > limit && !recurs(loss, losses)))
         .collect()
+}
+
+fn recurs(jump: f64, losses: &[Option<f64>]) -> bool {
+    losses.iter().flatten().filter(|other| **other / jump >= 0.5).count() > 1
 }
 
 /// Space that was gained shows only in the next day's low. It has also cut short the loss of the day on which it came.
@@ -222,9 +230,12 @@ fn usual(losses: &[Option<f64>]) -> f64 {
 
 /// What each of the last three days has lost beyond the same day a week earlier. A week's mean would be slow to show that.
 fn new_pace(losses: &[Option<f64>]) -> f64 {
-    let loss_of = |day: usize| losses.get(day).copied().flatten();
-    let beyond = (0..DAYS_MIN).map(|day| Some(loss_of(day)? - loss_of(day + WEEK)?.max(0.0)));
+    let beyond = (0..DAYS_MIN).map(|day| Some(loss_on(losses, day)? - loss_on(losses, day + WEEK)?.max(0.0)));
     beyond.map(Option::unwrap_or_default).fold(f64::INFINITY, f64::min)
+}
+
+fn loss_on(losses: &[Option<f64>], day: usize) -> Option<f64> {
+    losses.get(day).copied().flatten()
 }
 
 fn lower_median(mut values: Vec<f64>) -> f64 {

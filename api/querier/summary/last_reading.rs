@@ -25,7 +25,6 @@ impl<'a> LastReading<'a> {
                 .filter_map(|series| Some((series, state.series().latest(series.part.id)?)))
                 .collect()
         })?;
-        let rank = |(time, value): (i64, f64)| (time, !is_stale(value));
         let Some(last) = latest.iter().map(|(_, sample)| *sample).max_by_key(|sample| rank(*sample)) else {
             return Ok(None);
         };
@@ -49,6 +48,11 @@ impl<'a> LastReading<'a> {
             read.times.iter().copied().zip(read.values.iter().copied()).rfind(|(_, value)| !is_stale(*value));
         Ok(sample.or(read.rollups.last().map(|rollup| (rollup.last_ms, rollup.last))))
     }
+}
+
+/// Orders samples by time. At the same time, a value ranks above a stale marker.
+fn rank((time, value): (i64, f64)) -> (i64, bool) {
+    (time, !is_stale(value))
 }
 
 pub(super) fn not_read_for(age_ms: i64) -> String {

@@ -71,17 +71,17 @@ impl Maintenance {
 /// changed its times: it then counts from when it was stored.
 fn stored(querier: &Querier) -> Result<Vec<Version>, StorageError> {
     querier.step(|state| {
-        let version = |object: &Arc<Object>| {
-            let window = object.spec.get::<MaintenanceWindow>()?;
-            let names_its_past =
-                window.recurrence.is_none() || (window.from.0 > 0 && object.meta.version == 1);
-            let mut writes = [object.meta.updated, object.meta.created].into_iter();
-            let begins = writes.find(|at| (window.from..=window.from + CLOCK_MARGIN).contains(at));
-            let since = if names_its_past { begins.unwrap_or(window.from) } else { object.meta.updated };
-            Some(Version { object: Arc::clone(object), counts: since.0..i64::MAX })
-        };
-        state.objects_of(Kind::MaintenanceWindow).filter_map(|(_, object)| version(object)).collect()
+        state.objects_of(Kind::MaintenanceWindow).filter_map(|(_, object)| stored_version(object)).collect()
     })
+}
+
+fn stored_version(object: &Arc<Object>) -> Option<Version> {
+    let window = object.spec.get::<MaintenanceWindow>()?;
+    let names_its_past = window.recurrence.is_none() || (window.from.0 > 0 && object.meta.version == 1);
+    let mut writes = [object.meta.updated, object.meta.created].into_iter();
+    let begins = writes.find(|at| (window.from..=window.from + CLOCK_MARGIN).contains(at));
+    let since = if names_its_past { begins.unwrap_or(window.from) } else { object.meta.updated };
+    Some(Version { object: Arc::clone(object), counts: since.0..i64::MAX })
 }
 
 /// An earlier version counts for as long as it was stored.

@@ -57,11 +57,17 @@ impl ByHost {
 
     /// A series without an owner may have the label `node`, too. It counts only if it also names the host's cluster.
     pub(super) fn of<'a>(&'a self, host: &Host) -> Vec<&'a Series> {
-        let is_own = |series: &&Series| {
-            host.stays.iter().any(|stay| stay.cluster.as_str() == series.labels.get("cluster"))
-        };
-        self.0.get(host.name.as_str()).into_iter().flatten().filter(is_own).collect()
+        self.0
+            .get(host.name.as_str())
+            .into_iter()
+            .flatten()
+            .filter(|series| names_cluster_of(series, host))
+            .collect()
     }
+}
+
+fn names_cluster_of(series: &Series, host: &Host) -> bool {
+    host.stays.iter().any(|stay| stay.cluster.as_str() == series.labels.get("cluster"))
 }
 
 pub(super) fn failed(error: impl ToString) -> StorageError {

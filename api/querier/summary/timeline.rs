@@ -43,14 +43,13 @@ pub(super) struct Piece {
 impl Piece {
     fn of_rollup(rollup: &Rollup, meaning: Meaning) -> Piece {
         let count = i64::from(rollup.count);
-        let is_up = |value: f64| meaning == Meaning::SignOfLife || value >= 0.5;
         Piece {
             first_ms: rollup.first_ms,
             last_ms: rollup.last_ms,
             count,
-            ups: if is_up(rollup.min) { count } else { (rollup.sum as i64).clamp(0, count) },
-            begins_up: is_up(rollup.first),
-            ends_up: is_up(rollup.last),
+            ups: if means_up(rollup.min, meaning) { count } else { (rollup.sum as i64).clamp(0, count) },
+            begins_up: means_up(rollup.first, meaning),
+            ends_up: means_up(rollup.last, meaning),
             is_even: false,
         }
     }
@@ -63,6 +62,10 @@ impl Piece {
     fn is_mixed(&self) -> bool {
         (1..self.count).contains(&self.ups)
     }
+}
+
+fn means_up(value: f64, meaning: Meaning) -> bool {
+    meaning == Meaning::SignOfLife || value >= 0.5
 }
 
 /// The rollups, and then the runs of equal and evenly spaced samples.
@@ -106,10 +109,9 @@ pub(super) fn vague(pieces: &[Piece]) -> Vec<RangeInclusive<usize>> {
     let mut steps: Vec<i64> = pieces.iter().filter_map(Piece::step_ms).collect();
     let middle = steps.len() / 2;
     let usual = if steps.is_empty() { return Vec::new() } else { *steps.select_nth_unstable(middle).1 };
-    let has_gap = |piece: &Piece| piece.last_ms - piece.first_ms > (piece.count - 1 + MISSING_MAX) * usual;
     let mut ranges = Vec::<RangeInclusive<usize>>::new();
     for (at, piece) in pieces.iter().enumerate() {
-        if piece.is_even || !(piece.is_mixed() || has_gap(piece)) {
+        if piece.is_even || !(piece.is_mixed() || has_gap(piece, usual)) {
             continue;
         }
         match ranges.last_mut() {
@@ -120,6 +122,10 @@ pub(super) fn vague(pieces: &[Piece]) -> Vec<RangeInclusive<usize>> {
         }
     }
     ranges
+}
+
+fn has_gap(piece: &Piece, usual_step_ms: i64) -> bool {
+    piece.last_ms - piece.first_ms > (piece.count - 1 + MISSING_MAX) * usual_step_ms
 }
 
 /// A time in which a host was measured.

@@ -40,12 +40,12 @@ pub(super) fn printf(format: &str, arguments: &[Value]) -> Result<String, String
         out.add(text)?;
         rest = after;
         let flags = take_while(&mut rest, |c| "+-# 0".contains(c));
-        let number =
-            |rest: &mut &str| take_while(rest, |c| c.is_ascii_digit()).parse().unwrap_or(0).min(DIGITS_MAX);
-        let width = number(&mut rest);
-        let precision = (!take_while(&mut rest, |c| c == '.').is_empty()).then(|| number(&mut rest));
+        let width = take_number(&mut rest);
+        let precision = (!take_while(&mut rest, |c| c == '.').is_empty()).then(|| take_number(&mut rest));
         if let Some((index, after)) = rest.strip_prefix('[').and_then(|inner| inner.split_once(']')) {
-            (next, rest, is_reordered) = (index.parse::<usize>().unwrap_or(0).wrapping_sub(1), after, true);
+            next = index.parse::<usize>().unwrap_or(0).wrapping_sub(1);
+            rest = after;
+            is_reordered = true;
         }
         let mut chars = rest.chars();
         match (chars.next(), arguments.get(next)) {
@@ -70,6 +70,10 @@ pub(super) fn printf(format: &str, arguments: &[Value]) -> Result<String, String
     }
     out.add(if extra.is_some() { ")" } else { "" })?;
     Ok(out.0)
+}
+
+fn take_number(rest: &mut &str) -> usize {
+    take_while(rest, |c| c.is_ascii_digit()).parse().unwrap_or(0).min(DIGITS_MAX)
 }
 
 fn take_while<'a>(rest: &mut &'a str, is_taken: impl Fn(char) -> bool) -> &'a str {
@@ -173,10 +177,13 @@ fn go_exponent(text: &str) -> String {
 
 /// As `%q`, which PromQL reads back.
 fn quoted(text: &str) -> String {
-    let escaped = |c: char| match c {
+    format!("\"{}\"", text.chars().map(escaped).collect::<String>())
+}
+
+fn escaped(c: char) -> String {
+    match c {
         '"' | '\\' | '\n' | '\r' | '\t' => c.escape_default().to_string(),
         _ if c.is_ascii_control() => format!("\\x{:02x}", c as u32),
         _ => c.to_string(),
-    };
-    format!("\"{}\"", text.chars().map(escaped).collect::<String>())
+    }
 }

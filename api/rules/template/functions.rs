@@ -65,9 +65,6 @@ pub(super) const NAMES: [&str; 46] = [
 const PATTERNS_MAX: usize = 16;
 
 pub(super) fn call(context: &Context<'_>, name: &str, arguments: &[Value]) -> Result<Value, String> {
-    let is = |left: &Value, right: &Value, wanted: &[Ordering]| {
-        Ok::<_, String>(left.compare(right)?.is_some_and(|order| wanted.contains(&order)))
-    };
     Ok(match (name, arguments) {
         ("not", [value]) => Value::Bool(!value.is_true()),
         ("len", [value]) => Value::Int(value.len()? as i64),
@@ -75,16 +72,16 @@ pub(super) fn call(context: &Context<'_>, name: &str, arguments: &[Value]) -> Re
             keys.iter().try_fold(value.clone(), |container, key| index(&container, key))?
         }
         ("slice", [value, bounds @ ..]) => slice(value, bounds)?,
-        ("eq", [left, others @ ..]) => Value::Bool(
-            others
-                .iter()
-                .try_fold(false, |any, right| is(left, right, &[Ordering::Equal]).map(|is| any || is))?,
-        ),
-        ("ne", [left, right]) => Value::Bool(!is(left, right, &[Ordering::Equal])?),
-        ("lt", [left, right]) => Value::Bool(is(left, right, &[Ordering::Less])?),
-        ("le", [left, right]) => Value::Bool(is(left, right, &[Ordering::Less, Ordering::Equal])?),
-        ("gt", [left, right]) => Value::Bool(is(left, right, &[Ordering::Greater])?),
-        ("ge", [left, right]) => Value::Bool(is(left, right, &[Ordering::Greater, Ordering::Equal])?),
+        ("eq", [left, others @ ..]) => Value::Bool(others.iter().try_fold(false, |any, right| {
+            compares_as(left, right, &[Ordering::Equal]).map(|is_equal| any || is_equal)
+        })?),
+        ("ne", [left, right]) => Value::Bool(!compares_as(left, right, &[Ordering::Equal])?),
+        ("lt", [left, right]) => Value::Bool(compares_as(left, right, &[Ordering::Less])?),
+        ("le", [left, right]) => Value::Bool(compares_as(left, right, &[Ordering::Less, Ordering::Equal])?),
+        ("gt", [left, right]) => Value::Bool(compares_as(left, right, &[Ordering::Greater])?),
+        ("ge", [left, right]) => {
+            Value::Bool(compares_as(left, right, &[Ordering::Greater, Ordering::Equal])?)
+        }
         ("print", all) => print(all, false)?.into(),
         ("println", all) => (print(all, true)? + "\n").into(),
         ("printf", [format, rest @ ..]) => printf(format.text()?, rest)?.into(),
@@ -132,9 +129,12 @@ pub(super) fn call(context: &Context<'_>, name: &str, arguments: &[Value]) -> Re
     })
 }
 
+fn compares_as(left: &Value, right: &Value, wanted: &[Ordering]) -> Result<bool, String> {
+    Ok(left.compare(right)?.is_some_and(|order| wanted.contains(&order)))
+}
+
 /// `None` if the function does not take one text.
 fn of_text(name: &str, text: &str) -> Option<Result<Value, String>> {
-    let link = |tab: u8| format!("/graph?g0.expr={}&g0.tab={tab}", query_escaped(text));
     let text = match name {
         "safeHtml" => text.to_string(),
         "title" => title(text),
@@ -142,8 +142,8 @@ fn of_text(name: &str, text: &str) -> Option<Result<Value, String>> {
         "toLower" => text.to_lowercase(),
         "stripPort" => split_port(text).map_or(text, |(host, _)| host).to_string(),
         "stripDomain" => strip_domain(text),
-        "graphLink" => link(0),
-        "tableLink" => link(1),
+        "graphLink" => graph_link(text, 0),
+        "tableLink" => graph_link(text, 1),
         "parseDuration" => {
             let (sign, digits) = text.strip_prefix('-').map_or((1.0, text), |rest| (-1.0, rest));
             let ms = rscaler_promql::parse_duration_ms(digits)
@@ -153,6 +153,10 @@ fn of_text(name: &str, text: &str) -> Option<Result<Value, String>> {
         _ => return None,
     };
     Some(Ok(text.into()))
+}
+
+fn graph_link(expr: &str, tab: u8) -> String {
+    format!("/graph?g0.expr={}&g0.tab={tab}", query_escaped(expr))
 }
 
 fn index(value: &Value, key: &Value) -> Result<Value, String> {
@@ -169,16 +173,20 @@ fn index(value: &Value, key: &Value) -> Result<Value, String> {
 }
 
 fn slice(value: &Value, bounds: &[Value]) -> Result<Value, String> {
-    let bound = |at: usize, default| {
-        bounds.get(at).map_or(Ok(default), |bound| bound.number().map(|number| number as usize))
-    };
-    let range = bound(0, 0)?..bound(1, value.len()?)?;
+    let range = bound_or(bounds.first(), 0)?..bound_or(bounds.get(1), value.len()?)?;
     let part = match value {
         Value::Text(text) => text.get(range).map(Value::from),
         Value::Samples(samples) => samples.get(range).map(|slice| Value::Samples(slice.into())),
         other => return Err(other.is_no("list")),
     };
     part.ok_or_else(|| "`slice` reaches beyond the end".to_string())
+}
+
+fn bound_or(bound: Option<&Value>, default: usize) -> Result<usize, String> {
+    match bound {
+        Some(bound) => Ok(bound.number()? as usize),
+        None => Ok(default),
+    }
 }
 
 fn args(all: &[Value]) -> Result<Value, String> {
@@ -197,11 +205,14 @@ fn args(all: &[Value]) -> Result<Value, String> {
 fn print(all: &[Value], always_spaces: bool) -> Result<String, String> {
     let mut out = Bounded::default();
     for (position, value) in all.iter().enumerate() {
-        let is_text = |value: &Value| matches!(value, Value::Text(_));
         let has_blank = position > 0 && (always_spaces || !is_text(value) && !is_text(&all[position - 1]));
         out.add(format_args!("{}{value}", if has_blank { " " } else { "" }))?;
     }
     Ok(out.0)
+}
+
+fn is_text(value: &Value) -> bool {
+    matches!(value, Value::Text(_))
 }
 
 fn compiled(pattern: &str) -> Result<Rc<Regex>, String> {
@@ -239,12 +250,17 @@ fn replace_all(pattern: &str, with: &str, text: &str) -> Result<String, String> 
 }
 
 fn title(text: &str) -> String {
-    let mut is_first = true;
-    let capital = |c: char| {
-        let begins_word = std::mem::replace(&mut is_first, !c.is_alphanumeric() && c != '_');
-        if begins_word { c.to_uppercase().to_string() } else { c.to_string() }
-    };
-    text.chars().map(capital).collect()
+    let mut begins_word = true;
+    let mut titled = String::new();
+    for c in text.chars() {
+        if begins_word {
+            titled.extend(c.to_uppercase());
+        } else {
+            titled.push(c);
+        }
+        begins_word = !c.is_alphanumeric() && c != '_';
+    }
+    titled
 }
 
 fn split_port(text: &str) -> Option<(&str, &str)> {
@@ -264,12 +280,15 @@ fn strip_domain(text: &str) -> String {
 }
 
 fn query_escaped(text: &str) -> String {
-    let escaped = |byte: u8| match byte {
+    text.bytes().map(query_escaped_byte).collect()
+}
+
+fn query_escaped_byte(byte: u8) -> String {
+    match byte {
         b' ' => "+".to_string(),
         _ if byte.is_ascii_alphanumeric() || b"-_.~".contains(&byte) => char::from(byte).to_string(),
         _ => format!("%{byte:02X}"),
-    };
-    text.bytes().map(escaped).collect()
+    }
 }
 
 fn html(text: &str) -> String {

@@ -18,7 +18,8 @@ fn with_prefix(mut value: f64, prefixes: [&str; 8], next: impl Fn(f64) -> Option
             break;
         }
         let Some(scaled) = next(value) else { break };
-        (value, chosen) = (scaled, prefix);
+        value = scaled;
+        chosen = prefix;
     }
     format!("{}{chosen}", four_digits(value))
 }

@@ -219,8 +219,9 @@ impl<'a> Parser<'a> {
 
     fn operand(&mut self) -> Result<Operand, String> {
         self.rest = self.rest.trim_start();
-        let is_digit = |text: &str| text.starts_with(|c: char| c.is_ascii_digit());
-        let term = if is_digit(self.rest.trim_start_matches(['+', '-', '.'])) {
+        let is_number =
+            self.rest.trim_start_matches(['+', '-', '.']).starts_with(|c: char| c.is_ascii_digit());
+        let term = if is_number {
             self.number()?
         } else if self.rest.starts_with(['"', '`']) {
             Term::Text(self.quoted()?)

@@ -27,20 +27,18 @@ impl Cron {
     /// # Errors
     /// The field that is wrong (`cron` or `time_zone`), and why.
     pub fn new(times: &str, time_zone: &str) -> Result<Cron, (&'static str, String)> {
-        let unknown =
-            |_| ("time_zone", format!("there is no time zone `{time_zone}`: write it like `Europe/Madrid`"));
         Ok(Cron {
             fields: Fields::new(times).map_err(|why| ("cron", why))?,
-            zone: TimeZone::get(time_zone).map_err(unknown)?,
+            zone: TimeZone::get(time_zone).map_err(|_| {
+                ("time_zone", format!("there is no time zone `{time_zone}`: write it like `Europe/Madrid`"))
+            })?,
             is_fixed: !times.split_whitespace().take(2).any(|field| field.starts_with('*')),
         })
     }
 
     /// The first time after `after`. `None` if there is none.
     pub fn next(&self, after: Timestamp) -> Option<Timestamp> {
-        let instant = |ms: i64| jiff::Timestamp::from_millisecond(ms).ok();
-        let offset_at = |ms: i64| Some(i64::from(self.zone.to_offset(instant(ms)?).seconds()) * 1000);
-        let mut offset = offset_at(after.0)?;
+        let mut offset = self.offset_at(after.0)?;
         let mut after = after.0;
         // The time from which on `offset` holds.
         let mut since = after;
@@ -50,14 +48,23 @@ impl Cron {
             let change =
                 self.zone.following(instant(since)?).next().map(|change| change.timestamp().as_millisecond());
             match change.filter(|change| *change <= next) {
-                Some(change) if self.is_fixed && next + offset < change + offset_at(change)? => {
+                Some(change) if self.is_fixed && next + offset < change + self.offset_at(change)? => {
                     return Some(Timestamp(change));
                 }
-                Some(change) => (after, since, offset) = (change - 1, change, offset_at(change)?),
+                Some(change) => {
+                    offset = self.offset_at(change)?;
+                    after = change - 1;
+                    since = change;
+                }
                 None if self.is_fixed && self.is_repeated(local.datetime(), offset) => after = next,
                 None => return Some(Timestamp(next)),
             }
         }
+    }
+
+    /// Returns the zone's offset from UTC at this time, in milliseconds.
+    fn offset_at(&self, ms: i64) -> Option<i64> {
+        Some(i64::from(self.zone.to_offset(instant(ms)?).seconds()) * 1000)
     }
 
     /// Whether the clock shows this time for the second time.
@@ -65,6 +72,10 @@ impl Cron {
         let offsets = self.zone.to_ambiguous_timestamp(local).offset();
         matches!(offsets, AmbiguousOffset::Fold { after, .. } if i64::from(after.seconds()) * 1000 == offset_ms)
     }
+}
+
+fn instant(ms: i64) -> Option<jiff::Timestamp> {
+    jiff::Timestamp::from_millisecond(ms).ok()
 }
 
 /// The times of a schedule.
@@ -89,12 +100,15 @@ impl Calendar {
 
     /// All times after `time`, in order.
     pub fn after(&self, time: Timestamp) -> impl Iterator<Item = Timestamp> {
-        let next = move |time: &Timestamp| match self {
-            Calendar::Cron(cron) => cron.next(*time),
-            Calendar::Every(ms) => (time.0.div_euclid(*ms) + 1).checked_mul(*ms).map(Timestamp),
-        };
         let mut last = time;
-        std::iter::from_fn(move || next(&last).inspect(|time| last = *time))
+        std::iter::from_fn(move || self.next_after(last).inspect(|time| last = *time))
+    }
+
+    fn next_after(&self, time: Timestamp) -> Option<Timestamp> {
+        match self {
+            Calendar::Cron(cron) => cron.next(time),
+            Calendar::Every(ms) => (time.0.div_euclid(*ms) + 1).checked_mul(*ms).map(Timestamp),
+        }
     }
 
     /// The last `most` times after `from`, up to and including `to`. The work does not depend on how many there are before these.

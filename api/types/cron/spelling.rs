@@ -82,8 +82,8 @@ impl Field {
     /// The position of a name or a number. Sunday is also 7, which is one round further.
     fn value(&self, text: &str) -> Option<usize> {
         let end = self.count + usize::from(self.names == WEEKDAYS);
-        let number = || text.parse::<usize>().ok()?.checked_sub(self.first);
-        self.position(text).or_else(number).filter(|value| *value < end)
+        let value = self.position(text).or_else(|| text.parse::<usize>().ok()?.checked_sub(self.first));
+        value.filter(|value| *value < end)
     }
 
     /// The values of a range such as `fri-mon` or `22-4/2`. `None` for any other item.
@@ -97,12 +97,17 @@ impl Field {
         if start <= end || step == 0 || (step > 1 && self.count == 31) {
             return None;
         }
-        let show = |value: usize| match self.names.split(' ').nth(value) {
-            Some(name) if self.position(from).is_some() => name[..3].to_string(),
-            _ => (value + self.first).to_string(),
-        };
-        let values = (start..=end + self.count).step_by(step).map(|value| show(value % self.count));
+        let uses_names = self.position(from).is_some();
+        let values =
+            (start..=end + self.count).step_by(step).map(|value| self.spell(value % self.count, uses_names));
         Some(values.collect::<Vec<_>>().join(","))
+    }
+
+    fn spell(&self, value: usize, uses_names: bool) -> String {
+        match self.names.split(' ').nth(value) {
+            Some(name) if uses_names => name[..3].to_string(),
+            _ => (value + self.first).to_string(),
+        }
     }
 }
 

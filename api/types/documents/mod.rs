@@ -12,3 +12,9 @@ pub(super) mod spaces;
 pub(super) mod typed;
 pub(super) mod unique;
 pub(super) mod variants;
+
+use utoipa::openapi::schema::{ObjectBuilder, Type};
+
+pub(super) fn string_schema() -> ObjectBuilder {
+    ObjectBuilder::new().schema_type(Type::String)
+}

@@ -16,6 +16,7 @@ use utoipa::{PartialSchema, ToSchema};
 
 use super::echo::{short_message, short_pointer};
 use super::read::{read, read_beside};
+use super::string_schema;
 use crate::Problem;
 use crate::{Credential, Secret, Time, Token, User};
 
@@ -136,18 +137,16 @@ impl<T> Resource<T> {
 // Written by hand, because a derived schema would show the flat object as `allOf`.
 impl<T: Document> PartialSchema for Resource<T> {
     fn schema() -> RefOr<Schema> {
-        let text = || ObjectBuilder::new().schema_type(Type::String);
-        let made = |object: ObjectBuilder| object.read_only(true);
-        let name = text().pattern(Some(NAME_PATTERN)).description(Some(
+        let name = string_schema().pattern(Some(NAME_PATTERN)).description(Some(
             "Lower-case letters, digits, `-`, `_` and `.`, such as `web-01`. It cannot be changed.",
         ));
         let labels = ObjectBuilder::new()
-            .additional_properties(Some(text()))
+            .additional_properties(Some(string_schema()))
             .description(Some("Key-value pairs to find it by, such as `app: shop`. At most 64."));
         let common: [(&str, RefOr<Schema>); 7] = [
             (
                 "kind",
-                text()
+                string_schema()
                     .enum_values(Some([T::KIND.as_str()]))
                     .description(Some("The kind of the object. Required in files for `rscaler apply`."))
                     .into(),
@@ -156,16 +155,20 @@ impl<T: Document> PartialSchema for Resource<T> {
             ("labels", labels.into()),
             (
                 "description",
-                text().description(Some("What it is for, for others to read. At most 4 KiB.")).into(),
+                string_schema()
+                    .description(Some("What it is for, for others to read. At most 4 KiB."))
+                    .into(),
             ),
             (
                 "version",
-                made(ObjectBuilder::new().schema_type(Type::Integer))
+                ObjectBuilder::new()
+                    .schema_type(Type::Integer)
+                    .read_only(true)
                     .description(Some("Increases with each change. Also used as the ETag."))
                     .into(),
             ),
-            ("created", made(text()).format(Some(date_time())).into()),
-            ("updated", made(text()).format(Some(date_time())).into()),
+            ("created", string_schema().read_only(true).format(Some(date_time())).into()),
+            ("updated", string_schema().read_only(true).format(Some(date_time())).into()),
         ];
         let mut schema = T::schema();
         for object in objects(&mut schema) {

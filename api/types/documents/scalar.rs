@@ -11,6 +11,8 @@ use utoipa::openapi::schema::{ObjectBuilder, OneOfBuilder, Schema, Type};
 use utoipa::openapi::{RefOr, SchemaFormat};
 use utoipa::{PartialSchema, ToSchema};
 
+use super::string_schema;
+
 /// A duration with units: `"90s"`, `"5m"`, `"1h30m"`, `"250ms"`, `"90d"`. It may also be written as `"5 min"`, `"1m 30s"` or
 /// `"1.5 hours"`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Hash)]
@@ -318,16 +320,10 @@ impl<'de> Deserialize<'de> for Text {
 
 impl PartialSchema for Text {
     fn schema() -> RefOr<Schema> {
-        let elsewhere = |field: &str, description: &str| {
-            ObjectBuilder::new()
-                .property(field, ObjectBuilder::new().schema_type(Type::String))
-                .required(field)
-                .description(Some(description))
-        };
         OneOfBuilder::new()
             .item(ObjectBuilder::new().schema_type(Type::String).description(Some("The text itself.")))
-            .item(elsewhere("secret", "The value of a secret."))
-            .item(elsewhere("file", "The newest content of a file."))
+            .item(object_with("secret", string_schema(), "The value of a secret."))
+            .item(object_with("file", string_schema(), "The newest content of a file."))
             .description(Some("A text, or a reference to a secret or a file that contains it."))
             .into()
     }
@@ -433,27 +429,28 @@ impl<'de> Deserialize<'de> for Credential {
 
 impl PartialSchema for Credential {
     fn schema() -> RefOr<Schema> {
-        let text = || ObjectBuilder::new().schema_type(Type::String);
-        let object = |field: &str, of: ObjectBuilder, description: &str| {
-            ObjectBuilder::new().property(field, of).required(field).description(Some(description))
-        };
         let set = ObjectBuilder::new().schema_type(Type::Boolean).enum_values(Some([true]));
-        let typed = text()
+        let typed = string_schema()
             .write_only(true)
             .description(Some("The text itself. It is stored encrypted and never returned."));
-        let file = object(
+        let file = object_with(
             "file",
-            text(),
+            string_schema(),
             "The content that a file has now, of which a sealed copy is stored. Every viewer can read the file: prefer a secret.",
         );
         OneOfBuilder::new()
             .item(typed)
-            .item(object("secret", text(), "The value of a secret."))
+            .item(object_with("secret", string_schema(), "The value of a secret."))
             .item(file.deprecated(Some(utoipa::openapi::Deprecated::True)))
-            .item(object("set", set, "A value is stored, but not returned. In a request: keep it."))
+            .item(object_with("set", set, "A value is stored, but not returned. In a request: keep it."))
             .description(Some("A password or a key."))
             .into()
     }
+}
+
+/// Returns the schema of an object with one required field.
+fn object_with(field: &str, of: ObjectBuilder, description: &str) -> ObjectBuilder {
+    ObjectBuilder::new().property(field, of).required(field).description(Some(description))
 }
 
 impl ToSchema for Credential {}

@@ -7,21 +7,24 @@ const SUGGESTIONS_MAX: usize = 3;
 pub fn did_you_mean<'a>(typed: &str, known: impl IntoIterator<Item = &'a str>) -> Option<String> {
     let others = known.into_iter().filter(|word| *word != typed);
     let typed = typed.to_lowercase();
-    let edits_max = (typed.len() / 3).clamp(1, 3);
-    let distance = |word: &str| {
-        // A beginning or a part of a word comes after a word with a typing error.
-        let is_part = typed.len() > 2 && word.contains(&typed);
-        let can_be_close = typed.len().abs_diff(word.len()) <= edits_max;
-        let edits = can_be_close.then(|| strsim::damerau_levenshtein(&typed, word));
-        edits.filter(|edits| *edits <= edits_max).or(is_part.then_some(edits_max + 1))
-    };
-    let mut close: Vec<(usize, &str)> = others.filter_map(|word| Some((distance(word)?, word))).collect();
+    let mut close: Vec<(usize, &str)> =
+        others.filter_map(|word| Some((distance(&typed, word)?, word))).collect();
     close.sort_unstable();
     close.dedup();
     let least = close.first()?.0;
     let closest = close.iter().take_while(|(distance, _)| *distance == least).take(SUGGESTIONS_MAX);
     let closest: Vec<String> = closest.map(|(_, word)| format!("`{word}`")).collect();
     Some(format!("did you mean {}?", closest.join(" or ")))
+}
+
+/// Counts the edits between `typed` and `word`. A word that needs too many edits but contains `typed` ranks after all words with
+/// a typing error. Returns `None` for any other word.
+fn distance(typed: &str, word: &str) -> Option<usize> {
+    let edits_max = (typed.len() / 3).clamp(1, 3);
+    let is_part = typed.len() > 2 && word.contains(typed);
+    let can_be_close = typed.len().abs_diff(word.len()) <= edits_max;
+    let edits = can_be_close.then(|| strsim::damerau_levenshtein(typed, word));
+    edits.filter(|edits| *edits <= edits_max).or(is_part.then_some(edits_max + 1))
 }
 
 #[cfg(test)]

@@ -34,8 +34,8 @@ impl Size {
     /// The size with one decimal, such as `3.2 GB`, in the same kind of units as `like`.
     pub fn rounded(self, like: Size) -> String {
         let is_binary = like.to_string().ends_with("iB");
-        let fits = |(name, unit): &(&str, u64)| name.ends_with("iB") == is_binary && self.0 >= *unit;
-        match UNITS.into_iter().find(fits) {
+        let mut units = UNITS.into_iter().filter(|(name, _)| name.ends_with("iB") == is_binary);
+        match units.find(|(_, unit)| self.0 >= *unit) {
             Some((name, unit)) => format!("{:.1} {name}", self.0 as f64 / unit as f64),
             None => format!("{} B", self.0),
         }

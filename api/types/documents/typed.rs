@@ -63,21 +63,24 @@ impl<Of: DeserializeOwned + ToSchema, Rest: DeserializeOwned + ToSchema> Typed<O
 /// Removes known fields that say nothing: `null`, and in a field of another type also `false`, `[]` and `{}`. Documents that
 /// older releases printed have them, such as `sudo: false` in a pause.
 fn remove_empty<Of: ToSchema>(name: &str, fields: &mut Map<String, Value>) {
-    let is_empty = |value: &Value| match value {
-        Value::Null | Value::Bool(false) => true,
-        Value::Array(items) => items.is_empty(),
-        Value::Object(entries) => entries.is_empty(),
-        _ => false,
-    };
     if !fields.values().any(is_empty) {
         return;
     }
     let types = types::<Of>();
     fields.retain(|field, value| {
-        let owners = || types.iter().filter(|(_, of)| of.properties.contains_key(field));
-        let is_own = owners().any(|(owner, _)| owner == name);
-        if is_own { !value.is_null() } else { owners().next().is_none() || !is_empty(value) }
+        let mut owners = types.iter().filter(|(_, of)| of.properties.contains_key(field));
+        let is_own = owners.clone().any(|(owner, _)| owner == name);
+        if is_own { !value.is_null() } else { owners.next().is_none() || !is_empty(value) }
     });
+}
+
+fn is_empty(value: &Value) -> bool {
+    match value {
+        Value::Null | Value::Bool(false) => true,
+        Value::Array(items) => items.is_empty(),
+        Value::Object(entries) => entries.is_empty(),
+        _ => false,
+    }
 }
 
 /// An error without a pointer concerns the type itself.
@@ -106,21 +109,23 @@ fn types<Of: ToSchema>() -> Vec<(String, Object)> {
     let RefOr::T(Schema::OneOf(types)) = Of::schema() else { return Vec::new() };
     let mut named = Vec::new();
     Of::schemas(&mut named);
-    let fields_of = |item: RefOr<Schema>| {
-        let RefOr::T(Schema::Object(variant)) = item else { return None };
-        let (name, fields) = variant.properties.into_iter().next()?;
-        let fields = match fields {
-            RefOr::Ref(Ref { ref_location, .. }) => {
-                let struct_name = ref_location.rsplit('/').next()?;
-                named.iter().find(|(known, _)| known == struct_name)?.1.clone()
-            }
-            inline => inline,
-        };
-        let RefOr::T(Schema::Object(mut fields)) = fields else { return None };
-        fields.description = variant.description;
-        Some((name, fields))
+    types.items.into_iter().filter_map(|variant| name_and_fields(variant, &named)).collect()
+}
+
+/// Returns the name and the fields of one variant. References are looked up in `named`.
+fn name_and_fields(item: RefOr<Schema>, named: &[(String, RefOr<Schema>)]) -> Option<(String, Object)> {
+    let RefOr::T(Schema::Object(variant)) = item else { return None };
+    let (name, fields) = variant.properties.into_iter().next()?;
+    let fields = match fields {
+        RefOr::Ref(Ref { ref_location, .. }) => {
+            let struct_name = ref_location.rsplit('/').next()?;
+            named.iter().find(|(known, _)| known == struct_name)?.1.clone()
+        }
+        inline => inline,
     };
-    types.items.into_iter().filter_map(fields_of).collect()
+    let RefOr::T(Schema::Object(mut fields)) = fields else { return None };
+    fields.description = variant.description;
+    Some((name, fields))
 }
 
 /// The names of a struct's fields.
@@ -133,17 +138,20 @@ fn properties<T: ToSchema>() -> Vec<String> {
 
 impl<Of: Serialize, Rest: Serialize> Serialize for Typed<Of, Rest> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let object = |value: Result<Value, _>| match value {
-            Ok(Value::Object(fields)) => Ok(fields),
-            Ok(_) => Err(S::Error::custom("a type with its fields is written as an object")),
-            Err(error) => Err(S::Error::custom(error)),
-        };
-        let mut all = object(serde_json::to_value(&self.of))?;
+        let mut all = into_object::<S::Error>(serde_json::to_value(&self.of))?;
         let (name, fields) = all.iter_mut().next().ok_or_else(|| S::Error::custom("there is no type"))?;
         let mut flat = Map::from_iter([(TYPE.to_string(), Value::String(name.clone()))]);
-        flat.append(&mut object(Ok(fields.take()))?);
-        flat.append(&mut object(serde_json::to_value(&self.rest))?);
+        flat.append(&mut into_object::<S::Error>(Ok(fields.take()))?);
+        flat.append(&mut into_object::<S::Error>(serde_json::to_value(&self.rest))?);
         flat.serialize(serializer)
+    }
+}
+
+fn into_object<E: serde::ser::Error>(value: serde_json::Result<Value>) -> Result<Map<String, Value>, E> {
+    match value {
+        Ok(Value::Object(fields)) => Ok(fields),
+        Ok(_) => Err(E::custom("a type with its fields is written as an object")),
+        Err(error) => Err(E::custom(error)),
     }
 }
 

@@ -53,13 +53,11 @@ impl BackupPlan {
             return vec![FieldError::new("/endpoint_url", "an address such as `https://s3.example.com`")];
         }
         if self.bucket.is_some() {
-            let both = |_| {
-                FieldError::new(
-                    "/directory",
-                    "give `directory` or `bucket`; a second plan can have the other",
-                )
-            };
-            return self.directory.iter().map(both).collect();
+            if self.directory.is_none() {
+                return Vec::new();
+            }
+            let detail = "give `directory` or `bucket`; a second plan can have the other";
+            return vec![FieldError::new("/directory", detail)];
         }
         let of_bucket = [
             ("/prefix", self.prefix.is_some()),

@@ -83,9 +83,12 @@ pub(super) fn convert_balancers(
     steps: Vec<Step>,
     groups: &[TargetGroup],
 ) -> Result<Vec<rscaler_model::Step>, Vec<FieldError>> {
-    let in_balancers =
-        |error: FieldError| FieldError::new(pointer_in_balancers(groups, &error.pointer), error.detail);
-    Step::convert_all(steps).map_err(|errors| errors.into_iter().map(in_balancers).collect())
+    Step::convert_all(steps)
+        .map_err(|errors| errors.into_iter().map(|error| in_balancers(groups, error)).collect())
+}
+
+fn in_balancers(groups: &[TargetGroup], error: FieldError) -> FieldError {
+    FieldError::new(pointer_in_balancers(groups, &error.pointer), error.detail)
 }
 
 fn split_balancers(entries: Vec<Step>) -> Result<(Vec<Step>, Vec<TargetGroup>), Vec<FieldError>> {

@@ -5,9 +5,10 @@ use rscaler_model::{Kind, Spec};
 use serde::de::{self, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use utoipa::openapi::RefOr;
-use utoipa::openapi::schema::{ArrayBuilder, ObjectBuilder, OneOfBuilder, Schema, Type};
+use utoipa::openapi::schema::{ArrayBuilder, OneOfBuilder, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
+use crate::documents::string_schema;
 use crate::documents::variants::same_variants;
 use crate::{Credential, Document, FieldError, Fields, Span, Text};
 
@@ -145,14 +146,6 @@ impl Document for Ec2Profile {
                 public_ip: self.public_ip,
                 disks: BTreeMap::new(),
             };
-            let disk = |disk: Ec2Disk| {
-                let Ec2Disk { device, size_gib, volume_type, encrypted, kms_key, iops, throughput } = disk;
-                let more = rscaler_model::Ec2DiskOptions { iops, throughput, kms_key };
-                if more != rscaler_model::Ec2DiskOptions::default() {
-                    options.disks.insert(device.clone(), more);
-                }
-                rscaler_model::Ec2Disk { device, size_gib, volume_type, encrypted }
-            };
             Ok(Spec::Ec2Profile(Box::new(rscaler_model::Ec2Profile {
                 region: self.region,
                 image_id: self.image_id,
@@ -165,7 +158,7 @@ impl Document for Ec2Profile {
                 user_data: self.user_data.map(Into::into),
                 instance_profile: self.instance_profile,
                 metadata_tokens: self.metadata_tokens,
-                disks: self.disks.into_iter().map(disk).collect(),
+                disks: self.disks.into_iter().map(|disk| convert_disk(disk, &mut options)).collect(),
                 spot: self.spot,
                 tags: self.tags,
                 load_balancers: self.load_balancers,
@@ -181,12 +174,6 @@ impl Document for Ec2Profile {
     fn show(profile: &rscaler_model::Ec2Profile) -> Self {
         let profile = profile.clone();
         let options = profile.options;
-        let disk = |disk: rscaler_model::Ec2Disk| {
-            let rscaler_model::Ec2Disk { device, size_gib, volume_type, encrypted } = disk;
-            let rscaler_model::Ec2DiskOptions { iops, throughput, kms_key } =
-                options.disks.get(&device).cloned().unwrap_or_default();
-            Ec2Disk { device, size_gib, volume_type, encrypted, kms_key, iops, throughput }
-        };
         Ec2Profile {
             region: profile.region,
             image_id: profile.image_id,
@@ -199,7 +186,7 @@ impl Document for Ec2Profile {
             user_data: profile.user_data.as_ref().map(Into::into),
             instance_profile: profile.instance_profile,
             metadata_tokens: profile.metadata_tokens,
-            disks: profile.disks.into_iter().map(disk).collect(),
+            disks: profile.disks.into_iter().map(|disk| show_disk(disk, &options)).collect(),
             spot: profile.spot,
             tags: profile.tags,
             load_balancers: profile.load_balancers,
@@ -215,6 +202,23 @@ impl Document for Ec2Profile {
             public_ip: options.public_ip,
         }
     }
+}
+
+fn show_disk(disk: rscaler_model::Ec2Disk, options: &rscaler_model::Ec2Options) -> Ec2Disk {
+    let rscaler_model::Ec2Disk { device, size_gib, volume_type, encrypted } = disk;
+    let rscaler_model::Ec2DiskOptions { iops, throughput, kms_key } =
+        options.disks.get(&device).cloned().unwrap_or_default();
+    Ec2Disk { device, size_gib, volume_type, encrypted, kms_key, iops, throughput }
+}
+
+/// Converts a disk, and adds its further settings to `options`, if it has any.
+fn convert_disk(disk: Ec2Disk, options: &mut rscaler_model::Ec2Options) -> rscaler_model::Ec2Disk {
+    let Ec2Disk { device, size_gib, volume_type, encrypted, kms_key, iops, throughput } = disk;
+    let more = rscaler_model::Ec2DiskOptions { iops, throughput, kms_key };
+    if more != rscaler_model::Ec2DiskOptions::default() {
+        options.disks.insert(device.clone(), more);
+    }
+    rscaler_model::Ec2Disk { device, size_gib, volume_type, encrypted }
 }
 
 /// One text or a list of texts.
@@ -261,10 +265,9 @@ impl<'de> Deserialize<'de> for OneOrMore {
 
 impl PartialSchema for OneOrMore {
     fn schema() -> RefOr<Schema> {
-        let text = || ObjectBuilder::new().schema_type(Type::String);
         OneOfBuilder::new()
-            .item(text())
-            .item(ArrayBuilder::new().items(text()))
+            .item(string_schema())
+            .item(ArrayBuilder::new().items(string_schema()))
             .description(Some("One text or a list of texts."))
             .into()
     }

@@ -64,16 +64,18 @@ pub struct Follow {
 impl Follow {
     /// Refuses unless it has one source, and only the fields of that source.
     pub(super) fn check(&self) -> Result<(), FieldError> {
-        let wrong = |field: &str, detail: String| Err(FieldError::new(format!("/follow/{field}"), detail));
         let source = match (&self.url, &self.script) {
             (Some(url), _) if !is_url(url) => {
-                return wrong("url", "an address such as `https://cmdb.example.org/hosts.json`".to_string());
+                return refusal(
+                    "url",
+                    "an address such as `https://cmdb.example.org/hosts.json`".to_string(),
+                );
             }
             (Some(_), _) => "url",
             (None, Some(_)) => "script",
             (None, None) if self.tag.is_some() || self.ec2_profile.is_some() => "tag",
             (None, None) => {
-                return wrong(
+                return refusal(
                     "url",
                     "give a `url`, a `script`, or a `tag` with its `ec2_profile`".to_string(),
                 );
@@ -98,10 +100,10 @@ impl Follow {
         match fields.into_iter().find(|(_, is_given, sources)| *is_given && !sources.contains(&source)) {
             None => Ok(()),
             Some((field, _, [own])) if field == *own => {
-                wrong(field, format!("give this or `{source}`: a cluster follows one of them"))
+                refusal(field, format!("give this or `{source}`: a cluster follows one of them"))
             }
             Some((field, _, sources)) => {
-                wrong(field, format!("this goes with `{}`, not with `{source}`", sources.join("` or `")))
+                refusal(field, format!("this goes with `{}`, not with `{source}`", sources.join("` or `")))
             }
         }
     }
@@ -123,21 +125,20 @@ impl Follow {
 
     /// `None` if it follows a tag.
     pub(super) fn inventory(self, seal: &mut Seal<'_>) -> Result<Option<FollowedInventory>, Problem> {
-        let values = |texts: BTreeMap<String, Text>| -> BTreeMap<String, Value> {
-            texts.into_iter().map(|(name, text)| (name, text.into())).collect()
-        };
         let source = match (self.url, self.script) {
             (Some(url), _) => InventorySource::Url {
                 url,
                 username: self.username,
                 password: seal(FollowedInventory::PASSWORD, self.password)?,
                 token: seal(FollowedInventory::TOKEN, self.token)?,
-                headers: values(self.headers),
+                headers: convert_texts(self.headers),
                 ca: self.ca.map(Into::into),
             },
-            (None, Some(script)) => {
-                InventorySource::Script { script: script.into(), env: values(self.env), node: self.node }
-            }
+            (None, Some(script)) => InventorySource::Script {
+                script: script.into(),
+                env: convert_texts(self.env),
+                node: self.node,
+            },
             (None, None) => return Ok(None),
         };
         Ok(Some(FollowedInventory {
@@ -160,9 +161,6 @@ impl Follow {
     }
 
     pub(super) fn of_inventory(inventory: &FollowedInventory) -> Follow {
-        let texts = |values: &BTreeMap<String, Value>| -> BTreeMap<String, Text> {
-            values.iter().map(|(name, value)| (name.clone(), value.into())).collect()
-        };
         let common = Follow {
             group: inventory.group.clone(),
             keep_labels: inventory.keep_labels.clone(),
@@ -177,15 +175,27 @@ impl Follow {
                 username: username.clone(),
                 password: password.as_ref().map(Into::into),
                 token: token.as_ref().map(Into::into),
-                headers: texts(headers),
+                headers: show_values(headers),
                 ca: ca.as_ref().map(Into::into),
                 ..common
             },
             InventorySource::Script { script, env, node } => {
-                Follow { script: Some(script.into()), env: texts(env), node: node.clone(), ..common }
+                Follow { script: Some(script.into()), env: show_values(env), node: node.clone(), ..common }
             }
         }
     }
+}
+
+fn refusal(field: &str, detail: String) -> Result<(), FieldError> {
+    Err(FieldError::new(format!("/follow/{field}"), detail))
+}
+
+fn convert_texts(texts: BTreeMap<String, Text>) -> BTreeMap<String, Value> {
+    texts.into_iter().map(|(name, text)| (name, text.into())).collect()
+}
+
+fn show_values(values: &BTreeMap<String, Value>) -> BTreeMap<String, Text> {
+    values.iter().map(|(name, value)| (name.clone(), value.into())).collect()
 }
 
 /// How the hosts of a cluster compare with the inventory or the tag that it follows.

@@ -48,7 +48,6 @@ const TIMEOUT: Span = Span::secs(300);
 
 impl MachineProfile {
     fn supply(&self) -> Result<Supply, FieldError> {
-        let script = |text: &Option<Text>| text.clone().map(Into::into);
         let of_scripts = [
             ("/create", self.create.is_some()),
             ("/list", self.list.is_some()),
@@ -60,8 +59,8 @@ impl MachineProfile {
         match (&self.pool, given) {
             (Some(hosts), None) => Ok(Supply::Pool {
                 hosts: hosts.clone(),
-                start: script(&self.start),
-                stop: script(&self.stop),
+                start: self.start.clone().map(Into::into),
+                stop: self.stop.clone().map(Into::into),
             }),
             (Some(_), Some(pointer)) => {
                 Err(FieldError::new(pointer, "a `pool` has only the scripts `start` and `stop`"))
@@ -74,20 +73,22 @@ impl MachineProfile {
                 if self.start.is_some() { "/start" } else { "/stop" },
                 "this script is for a `pool`",
             )),
-            (None, Some(_)) => {
-                let needed = |pointer, text| {
-                    script(text).ok_or_else(|| FieldError::new(pointer, "give `create`, `list` and `delete`"))
-                };
-                Ok(Supply::Scripts {
-                    create: needed("/create", &self.create)?,
-                    list: needed("/list", &self.list)?,
-                    delete: needed("/delete", &self.delete)?,
-                    zones: self.zones.clone(),
-                    types: self.types.clone(),
-                })
-            }
+            (None, Some(_)) => Ok(Supply::Scripts {
+                create: required_script("/create", self.create.as_ref())?,
+                list: required_script("/list", self.list.as_ref())?,
+                delete: required_script("/delete", self.delete.as_ref())?,
+                zones: self.zones.clone(),
+                types: self.types.clone(),
+            }),
         }
     }
+}
+
+fn required_script(pointer: &str, script: Option<&Text>) -> Result<rscaler_model::Value, FieldError> {
+    script
+        .cloned()
+        .map(Into::into)
+        .ok_or_else(|| FieldError::new(pointer, "give `create`, `list` and `delete`"))
 }
 
 impl Document for MachineProfile {

@@ -118,31 +118,24 @@ impl Document for MaintenanceWindow {
     type Content = rscaler_model::MaintenanceWindow;
 
     fn convert(self) -> Result<Fields, Vec<FieldError>> {
-        let wrong = |field, detail| vec![FieldError::new(field, detail)];
-        let labels = |labels: Labels| (!labels.is_empty()).then_some(labels.0);
         let scopes = [
             ("/cluster", self.cluster.map(WindowScope::Cluster)),
             ("/node", self.node.map(WindowScope::Node)),
             ("/trigger", self.trigger.map(WindowScope::Trigger)),
-            ("/node_labels", labels(self.node_labels).map(WindowScope::Labels)),
-            ("/alert_labels", labels(self.alert_labels).map(WindowScope::Alerts)),
+            ("/node_labels", unless_empty(self.node_labels).map(WindowScope::Labels)),
+            ("/alert_labels", unless_empty(self.alert_labels).map(WindowScope::Alerts)),
         ];
         let mut given = scopes.into_iter().filter_map(|(field, scope)| Some((field, scope?)));
         let scope = match (given.next(), given.next()) {
             (Some((_, scope)), None) => scope,
             (_, second) => {
                 let detail = "give one of `cluster`, `node`, `trigger`, `node_labels` and `alert_labels`";
-                return Err(wrong(second.map_or("/cluster", |(field, _)| field), detail));
+                return Err(field_error(second.map_or("/cluster", |(field, _)| field), detail));
             }
         };
         let recurs = self.cron.is_some() || self.time_zone.is_some() || self.length.is_some();
-        let time = |time: Option<Time>, field, default| {
-            time.map(|time| time.0)
-                .or(recurs.then_some(default))
-                .ok_or_else(|| wrong(field, "this field is needed"))
-        };
-        let from = time(self.from, "/from", Timestamp(0))?;
-        let to = time(self.to, "/to", FOR_GOOD)?;
+        let from = time_or_default(self.from, recurs.then_some(Timestamp(0)), "/from")?;
+        let to = time_or_default(self.to, recurs.then_some(FOR_GOOD), "/to")?;
         let mut window = rscaler_model::MaintenanceWindow {
             scope,
             from,
@@ -155,10 +148,11 @@ impl Document for MaintenanceWindow {
             return Ok(Fields::Ready(Spec::MaintenanceWindow(window)));
         }
         let cron = self.cron.ok_or_else(|| {
-            wrong("/cron", "`for` and `time_zone` are for a window that recurs, so it needs this")
+            field_error("/cron", "`for` and `time_zone` are for a window that recurs, so it needs this")
         })?;
-        let length =
-            self.length.ok_or_else(|| wrong("/for", "say how long it stays open each time, such as `2h`"))?;
+        let length = self
+            .length
+            .ok_or_else(|| field_error("/for", "say how long it stays open each time, such as `2h`"))?;
         let (times, _) =
             ScheduleTimes { cron: Some(cron), time_zone: self.time_zone, every: None }.convert()?;
         window.recurrence = Some(Recurrence { times, length: length.into() });
@@ -169,16 +163,14 @@ impl Document for MaintenanceWindow {
         let recurrence = window.recurrence.as_ref();
         let ScheduleTimes { cron, time_zone, .. } =
             recurrence.map(|recurrence| ScheduleTimes::of(&recurrence.times)).unwrap_or_default();
-        let unless =
-            |time: Timestamp, default| (recurrence.is_none() || time != default).then(|| time.into());
         let mut shown = MaintenanceWindow {
             cluster: None,
             node: None,
             trigger: None,
             node_labels: Labels::default(),
             alert_labels: Labels::default(),
-            from: unless(window.from, Timestamp(0)),
-            to: unless(window.to, FOR_GOOD),
+            from: (recurrence.is_none() || window.from != Timestamp(0)).then(|| window.from.into()),
+            to: (recurrence.is_none() || window.to != FOR_GOOD).then(|| window.to.into()),
             cron,
             time_zone,
             length: recurrence.map(|recurrence| recurrence.length.into()),
@@ -194,4 +186,20 @@ impl Document for MaintenanceWindow {
         }
         shown
     }
+}
+
+fn time_or_default(
+    time: Option<Time>,
+    default: Option<Timestamp>,
+    pointer: &str,
+) -> Result<Timestamp, Vec<FieldError>> {
+    time.map(|time| time.0).or(default).ok_or_else(|| field_error(pointer, "this field is needed"))
+}
+
+fn unless_empty(labels: Labels) -> Option<rscaler_model::LabelSelector> {
+    (!labels.is_empty()).then_some(labels.0)
+}
+
+fn field_error(pointer: &str, detail: &str) -> Vec<FieldError> {
+    vec![FieldError::new(pointer, detail)]
 }

@@ -8,6 +8,8 @@ use utoipa::openapi::RefOr;
 use utoipa::openapi::schema::{ObjectBuilder, OneOfBuilder, Schema, Type};
 use utoipa::{PartialSchema, ToSchema};
 
+use crate::documents::string_schema;
+
 /// A value that an action asks for when it is run. Scripts get it as an environment variable, Fabric tasks as the argument of
 /// that name, and playbooks as an extra variable.
 #[serde_with::skip_serializing_none]
@@ -100,11 +102,10 @@ impl<'de> Deserialize<'de> for Argument {
 
 impl PartialSchema for Argument {
     fn schema() -> RefOr<Schema> {
-        let of = |kind: Type| ObjectBuilder::new().schema_type(kind);
         OneOfBuilder::new()
-            .item(of(Type::String))
-            .item(ObjectBuilder::new().property("secret", of(Type::String)).required("secret"))
-            .item(ObjectBuilder::new().property("set", of(Type::Boolean)).required("set"))
+            .item(string_schema())
+            .item(ObjectBuilder::new().property("secret", string_schema()).required("secret"))
+            .item(ObjectBuilder::new().property("set", ObjectBuilder::new().schema_type(Type::Boolean)).required("set"))
             .description(Some(
                 "The value for a parameter: a text, or `{secret: NAME}` for a secret parameter. A secret that a person has typed is \
                  shown as `{set: true}`.",
@@ -129,13 +130,16 @@ impl From<Argument> for rscaler_model::Argument {
 
 /// Stored arguments as the API shows them.
 pub fn show_arguments(arguments: &rscaler_model::Arguments) -> Arguments {
-    let show = |argument: &rscaler_model::Argument| match argument {
+    arguments.iter().map(|(name, argument)| (name.clone(), show_argument(argument))).collect()
+}
+
+fn show_argument(argument: &rscaler_model::Argument) -> Argument {
+    match argument {
         rscaler_model::Argument::Text(text) => Argument::Text(text.clone()),
         rscaler_model::Argument::Hidden(rscaler_model::Credential::Secret(name)) => {
             Argument::Secret(name.clone())
         }
         rscaler_model::Argument::Hidden(rscaler_model::Credential::Sealed(_))
         | rscaler_model::Argument::Erased => Argument::Hidden,
-    };
-    arguments.iter().map(|(name, argument)| (name.clone(), show(argument))).collect()
+    }
 }

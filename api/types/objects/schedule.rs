@@ -154,8 +154,6 @@ impl ScheduleTimes {
     /// # Errors
     /// What is wrong, with a JSON pointer to each field.
     pub fn convert(self) -> Result<(Times, Calendar), Vec<FieldError>> {
-        let error = |(field, detail): (&str, String)| FieldError::new(format!("/{field}"), detail);
-        let wrong = |field, detail: &str| Err(vec![error((field, detail.to_string()))]);
         let times = match (self.cron, self.time_zone, self.every) {
             (Some(cron), zone, None) => {
                 let time_zone = zone.unwrap_or_else(|| "UTC".to_string());
@@ -164,24 +162,34 @@ impl ScheduleTimes {
                 let cron = cron.and_then(|cron| Cron::new(&cron, "UTC").map(|_| cron));
                 match (cron, Cron::new("0 0 * * *", &time_zone).err()) {
                     (Ok(cron), None) => Times::Cron { cron, time_zone },
-                    (cron, zone) => return Err(cron.err().into_iter().chain(zone).map(error).collect()),
+                    (cron, zone) => {
+                        return Err(cron.err().into_iter().chain(zone).map(field_error).collect());
+                    }
                 }
             }
             (None, None, Some(every)) => Times::Every(every.into()),
             (None, Some(_), Some(_)) => {
-                return wrong("time_zone", "this goes with `cron`: an interval has no time zone");
+                return refusal("time_zone", "this goes with `cron`: an interval has no time zone");
             }
-            (Some(_), _, Some(_)) => return wrong("every", "give `cron` or `every`, not both"),
+            (Some(_), _, Some(_)) => return refusal("every", "give `cron` or `every`, not both"),
             (None, _, None) => {
-                return wrong("cron", "give `cron`, such as `0 3 * * *`, or `every`, such as `1h`");
+                return refusal("cron", "give `cron`, such as `0 3 * * *`, or `every`, such as `1h`");
             }
         };
         match Calendar::new(&times) {
-            Err(why) => Err(vec![error(why)]),
-            Ok(calendar) if calendar.never_comes() => wrong("cron", "this cron expression matches no date"),
+            Err(why) => Err(vec![field_error(why)]),
+            Ok(calendar) if calendar.never_comes() => refusal("cron", "this cron expression matches no date"),
             Ok(calendar) => Ok((times, calendar)),
         }
     }
+}
+
+fn field_error((field, detail): (&str, String)) -> FieldError {
+    FieldError::new(format!("/{field}"), detail)
+}
+
+fn refusal<T>(field: &str, detail: &str) -> Result<T, Vec<FieldError>> {
+    Err(vec![field_error((field, detail.to_string()))])
 }
 
 /// When a schedule would run.

@@ -9,6 +9,7 @@ use utoipa::openapi::RefOr;
 use utoipa::openapi::schema::{Array, ArrayBuilder, ObjectBuilder, OneOfBuilder, Schema, Type};
 use utoipa::{PartialSchema, ToSchema};
 
+use crate::documents::string_schema;
 use crate::{Credential, Document, FieldError, Fields, Text};
 
 /// How to log in to hosts over SSH.
@@ -220,10 +221,10 @@ impl<'de> Deserialize<'de> for HostKeyPolicy {
 
 impl PartialSchema for HostKeyPolicy {
     fn schema() -> RefOr<Schema> {
-        let key = || ObjectBuilder::new().schema_type(Type::String);
-        let pinned = OneOfBuilder::new().item(key()).item(ArrayBuilder::new().items(key()));
+        let pinned =
+            OneOfBuilder::new().item(string_schema()).item(ArrayBuilder::new().items(string_schema()));
         OneOfBuilder::new()
-            .item(key().enum_values(Some(["strict", "accept-new"])))
+            .item(string_schema().enum_values(Some(["strict", "accept-new"])))
             .item(ObjectBuilder::new().property("pinned", pinned).required("pinned"))
             .default(Some(serde_json::json!("strict")))
             .description(Some(
@@ -242,15 +243,17 @@ const OPENSSH_PLAIN: &[u8] = b"openssh-key-v1\0\0\0\0\x04none";
 
 /// Whether a private key needs a passphrase.
 pub fn is_encrypted_key(key: &str) -> bool {
-    let lines = || key.lines().map(str::trim);
-    if lines().any(|line| {
-        line.starts_with("-----BEGIN ENCRYPTED ")
-            || line == "Encryption: aes256-cbc"
-            || (line.starts_with("Proc-Type:") && line.ends_with("ENCRYPTED"))
-    }) {
+    let lines = key.lines().map(str::trim);
+    if lines.clone().any(is_encryption_header) {
         return true;
     }
-    let data = lines().skip_while(|line| *line != "-----BEGIN OPENSSH PRIVATE KEY-----").skip(1);
+    let data = lines.skip_while(|line| *line != "-----BEGIN OPENSSH PRIVATE KEY-----").skip(1);
     let begin: String = data.flat_map(str::chars).take(32).collect();
     STANDARD.decode(begin).is_ok_and(|begin| begin.starts_with(OPENSSH) && !begin.starts_with(OPENSSH_PLAIN))
+}
+
+fn is_encryption_header(line: &str) -> bool {
+    line.starts_with("-----BEGIN ENCRYPTED ")
+        || line == "Encryption: aes256-cbc"
+        || (line.starts_with("Proc-Type:") && line.ends_with("ENCRYPTED"))
 }

@@ -9,6 +9,8 @@ use utoipa::openapi::RefOr;
 use utoipa::openapi::schema::{ArrayBuilder, ObjectBuilder, OneOfBuilder, Schema, Type};
 use utoipa::{PartialSchema, ToSchema};
 
+use crate::documents::string_schema;
+
 /// Where a step runs.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Target {
@@ -242,16 +244,15 @@ impl<'de> Deserialize<'de> for NameText {
 
 impl PartialSchema for Target {
     fn schema() -> RefOr<Schema> {
-        let text = || ObjectBuilder::new().schema_type(Type::String);
         let selector = ObjectBuilder::new()
             .title(Some("selector"))
-            .property("cluster", text())
-            .property("nodes", ArrayBuilder::new().items(text()))
-            .property("labels", text().examples(["role=db,zone!=b"]))
+            .property("cluster", string_schema())
+            .property("nodes", ArrayBuilder::new().items(string_schema()))
+            .property("labels", string_schema().examples(["role=db,zone!=b"]))
             .property("expand_labels", ObjectBuilder::new().schema_type(Type::Boolean));
         OneOfBuilder::new()
-            .item(text().enum_values(Some(WORDS.map(|(word, _)| word))))
-            .item(ObjectBuilder::new().property("node", text()).required("node"))
+            .item(string_schema().enum_values(Some(WORDS.map(|(word, _)| word))))
+            .item(ObjectBuilder::new().property("node", string_schema()).required("node"))
             .item(selector)
             .description(Some(
                 "Where a step runs: on each host of the cluster, on the host that the run was started for, on the newest host, on \

@@ -79,21 +79,22 @@ pub struct AuditLink {
 impl Event {
     /// Whether it belongs to the audit trail, and its hash fits its fields.
     pub fn fits_its_hash(&self) -> bool {
-        let computed = |link: &AuditLink| {
-            let bytes = |text: &str| hex::decode(text).ok()?.try_into().ok();
-            let fields = ChainedFields {
-                number: link.number,
-                previous: bytes(&link.previous)?,
-                details: bytes(&link.details)?,
-                at: self.at.0.0,
-                actor: &self.actor,
-                address: self.address.as_deref().unwrap_or_default(),
-                token: self.token.as_ref().map_or("", Name::as_str),
-                message: &self.message,
-            };
-            Some(hex::encode(fields.hash()))
+        self.audit.as_ref().is_some_and(|link| self.computed_hash(link).as_ref() == Some(&link.hash))
+    }
+
+    /// Returns `None` if a hash in `link` is malformed.
+    fn computed_hash(&self, link: &AuditLink) -> Option<String> {
+        let fields = ChainedFields {
+            number: link.number,
+            previous: hex::decode(&link.previous).ok()?.try_into().ok()?,
+            details: hex::decode(&link.details).ok()?.try_into().ok()?,
+            at: self.at.0.0,
+            actor: &self.actor,
+            address: self.address.as_deref().unwrap_or_default(),
+            token: self.token.as_ref().map_or("", Name::as_str),
+            message: &self.message,
         };
-        self.audit.as_ref().is_some_and(|link| computed(link).as_ref() == Some(&link.hash))
+        Some(hex::encode(fields.hash()))
     }
 }
 

@@ -113,14 +113,12 @@ impl Rollout {
 
     /// The same with the hosts whose turn has come.
     pub(super) fn in_full(run: &rscaler_model::Run) -> Option<Rollout> {
-        let show = |(node, host): (&Name, &rscaler_model::RolloutHost)| RolloutHost {
-            node: node.clone(),
-            batch: host.batch,
-            state: host.state.into(),
-            failed: host.has_failed,
-        };
-        let mut hosts: Vec<RolloutHost> = run.rollout.as_ref()?.hosts.iter().map(show).collect();
+        let mut hosts: Vec<RolloutHost> = run.rollout.as_ref()?.hosts.iter().map(show_host).collect();
         hosts.sort_by_key(|host| host.batch);
         Some(Rollout { hosts, ..Rollout::of(run)? })
     }
+}
+
+fn show_host((node, host): (&Name, &rscaler_model::RolloutHost)) -> RolloutHost {
+    RolloutHost { node: node.clone(), batch: host.batch, state: host.state.into(), failed: host.has_failed }
 }

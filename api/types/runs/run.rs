@@ -418,25 +418,28 @@ impl From<&rscaler_model::Cause> for Cause {
         match cause {
             rscaler_model::Cause::Person(_) => shown.actor = Some(actor.to_string()),
             rscaler_model::Cause::Trigger { trigger, evidence } => {
-                (shown.trigger, shown.evidence) =
-                    (Some(trigger.clone()), evidence.iter().map(Into::into).collect());
+                shown.trigger = Some(trigger.clone());
+                shown.evidence = evidence.iter().map(Into::into).collect();
             }
             rscaler_model::Cause::Execute { trigger, .. } => {
-                (shown.trigger, shown.actor) = (Some(trigger.clone()), Some(actor.to_string()));
+                shown.trigger = Some(trigger.clone());
+                shown.actor = Some(actor.to_string());
             }
             rscaler_model::Cause::ExecuteSchedule { schedule, .. } => {
-                (shown.schedule, shown.actor) = (Some(schedule.clone()), Some(actor.to_string()));
+                shown.schedule = Some(schedule.clone());
+                shown.actor = Some(actor.to_string());
             }
             rscaler_model::Cause::Webhook { .. } => {}
             rscaler_model::Cause::Scaling { reason, .. } => shown.reason = Some(reason.clone()),
             rscaler_model::Cause::Notification(message) => {
-                let named = |kind| (message.source.0 == kind).then(|| message.source.1.clone());
-                (shown.trigger, shown.schedule) =
-                    (named(rscaler_model::Kind::Trigger), named(rscaler_model::Kind::Schedule));
+                let (kind, name) = &message.source;
+                shown.trigger = (*kind == rscaler_model::Kind::Trigger).then(|| name.clone());
+                shown.schedule = (*kind == rscaler_model::Kind::Schedule).then(|| name.clone());
                 shown.reason = Some(message.title());
             }
             rscaler_model::Cause::Schedule { schedule, at } => {
-                (shown.schedule, shown.at) = (Some(schedule.clone()), Some((*at).into()))
+                shown.schedule = Some(schedule.clone());
+                shown.at = Some((*at).into());
             }
         }
         shown
@@ -474,49 +477,18 @@ impl Run {
         asking: u32,
         clock: rscaler_model::Clock,
     ) -> Self {
-        let step = |(step, action): (&rscaler_model::RunStep, &Option<Arc<rscaler_model::Action>>)| RunStep {
-            action: step.action.clone(),
-            kind: action.as_ref().map_or("", |action| action.kind.as_str()).to_string(),
-            title: action
-                .as_ref()
-                .map_or_else(String::new, |action| step_title(step.action.as_ref(), action)),
-            summary: action.as_ref().map_or_else(String::new, |action| action.summary()),
-            details: None,
-            stdin_bytes: None,
-            readable_summary: action.as_deref().and_then(old_wording::summary),
-            details_cut: false,
-            condition: None,
-            target: target_of(&step.target),
-            nodes: match &step.target {
-                rscaler_model::Target::These(nodes) => nodes.clone(),
-                _ => Vec::new(),
-            },
-            on_failure: step.on_failure.into(),
-            when: step.when.into(),
-            with: Arguments::new(),
-            approval: step.approval.as_ref().map(|approval| {
-                let is_waiting = step.state == rscaler_model::StepState::NeedsApproval;
-                let deadline = if is_waiting { approval.deadline } else { None };
-                Approval {
-                    role: approval.rule.role.into(),
-                    until: deadline.map(|deadline| (clock.wall + deadline.since(clock.elapsed)).into()),
-                    by: approval.decision.as_ref().map(|(actor, _)| actor.to_string()),
-                    approved: approval.decision.as_ref().map(|(_, approved)| *approved),
-                }
-            }),
-            state: step.overall_state().into(),
-            tasks: step.all_tasks().map(|task| task.0).collect(),
-            ended: step.task_count() - step.tasks.count + step.ended,
-            failed: step.failed + step.past.failed - step.unbegun - step.past.unbegun,
-            not_begun: step.unbegun + step.past.unbegun,
-        };
         Run {
             id: run.id.0,
             state: run.state.into(),
             cause: (&run.cause).into(),
             cluster: run.scope.cluster.clone(),
             node: run.scope.node.clone(),
-            steps: run.steps.iter().zip(actions).map(step).collect(),
+            steps: run
+                .steps
+                .iter()
+                .zip(actions)
+                .map(|(step, action)| show_step(step, action.as_deref(), clock))
+                .collect(),
             current: run.current,
             projects: Vec::new(),
             asking,
@@ -576,5 +548,46 @@ impl Run {
             shown.more_details.clear();
         }
         shown
+    }
+}
+
+fn show_step(
+    step: &rscaler_model::RunStep,
+    action: Option<&rscaler_model::Action>,
+    clock: rscaler_model::Clock,
+) -> RunStep {
+    RunStep {
+        action: step.action.clone(),
+        kind: action.map_or("", |action| action.kind.as_str()).to_string(),
+        title: action.map_or_else(String::new, |action| step_title(step.action.as_ref(), action)),
+        summary: action.map_or_else(String::new, rscaler_model::Action::summary),
+        details: None,
+        stdin_bytes: None,
+        readable_summary: action.and_then(old_wording::summary),
+        details_cut: false,
+        condition: None,
+        target: target_of(&step.target),
+        nodes: match &step.target {
+            rscaler_model::Target::These(nodes) => nodes.clone(),
+            _ => Vec::new(),
+        },
+        on_failure: step.on_failure.into(),
+        when: step.when.into(),
+        with: Arguments::new(),
+        approval: step.approval.as_ref().map(|approval| {
+            let is_waiting = step.state == rscaler_model::StepState::NeedsApproval;
+            let deadline = if is_waiting { approval.deadline } else { None };
+            Approval {
+                role: approval.rule.role.into(),
+                until: deadline.map(|deadline| (clock.wall + deadline.since(clock.elapsed)).into()),
+                by: approval.decision.as_ref().map(|(actor, _)| actor.to_string()),
+                approved: approval.decision.as_ref().map(|(_, approved)| *approved),
+            }
+        }),
+        state: step.overall_state().into(),
+        tasks: step.all_tasks().map(|task| task.0).collect(),
+        ended: step.task_count() - step.tasks.count + step.ended,
+        failed: step.failed + step.past.failed - step.unbegun - step.past.unbegun,
+        not_begun: step.unbegun + step.past.unbegun,
     }
 }

@@ -279,15 +279,6 @@ impl Task {
         step: Option<&rscaler_model::RunStep>,
         action: Option<&rscaler_model::Action>,
     ) -> Task {
-        let attempt = |attempt: &rscaler_model::Attempt| Attempt {
-            attempt: attempt.attempt,
-            peer: attempt.peer.0,
-            started: attempt.started.map(Into::into),
-            finished: attempt.finished.into(),
-            state: attempt.state.into(),
-            exit_code: attempt.exit_code,
-            reason: attempt.reason.clone(),
-        };
         Task {
             id: task.id.0,
             run: task.run.0,
@@ -314,11 +305,23 @@ impl Task {
             failure: None,
             checkpoint: None,
             added_node: task.added_node.clone(),
-            history: task.history.iter().map(attempt).collect(),
+            history: task.history.iter().map(show_attempt).collect(),
             output: task.output.into(),
             created: task.created.into(),
             started: task.started.map(Into::into),
             finished: task.finished.map(Into::into),
         }
+    }
+}
+
+fn show_attempt(attempt: &rscaler_model::Attempt) -> Attempt {
+    Attempt {
+        attempt: attempt.attempt,
+        peer: attempt.peer.0,
+        started: attempt.started.map(Into::into),
+        finished: attempt.finished.into(),
+        state: attempt.state.into(),
+        exit_code: attempt.exit_code,
+        reason: attempt.reason.clone(),
     }
 }

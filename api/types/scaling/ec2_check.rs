@@ -58,12 +58,16 @@ impl Ec2Instance {
     /// The name for its host: its `Name` tag as far as hosts can have that, or its id if another host has the name.
     pub fn node_name(&self, is_taken: impl Fn(&Name) -> bool) -> Name {
         let tag = self.tags.get("Name").map(String::as_str).unwrap_or_default();
-        let fits = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
-        let name = tag.replace(|c| !fits(c), "-").to_lowercase();
+        let name = tag.replace(|c| !is_name_char(c), "-").to_lowercase();
         let name = Name::new(name.trim_matches(['-', '.', '_'])).ok().filter(|name| !is_taken(name));
-        let id = || Name::new(&self.instance).or_else(|_| Name::new("ec2"));
-        name.or_else(|| id().ok()).unwrap_or_else(Name::first)
+        name.or_else(|| Name::new(&self.instance).ok())
+            .or_else(|| Name::new("ec2").ok())
+            .unwrap_or_else(Name::first)
     }
+}
+
+fn is_name_char(c: char) -> bool {
+    c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-')
 }
 
 /// The result of a check, or why nothing could be checked.

@@ -54,19 +54,19 @@ same_variants! {
 impl EmailAction {
     /// Finds the addresses to which no mail could be sent.
     pub(super) fn check_addresses(&self) -> Result<(), Vec<FieldError>> {
-        let check = |pointer: &str, text: &str| {
-            let named = text.trim().strip_suffix('>').and_then(|text| text.rsplit_once('<'));
-            let error = named.map_or(text, |(_, address)| address).trim().parse::<lettre::Address>().err()?;
-            let text: String = text.chars().take(320).collect();
-            let detail = format!(
-                "`{text}` is not a mail address ({error}): write ops@example.com or Ops <ops@example.com>"
-            );
-            Some(FieldError::new(pointer, detail))
-        };
-        let to = self.to.iter().find_map(|to| check("/to", to));
-        let errors: Vec<FieldError> = check("/from", &self.from).into_iter().chain(to).collect();
+        let to = self.to.iter().find_map(|to| address_error("/to", to));
+        let errors: Vec<FieldError> = address_error("/from", &self.from).into_iter().chain(to).collect();
         if errors.is_empty() { Ok(()) } else { Err(errors) }
     }
+}
+
+fn address_error(pointer: &str, text: &str) -> Option<FieldError> {
+    let named = text.trim().strip_suffix('>').and_then(|text| text.rsplit_once('<'));
+    let error = named.map_or(text, |(_, address)| address).trim().parse::<lettre::Address>().err()?;
+    let text: String = text.chars().take(320).collect();
+    let detail =
+        format!("`{text}` is not a mail address ({error}): write ops@example.com or Ops <ops@example.com>");
+    Some(FieldError::new(pointer, detail))
 }
 
 impl super::LongTexts for EmailAction {}

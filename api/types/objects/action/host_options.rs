@@ -35,8 +35,7 @@ impl HostOptions {
         let mut options = HostOptions::default();
         options.swap_with(action);
         // The action keeps the names of its steps.
-        let has_more = |step: &MachineStep| step.target.is_some() || !step.with.is_empty();
-        if let Some(steps) = action.of.steps_mut().filter(|steps| steps.iter().any(has_more)) {
+        if let Some(steps) = action.of.steps_mut().filter(|steps| steps.iter().any(has_options)) {
             options.steps.clone_from(steps);
             for step in steps {
                 step.target = None;
@@ -69,4 +68,8 @@ impl HostOptions {
             _ => {}
         }
     }
+}
+
+fn has_options(step: &MachineStep) -> bool {
+    step.target.is_some() || !step.with.is_empty()
 }

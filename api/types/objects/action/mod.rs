@@ -272,11 +272,10 @@ impl Document for Action {
     type Content = rscaler_model::Action;
 
     fn read(fields: Map<String, Value>) -> Result<Self, Vec<FieldError>> {
-        let is_text =
-            |value: &Value| value.is_string() || value.get("secret").or(value.get("file")).is_some();
         let variables = fields.get("variables").and_then(Value::as_object).into_iter().flatten();
-        let typed =
-            variables.filter(|(_, value)| !is_text(value)).map(|(name, _)| format!("/variables/{name}"));
+        let typed = variables
+            .filter(|(_, value)| !is_text_or_reference(value))
+            .map(|(name, _)| format!("/variables/{name}"));
         let typed: Vec<String> = typed.collect();
         Typed::read(fields).map_err(|mut errors| {
             for error in
@@ -308,6 +307,10 @@ impl Document for Action {
     fn show(action: &rscaler_model::Action) -> Self {
         action.into()
     }
+}
+
+fn is_text_or_reference(value: &Value) -> bool {
+    value.is_string() || value.get("secret").or(value.get("file")).is_some()
 }
 
 /// What happens to a task if its peer is lost and its result can't be found out: `retry` runs it again on another peer, `fail`

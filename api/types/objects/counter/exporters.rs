@@ -166,11 +166,17 @@ same_variants! {
 
 impl LinuxCounter {
     pub(super) fn errors(&self) -> Vec<FieldError> {
-        let is_known = |group: &str| group == "all" || LINUX_GROUPS.split(' ').any(|known| known == group);
-        let unknown = self.collect.iter().enumerate().filter(|(_, group)| !is_known(group));
-        let detail =
-            || format!("there is no such group: give `all`, or one of {}", LINUX_GROUPS.replace(' ', ", "));
-        unknown.map(|(position, _)| FieldError::new(format!("/collect/{position}"), detail())).collect()
+        let mut errors = Vec::new();
+        for (position, group) in self.collect.iter().enumerate() {
+            if group != "all" && !LINUX_GROUPS.split(' ').any(|known| known == group) {
+                let detail = format!(
+                    "there is no such group: give `all`, or one of {}",
+                    LINUX_GROUPS.replace(' ', ", ")
+                );
+                errors.push(FieldError::new(format!("/collect/{position}"), detail));
+            }
+        }
+        errors
     }
 }
 

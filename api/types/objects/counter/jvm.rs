@@ -95,7 +95,16 @@ same_variants! {
 
 /// Names the settings of the JMX exporter that a counter does not have.
 pub(super) fn unsupported(fields: &Map<String, Value>) -> Vec<FieldError> {
-    let advice = |field: &str| match field {
+    fields.keys().filter_map(|field| unsupported_error(field)).collect()
+}
+
+fn unsupported_error(field: &str) -> Option<FieldError> {
+    let detail = format!("this setting of the JMX exporter is not supported: {}", advice(field)?);
+    Some(FieldError::new(format!("/{field}"), detail))
+}
+
+fn advice(field: &str) -> Option<&'static str> {
+    match field {
         "hostPort" | "jmxUrl" | "username" | "password" | "ssl" => {
             Some("a `jvm-profile` says how to connect")
         }
@@ -110,31 +119,15 @@ pub(super) fn unsupported(fields: &Map<String, Value>) -> Vec<FieldError> {
         "includeObjectNameAttributes" | "excludeObjectNameAttributes" => Some("choose attributes by `rules`"),
         "metricCustomizers" => Some("a rule with `value: 1` can turn a text into a label"),
         _ => None,
-    };
-    let error = |field: &String| {
-        let detail = format!("this setting of the JMX exporter is not supported: {}", advice(field)?);
-        Some(FieldError::new(format!("/{field}"), detail))
-    };
-    fields.keys().filter_map(error).collect()
+    }
 }
 
 impl From<JvmCounter> for rscaler_model::JvmCounter {
     fn from(counter: JvmCounter) -> Self {
-        let rule = |rule: JvmRule| rscaler_model::JvmRule {
-            pattern: rule.pattern,
-            name: rule.name,
-            value: rule.value,
-            value_factor: rule.value_factor,
-            labels: rule.labels,
-            help: rule.help,
-            kind: rule.kind.map(Into::into).unwrap_or_default(),
-            is_snake_case: rule.attr_name_snake_case,
-            hides_value: rule.cache,
-        };
         rscaler_model::JvmCounter {
             jvms: counter.jvms,
             filter: MetricFilter::new(counter.keep, counter.drop),
-            rules: counter.rules.into_iter().map(rule).collect(),
+            rules: counter.rules.into_iter().map(convert_rule).collect(),
             include: counter.include_object_names,
             exclude: counter.exclude_object_names,
             lowercase_names: counter.lowercase_output_name,
@@ -143,29 +136,46 @@ impl From<JvmCounter> for rscaler_model::JvmCounter {
     }
 }
 
+fn convert_rule(rule: JvmRule) -> rscaler_model::JvmRule {
+    rscaler_model::JvmRule {
+        pattern: rule.pattern,
+        name: rule.name,
+        value: rule.value,
+        value_factor: rule.value_factor,
+        labels: rule.labels,
+        help: rule.help,
+        kind: rule.kind.map(Into::into).unwrap_or_default(),
+        is_snake_case: rule.attr_name_snake_case,
+        hides_value: rule.cache,
+    }
+}
+
 impl From<&rscaler_model::JvmCounter> for JvmCounter {
     fn from(counter: &rscaler_model::JvmCounter) -> Self {
-        let rule = |rule: rscaler_model::JvmRule| JvmRule {
-            pattern: rule.pattern,
-            name: rule.name,
-            value: rule.value,
-            value_factor: rule.value_factor,
-            labels: rule.labels,
-            help: rule.help,
-            kind: Some(rule.kind.into()).filter(|kind| *kind != JvmRuleType::Untyped),
-            attr_name_snake_case: rule.is_snake_case,
-            cache: rule.hides_value,
-        };
         let (keep, drop) = patterns(&counter.filter);
         JvmCounter {
             jvms: counter.jvms.clone(),
             keep,
             drop,
-            rules: counter.rules.iter().cloned().map(rule).collect(),
+            rules: counter.rules.iter().cloned().map(show_rule).collect(),
             include_object_names: counter.include.clone(),
             exclude_object_names: counter.exclude.clone(),
             lowercase_output_name: counter.lowercase_names,
             lowercase_output_label_names: counter.lowercase_labels,
         }
+    }
+}
+
+fn show_rule(rule: rscaler_model::JvmRule) -> JvmRule {
+    JvmRule {
+        pattern: rule.pattern,
+        name: rule.name,
+        value: rule.value,
+        value_factor: rule.value_factor,
+        labels: rule.labels,
+        help: rule.help,
+        kind: Some(rule.kind.into()).filter(|kind| *kind != JvmRuleType::Untyped),
+        attr_name_snake_case: rule.is_snake_case,
+        cache: rule.hides_value,
     }
 }

@@ -11,13 +11,14 @@ use serde::de::{self, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Map, Value};
 use utoipa::openapi::RefOr;
-use utoipa::openapi::schema::{ObjectBuilder, OneOfBuilder, Schema, Type};
+use utoipa::openapi::schema::{ObjectBuilder, OneOfBuilder, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
 use self::exporters::{LinuxCounter, PeersCounter, RemoteWriteCounter, ScrapeCounter};
 use self::jvm::JvmCounter;
 use self::query::{QueryCounter, RecordCounter};
 use super::rule::{cluster_selectors, show_clusters};
+use crate::documents::string_schema;
 use crate::documents::typed::Typed;
 use crate::{Document, FieldError, Fields, Filter, Span, Text};
 
@@ -181,14 +182,13 @@ impl<'de> Deserialize<'de> for Parse {
 
 impl PartialSchema for Parse {
     fn schema() -> RefOr<Schema> {
-        let text = || ObjectBuilder::new().schema_type(Type::String);
         OneOfBuilder::new()
-            .item(text().enum_values(Some(PLAIN.map(|(name, _)| name))))
+            .item(string_schema().enum_values(Some(PLAIN.map(|(name, _)| name))))
             .item(
                 ObjectBuilder::new()
                     .property(
                         "regex",
-                        text().description(Some(
+                        string_schema().description(Some(
                             "A regular expression. The numbers that its named groups match become samples.",
                         )),
                     )

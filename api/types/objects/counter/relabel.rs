@@ -72,32 +72,39 @@ same_variants! {
 }
 
 pub(super) fn convert(rules: Vec<Relabel>) -> Relabelling {
-    let convert = |rule: Relabel| {
-        let usual = rscaler_model::Relabel::default();
-        rscaler_model::Relabel {
-            action: rule.action.map_or(usual.action, Into::into),
-            source_labels: rule.source_labels,
-            separator: rule.separator.unwrap_or(usual.separator),
-            regex: rule.regex.unwrap_or(usual.regex),
-            target_label: rule.target_label.unwrap_or(usual.target_label),
-            replacement: rule.replacement.unwrap_or(usual.replacement),
-            modulus: rule.modulus.unwrap_or(usual.modulus),
-        }
-    };
-    Relabelling::new(rules.into_iter().map(convert).collect())
+    Relabelling::new(rules.into_iter().map(convert_rule).collect())
+}
+
+fn convert_rule(rule: Relabel) -> rscaler_model::Relabel {
+    let usual = rscaler_model::Relabel::default();
+    rscaler_model::Relabel {
+        action: rule.action.map_or(usual.action, Into::into),
+        source_labels: rule.source_labels,
+        separator: rule.separator.unwrap_or(usual.separator),
+        regex: rule.regex.unwrap_or(usual.regex),
+        target_label: rule.target_label.unwrap_or(usual.target_label),
+        replacement: rule.replacement.unwrap_or(usual.replacement),
+        modulus: rule.modulus.unwrap_or(usual.modulus),
+    }
 }
 
 pub(super) fn show(relabelling: &Relabelling) -> Vec<Relabel> {
     let usual = rscaler_model::Relabel::default();
-    let unless = |text: &String, usual: &String| (text != usual).then(|| text.clone());
-    let show = |rule: &rscaler_model::Relabel| Relabel {
+    relabelling.rules().iter().map(|rule| show_rule(rule, &usual)).collect()
+}
+
+fn show_rule(rule: &rscaler_model::Relabel, usual: &rscaler_model::Relabel) -> Relabel {
+    Relabel {
         action: (rule.action != usual.action).then(|| rule.action.into()),
         source_labels: rule.source_labels.clone(),
-        separator: unless(&rule.separator, &usual.separator),
-        regex: unless(&rule.regex, &usual.regex),
-        target_label: unless(&rule.target_label, &usual.target_label),
-        replacement: unless(&rule.replacement, &usual.replacement),
+        separator: unless_default(&rule.separator, &usual.separator),
+        regex: unless_default(&rule.regex, &usual.regex),
+        target_label: unless_default(&rule.target_label, &usual.target_label),
+        replacement: unless_default(&rule.replacement, &usual.replacement),
         modulus: (rule.modulus != usual.modulus).then_some(rule.modulus),
-    };
-    relabelling.rules().iter().map(show).collect()
+    }
+}
+
+fn unless_default(text: &str, default: &str) -> Option<String> {
+    (text != default).then(|| text.to_string())
 }

@@ -178,6 +178,9 @@ fn is_query_of(panel: &Panel, number: Option<usize>) -> bool {
 }
 
 fn is_color(text: &str) -> bool {
-    let is_hex = |digits: &str| digits.len() == 6 && digits.chars().all(|c| c.is_ascii_hexdigit());
-    PanelThreshold::COLORS.contains(&text) || text.strip_prefix('#').is_some_and(is_hex)
+    PanelThreshold::COLORS.contains(&text) || text.strip_prefix('#').is_some_and(is_hex_color)
+}
+
+fn is_hex_color(digits: &str) -> bool {
+    digits.len() == 6 && digits.chars().all(|c| c.is_ascii_hexdigit())
 }

@@ -222,11 +222,6 @@ impl Document for Job {
             reference: webhook.reference,
         });
         let pace = job.pace;
-        let step = |step: &rscaler_model::Step| {
-            let is_default = step.target == Target::Cluster && defaults_to_cluster(step, pace);
-            let shown = Step::from(step);
-            if is_default { Step { target: None, ..shown } } else { shown }
-        };
         Job {
             cluster: job.cluster.clone(),
             batch: pace.and_then(|pace| pace.batch).map(Into::into),
@@ -237,7 +232,7 @@ impl Document for Job {
             drain: pace.is_some_and(|pace| pace.drains),
             stop_on_alert: pace.is_some_and(|pace| pace.stops_on_alert),
             parameters: job.parameters.iter().map(Into::into).collect(),
-            steps: job.steps.iter().map(step).collect(),
+            steps: job.steps.iter().map(|step| show_step(step, pace)).collect(),
             overlap: match job.overlap {
                 Overlap::Skip => JobOverlap::Skip,
                 Overlap::Queue if job.queues_by_cluster => JobOverlap::QueueByCluster,
@@ -256,6 +251,12 @@ impl Document for Job {
     }
 }
 
+fn show_step(step: &rscaler_model::Step, pace: Option<rscaler_model::Pace>) -> Step {
+    let is_default = step.target == Target::Cluster && defaults_to_cluster(step, pace);
+    let shown = Step::from(step);
+    if is_default { Step { target: None, ..shown } } else { shown }
+}
+
 /// The fields `job` and `with` of a trigger or a schedule.
 pub(super) fn show_call(call: Option<&JobCall>) -> (Option<Name>, Arguments) {
     call.map(|call| (Some(call.name.clone()), show_arguments(&call.with))).unwrap_or_default()
@@ -267,11 +268,12 @@ pub(super) fn convert_call(
     with: Arguments,
     steps: &[rscaler_model::Step],
 ) -> Result<Option<JobCall>, Vec<FieldError>> {
-    let wrong = |pointer, detail| Err(vec![FieldError::new(pointer, detail)]);
     match job {
         None if with.is_empty() => Ok(None),
-        None => wrong("/with", "this goes with `job`; each step has a `with` of its own"),
-        Some(_) if !steps.is_empty() => wrong("/job", "give `job` or `steps`, not both"),
+        None => {
+            Err(vec![FieldError::new("/with", "this goes with `job`; each step has a `with` of its own")])
+        }
+        Some(_) if !steps.is_empty() => Err(vec![FieldError::new("/job", "give `job` or `steps`, not both")]),
         Some(name) => {
             let with = with.into_iter().map(|(name, argument)| (name, argument.into())).collect();
             Ok(Some(JobCall { name, with }))

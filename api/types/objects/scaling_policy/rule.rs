@@ -324,10 +324,7 @@ fn read_number(fields: &mut Map<String, Value>, measure: &str, is_target: bool) 
         "latency" => &[("ms", 1000.0), ("s", 1.0)],
         _ => &[],
     };
-    let in_unit = |(unit, divisor): &(&str, f64)| {
-        Some(value.as_str()?.strip_suffix(*unit)?.trim().parse::<f64>().ok()? / divisor)
-    };
-    if let Some(number) = units.iter().find_map(in_unit) {
+    if let Some(number) = units.iter().find_map(|(unit, divisor)| number_in_unit(value, unit, *divisor)) {
         *value = json!(number);
     }
     match (measure, value.as_f64()) {
@@ -345,6 +342,11 @@ fn read_number(fields: &mut Map<String, Value>, measure: &str, is_target: bool) 
         }
         _ => Ok(()),
     }
+}
+
+/// Reads a text such as `500ms`, if it ends with `unit`.
+fn number_in_unit(value: &Value, unit: &str, divisor: f64) -> Option<f64> {
+    Some(value.as_str()?.strip_suffix(unit)?.trim().parse::<f64>().ok()? / divisor)
 }
 
 /// Whether an expression has one result, which may be a total although it looks like a share: `max(queue_length)`.

@@ -81,24 +81,14 @@ impl Step {
         let kind = if let Some(script) = &self.script {
             return Ok(Some(self.script_action(script.clone().into())));
         } else if let Some(expression) = self.verify.clone() {
-            // The value is known only at the start. Any number shows whether the rest is valid.
-            let example = |name: &str| {
-                parameters.iter().any(|own| own.name == name && !own.secret).then(|| "1".to_string())
-            };
-            let with_examples = |text: &str| {
-                measures::with_numbers(&measures::in_condition(text), example).unwrap_or_default()
-            };
-            let takes_numbers = |text: &String| with_examples(text) != measures::in_condition(text);
-            let checked =
-                |text: &String| if takes_numbers(text) { with_examples(text) } else { text.clone() };
-            check_condition("/verify", &checked(&expression))?;
+            check_condition("/verify", &text_to_check(&expression, parameters))?;
             if let Some(requests) = &self.requests {
-                check_requests(&checked(requests))?;
+                check_requests(&text_to_check(requests, parameters))?;
             }
             let mut conditions = self.verify.iter().chain(&self.requests);
             ActionKind::Verify(VerifyAction {
                 expression,
-                takes_numbers: conditions.clone().any(takes_numbers),
+                takes_numbers: conditions.clone().any(|condition| takes_numbers(condition, parameters)),
                 names_measures: conditions.any(|condition| measures::in_condition(condition) != *condition),
                 hold: self.hold.map_or(Duration::ZERO, Into::into),
                 is_strict: self.strict,
@@ -157,14 +147,9 @@ impl Step {
     fn script_action(&self, script: rscaler_model::Value) -> Action {
         let user = if let Some(Sudo::User(user)) = &self.sudo { Some(user.clone()) } else { None };
         let sudo = user.is_some() || self.sudo == Some(Sudo::Root(true));
-        let parameter = |(name, value): (&String, &Argument)| Parameter {
-            name: name.clone(),
-            secret: !matches!(value, Argument::Text(_)),
-            ..Parameter::default()
-        };
         Action {
             timeout: SCRIPT_TIMEOUT,
-            parameters: self.with.iter().map(parameter).collect(),
+            parameters: self.with.iter().map(parameter_for).collect(),
             script: ScriptOptions { is_inline: true, user, has_secret_result: false },
             ..Action::of(ActionKind::Command(CommandAction { sudo, ..CommandAction::of(script) }))
         }
@@ -192,6 +177,34 @@ impl Step {
             _ => Step::default(),
         }
     }
+}
+
+/// Returns the condition as it is validated. The values of parameters are known only when a run starts, so examples replace them.
+fn text_to_check(condition: &str, parameters: &[crate::Parameter]) -> String {
+    if takes_numbers(condition, parameters) {
+        with_examples(condition, parameters)
+    } else {
+        condition.to_string()
+    }
+}
+
+fn takes_numbers(condition: &str, parameters: &[crate::Parameter]) -> bool {
+    with_examples(condition, parameters) != measures::in_condition(condition)
+}
+
+/// Puts `1` in place of each parameter that is not secret. Any number shows whether the rest is valid.
+fn with_examples(condition: &str, parameters: &[crate::Parameter]) -> String {
+    let filled = measures::with_numbers(&measures::in_condition(condition), |name| {
+        parameters
+            .iter()
+            .any(|parameter| parameter.name == name && !parameter.secret)
+            .then(|| "1".to_string())
+    });
+    filled.unwrap_or_default()
+}
+
+fn parameter_for((name, value): (&String, &Argument)) -> Parameter {
+    Parameter { name: name.clone(), secret: !matches!(value, Argument::Text(_)), ..Parameter::default() }
 }
 
 fn check_condition(pointer: &str, expression: &str) -> Result<(), FieldError> {

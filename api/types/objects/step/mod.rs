@@ -191,12 +191,14 @@ impl Step {
         steps: Vec<Step>,
         parameters: &[Parameter],
     ) -> Result<Vec<rscaler_model::Step>, Vec<FieldError>> {
-        let convert = |(position, step): (usize, Step)| {
-            step.convert(parameters).map_err(|error| {
+        let mut converted = Vec::new();
+        for (position, step) in steps.into_iter().enumerate() {
+            let step = step.convert(parameters).map_err(|error| {
                 vec![FieldError::new(format!("/steps/{position}{}", error.pointer), error.detail)]
-            })
-        };
-        steps.into_iter().enumerate().map(convert).collect()
+            })?;
+            converted.push(step);
+        }
+        Ok(converted)
     }
 
     fn convert(self, parameters: &[Parameter]) -> Result<rscaler_model::Step, FieldError> {

@@ -6,10 +6,11 @@ use rscaler_model::Name;
 use serde::de::{self, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use utoipa::openapi::RefOr;
-use utoipa::openapi::schema::{ObjectBuilder, OneOfBuilder, Schema, Type};
+use utoipa::openapi::schema::{ObjectBuilder, OneOfBuilder, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
 use crate::Span;
+use crate::documents::string_schema;
 use crate::documents::variants::same_variants;
 
 /// One comparison of a counter's value with a threshold.
@@ -152,12 +153,11 @@ impl<'de> Deserialize<'de> for NoData {
 
 impl PartialSchema for NoData {
     fn schema() -> RefOr<Schema> {
-        let text = || ObjectBuilder::new().schema_type(Type::String);
         OneOfBuilder::new()
-            .item(text().enum_values(Some(["ignore"])))
+            .item(string_schema().enum_values(Some(["ignore"])))
             .item(
                 ObjectBuilder::new()
-                    .property("fire_after", text().examples([serde_json::json!("3m")]))
+                    .property("fire_after", string_schema().examples([serde_json::json!("3m")]))
                     .required("fire_after"),
             )
             .default(Some(serde_json::json!("ignore")))

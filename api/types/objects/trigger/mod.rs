@@ -197,12 +197,6 @@ impl Document for Trigger {
         let usual_wait = usual_group_wait(&trigger.source, trigger.per, &notify.depends_on);
         let (job, with) = show_call(trigger.job.as_ref());
         let rule = expression.map(|expression| &expression.rule);
-        let unless_zero = |time: Option<Duration>| time.filter(|time| !time.is_zero()).map(Span::from);
-        let give_up = |give_up: rscaler_model::GiveUp| GiveUp {
-            after: give_up.after,
-            within: give_up.within.into(),
-            per_node: give_up.is_per_node,
-        };
         Trigger {
             expr: rule.map(|rule| rule.expr.clone()),
             clusters: expression.map(|expression| show_clusters(&expression.clusters)),
@@ -226,7 +220,7 @@ impl Document for Trigger {
             job,
             with,
             at_once: trigger.at_once,
-            give_up: trigger.give_up.map(give_up),
+            give_up: trigger.give_up.map(show_give_up),
             notify: notify.to.clone(),
             group_wait: Some(notify.group_wait.into()).filter(|wait| *wait != usual_wait),
             repeat: notify.repeat.map(Into::into),
@@ -245,6 +239,14 @@ impl Document for Trigger {
         }
         template_errors("labels", labels).collect()
     }
+}
+
+fn unless_zero(time: Option<Duration>) -> Option<Span> {
+    time.filter(|time| !time.is_zero()).map(Span::from)
+}
+
+fn show_give_up(give_up: rscaler_model::GiveUp) -> GiveUp {
+    GiveUp { after: give_up.after, within: give_up.within.into(), per_node: give_up.is_per_node }
 }
 
 fn template_errors(field: &str, texts: &BTreeMap<String, String>) -> impl Iterator<Item = FieldError> {
@@ -281,11 +283,6 @@ impl TryFrom<Trigger> for rscaler_model::Trigger {
             (source, steps) => return Err(source.err().into_iter().chain(steps.err()).flatten().collect()),
         };
         let usual_wait = usual_group_wait(&source, per, &trigger.depends_on);
-        let give_up = |give_up: GiveUp| rscaler_model::GiveUp {
-            after: give_up.after,
-            within: give_up.within.into(),
-            is_per_node: give_up.per_node,
-        };
         Ok(rscaler_model::Trigger {
             source,
             hold: trigger.hold.into(),
@@ -295,7 +292,7 @@ impl TryFrom<Trigger> for rscaler_model::Trigger {
             job: convert_call(trigger.job, trigger.with, &steps)?,
             steps,
             at_once: trigger.at_once,
-            give_up: trigger.give_up.map(give_up),
+            give_up: trigger.give_up.map(convert_give_up),
             notify: Notify {
                 to: trigger.notify,
                 group_wait: trigger.group_wait.unwrap_or(usual_wait).into(),
@@ -308,6 +305,14 @@ impl TryFrom<Trigger> for rscaler_model::Trigger {
                 flapping: trigger.flapping.unwrap_or(FLAPPING),
             },
         })
+    }
+}
+
+fn convert_give_up(give_up: GiveUp) -> rscaler_model::GiveUp {
+    rscaler_model::GiveUp {
+        after: give_up.after,
+        within: give_up.within.into(),
+        is_per_node: give_up.per_node,
     }
 }
 
@@ -354,9 +359,6 @@ impl Trigger {
             return Per::Series;
         }
         let is_each = self.aggregate.unwrap_or_default() == Aggregate::Each;
-        let acts_where_it_fired = |step: &Step| {
-            matches!(step.target, Some(StepTarget::Fixed(Target::FiringNode | Target::OtherNodes)))
-        };
         let is_about_hosts =
             self.steps.is_empty() || self.steps.iter().any(|step| step.evidence || acts_where_it_fired(step));
         if is_each && is_about_hosts { Per::Node } else { Per::Trigger }
@@ -394,6 +396,10 @@ impl Trigger {
         };
         if errors.is_empty() { Ok(expression) } else { Err(errors) }
     }
+}
+
+fn acts_where_it_fired(step: &Step) -> bool {
+    matches!(step.target, Some(StepTarget::Fixed(Target::FiringNode | Target::OtherNodes)))
 }
 
 #[cfg(test)]
