@@ -51,7 +51,8 @@ pub(crate) struct Bucket {
 
 impl Bucket {
     pub(crate) fn new(handle: &Handle, plan: &Name, bucket: &BackupBucket) -> anyhow::Result<Bucket> {
-        let open = |it| rscaler_inventory::credential(handle, Kind::BackupPlan, plan, "credentials", it);
+        let open =
+            |secret| rscaler_inventory::credential(handle, Kind::BackupPlan, plan, "credentials", secret);
         let credentials = bucket.credentials.as_ref().map(open).transpose()?;
         let ca = bucket.ca.as_ref().map(|ca| rscaler_inventory::bytes(handle, ca, |_| ())).transpose()?;
         Bucket::reached_with(bucket, credentials, ca.as_deref())
@@ -60,7 +61,7 @@ impl Bucket {
     /// The bucket of this name, as AWS's variables in the environment say to reach it.
     pub(crate) fn of_environment(name: &str) -> anyhow::Result<Bucket> {
         let variable = |names: &[&str]| {
-            names.iter().find_map(|name| std::env::var(name).ok().filter(|it| !it.is_empty()))
+            names.iter().find_map(|name| std::env::var(name).ok().filter(|text| !text.is_empty()))
         };
         let bucket = BackupBucket {
             name: name.to_string(),
@@ -318,7 +319,7 @@ fn elements(answer: &str, name: &str) -> Vec<String> {
 /// Whether the same request may succeed later.
 fn may_pass(status: StatusCode, answer: &str) -> bool {
     let codes = elements(answer, "Code");
-    let has_code = |code: &str| codes.iter().any(|it| it == code);
+    let has_code = |code: &str| codes.iter().any(|found| found == code);
     status.is_server_error()
         || status == StatusCode::TOO_MANY_REQUESTS
         || ["RequestTimeout", "InternalError", "SlowDown"].into_iter().any(has_code)

@@ -231,7 +231,7 @@ mod tests {
         fn files(&self) -> Vec<String> {
             let entries = std::fs::read_dir(self.dir.path()).unwrap();
             let mut names: Vec<_> =
-                entries.map(|it| it.unwrap().file_name().into_string().unwrap()).collect();
+                entries.map(|file| file.unwrap().file_name().into_string().unwrap()).collect();
             names.sort();
             names
         }

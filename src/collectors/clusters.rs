@@ -120,7 +120,9 @@ impl Clusters {
     }
 
     fn begin_due(&mut self, now_ms: i64, may_read: bool) {
-        for ((_, cluster), scheduled) in self.own.iter_mut().filter(|(_, it)| it.due_ms <= now_ms) {
+        for ((_, cluster), scheduled) in
+            self.own.iter_mut().filter(|(_, scheduled)| scheduled.due_ms <= now_ms)
+        {
             let is_early = std::mem::take(&mut scheduled.is_early);
             let tick = Timestamp(if is_early { now_ms } else { scheduled.cadence.last_due(now_ms) });
             scheduled.due_ms = scheduled.cadence.next_due(now_ms);
@@ -142,7 +144,10 @@ impl Clusters {
 /// Whether a counter or its cluster was made or changed within the last minute.
 fn is_new(state: &State, (counter, cluster): &(Name, Name), now_ms: i64) -> bool {
     let objects = [state.object(Kind::Counter, counter), state.object(Kind::Cluster, cluster)];
-    objects.into_iter().flatten().any(|it| Timestamp(now_ms).since(it.meta.updated) < Duration::from_secs(60))
+    objects
+        .into_iter()
+        .flatten()
+        .any(|object| Timestamp(now_ms).since(object.meta.updated) < Duration::from_secs(60))
 }
 
 /// Whether a site's last reading has failed, and some peer is unfit to read it.
@@ -242,8 +247,10 @@ async fn read_and_store(reader: &Reader, metrics: &Metrics, job: &Arc<Job>, clus
     }
     metrics.checks.inc();
     metrics.checks_failed.inc_by(u64::from(trouble.is_some()));
-    let rows: Vec<_> =
-        measured.into_iter().map(|(place, it)| (place, Sample::new(&job.counter, tick, it))).collect();
+    let rows: Vec<_> = measured
+        .into_iter()
+        .map(|(place, measured)| (place, Sample::new(&job.counter, tick, measured)))
+        .collect();
     let full = store(handle, metrics, &rows, Pace::NextTick).await;
     let failure = trouble.or(full);
     if handle.read(|state| is_news(state, &job.counter, cluster, failure.is_some())) {

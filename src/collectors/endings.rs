@@ -93,7 +93,7 @@ impl Completeness {
         let (is_whole, skipped_intervals) = match &job.definition.source {
             // A plugin that can't reach its service prints no values.
             CounterSource::Ssh(script) if script.parse == Parse::Nagios => {
-                (read.output.as_ref().is_some_and(|it| it.exit_code == Some(0)), 0)
+                (read.output.as_ref().is_some_and(|output| output.exit_code == Some(0)), 0)
             }
             // A rate needs two readings of the same JVM.
             CounterSource::Jmx(jmx) if jmx.rate => (has_values, 3),
@@ -114,7 +114,7 @@ impl Completeness {
             instance.strip_prefix(path).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
         };
         let jvm = store.key(id).and_then(|key| key.jvm.as_deref());
-        (self.is_whole || self.whole_jvms.iter().any(|it| Some(it.as_str()) == jvm))
+        (self.is_whole || self.whole_jvms.iter().any(|whole_jvm| Some(whole_jvm.as_str()) == jvm))
             && !self.nulls.iter().any(is_null)
             && store.latest(id).is_none_or(|(at, _)| at < self.quiet_since_ms)
     }

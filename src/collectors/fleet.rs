@@ -310,7 +310,8 @@ impl Fleet {
     /// Makes counters due now. A reading that is running is not repeated.
     fn read_now(&mut self, name: &Name, selection: &Selection) {
         let Some(node) = self.nodes.get_mut(name) else { return };
-        let is_logged_out = node.counters.values().any(|it| it.log.failing().is_some_and(is_of_login));
+        let is_logged_out =
+            node.counters.values().any(|scheduled| scheduled.log.failing().is_some_and(is_of_login));
         if is_logged_out && *selection != Selection::Missed {
             // A person's request does not wait for the pause after a failed login.
             self.reader.pool.reconnect(name.as_str());
@@ -378,9 +379,9 @@ impl Fleet {
                 for (name, node) in &self.nodes {
                     let is_affected = match kind {
                         Kind::SshProfile => {
-                            state.node(name).is_some_and(|it| it.ssh_profile.as_ref() == Some(object))
+                            state.node(name).is_some_and(|node| node.ssh_profile.as_ref() == Some(object))
                         }
-                        Kind::JvmProfile => state.node(name).is_some_and(|it| it.jvms.contains(object)),
+                        Kind::JvmProfile => state.node(name).is_some_and(|node| node.jvms.contains(object)),
                         Kind::Counter => node.counters.contains_key(object),
                         _ => false,
                     };
@@ -404,10 +405,13 @@ impl Fleet {
                 let earlier = std::mem::replace(&mut node.named, named);
                 let is_changed = |entry: &&NamedServer| {
                     earlier.contains(entry) != node.named.contains(entry)
-                        || entry.password.iter().any(|it| edited.contains(&(Kind::Secret, it.clone())))
+                        || entry
+                            .password
+                            .iter()
+                            .any(|secret| edited.contains(&(Kind::Secret, secret.clone())))
                 };
                 let changed = earlier.iter().chain(&node.named).filter(is_changed);
-                let packs: BTreeSet<&str> = changed.map(|it| it.pack.as_str()).collect();
+                let packs: BTreeSet<&str> = changed.map(|server| server.pack.as_str()).collect();
                 for (counter, watched) in &mut node.counters {
                     if servers::pack_of(state, counter).is_some_and(|pack| packs.contains(pack)) {
                         watched.is_outdated = watched.in_flight;
@@ -484,8 +488,9 @@ impl Fleet {
         let Some(node) = self.nodes.get_mut(&name) else { return };
         let now = self.began.elapsed();
         let epoch = node.epoch;
-        let mut rows =
-            Vec::with_capacity(ended.iter().flat_map(|it| &it.outcome).map(ReadResult::value_count).sum());
+        let mut rows = Vec::with_capacity(
+            ended.iter().flat_map(|ended| &ended.outcome).map(ReadResult::value_count).sum(),
+        );
         let mut reports = Vec::new();
         let mut has_returned = false;
         let mut outdated = Vec::new();
@@ -583,7 +588,7 @@ fn newest_samples<'a>(
 
 /// Whether a counter has not been read on a node since it was made or changed.
 fn awaits_first_reading(state: &State, node: &Name, counter: &Name) -> bool {
-    let changed = state.object(Kind::Counter, counter).map(|it| it.meta.updated);
+    let changed = state.object(Kind::Counter, counter).map(|object| object.meta.updated);
     let checked = state.checks_of(node).find(|(of, _)| *of == counter).map(|(_, check)| check.last);
     checked.map_or_else(
         || state.series().of_counter_on(counter.as_str(), node.as_str()).is_empty(),

@@ -30,6 +30,7 @@ pub(super) fn forward(reader: &Reader, place: &str, job: &Job, tick: Timestamp, 
     forwarder.end_missing(&job.counter, Source { node, cluster, target: "" }, job.interval, &mut batch);
     route.send(&batch);
     for measured in read.result.iter_mut().chain([&mut read.report]) {
-        measured.retain(|it| it.own_labels.as_deref().is_none_or(|set| route.keeps(read_set(set).0)));
+        measured
+            .retain(|measured| measured.own_labels.as_deref().is_none_or(|set| route.keeps(read_set(set).0)));
     }
 }

@@ -99,7 +99,7 @@ impl Sample {
             .into_iter()
             .flatten()
             .filter(|_| self.id.is_none())
-            .map(|it| it.len())
+            .map(|labels| labels.len())
             .sum()
     }
 }
@@ -212,8 +212,11 @@ impl Queue {
         let mut reports = 0;
         let mut bytes = 0;
         while *turns_left > 0 {
-            let next_rows =
-                self.turns.front().and_then(|node| self.nodes.get(node)).map_or(0, |it| it.rows.len());
+            let next_rows = self
+                .turns
+                .front()
+                .and_then(|node| self.nodes.get(node))
+                .map_or(0, |waiting| waiting.rows.len());
             let has_room = rows == 0 || rows + next_rows <= SampleBatch::ROWS_MAX;
             let is_full = |reports, bytes| reports == Collected::REPORTS_MAX || bytes >= REPORT_BYTES_MAX;
             if !has_room || *key_bytes_left == 0 || is_full(reports, bytes) {
@@ -496,7 +499,7 @@ mod tests {
     }
 
     fn sizes(batches: &[Batch]) -> Vec<Vec<usize>> {
-        batches.iter().map(|batch| batch.iter().map(|(_, it)| it.rows.len()).collect()).collect()
+        batches.iter().map(|batch| batch.iter().map(|(_, reading)| reading.rows.len()).collect()).collect()
     }
 
     #[test]
@@ -537,7 +540,7 @@ mod tests {
             let end = std::iter::repeat_n((0, 0, Some([true; IN_FLIGHT_MAX])), 12);
             for (node, count, succeeds) in steps.into_iter().chain(end) {
                 let batches = if succeeds.is_some() { queue.take() } else { Vec::new() };
-                prop_assert!(sizes(&batches).iter().all(|it| it.iter().sum::<usize>() <= SampleBatch::ROWS_MAX));
+                prop_assert!(sizes(&batches).iter().all(|batch| batch.iter().sum::<usize>() <= SampleBatch::ROWS_MAX));
                 let from = added[usize::from(node)];
                 queue.add(samples(node, from..from + count));
                 added[usize::from(node)] += count;

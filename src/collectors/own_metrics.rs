@@ -47,8 +47,10 @@ pub async fn store_own_metrics(
                 exporters::read_own(&job, &counter, &peer, Instant::now(), &render())
             });
             measured.extend(read.await.into_iter().flat_map(ReadResult::into_measured));
-            let rows: Vec<_> =
-                measured.into_iter().map(|it| (Arc::from(""), Sample::new(&name, tick, it))).collect();
+            let rows: Vec<_> = measured
+                .into_iter()
+                .map(|measured| (Arc::from(""), Sample::new(&name, tick, measured)))
+                .collect();
             if let Some(quota) = clusters::store(&handle, &metrics, &rows, clusters::Pace::NextTick).await {
                 debug!(counter = %name, quota, "some of this peer's own metrics are not stored");
             }
@@ -59,8 +61,10 @@ pub async fn store_own_metrics(
 /// The counters whose time has come, each with that time. All peers use the same, so that their series can be compared.
 fn due(state: &State, since: Timestamp, now: Timestamp) -> Vec<(Name, Counter, Timestamp)> {
     let due = state.objects_of(Kind::Counter).filter_map(|(name, object)| {
-        let counter =
-            object.spec.get::<Counter>().filter(|it| matches!(it.source, CounterSource::Peers(_)))?;
+        let counter = object
+            .spec
+            .get::<Counter>()
+            .filter(|counter| matches!(counter.source, CounterSource::Peers(_)))?;
         let tick = Timestamp(Cadence::new(counter.interval, name.as_str()).last_due(now.0));
         (tick > since).then(|| (name.clone(), counter.clone(), tick))
     });

@@ -129,7 +129,7 @@ impl Job {
     pub(super) fn is_current(&self, state: &State) -> bool {
         state
             .object(Kind::Counter, &self.counter)
-            .is_some_and(|it| (it.meta.uid, it.meta.version) == self.origin)
+            .is_some_and(|object| (object.meta.uid, object.meta.version) == self.origin)
     }
 
     /// Whether `other` is the same version of the same counter.

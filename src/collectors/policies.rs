@@ -67,7 +67,8 @@ pub(super) async fn run(handle: Handle, lease: Lease, stop: CancellationToken) {
 fn own_policies(state: &State, handle: &Handle) -> BTreeMap<Name, Expressions> {
     let peers: Vec<_> = state.sessions().map(|(peer, _)| peer).collect();
     let own = state.objects_of(Kind::Cluster).filter_map(|(cluster, _)| {
-        let expressions = state.expressions_of(cluster).filter(|it| !it.texts.is_empty())?;
+        let expressions =
+            state.expressions_of(cluster).filter(|expressions| !expressions.texts.is_empty())?;
         // Peers of earlier releases share out policies by their names.
         let name = state.policy_of(cluster).map_or(cluster, |(policy, _)| policy);
         (responsible_peer(&peers, name.as_str()) == Some(handle.local()))

@@ -127,8 +127,9 @@ pub(super) fn evaluate(
     results.unmatched = querier.unmatched().map(String::from);
     let mut counts = BTreeMap::<Arc<str>, usize>::new();
     for some in found.chunks(AT_ONCE) {
-        let places: Vec<_> = handle
-            .read(|state| some.iter().map(|(it, _)| place(state, &job.definition, cluster, it)).collect());
+        let places: Vec<_> = handle.read(|state| {
+            some.iter().map(|(labels, _)| place(state, &job.definition, cluster, labels)).collect()
+        });
         for ((labels, value), place) in some.iter().zip(places) {
             let Some(place) = place else { continue };
             let count = counts.entry(Arc::clone(&place)).or_default();
@@ -156,7 +157,7 @@ pub(super) fn evaluate(
         let lag_ms = job.interval_ms().max(job.timeout.as_millis() as i64);
         let found = querier
             .find_unmeasured(&query.inputs(), (tick.0, lag_ms), &vanished)
-            .map_err(|it| it.to_string())?;
+            .map_err(|error| error.to_string())?;
         results.unmeasured =
             ids.into_iter().zip(found).filter_map(|(id, missing)| missing.map(|_| id)).collect();
         // A sum over some of its series would pass for a recovery.

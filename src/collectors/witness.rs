@@ -169,8 +169,9 @@ impl Witness {
             return;
         }
         self.hurried_at = Instant::now();
-        let waiting = self.routes.values_mut().filter(|it| it.is_urgent() && it.running.is_none());
-        if let Some(next) = waiting.min_by_key(|it| it.due) {
+        let waiting =
+            self.routes.values_mut().filter(|progress| progress.is_urgent() && progress.running.is_none());
+        if let Some(next) = waiting.min_by_key(|progress| progress.due) {
             next.due = self.hurried_at;
         }
     }
@@ -178,14 +179,17 @@ impl Witness {
     /// The most urgent come last: an alert may depend on a first opinion, but not on a repetition.
     fn due_routes(&self) -> Vec<Route> {
         let now = Instant::now();
-        let mut due: Vec<_> =
-            self.routes.iter().filter(|(_, it)| it.running.is_none() && it.due <= now).collect();
-        due.sort_by_key(|(_, it)| {
+        let mut due: Vec<_> = self
+            .routes
+            .iter()
+            .filter(|(_, progress)| progress.running.is_none() && progress.due <= now)
+            .collect();
+        due.sort_by_key(|(_, progress)| {
             (
-                duty(&it.view).is_cross_check(),
-                !it.view.is_contradicted,
-                it.attempts > 0 || it.view.own.is_some(),
-                it.due,
+                duty(&progress.view).is_cross_check(),
+                !progress.view.is_contradicted,
+                progress.attempts > 0 || progress.view.own.is_some(),
+                progress.due,
             )
         });
         due.into_iter().rev().map(|(route, _)| route.clone()).collect()
@@ -211,7 +215,10 @@ impl Witness {
     }
 
     fn take_answer(&mut self, id: Id, route: Route, answer: Answer) {
-        let Some(progress) = self.routes.get_mut(&route).filter(|it| it.running == Some(id)) else { return };
+        let Some(progress) = self.routes.get_mut(&route).filter(|progress| progress.running == Some(id))
+        else {
+            return;
+        };
         debug!(?route, ?answer, "a route was tried");
         let may_change_alert = answer == Answer::Failure || progress.view.is_voted_on;
         let pause_max = if may_change_alert { PAUSE_AFTER_FAILURE_MAX } else { PAUSE_AFTER_ANSWER_MAX };
@@ -233,7 +240,7 @@ impl Witness {
             self.unsent.push((route, opinion));
         }
         if may_be_network {
-            for other in self.routes.values_mut().filter(|it| it.is_urgent()) {
+            for other in self.routes.values_mut().filter(|progress| progress.is_urgent()) {
                 other.due = Instant::now();
                 other.has_failed = false;
             }
@@ -273,7 +280,7 @@ async fn report(handle: &Handle, opinions: &[(Route, Option<Opinion>)]) {
 /// Here and below, `None` means an unclear answer.
 async fn try_login(reader: &Reader, host: &Name) -> Option<Answer> {
     let endpoint = reader.targets.endpoint(host).ok()?;
-    let runs_scripts = reader.handle.read(|state| state.node(host).is_some_and(|it| it.runs_scripts()));
+    let runs_scripts = reader.handle.read(|state| state.node(host).is_some_and(|node| node.runs_scripts()));
     let login = async {
         let connection = reader.pool.connection(host.as_str(), &endpoint, Urgency::Now).await?;
         if !runs_scripts {
@@ -288,7 +295,7 @@ async fn try_login(reader: &Reader, host: &Name) -> Option<Answer> {
     };
     let result = timeout(LOGIN_TIMEOUT, login).await;
     let local = reader.handle.local();
-    if reader.handle.read(|state| state.assignment(host).is_none_or(|it| it.peer != local)) {
+    if reader.handle.read(|state| state.assignment(host).is_none_or(|assignment| assignment.peer != local)) {
         reader.pool.release(host.as_str());
     }
     match result.ok()? {

@@ -41,7 +41,7 @@ impl Ec2 {
             target: instance.to_string(),
         });
         let mut wanted: Vec<Registration> = classic.collect();
-        let further = of_cluster.iter().filter(|it| !self.profile.target_groups.contains(it));
+        let further = of_cluster.iter().filter(|group| !self.profile.target_groups.contains(group));
         let groups: Vec<&String> = self.profile.target_groups.iter().chain(further).collect();
         for group in groups {
             if let Some(target) = self.target_in(group, instance).await? {

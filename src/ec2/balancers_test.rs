@@ -23,7 +23,10 @@ async fn each_kind_of_load_balancer_is_believed_only_when_it_has_decided() {
         panic!("it does not run")
     };
     let all = ec2.registrations(&id, &[]).await.unwrap();
-    assert_eq!(all.iter().map(|it| &it.target).collect::<Vec<_>>(), [&id, &id, &hostname]);
+    assert_eq!(
+        all.iter().map(|registration| &registration.target).collect::<Vec<_>>(),
+        [&id, &id, &hostname]
+    );
 
     let host = name("web-1");
     for registration in &all {

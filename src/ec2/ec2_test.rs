@@ -81,7 +81,9 @@ async fn a_restored_control_plane_sees_the_instances_of_each_of_its_owners() {
         ec2.owners = owners.iter().map(|owner| owner.to_string()).collect();
         launch(&ec2, new).await;
         let all = ec2.own_instances().await.unwrap();
-        BTreeSet::from_iter(all.iter().map(|it| format!("{} of {}", it.node, it.tags[CONTROL_PLANE])))
+        BTreeSet::from_iter(
+            all.iter().map(|instance| format!("{} of {}", instance.node, instance.tags[CONTROL_PLANE])),
+        )
     };
     owned(&["old"], "web-1").await;
     assert_eq!(Vec::from_iter(owned(&["new"], "web-2").await), ["web-2 of new"]);

@@ -83,7 +83,9 @@ impl Ec2 {
                 };
                 let states = answer.instance_states().iter();
                 Ok(Some(
-                    states.filter_map(|it| Some((it.instance_id()?.to_string(), of_member(it)))).collect(),
+                    states
+                        .filter_map(|member| Some((member.instance_id()?.to_string(), of_member(member))))
+                        .collect(),
                 ))
             }
             Balancer::TargetGroup(group) => {
@@ -94,8 +96,9 @@ impl Ec2 {
                     Err(error) => return refused(balancer, ids, error),
                 };
                 let all = answer.target_health_descriptions().iter();
-                let all = all
-                    .filter_map(|it| Some((it.target()?.id()?.to_string(), of_target(it.target_health()?))));
+                let all = all.filter_map(|description| {
+                    Some((description.target()?.id()?.to_string(), of_target(description.target_health()?)))
+                });
                 Ok(Some(all.collect()))
             }
         }

@@ -87,7 +87,9 @@ async fn a_request_has_the_form_that_ec2_accepts() {
     assert_eq!(sent(&cloud, "InstanceMarketOptions"), [""; 0]);
     let disk = sent(&cloud, "BlockDeviceMapping.1.Ebs.");
     assert!(
-        ["Iops=4000", "KmsKeyId=alias/web", "Throughput=250"].iter().all(|it| disk.contains(&it.to_string())),
+        ["Iops=4000", "KmsKeyId=alias/web", "Throughput=250"]
+            .iter()
+            .all(|setting| disk.contains(&setting.to_string())),
         "{disk:?}"
     );
     let spot = template(&cloud, "spot", &[("InstanceMarketOptions.MarketType", "spot")], &plain).await;

@@ -42,7 +42,9 @@ impl InUse {
     pub fn of<'a>(machines: impl Iterator<Item = &'a MachineFacts>) -> InUse {
         let mut in_use = InUse::default();
         for facts in machines {
-            in_use.balancers.extend(facts.registered.iter().flatten().map(|it| it.balancer.clone()));
+            in_use
+                .balancers
+                .extend(facts.registered.iter().flatten().map(|registration| registration.balancer.clone()));
             in_use.has_spot |= facts.choice.as_ref().is_some_and(|choice| choice.spot);
         }
         in_use

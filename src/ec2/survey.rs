@@ -159,14 +159,14 @@ impl Ec2 {
 fn impairment(status: &InstanceStatus) -> Option<&'static str> {
     let checks = [
         (
-            status.system_status().and_then(|it| it.status()),
+            status.system_status().and_then(|summary| summary.status()),
             "EC2's system status check of the instance fails",
         ),
         (
-            status.instance_status().and_then(|it| it.status()),
+            status.instance_status().and_then(|summary| summary.status()),
             "EC2's instance status check fails: the operating system does not answer",
         ),
-        (status.attached_ebs_status().and_then(|it| it.status()), "EC2's check of its disks fails"),
+        (status.attached_ebs_status().and_then(|summary| summary.status()), "EC2's check of its disks fails"),
     ];
     checks.into_iter().find(|(result, _)| *result == Some(&SummaryStatus::Impaired)).map(|(_, why)| why)
 }

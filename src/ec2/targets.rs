@@ -83,15 +83,19 @@ impl Ec2 {
         observed: &mut Observed,
     ) -> Result<Departed, ProviderError> {
         let mut is_in_standby = false;
-        if let Some(name) = withdrawals.instances.get(id).and_then(|it| it.standby_in.as_ref())
+        if let Some(name) =
+            withdrawals.instances.get(id).and_then(|withdrawal| withdrawal.standby_in.as_ref())
             && let Some(group) = self.auto_scaling_group(name).await?
         {
             is_in_standby = matches!(lifecycle(&group, id), Lifecycle::EnteringStandby | Lifecycle::Standby);
             observed.groups.entry(name.clone()).or_insert(Some(sizes(&group)));
         }
         // A group does not notice the end of an instance in standby.
-        let is_alive = self.instance(id).await?.is_some_and(|it| {
-            !matches!(state_of(&it), Some(InstanceStateName::ShuttingDown | InstanceStateName::Terminated))
+        let is_alive = self.instance(id).await?.is_some_and(|instance| {
+            !matches!(
+                state_of(&instance),
+                Some(InstanceStateName::ShuttingDown | InstanceStateName::Terminated)
+            )
         });
         if is_alive {
             return Ok(if is_in_standby { Departed::InStandby } else { Departed::Alive });
@@ -114,7 +118,7 @@ impl Ec2 {
         let mut reads = Vec::new();
         for host in hosts {
             observed.instances.insert(host.instance.clone(), Instance::default());
-            if !host.is_machine || host.memberships.iter().any(|it| it.target.is_none()) {
+            if !host.is_machine || host.memberships.iter().any(|membership| membership.target.is_none()) {
                 asked.push(host);
                 reads.push(self.known_instance(&host.instance));
             }
@@ -172,10 +176,11 @@ impl Ec2 {
         let kind = self.target_kind(arn).await?;
         let listed = self.targets_by_port(arn).await?;
         for Member { host, membership } in members {
-            let address = described.get(&host.instance).and_then(|it| it.private_ip_address.clone());
+            let address =
+                described.get(&host.instance).and_then(|instance| instance.private_ip_address.clone());
             // `kind` is a guess if the credentials may not describe the target group.
             let is_address_listed =
-                listed.as_ref().zip(address.as_ref()).is_some_and(|(all, it)| all.contains_key(it));
+                listed.as_ref().zip(address.as_ref()).is_some_and(|(all, address)| all.contains_key(address));
             let target = match &membership.target {
                 Some(stored) if host.is_machine => Some(stored.clone()),
                 _ if kind == TargetKind::Address || is_address_listed => address,
@@ -205,7 +210,7 @@ impl Ec2 {
         members: &[Member<'_>],
         observed: &mut Observed,
     ) -> Result<(), ProviderError> {
-        let ids = members.iter().filter_map(|it| it.membership.target.clone()).collect();
+        let ids = members.iter().filter_map(|member| member.membership.target.clone()).collect();
         // Many runs may wait for one machine each, and `standing` lets them share requests.
         let states = if members.len() > 1 { self.standings(balancer, ids).await? } else { None };
         for Member { host, membership } in members {
@@ -228,7 +233,7 @@ impl Ec2 {
 
     async fn read_groups(&self, withdrawals: &Withdrawals, described: &Described, observed: &mut Observed) {
         let mut names: BTreeSet<String> =
-            observed.instances.values().filter_map(|it| it.group.clone()).collect();
+            observed.instances.values().filter_map(|instance| instance.group.clone()).collect();
         names.extend(withdrawals.minimums.keys().chain(withdrawals.maximums.keys()).cloned());
         names.extend(withdrawals.history.replaceable.keys().cloned());
         for name in names {

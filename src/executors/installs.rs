@@ -180,7 +180,8 @@ fn try_lock(target: &Path) -> io::Result<Option<File>> {
 }
 
 fn is_at(file: &File, path: &Path) -> bool {
-    let identity = |known: io::Result<fs::Metadata>| known.ok().map(|it| (it.dev(), it.ino()));
+    let identity =
+        |known: io::Result<fs::Metadata>| known.ok().map(|metadata| (metadata.dev(), metadata.ino()));
     identity(file.metadata()).is_some_and(|own| Some(own) == identity(path.metadata()))
 }
 
@@ -238,12 +239,15 @@ mod tests {
         let script = File::open(&used).unwrap();
         script.lock_shared().unwrap();
         delete_unused(cache);
-        assert_eq!([&old, &used, &interrupted, &unfinished].map(|it| left(cache, it)), [0, 3, 0, 2]);
-        assert!(recent.iter().all(|it| left(cache, it) == 3));
+        assert_eq!(
+            [&old, &used, &interrupted, &unfinished].map(|install| left(cache, install)),
+            [0, 3, 0, 2]
+        );
+        assert!(recent.iter().all(|install| left(cache, install) == 3));
 
         let large = add(cache, "large", Some(HOUR / 2), BYTES_MAX + 1);
         delete_unused(cache);
-        assert_eq!([&large, &recent[0], &used].map(|it| left(cache, it)), [3, 0, 3]);
+        assert_eq!([&large, &recent[0], &used].map(|install| left(cache, install)), [3, 0, 3]);
     }
 
     #[test]

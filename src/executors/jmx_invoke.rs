@@ -33,7 +33,7 @@ impl JmxInvokeExecutor {
             (Some(jvm), _) => Err(format!("host `{node}` has no JVM `{jvm}`")),
             (None, [one]) => Ok(one.clone()),
             (None, []) => Err(format!("host `{node}` has no JVM")),
-            (None, several) if let Some(jvm) = several.iter().find(|it| Some(it.as_str()) == of_alert) => {
+            (None, several) if let Some(jvm) = several.iter().find(|jvm| Some(jvm.as_str()) == of_alert) => {
                 Ok(jvm.clone())
             }
             (None, several) => {

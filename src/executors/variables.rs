@@ -56,7 +56,10 @@ fn check_required_results(
 ) -> Result<(), String> {
     let task = &work.task;
     let open = Vec::from_iter(
-        work.action.parameters.iter().filter(|it| it.is_needed() && !given.contains_key(&it.name)),
+        work.action
+            .parameters
+            .iter()
+            .filter(|parameter| parameter.is_needed() && !given.contains_key(&parameter.name)),
     );
     if open.is_empty() {
         return Ok(());
@@ -99,7 +102,9 @@ impl ResultRules {
             runs_without_results: !is_job
                 && matches!(when, Some(When::Failed | When::Always))
                 && !handle.read(|state| rscaler_state::has_unusable_result(state, task)),
-            defaults: parameters.filter_map(|it| Some((it.name.clone(), it.default.clone()?))).collect(),
+            defaults: parameters
+                .filter_map(|parameter| Some((parameter.name.clone(), parameter.default.clone()?)))
+                .collect(),
         }
     }
 

@@ -84,7 +84,7 @@ impl VerifyExecutor {
         let given = Variables::of(&self.handle, work)?.parameters;
         let results = self.handle.read(|state| state.results_on(&work.task, Some(node)))?;
         let value_of = |name: &str| {
-            let is_parameter = work.action.parameters.iter().any(|it| it.name == name);
+            let is_parameter = work.action.parameters.iter().any(|parameter| parameter.name == name);
             let missing = || is_parameter.then(|| Err(format!("parameter `{name}` has no value")));
             results.get(name).cloned().or_else(|| given.get(name).cloned().map(Ok)).or_else(missing)
         };
@@ -92,7 +92,7 @@ impl VerifyExecutor {
         for expression in std::iter::once(&mut verify.expression).chain(&mut verify.requests) {
             let plain =
                 measures::with_numbers(&measures::in_condition(expression), |name| value_of(name)?.ok())?;
-            *expression = rscaler_promql::with_values(&plain, value_of).map_err(|it| it.to_string())?;
+            *expression = rscaler_promql::with_values(&plain, value_of).map_err(|error| error.to_string())?;
         }
         Ok(verify)
     }

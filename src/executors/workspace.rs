@@ -169,7 +169,10 @@ impl Workspace {
         let root = copy.root.clone();
         let is_changed = move |path: &Path| {
             let state = |root: &Path| {
-                root.join(path).symlink_metadata().ok().map(|it| (it.len(), it.modified().ok()))
+                root.join(path)
+                    .symlink_metadata()
+                    .ok()
+                    .map(|metadata| (metadata.len(), metadata.modified().ok()))
             };
             !path.iter().any(|part| part == ".git" || part == "__pycache__") && state(&files) != state(&root)
         };

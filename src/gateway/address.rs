@@ -63,7 +63,7 @@ fn describe(found: Result<String, NotFound>, endpoint: &FindEndpoint) -> Value {
             // If this peer can't reach the node, the program is told so when it connects.
             let endpoint = endpoint(&name).ok();
             let endpoint = endpoint.as_deref();
-            json!({"name": name, "port": endpoint.map(|it| it.port), "user": endpoint.map(|it| &it.user)})
+            json!({"name": name, "port": endpoint.map(|endpoint| endpoint.port), "user": endpoint.map(|endpoint| &endpoint.user)})
         }
         Err(why) => json!({
             "error": why.to_string(),

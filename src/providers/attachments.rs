@@ -179,7 +179,9 @@ impl Round<'_> {
 
     fn is_still_wanted(&self, host: &Host) -> bool {
         let hosts = hosts_by_profile(self.handle).remove(&self.profile).unwrap_or_default();
-        hosts.iter().any(|it| it.name == host.name && it.instance == host.instance && it.want == host.want)
+        hosts.iter().any(|current| {
+            current.name == host.name && current.instance == host.instance && current.want == host.want
+        })
     }
 
     /// Adds an entry to the log only if the attachment is new.

@@ -117,7 +117,7 @@ async fn a_cordon_leaves_a_group_of_fixed_size_as_it_was_even_if_the_entry_is_re
     assert_eq!(site.round_after(30).await, Attachment::Attached);
     site.round().await;
     assert_eq!(site.sizes(), [3, 3, 3]);
-    assert!(site.group.state().lifecycles.values().all(|it| *it == "InService"));
+    assert!(site.group.state().lifecycles.values().all(|lifecycle| *lifecycle == "InService"));
     site.round().await;
     assert!(hosts_by_profile(&site.world.handle).is_empty());
 }
@@ -233,9 +233,9 @@ async fn a_missing_right_is_named_and_the_instance_is_not_deregistered_instead()
     site.group.state().forbidden = ["EnterStandby", "RegisterTargets"].into();
     let before = format!("{:?}", site.group.state());
     let findings = site.providers().check(&name("aws")).await.unwrap();
-    let missing = findings.iter().filter(|it| !it.ok);
+    let missing = findings.iter().filter(|finding| !finding.ok);
     assert_eq!(
-        Vec::from_iter(missing.map(|it| &it.what)),
+        Vec::from_iter(missing.map(|finding| &finding.what)),
         ["elasticloadbalancing:RegisterTargets", "autoscaling:EnterStandby"]
     );
     assert_eq!(format!("{:?}", site.group.state()), before, "the check changes nothing");

@@ -181,7 +181,7 @@ fn host_key_advice(state: &State, tag: &FollowedTag) -> Option<String> {
 fn launches_with(state: &State, profile: &Name) -> bool {
     let source = MachineSource::Ec2(profile.clone());
     let mut actions = state.objects_of(Kind::Action).filter_map(|(name, _)| state.action(name));
-    actions.any(|action| matches!(&action.kind, ActionKind::DeployNode(it) if it.source == source))
+    actions.any(|action| matches!(&action.kind, ActionKind::DeployNode(deploy) if deploy.source == source))
         || ownership::known_machines(state).any(|(_, machine)| machine.source == source)
 }
 

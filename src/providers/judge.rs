@@ -82,7 +82,7 @@ impl Doubts {
 /// Whether a host takes any address that the script `list` prints. If a person has given the host its address, it keeps a DNS name
 /// for good, and an IP address for as long as it is reachable.
 pub(super) fn follows_list(state: &State, node: &Name, source: &MachineSource) -> bool {
-    let has_ip = state.node(node).is_some_and(|it| it.hostname.parse::<IpAddr>().is_ok());
+    let has_ip = state.node(node).is_some_and(|host| host.hostname.parse::<IpAddr>().is_ok());
     matches!(source, MachineSource::Profile(_))
         && (ownership::has_listed_address(state, node) || has_ip && state.has_unreachable_check(node))
 }

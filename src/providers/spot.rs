@@ -77,8 +77,10 @@ fn spot_machines(state: &State) -> BTreeMap<MachineSource, Nodes> {
         };
         // Earlier releases did not note it, and a launch template can ask for spot by itself.
         let choice = state.machine_facts(node).and_then(|facts| facts.choice.as_ref());
-        let was_asked_for =
-            choice.map_or_else(|| state.profile_of(machine).is_some_and(|it| it.spot), |it| it.spot);
+        let was_asked_for = choice.map_or_else(
+            || state.profile_of(machine).is_some_and(|profile| profile.spot),
+            |choice| choice.spot,
+        );
         if was_asked_for || machine.details.ends_with(", spot") {
             sources.entry(machine.source.clone()).or_default().insert(instance.clone(), node.clone());
         }

@@ -110,7 +110,7 @@ impl Sweeper {
             if self.handle.read(|state| {
                 ownership::inquiries(state)
                     .get(&source)
-                    .is_some_and(|it| !it.is_answered && it.going_on.is_empty())
+                    .is_some_and(|inquiry| !inquiry.is_answered && inquiry.going_on.is_empty())
             }) {
                 continue;
             }
@@ -153,7 +153,7 @@ impl Sweeper {
         let sight_of = |machine: &Watched| survey.sights.get(&machine.instance);
         let known = watched
             .iter()
-            .filter(|it| matches!(sight_of(it), Some(Ok(it)) if it.state != InstanceState::Missing));
+            .filter(|machine| matches!(sight_of(machine), Some(Ok(observed)) if observed.state != InstanceState::Missing));
         let answering: BTreeSet<&str> = known.map(|machine| machine.zone.as_str()).collect();
         // Without the list, or if the profile has the credentials of another account now, an unknown machine may still run.
         let is_missing_gone = survey.own.as_ref().is_ok_and(|own| !own.is_empty() || !answering.is_empty());
@@ -269,7 +269,9 @@ fn orphans<'a, 'b>(
         tokens.extend(token.filter(|_| instance.is_none()));
     }
     own.iter()
-        .filter(|it| !instances.contains(it.instance.as_str()) && !tokens.contains(it.token.as_str()))
+        .filter(|machine| {
+            !instances.contains(machine.instance.as_str()) && !tokens.contains(machine.token.as_str())
+        })
         .collect()
 }
 
@@ -280,8 +282,9 @@ pub(super) fn every(period: Duration) -> Interval {
 }
 
 fn in_service(state: &State, source: &MachineSource) -> (Vec<Serving>, Vec<Watched>) {
-    let machines =
-        state.machines().filter(|(_, it)| it.source == *source && it.stage == MachineStage::InService);
+    let machines = state
+        .machines()
+        .filter(|(_, machine)| machine.source == *source && machine.stage == MachineStage::InService);
     let both = machines.filter_map(|(node, machine)| {
         let facts = state.machine_facts(node);
         let stored = Stored {
@@ -297,8 +300,10 @@ fn in_service(state: &State, source: &MachineSource) -> (Vec<Serving>, Vec<Watch
         };
         let is_reached = state.is_reached(node);
         let is_silent = !machine.unreached_by.is_empty();
-        let unseen =
-            facts.and_then(|facts| facts.waiting.as_ref()).map(|it| it.reason.clone()).unwrap_or_default();
+        let unseen = facts
+            .and_then(|facts| facts.waiting.as_ref())
+            .map(|waiting| waiting.reason.clone())
+            .unwrap_or_default();
         Some((Serving { node: node.clone(), stored, is_reached, is_silent, unseen }, watched))
     });
     both.unzip()

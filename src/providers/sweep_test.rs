@@ -110,7 +110,8 @@ async fn two_thousand_machines_need_few_requests_and_a_failed_zone_hides_only_it
     let watched: Vec<Watched> = cloud.crowd(2000).into_iter().map(watch).collect();
     cloud.set(Faults { buckets: true, ..Faults::default() });
     let requests = || {
-        ["DescribeInstances", "DescribeInstanceStatus", "DescribeTargetHealth"].map(|it| cloud.requests(it))
+        ["DescribeInstances", "DescribeInstanceStatus", "DescribeTargetHealth"]
+            .map(|action| cloud.requests(action))
     };
 
     let survey = ec2.survey(&watched).await;
@@ -139,7 +140,7 @@ async fn two_thousand_machines_need_few_requests_and_a_failed_zone_hides_only_it
     assert_eq!(survey.sights.values().flatten().count(), 6);
     // The first three do not answer, but only the first is in that zone. Without the list, the third can't count as gone.
     let serving: Vec<Serving> =
-        watched.iter().enumerate().map(|(at, it)| serving(&it.instance, at < 3)).collect();
+        watched.iter().enumerate().map(|(at, machine)| serving(&machine.instance, at < 3)).collect();
     survey.sights.insert(watched[2].instance.clone(), Ok(Sight::of(InstanceState::Missing)));
     let mut sweeper = sweeper(&world);
     let mut judge = |survey: &Survey| {

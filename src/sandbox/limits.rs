@@ -52,7 +52,9 @@ pub(super) enum Exceeded {
 
 impl Exceeded {
     pub(super) fn of_code(code: i32) -> Option<Exceeded> {
-        [Exceeded::Memory, Exceeded::Disk, Exceeded::FreeSpace].into_iter().find(|it| *it as i32 == code)
+        [Exceeded::Memory, Exceeded::Disk, Exceeded::FreeSpace]
+            .into_iter()
+            .find(|exceeded| *exceeded as i32 == code)
     }
 
     pub(super) fn reason(self) -> &'static str {
@@ -109,7 +111,7 @@ impl Meter {
     }
 
     fn check_memory(&self) -> Result<(), Exceeded> {
-        let used = |path| statvfs(path).map_or(0, |it| (it.f_blocks - it.f_bfree) * it.f_frsize);
+        let used = |path| statvfs(path).map_or(0, |stats| (stats.f_blocks - stats.f_bfree) * stats.f_frsize);
         let left = self.memory_max.saturating_sub(self.in_memory.iter().copied().map(used).sum());
         let processes = processes();
         // Forked processes share most of their pages. It takes long to find out how many, so that is done only if it matters.
@@ -142,7 +144,7 @@ impl Meter {
             return Ok(());
         }
         let disks: Vec<u64> =
-            self.directories.iter().filter_map(|it| Some(it.metadata().ok()?.dev())).collect();
+            self.directories.iter().filter_map(|directory| Some(directory.metadata().ok()?.dev())).collect();
         let bytes = size_of_files(self.directories.clone(), most)
             + size_of_unnamed(&processes(), |_, file| disks.contains(&file.dev()));
         self.counted = (Instant::now(), bytes, free);
@@ -151,7 +153,7 @@ impl Meter {
 }
 
 fn free_bytes(directories: &[PathBuf]) -> u64 {
-    let free = |path: &PathBuf| statvfs(path).ok().map(|it| it.f_bavail * it.f_frsize);
+    let free = |path: &PathBuf| statvfs(path).ok().map(|stats| stats.f_bavail * stats.f_frsize);
     directories.iter().filter_map(free).min().unwrap_or(u64::MAX)
 }
 

@@ -66,7 +66,9 @@ fn other_temporary_directory(data_dir: &Path) -> io::Result<PathBuf> {
 
 /// Like [`may_run_scripts`], with the settings of the peer and without warnings.
 pub fn is_allowed() -> bool {
-    SETTINGS.get().is_some_and(|it| it.allow_unconfined || !it.is_exposed && BEST.0 != Level::Partial)
+    SETTINGS
+        .get()
+        .is_some_and(|settings| settings.allow_unconfined || !settings.is_exposed && BEST.0 != Level::Partial)
 }
 
 /// How well a script is confined. If a part of its level fails, the script does not start.

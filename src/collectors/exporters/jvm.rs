@@ -95,14 +95,16 @@ impl Jvm {
         if metrics.samples.is_empty() {
             return Err(Fault::no_metrics(metrics.trouble));
         }
-        let started = metrics.samples.iter().find(|(labels, _)| labels.name() == START_TIME).map(|it| it.1);
+        let started =
+            metrics.samples.iter().find(|(labels, _)| labels.name() == START_TIME).map(|sample| sample.1);
         if let Some(started) = started.filter(|_| self.counter.filter.accepts(RUNTIME_INFO)) {
             metrics.samples.extend(runtimes.get(session, started).await.map(|labels| (labels, 1.0)));
         }
         match self.of_rules(session, job).await {
             Ok(mut more) => {
                 // A rule may give a built-in metric other labels, and a sum would then count it twice.
-                let replaced: HashSet<_> = more.metadata.iter().map(|it| it.metric.as_str()).collect();
+                let replaced: HashSet<_> =
+                    more.metadata.iter().map(|metadata| metadata.metric.as_str()).collect();
                 metrics.samples.retain(|(labels, _)| !replaced.contains(labels.name()));
                 metrics.samples.append(&mut more.samples);
                 (metrics.metadata, metrics.trouble) = (more.metadata, more.trouble.or(metrics.trouble));
@@ -142,7 +144,7 @@ impl Jvm {
             trouble.map(|why| JvmNote::warning(jvm.as_str(), &why).to_string()),
             &self.counter.filter,
         );
-        metadata.retain(|it| self.counter.filter.accepts(&it.metric));
+        metadata.retain(|metadata| self.counter.filter.accepts(&metadata.metric));
         exposed.scraped.metadata = metadata;
         exposed
     }
@@ -150,11 +152,13 @@ impl Jvm {
 
 impl Runtimes {
     async fn get(&self, session: &Session<'_>, started: f64) -> Option<Labels> {
-        let known = self.0.lock().get(session.jvm).filter(|(run, _)| *run == started).map(|it| it.1.clone());
+        let known =
+            self.0.lock().get(session.jvm).filter(|(run, _)| *run == started).map(|cached| cached.1.clone());
         if known.is_some() {
             return known;
         }
-        let answer = session.ask(&builtin::runtime_request()).await.ok().filter(|it| it.trouble.is_none())?;
+        let answer =
+            session.ask(&builtin::runtime_request()).await.ok().filter(|answer| answer.trouble.is_none())?;
         let labels = builtin::runtime_info(&answer);
         self.0.lock().insert(session.jvm.clone(), (started, labels.clone()));
         Some(labels)
@@ -197,10 +201,10 @@ fn join(each: Vec<ReadResult>) -> ReadResult {
         .collect::<Vec<_>>()
         .join(JvmNote::SEPARATOR);
     let failures: Option<Vec<_>> =
-        each.iter().map(|it| it.result.as_ref().err().map(|failure| failure.kind)).collect();
+        each.iter().map(|read| read.result.as_ref().err().map(|failure| failure.kind)).collect();
     let mut all = match failures.and_then(|kinds| kinds.first().copied()) {
         Some(kind) => ReadResult::failed(Failure::new(kind, trouble)),
-        None => ReadResult::new(Ok(Vec::new()), Some(trouble).filter(|it| !it.is_empty())),
+        None => ReadResult::new(Ok(Vec::new()), Some(trouble).filter(|trouble| !trouble.is_empty())),
     };
     for mut one in each {
         all.report.append(&mut one.report);

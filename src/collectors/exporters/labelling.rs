@@ -187,8 +187,8 @@ mod tests {
         let exposed = relabel(&counter, &target, Exposed::whole(scraped));
         let name = Name::new("app").unwrap();
         let read = super::super::result(&name, "a:80", Instant::now(), Ok(exposed), &mut Default::default());
-        let show = |it: &Measured| {
-            let key = it.key("app", "web01");
+        let show = |measured: &Measured| {
+            let key = measured.key("app", "web01");
             Labels::new(key.labels()).to_string()
         };
         (read.result.unwrap().iter().map(show).collect(), read.warning)

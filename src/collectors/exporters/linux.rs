@@ -51,7 +51,8 @@ impl Linux {
     pub(crate) fn new(counter: &LinuxCounter, is_early: bool) -> Linux {
         let given = counter.options().clone();
         let filter = counter.filter.clone();
-        let unwanted = COSTLY.iter().filter(|(_, metrics)| !metrics.iter().any(|it| filter.accepts(it)));
+        let unwanted =
+            COSTLY.iter().filter(|(_, metrics)| !metrics.iter().any(|metric| filter.accepts(metric)));
         let plan = Plan::new(Options {
             collect: counter.collect.clone(),
             without: unwanted.map(|(group, _)| *group).collect(),
@@ -80,7 +81,7 @@ impl Linux {
         }
         let mut exposed = Exposed::filtered(reading.samples, reading.trouble, &self.filter);
         exposed.scraped.samples.extend(needed.into_iter().map(|(labels, value)| (labels, value, None)));
-        reading.metadata.retain(|it| self.filter.accepts(&it.metric));
+        reading.metadata.retain(|metadata| self.filter.accepts(&metadata.metric));
         exposed.scraped.metadata = reading.metadata;
         exposed
     }

@@ -94,8 +94,9 @@ fn result_of_host(
 ) -> ReadResult {
     let node = visit.node.as_str();
     // Trials and remote stores need the names.
-    let is_only_stored = visit.reader.forwarder.as_ref().is_some_and(|it| it.route(&job.counter).is_none());
-    let is_small = read.as_ref().is_ok_and(|it| it.scraped.samples.len() <= LOOKED_UP_MAX);
+    let is_only_stored =
+        visit.reader.forwarder.as_ref().is_some_and(|forwarder| forwarder.route(&job.counter).is_none());
+    let is_small = read.as_ref().is_ok_and(|exposed| exposed.scraped.samples.len() <= LOOKED_UP_MAX);
     if !is_only_stored || !is_small {
         return result(&job.counter, node, began, read, secrets);
     }
@@ -112,7 +113,8 @@ fn result_with(
     secrets: &mut Secrets,
 ) -> ReadResult {
     let mut keys = Keys::new(counter, instance);
-    let counts = read.as_ref().map_or([0; 2], |it| [it.scraped.scraped, it.scraped.samples.len()]);
+    let counts =
+        read.as_ref().map_or([0; 2], |exposed| [exposed.scraped.scraped, exposed.scraped.samples.len()]);
     let values = [
         f64::from(read.is_ok()),
         began.elapsed().as_millis() as f64 / 1000.0,
@@ -180,8 +182,10 @@ pub(super) async fn settle(reader: &Reader, place: &str, job: &Job, tick: Timest
         // Programs come and go on a busy host, so many readings have a new series. Hardly any has a new metric.
         let metrics: BTreeSet<String> = handle.read(|state| {
             let stored = |id| state.series().key(id)?.instance.as_deref();
-            let measured = read.result.iter().flatten().filter(|it| looks_at_all || it.id.is_none());
-            let sets = measured.filter_map(|it| it.own_labels.as_deref().or_else(|| stored(it.id?)));
+            let measured =
+                read.result.iter().flatten().filter(|measured| looks_at_all || measured.id.is_none());
+            let sets = measured
+                .filter_map(|measured| measured.own_labels.as_deref().or_else(|| stored(measured.id?)));
             let metrics = sets.map(|set| read_set(set).0);
             metrics.filter(|metric| state.wants_metadata(&job.counter, metric)).map(str::to_string).collect()
         });
@@ -190,7 +194,7 @@ pub(super) async fn settle(reader: &Reader, place: &str, job: &Job, tick: Timest
         };
         described.extend(metrics.iter().filter_map(describe).map(MetricMetadata::from));
     }
-    handle.read(|state| described.retain(|it| state.wants_metadata(&job.counter, &it.metric)));
+    handle.read(|state| described.retain(|metadata| state.wants_metadata(&job.counter, &metadata.metric)));
     let describe = async {
         for some in described.chunks(MetricMetadata::AT_ONCE_MAX) {
             let metrics = some.iter().map(MetricMetadata::shortened).collect();

@@ -41,8 +41,8 @@ pub(crate) async fn of_node(
     counter: &Arc<ScrapeCounter>,
 ) -> Option<ReadResult> {
     let handle = &visit.reader.handle;
-    let (host, cluster) =
-        handle.read(|state| state.node(visit.node).map(|it| (it.hostname.clone(), it.cluster.clone())))?;
+    let (host, cluster) = handle
+        .read(|state| state.node(visit.node).map(|node| (node.hostname.clone(), node.cluster.clone())))?;
     let host = if host.contains(':') && !host.starts_with('[') { format!("[{host}]") } else { host };
     let mut reading = Reading::new(handle, job, counter, &cluster, (visit.node.as_str(), &host));
     if counter.via == Via::Peer {
@@ -164,7 +164,11 @@ impl<'a> Reading<'a> {
             let Probed { samples, trouble } = self.probe(dial).await?;
             let status = samples.iter().find(|(labels, _)| labels.name() == "probe_http_status_code");
             self.http_status = status.map(|(_, status)| *status as u16).filter(|status| *status > 0);
-            return Ok(Exposed::filtered(samples, trouble.map(|it| self.told(it)), &self.counter.filter));
+            return Ok(Exposed::filtered(
+                samples,
+                trouble.map(|trouble| self.told(trouble)),
+                &self.counter.filter,
+            ));
         }
         let target = self.request()?;
         let counter = Arc::clone(self.counter);

@@ -88,11 +88,14 @@ pub(crate) async fn read(
         return Some(absent(shown));
     }
     let is_incomplete = reasons.is_some();
-    let read = parse(job, output, &mut secrets, &of_login).await.map(|it| Exposed { trouble: reasons, ..it });
+    let read = parse(job, output, &mut secrets, &of_login)
+        .await
+        .map(|exposed| Exposed { trouble: reasons, ..exposed });
     let mut read = result(&job.counter, visit.node.as_str(), began, read, &mut secrets);
     if read.result.is_ok() {
-        read.report
-            .extend(found.iter().filter_map(|it| servers::status(&job.counter, visit.node.as_str(), it)));
+        read.report.extend(
+            found.iter().filter_map(|server| servers::status(&job.counter, visit.node.as_str(), server)),
+        );
     }
     Some(ReadResult { is_incomplete, output: Some(shown), ..read }.with_next_try(next_try))
 }
@@ -114,7 +117,8 @@ fn was_absent(state: &State, job: &Job, node: &Name) -> bool {
 
 /// What the script says that it could not read.
 fn incomplete(stdout: &[u8], servers: &[Server], secrets: &mut Secrets) -> Option<String> {
-    let of_servers = servers.iter().filter(|it| it.health.is_failure()).map(|it| it.reason.as_bytes());
+    let of_servers =
+        servers.iter().filter(|server| server.health.is_failure()).map(|server| server.reason.as_bytes());
     let lines = stdout.split(|byte| *byte == b'\n').filter_map(|line| line.strip_prefix(INCOMPLETE));
     let lines = of_servers.chain(lines);
     let told = lines.clone().take(REASONS_MAX).map(|line| secrets.quote(line.trim_ascii(), REASON_BYTES_MAX));

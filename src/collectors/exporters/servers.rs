@@ -63,7 +63,7 @@ impl Briefing {
         let named: Vec<NamedServer> = handle.read(|state| {
             let mut named = servers::named_for(state, node, &job.counter);
             briefing.is_stored =
-                state.counter(&job.counter).is_some_and(|it| it.source == job.definition.source);
+                state.counter(&job.counter).is_some_and(|stored| stored.source == job.definition.source);
             // A trial of another script under the same name gets no passwords.
             if !briefing.is_stored {
                 named.clear();
@@ -90,8 +90,11 @@ impl Briefing {
         if briefing.has_servers {
             briefing.add_named(handle, job, &named)?;
             // To hide a password such as `postgres` in the script's own words would garble them, and give it away.
-            let is_in_name = |word: &str| named.iter().flat_map(|it| &it.server).any(|it| it.contains(word));
-            briefing.passwords.retain(|it| !script.contains(it.as_str()) && !is_in_name(it));
+            let is_in_name =
+                |word: &str| named.iter().flat_map(|named| &named.server).any(|server| server.contains(word));
+            briefing
+                .passwords
+                .retain(|password| !script.contains(password.as_str()) && !is_in_name(password));
         }
         Ok(briefing)
     }
@@ -207,7 +210,7 @@ fn before_move(state: &State, counter: &Name, node: &Name) -> Option<Vec<SeriesI
     let store = state.series();
     let memory = |counter: &Name, place: &str| servers::of_metric(state, place, counter, REMEMBERED);
     let created = state.object(Kind::Node, node)?.meta.created;
-    let former = state.former_nodes_named(node).next_back().filter(|it| it.left >= created)?;
+    let former = state.former_nodes_named(node).next_back().filter(|former| former.left >= created)?;
     if state.clock().wall.since(former.left) > MOVE_MEMORY || !memory(counter, node.as_str()).is_empty() {
         return None;
     }
@@ -215,7 +218,7 @@ fn before_move(state: &State, counter: &Name, node: &Name) -> Option<Vec<SeriesI
     let is_alike =
         |other: &&Name| *other == counter || pack.is_some() && servers::pack_of(state, other) == pack;
     let counters = state.objects_of(Kind::Counter).map(|(name, _)| name).filter(is_alike);
-    let mut all = Vec::from_iter(counters.flat_map(|it| memory(it, &former.place())));
+    let mut all = Vec::from_iter(counters.flat_map(|counter| memory(counter, &former.place())));
     let last_seen = |id: &SeriesId| store.latest(*id).map(|(at, _)| at);
     let last = all.iter().filter_map(last_seen).max();
     all.retain(|id| last_seen(id) == last);
@@ -228,7 +231,7 @@ fn pack_age_secs(state: &State, counter: &Name, node: &Name) -> u64 {
         return 0;
     }
     let created = [state.object(Kind::Counter, counter), state.object(Kind::Node, node)];
-    let added = created.into_iter().flatten().map(|it| it.meta.created).max();
+    let added = created.into_iter().flatten().map(|object| object.meta.created).max();
     added.map_or(0, |added| state.clock().wall.since(added).as_secs())
 }
 
@@ -237,18 +240,19 @@ pub(super) fn reported(stdout: &[u8], secrets: &mut Secrets) -> Vec<Server> {
     let parse = |line: &[u8]| {
         let line = String::from_utf8_lossy(line);
         let mut words = line.splitn(4, ' ');
-        let name = words.next().filter(|it| (1..=NAME_BYTES_MAX).contains(&it.len()))?;
+        let name = words.next().filter(|name| (1..=NAME_BYTES_MAX).contains(&name.len()))?;
         let health = Health::parse(words.next()?)?;
-        let grant = words.next().filter(|it| *it != "-" && it.len() <= NAME_BYTES_MAX).unwrap_or_default();
+        let grant =
+            words.next().filter(|grant| *grant != "-" && grant.len() <= NAME_BYTES_MAX).unwrap_or_default();
         let reason = secrets.quote(words.next().unwrap_or_default().trim().as_bytes(), REASON_BYTES_MAX);
         let reason = reason.replace(char::is_control, " ");
         Some(Server { name: name.to_string(), health, reason, grant: grant.to_string() })
     };
     let lines = stdout.split(|byte| *byte == b'\n').filter_map(|line| line.strip_prefix(MARK));
     let mut all = Vec::from_iter(lines.take(10 * SERVERS_MAX).filter_map(parse));
-    all.sort_by_key(|it| it.health);
+    all.sort_by_key(|server| server.health);
     let mut seen = std::collections::HashSet::new();
-    all.retain(|it| seen.insert(it.name.clone()));
+    all.retain(|server| seen.insert(server.name.clone()));
     all.truncate(SERVERS_MAX);
     all
 }
@@ -273,7 +277,9 @@ mod tests {
         let stdout = "# SERVER a up -\n# SERVER b up -\nb_up 1\n# SERVER b partial ops hides\thunter2\n\
                       # SERVER c down - is not running\n# SERVER d busy -\n# SERVERS e up -\n";
         let servers = reported(stdout.as_bytes(), &mut secrets);
-        let found = Vec::from_iter(servers.iter().map(|it| (it.name.as_str(), it.health, it.grant.as_str())));
+        let found = Vec::from_iter(
+            servers.iter().map(|server| (server.name.as_str(), server.health, server.grant.as_str())),
+        );
         assert_eq!(found, [("c", Health::Down, ""), ("b", Health::Partial, "ops"), ("a", Health::Up, "")]);
         assert!(servers[1].reason.starts_with("hides ") && !servers[1].reason.contains("hunter2"));
     }

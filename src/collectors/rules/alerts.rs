@@ -72,15 +72,17 @@ pub(super) fn compare(
         let Some(place) = place else { continue };
         let id = id_of(series, &place);
         let old = known.remove(&id);
-        let before = old.as_ref().map_or(Phase::Ok, |it| it.phase);
-        let pause = old.as_ref().and_then(|it| paused_since(&it.alert, expression.interval));
+        let before = old.as_ref().map_or(Phase::Ok, |old| old.phase);
+        let pause = old.as_ref().and_then(|old| paused_since(&old.alert, expression.interval));
         let phase = advance(resume(before, pause, at), true);
         if phase.is_active() && disputed.contains(&id) {
             active.push(sample(series.labels.iter(), before));
             continue;
         }
         active.push(sample(series.labels.iter(), phase));
-        if phase == before && !refreshes && old.as_ref().is_none_or(|it| it.alert.unmeasured_since.is_none())
+        if phase == before
+            && !refreshes
+            && old.as_ref().is_none_or(|old| old.alert.unmeasured_since.is_none())
         {
             continue;
         }
@@ -103,10 +105,11 @@ pub(super) fn compare(
     let unmeasured = evidence.find_unmeasured(&known, results.is_empty())?;
     // A sample may have come between the evaluation and the look at its inputs.
     let mut returned = BTreeSet::new();
-    let changes = |it: &ActiveAlert| {
-        (it.phase.is_active() || it.alert.unmeasured_since.is_some()) && advance(it.phase, false) != it.phase
+    let changes = |active: &ActiveAlert| {
+        (active.phase.is_active() || active.alert.unmeasured_since.is_some())
+            && advance(active.phase, false) != active.phase
     };
-    if known.iter().any(|(id, it)| changes(it) && !unmeasured.contains_key(id)) {
+    if known.iter().any(|(id, active)| changes(active) && !unmeasured.contains_key(id)) {
         let again = rule.evaluate(context, Alert::PER_TRIGGER_MAX)?.series;
         returned.extend(
             again.iter().zip(places_of(&again)?).filter_map(|(series, place)| Some(id_of(series, &place?))),
@@ -121,10 +124,9 @@ pub(super) fn compare(
         {
             news.present.push((*id, Arc::new(marked)));
         }
-        active.extend(
-            (phase != Phase::Ok)
-                .then(|| sample(alert.labels.iter().map(|(name, it)| (name.as_str(), it.as_str())), phase)),
-        );
+        active.extend((phase != Phase::Ok).then(|| {
+            sample(alert.labels.iter().map(|(name, value)| (name.as_str(), value.as_str())), phase)
+        }));
     }
     Ok((news, active))
 }
@@ -160,8 +162,8 @@ fn disputed_alerts(
 
 /// An alert stays the same if its node moves to another cluster.
 fn id_of(series: &Series, (node, cluster): &Location) -> u64 {
-    let is_implied =
-        node.is_some() && cluster.as_ref().is_some_and(|it| it.as_str() == series.identity.get("cluster"));
+    let is_implied = node.is_some()
+        && cluster.as_ref().is_some_and(|cluster| cluster.as_str() == series.identity.get("cluster"));
     let identity = series.identity.filter(|name| name != "cluster" || !is_implied);
     hash(&format!("{}\n{}", node.as_ref().map_or("", Name::as_str), identity.packed()))
 }
@@ -193,9 +195,9 @@ fn places(
 fn has_left(state: &State, clusters: &[ClusterSelector], labels: &Labels) -> bool {
     let Ok(name) = Name::new(labels.get("node")) else { return false };
     let is_named = |cluster: &Name| ["", cluster.as_str()].contains(&labels.get("cluster"));
-    let is_present = state
-        .node(&name)
-        .is_some_and(|node| is_named(&node.cluster) && clusters.iter().any(|it| it.covers(&node.cluster)));
+    let is_present = state.node(&name).is_some_and(|node| {
+        is_named(&node.cluster) && clusters.iter().any(|selector| selector.covers(&node.cluster))
+    });
     !is_present && state.former_nodes_named(&name).any(|former| is_named(&former.cluster))
 }
 

@@ -68,31 +68,35 @@ impl Evidence<'_> {
             return Ok(BTreeMap::new());
         }
         let (times, seen) = self.handle.read(|state| {
-            let edited = state.object(Kind::Trigger, self.name).map_or(self.at, |it| it.meta.updated);
+            let edited = state.object(Kind::Trigger, self.name).map_or(self.at, |object| object.meta.updated);
             let times = EvaluationTimes {
                 now: self.at,
                 interval: self.expression.interval,
-                hold: state.trigger(self.name).map(|it| it.hold).unwrap_or_default(),
+                hold: state.trigger(self.name).map(|trigger| trigger.hold).unwrap_or_default(),
                 previous: self.last_evaluation(state),
                 edited,
                 is_first: !state.has_evaluated(self.name),
             };
-            candidates.retain(|(_, it)| {
-                self.is_still_watched(state, it) && versioned::may_stay_unmeasured(state, it, &times)
+            candidates.retain(|(_, active)| {
+                self.is_still_watched(state, active) && versioned::may_stay_unmeasured(state, active, &times)
             });
             let seen: Vec<LastSeen> =
-                candidates.iter().map(|(_, it)| versioned::last_seen(state, it, &times)).collect();
+                candidates.iter().map(|(_, active)| versioned::last_seen(state, active, &times)).collect();
             (times, seen)
         });
         let vanished = |((_, active), seen): (&(&u64, &ActiveAlert), &LastSeen)| Vanished {
-            labels: Labels::new(active.alert.labels.iter().map(|(name, it)| (name.as_str(), it.as_str()))),
+            labels: Labels::new(
+                active.alert.labels.iter().map(|(name, value)| (name.as_str(), value.as_str())),
+            ),
             seen_ms: seen.at.0,
         };
         let inputs = self.rule.inputs();
         let vanished: Vec<Vanished> = candidates.iter().zip(&seen).map(vanished).collect();
-        let missing =
-            self.querier.find_unmeasured(&inputs, (self.at.0, 0), &vanished).map_err(|it| it.to_string())?;
-        let is_blind = seen.iter().any(|it| it.may_be_lost)
+        let missing = self
+            .querier
+            .find_unmeasured(&inputs, (self.at.0, 0), &vanished)
+            .map_err(|error| error.to_string())?;
+        let is_blind = seen.iter().any(|last_seen| last_seen.may_be_lost)
             && self.is_blind(&inputs, has_no_results, times.is_first.then_some(times.edited))?;
         let mut kept = BTreeMap::new();
         for (((id, active), seen), series) in candidates.into_iter().zip(seen).zip(missing) {
@@ -112,17 +116,17 @@ impl Evidence<'_> {
         has_no_results: bool,
         edited: Option<Timestamp>,
     ) -> Result<bool, String> {
-        let empty = self.querier.empty_inputs(inputs, self.at.0).map_err(|it| it.to_string())?;
+        let empty = self.querier.empty_inputs(inputs, self.at.0).map_err(|error| error.to_string())?;
         // An alternative that found nothing before the edit, such as a metric of another exporter, is no slip.
         let earlier = edited.map(|edited| self.handle.read(|state| self.selectors_before(state, edited)));
         let is_new = |input: &&Input| match &earlier {
             Some(known) => known.as_ref().is_some_and(|known| !known.contains(&text_of(input))),
             None => true,
         };
-        let alternatives = inputs.selectors.iter().filter(|it| it.is_alternative).count();
-        let lacks_input =
-            empty.iter().any(|it| !it.is_alternative) || alternatives > 0 && empty.len() == alternatives;
-        Ok(empty.iter().filter(|it| it.is_alternative).any(is_new)
+        let alternatives = inputs.selectors.iter().filter(|selector| selector.is_alternative).count();
+        let lacks_input = empty.iter().any(|selector| !selector.is_alternative)
+            || alternatives > 0 && empty.len() == alternatives;
+        Ok(empty.iter().filter(|selector| selector.is_alternative).any(is_new)
             || has_no_results
                 && (lacks_input || self.rule.joins_nothing(self.querier, self.at.0, &self.querier.options())))
     }
@@ -142,9 +146,16 @@ impl Evidence<'_> {
 
     /// False if the host or the cluster of an alert was removed, or is no longer among the trigger's.
     fn is_still_watched(&self, state: &State, ActiveAlert { alert, .. }: &ActiveAlert) -> bool {
-        let is_covered = |cluster: &Name| self.expression.clusters.iter().any(|it| it.covers(cluster));
-        alert.cluster.iter().all(|it| is_covered(it) && state.object(Kind::Cluster, it).is_some())
-            && alert.node.iter().all(|node| state.node(node).map(|it| &it.cluster) == alert.cluster.as_ref())
+        let is_covered =
+            |cluster: &Name| self.expression.clusters.iter().any(|selector| selector.covers(cluster));
+        alert
+            .cluster
+            .iter()
+            .all(|cluster| is_covered(cluster) && state.object(Kind::Cluster, cluster).is_some())
+            && alert
+                .node
+                .iter()
+                .all(|node| state.node(node).map(|host| &host.cluster) == alert.cluster.as_ref())
     }
 
     /// Each evaluation stores the metric `ALERTS`. After a pause of the control plane, the last may be long ago.

@@ -62,12 +62,12 @@ impl Member {
             is_alert: stored.trigger.is_some(),
             expr: stored.rule.expr.clone(),
             labels: stored.series_labels(),
-            annotations: stored.trigger.map(|(_, it)| it.annotations.clone()).unwrap_or_default(),
+            annotations: stored.trigger.map(|(_, trigger)| trigger.annotations.clone()).unwrap_or_default(),
             offset_ms: stored.rule.offset.as_millis() as i64,
             limit: stored.rule.limit.map(|limit| limit as usize),
         });
         let mut metrics = rscaler_promql::selectors(&stored.rule.expr).unwrap_or_default();
-        metrics.iter_mut().for_each(|matchers| matchers.retain(|it| it.name() == NAME));
+        metrics.iter_mut().for_each(|matchers| matchers.retain(|matcher| matcher.name() == NAME));
         let counter =
             if kind == Kind::Trigger { alerts_counter(&name).into() } else { Arc::clone(name.as_arc()) };
         Some(Member { kind, name, object, counter, rule, metrics })
@@ -87,9 +87,9 @@ impl Member {
 
     /// Whether it may read one of these metrics.
     fn reads(&self, metrics: &BTreeSet<&str>) -> bool {
-        metrics
-            .iter()
-            .any(|metric| self.metrics.iter().any(|matchers| matchers.iter().all(|it| it.matches(metric))))
+        metrics.iter().any(|metric| {
+            self.metrics.iter().any(|matchers| matchers.iter().all(|matcher| matcher.matches(metric)))
+        })
     }
 
     /// Blocks for at most the rule's timeout.
@@ -131,7 +131,8 @@ impl Member {
                 (news, series::rows(handle, &self.counter, stored.clusters, sampled, &active)?)
             }
             None => {
-                let values: Vec<_> = results.series.into_iter().map(|it| (it.labels, it.value)).collect();
+                let values: Vec<_> =
+                    results.series.into_iter().map(|series| (series.labels, series.value)).collect();
                 (News::default(), series::rows(handle, &self.counter, stored.clusters, sampled, &values)?)
             }
         };
@@ -177,7 +178,8 @@ impl Evaluator {
     }
 
     async fn in_turn(&self, member: &Arc<Member>, tick: Timestamp) -> Result<Outcome, String> {
-        let cluster = member.stored().and_then(|it| it.clusters.first()).and_then(ClusterSelector::name);
+        let cluster =
+            member.stored().and_then(|stored| stored.clusters.first()).and_then(ClusterSelector::name);
         let turn = timeout(WAIT_MAX, self.turns.acquire(cluster)).await.ok().flatten();
         let turn =
             turn.ok_or("it has waited a minute for other rules: give the slow ones a longer `interval`")?;
@@ -199,7 +201,9 @@ impl Evaluator {
         tick: Timestamp,
         pace: Pace,
     ) {
-        if !self.handle.read(|state| state.object(member.kind, &member.name).is_some_and(|it| member.is(it)))
+        if !self
+            .handle
+            .read(|state| state.object(member.kind, &member.name).is_some_and(|object| member.is(object)))
         {
             return;
         }

@@ -97,7 +97,8 @@ impl Rules {
                 continue;
             }
             let is_same = |members: &[Arc<Member>]| {
-                members.len() == rules.len() && members.iter().zip(&rules).all(|(it, rule)| it.is(&rule.2))
+                members.len() == rules.len()
+                    && members.iter().zip(&rules).all(|(member, rule)| member.is(&rule.2))
             };
             let scheduled = match before.remove(&key) {
                 Some(known) if is_same(&known.members) => known,
@@ -107,7 +108,7 @@ impl Rules {
                         members,
                         cadence: Cadence::new(interval, &key),
                         due_ms: None,
-                        last: known.and_then(|it| it.last),
+                        last: known.and_then(|known| known.last),
                     }
                 }
             };
@@ -116,7 +117,9 @@ impl Rules {
     }
 
     fn begin_due(&mut self, now_ms: i64) {
-        for scheduled in self.own.values_mut().filter(|it| it.due_ms.is_none_or(|due| due <= now_ms)) {
+        for scheduled in
+            self.own.values_mut().filter(|scheduled| scheduled.due_ms.is_none_or(|due| due <= now_ms))
+        {
             let is_busy = scheduled.last.as_ref().is_some_and(|last| !last.is_finished());
             let tick = match scheduled.due_ms {
                 Some(_) => scheduled.cadence.last_due(now_ms),
@@ -161,7 +164,7 @@ fn stored_rules(state: &State) -> Vec<Found> {
 /// The rules that are evaluated together, in their order, with their interval. The clusters are part of the key, so that nobody
 /// can slow down the rules of others by naming their group.
 fn groups(mut all: Vec<Found>) -> BTreeMap<String, (Duration, Vec<Found>)> {
-    all.sort_by_key(|(_, name, object)| StoredRule::of(name, object).map(|it| it.rule.position));
+    all.sort_by_key(|(_, name, object)| StoredRule::of(name, object).map(|stored| stored.rule.position));
     let mut groups = BTreeMap::new();
     for found in all {
         let (kind, name, object) = &found;

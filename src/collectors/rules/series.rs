@@ -89,7 +89,7 @@ fn key(
         Name::new(labels.get("cluster")).ok().filter(|name| state.object(Kind::Cluster, name).is_some());
     let node = Name::new(labels.get("node"))
         .ok()
-        .filter(|name| state.node(name).is_some_and(|it| Some(&it.cluster) == cluster.as_ref()));
+        .filter(|name| state.node(name).is_some_and(|node| Some(&node.cluster) == cluster.as_ref()));
     let place: Arc<str> = match (node, cluster) {
         (Some(node), _) => Arc::clone(node.as_arc()),
         (None, Some(cluster)) if labels.get("node").is_empty() => cluster_place(cluster.as_str()).into(),

@@ -85,7 +85,7 @@ impl Ec2 {
             .try_collect()
             .await
             .map_err(|error| failure(&format!("describe Auto Scaling group {name}"), error))?;
-        Ok(groups.into_iter().find(|it| it.auto_scaling_group_name() == Some(name)))
+        Ok(groups.into_iter().find(|group| group.auto_scaling_group_name() == Some(name)))
     }
 
     pub(super) async fn enter_standby(
@@ -136,7 +136,7 @@ impl Ec2 {
         let tag = Tag::builder().resource_type("auto-scaling-group").resource_id(group).key(LIMITS_TAG);
         let mut words = Vec::new();
         for (name, limit) in [("min", moved.min), ("max", moved.max)] {
-            words.extend(limit.map(|it| format!("{name}={}:{}", it.original, it.furthest)));
+            words.extend(limit.map(|limit| format!("{name}={}:{}", limit.original, limit.furthest)));
         }
         if words.is_empty() {
             let sent = client.delete_tags().tags(tag.build()).send().await;
@@ -173,7 +173,7 @@ pub(super) fn sizes(group: &AutoScalingGroup) -> Group {
 }
 
 fn tagged_limit(group: &AutoScalingGroup, prefix: &str) -> Option<MovedLimit> {
-    let value = group.tags().iter().find(|it| it.key() == Some(LIMITS_TAG))?.value()?;
+    let value = group.tags().iter().find(|tag| tag.key() == Some(LIMITS_TAG))?.value()?;
     let (original, furthest) =
         value.split(' ').find_map(|word| word.strip_prefix(prefix))?.split_once(':')?;
     Some(MovedLimit { original: original.parse().ok()?, furthest: furthest.parse().ok()? })
@@ -181,12 +181,12 @@ fn tagged_limit(group: &AutoScalingGroup, prefix: &str) -> Option<MovedLimit> {
 
 /// Adds what a group says about one of its instances, whose listings have been read.
 pub(super) fn describe_member(group: &AutoScalingGroup, id: &str, instance: &mut Instance) {
-    let member = group.instances().iter().find(|it| it.instance_id() == Some(id));
-    let is_attached = instance.listings.iter().any(|it| {
-        matches!(&it.registration.balancer, Balancer::TargetGroup(arn) if group.target_group_arns().contains(arn))
+    let member = group.instances().iter().find(|member| member.instance_id() == Some(id));
+    let is_attached = instance.listings.iter().any(|listing| {
+        matches!(&listing.registration.balancer, Balancer::TargetGroup(arn) if group.target_group_arns().contains(arn))
     });
     instance.lifecycle = lifecycle(group, id);
-    instance.weight = member.and_then(|it| it.weighted_capacity()?.parse().ok());
+    instance.weight = member.and_then(|member| member.weighted_capacity()?.parse().ok());
     instance.is_launch_suspended = is_suspended(group, "Launch");
     instance.grace_period =
         Duration::from_secs(group.health_check_grace_period().unwrap_or_default().unsigned_abs().into());
@@ -217,13 +217,13 @@ pub(super) fn in_service(group: &AutoScalingGroup) -> Vec<&str> {
 }
 
 pub(super) fn is_suspended(group: &AutoScalingGroup, process: &str) -> bool {
-    group.suspended_processes().iter().any(|it| it.process_name() == Some(process))
+    group.suspended_processes().iter().any(|suspended| suspended.process_name() == Some(process))
 }
 
 /// A group does not list the instances of its warm pool, nor those that it has terminated.
 pub(super) fn lifecycle(group: &AutoScalingGroup, instance: &str) -> Lifecycle {
-    let member = group.instances().iter().find(|it| it.instance_id() == Some(instance));
-    match member.and_then(|it| it.lifecycle_state()) {
+    let member = group.instances().iter().find(|member| member.instance_id() == Some(instance));
+    match member.and_then(|member| member.lifecycle_state()) {
         Some(LifecycleState::InService) => Lifecycle::InService,
         Some(LifecycleState::Pending | LifecycleState::PendingWait | LifecycleState::PendingProceed) => {
             Lifecycle::Pending

@@ -130,8 +130,11 @@ async fn a_check_never_names_an_instance_that_is_in_use() {
     cloud.set(by_tags);
     assert_wrong(&profile, &["ec2:CreateTags", "ec2:GetConsoleOutput", "ec2:TerminateInstances"]).await;
 
-    let named: Vec<_> =
-        cloud.calls().into_iter().filter(|call| call.parameters.values().any(|it| *it == live)).collect();
+    let named: Vec<_> = cloud
+        .calls()
+        .into_iter()
+        .filter(|call| call.parameters.values().any(|parameter| *parameter == live))
+        .collect();
     assert!(named.is_empty(), "{named:?}");
     assert_eq!(cloud.instances(NODE, "web-1").await, [live]);
 }

@@ -75,7 +75,7 @@ async fn check_warm_pools(ec2: &Ec2) -> Finding {
 
 async fn check_groups(ec2: &Ec2, used: &ClusterUse) -> Vec<Finding> {
     let mut groups =
-        BTreeSet::from_iter(used.scaling_groups.iter().filter(|it| !it.contains(['*', '?'])).cloned());
+        BTreeSet::from_iter(used.scaling_groups.iter().filter(|group| !group.contains(['*', '?'])).cloned());
     groups.extend(ec2.groups_of_untagged(&used.instances).await.unwrap_or_default().into_values());
     let mut findings = Vec::new();
     for group in &groups {

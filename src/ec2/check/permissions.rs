@@ -136,7 +136,10 @@ impl Ec2 {
         let listed = self.list(vec![is_over, tag_filter(PROFILE, self.name.as_str())]).await.ok()?;
         // An API that ignores dry runs may ignore filters, too.
         let is_terminated = |state: Option<&InstanceStateName>| state == Some(&InstanceStateName::Terminated);
-        listed.into_iter().find(|it| is_terminated(it.state().and_then(|state| state.name())))?.instance_id
+        listed
+            .into_iter()
+            .find(|instance| is_terminated(instance.state().and_then(|state| state.name())))?
+            .instance_id
     }
 }
 

@@ -280,7 +280,8 @@ impl ScriptAttempt<'_> {
 
 /// With another address or user, a marker would be looked for in another place.
 fn has_same_login(state: &State, node: &Name, action: &Action, since: Timestamp) -> bool {
-    let is_unchanged = |kind, name| state.object(kind, name).is_some_and(|it| it.meta.updated <= since);
+    let is_unchanged =
+        |kind, name| state.object(kind, name).is_some_and(|object| object.meta.updated <= since);
     let Some(profile) = state.node(node).and_then(|node| node.ssh_profile.as_ref()) else { return false };
     is_unchanged(Kind::Node, node)
         && is_unchanged(Kind::SshProfile, profile)

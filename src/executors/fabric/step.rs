@@ -58,12 +58,12 @@ impl Step {
         let Some(mut run) = state.run(task.run).map(|run| &**run) else { return Ok(Step::default()) };
         let Some(mut step) = run.steps.get(task.step as usize) else { return Ok(Step::default()) };
         let purpose = Purpose::of(state, task);
-        let dead = run.left_out.iter().filter(|it| match it.reason {
+        let dead = run.left_out.iter().filter(|left_out| match left_out.reason {
             Some(LeftOutFor::Unreachable) => true,
             Some(LeftOutFor::Cordoned) => purpose == Purpose::Release,
             _ => false,
         });
-        let mut dead: BTreeSet<Name> = dead.map(|it| it.node.clone()).collect();
+        let mut dead: BTreeSet<Name> = dead.map(|left_out| left_out.node.clone()).collect();
         let is_for_all = task.node.is_none() && !state.is_test(task);
         let all = is_for_all.then(|| state.nodes_of_task(task)).transpose()?;
         let first = all.iter().flatten().cloned().chain(nodes_of(state, step)).next();

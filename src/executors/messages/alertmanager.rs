@@ -47,18 +47,19 @@ enum Times {
 pub(super) async fn send(receiver: &Receiver<'_>, id: &str, messages: &[Message]) -> Result<String, Refusal> {
     let mut all: Vec<Posted<'_>> = messages.iter().flat_map(alerts).collect();
     // An alert may have begun again while its end is still being told.
-    let open: HashSet<Labels> = all.iter().filter(|it| !it.is_over()).map(|it| it.labels.clone()).collect();
-    all.retain(|it| !it.is_over() || !open.contains(&it.labels));
+    let open: HashSet<Labels> =
+        all.iter().filter(|alert| !alert.is_over()).map(|alert| alert.labels.clone()).collect();
+    all.retain(|alert| !alert.is_over() || !open.contains(&alert.labels));
     let mut answer = "it has all alerts already".to_string();
     for some in all.chunks_mut(BATCH_MAX) {
         answer = match receiver.post(PATH, id, list(some, SignedDuration::ZERO).to_string()).await {
             // Its clock may be so far behind that the alerts would end before they begin.
             Err(Refusal::Permanent(_) | Refusal::Temporary(_))
-                if some.iter().any(|it| matches!(it.times, Times::Open(Some(_)))) =>
+                if some.iter().any(|alert| matches!(alert.times, Times::Open(Some(_)))) =>
             {
                 some.iter_mut()
-                    .filter(|it| matches!(it.times, Times::Open(_)))
-                    .for_each(|it| it.times = Times::Open(None));
+                    .filter(|alert| matches!(alert.times, Times::Open(_)))
+                    .for_each(|alert| alert.times = Times::Open(None));
                 receiver.post(PATH, id, list(some, SignedDuration::ZERO).to_string()).await?
             }
             answer => answer?,
@@ -70,11 +71,11 @@ pub(super) async fn send(receiver: &Receiver<'_>, id: &str, messages: &[Message]
     all.extend(
         recovered
             .map(|message| Posted { labels: own_labels(message), ..whole(message) })
-            .filter(|it| !open.contains(&it.labels)),
+            .filter(|alert| !open.contains(&alert.labels)),
     );
     for margin in MARGINS {
         let listed = listed(receiver, &all).await;
-        all.retain(|it| listed.contains(&it.labels));
+        all.retain(|alert| listed.contains(&alert.labels));
         for some in all.chunks(BATCH_MAX) {
             receiver.post(PATH, id, list(some, margin).to_string()).await?;
         }
@@ -86,7 +87,7 @@ pub(super) async fn send(receiver: &Receiver<'_>, id: &str, messages: &[Message]
 async fn listed(receiver: &Receiver<'_>, alerts: &[Posted<'_>]) -> HashSet<Labels> {
     let pattern = |name: &String| name.replace(|character: char| !character.is_ascii_alphanumeric(), ".");
     let names: BTreeSet<String> =
-        alerts.iter().filter_map(|it| it.labels.get("alertname")).map(pattern).collect();
+        alerts.iter().filter_map(|alert| alert.labels.get("alertname")).map(pattern).collect();
     if names.is_empty() {
         return HashSet::new();
     }
@@ -188,8 +189,8 @@ impl Posted<'_> {
         };
         let mut alert = json!({"labels": self.labels, "annotations": self.annotations});
         let optional = [
-            ("startsAt", start.map(|it| it.to_string())),
-            ("endsAt", end.map(|it| it.to_string())),
+            ("startsAt", start.map(|start| start.to_string())),
+            ("endsAt", end.map(|end| end.to_string())),
             ("generatorURL", self.message.url.clone()),
         ];
         for (field, value) in optional.into_iter().filter_map(|(field, value)| Some((field, value?))) {

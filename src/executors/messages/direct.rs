@@ -19,7 +19,7 @@ pub(super) async fn send(handle: &Handle, receiver: &Name, mut message: Message)
     message.params = action
         .parameters
         .iter()
-        .map(|it| (it.name.clone(), it.default.clone().unwrap_or_default()))
+        .map(|parameter| (parameter.name.clone(), parameter.default.clone().unwrap_or_default()))
         .collect();
     message.alert.external_labels = handle.read(|state| state.settings().external_labels.clone());
     let executor = MessageExecutor(handle.clone());

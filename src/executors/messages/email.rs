@@ -87,7 +87,9 @@ impl MessageExecutor {
         let why = format!("{} refuses all recipients", action.host);
         match delivery.answer {
             Some(_) => Ok(()),
-            None if delivery.refused.iter().all(|it| it.is_permanent) => Err(Refusal::Permanent(why)),
+            None if delivery.refused.iter().all(|refusal| refusal.is_permanent) => {
+                Err(Refusal::Permanent(why))
+            }
             None => Err(Refusal::Temporary(why)),
         }
     }

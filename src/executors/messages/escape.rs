@@ -13,9 +13,9 @@ pub(super) fn message(preset: Option<Preset>, mut message: Message) -> Message {
     let of_details = details
         .iter_mut()
         .flat_map(|detail| detail.instance.iter_mut().chain([&mut detail.text, &mut detail.output]));
-    let of_alerts = alerts
-        .iter_mut()
-        .flat_map(|it| it.labels.values_mut().chain(it.annotations.values_mut()).chain([&mut it.summary]));
+    let of_alerts = alerts.iter_mut().flat_map(|alert| {
+        alert.labels.values_mut().chain(alert.annotations.values_mut()).chain([&mut alert.summary])
+    });
     let values = labels.values_mut().chain(params.values_mut()).chain(of_details).chain(of_alerts);
     for value in values.chain([title, lines, description]) {
         *value = text(preset, value);

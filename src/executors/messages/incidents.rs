@@ -59,10 +59,10 @@ impl Incident {
             Some(RunState::Failed) => "has failed",
             Some(RunState::Cancelled) => "was cancelled",
         };
-        let open = repair.filter(|it| it.outcome.is_none()).and_then(|it| state.run(it.run?));
+        let open = repair.filter(|repair| repair.outcome.is_none()).and_then(|repair| state.run(repair.run?));
         let printed = open
             .map(|run| state.output_of_repair(run))
-            .or(repair.map(|it| it.output.clone()))
+            .or(repair.map(|repair| repair.output.clone()))
             .unwrap_or_default();
         let lines: Vec<&str> = printed.lines().collect();
         let remark = match is_closed {
@@ -76,9 +76,9 @@ impl Incident {
             ended: end.map(|(ended, _)| ended.into()),
             duration: Duration::from_secs(end.map_or(at, |(ended, _)| ended).since(stored.began).as_secs())
                 .into(),
-            repair: repair.map(|it| format!("{} {}", it.text, outcome(it.outcome))),
+            repair: repair.map(|repair| format!("{} {}", repair.text, outcome(repair.outcome))),
             output: cut(&lines[lines.len().saturating_sub(LINES_MAX)..].join("\n")),
-            remark: remark.map(|it| it.text.split_whitespace().collect::<Vec<_>>().join(" ")),
+            remark: remark.map(|remark| remark.text.split_whitespace().collect::<Vec<_>>().join(" ")),
             url,
             end: end.map(|(_, how)| how),
         }
@@ -114,11 +114,12 @@ pub(super) fn first_lines_of_evidence(
     let all = || incident.entries_of(EntryKind::Evidence);
     let is_for_it = |id: &RunId| {
         let alert = state.run(*id).and_then(|run| state.alerts_of_run(run).0.first());
-        alert.is_some_and(|it| it.alert.labels == *labels)
+        alert.is_some_and(|listed| listed.alert.labels == *labels)
     };
     let Some(run) = all().rev().filter_map(|entry| entry.run).find(is_for_it) else { return String::new() };
     // A single line of a step that has failed only says why.
-    let has_seen = |it: &&IncidentEntry| it.outcome == Some(RunState::Succeeded) || it.output.contains('\n');
+    let has_seen =
+        |repair: &&IncidentEntry| repair.outcome == Some(RunState::Succeeded) || repair.output.contains('\n');
     let entries = all().filter(|entry| entry.run == Some(run)).filter(has_seen);
     let lines = entries.flat_map(|entry| entry.output.lines()).filter(|line| !line.is_empty());
     let cut = lines.take(EVIDENCE_LINES_MAX).map(|line| super::alerts::cut_to(line, EVIDENCE_LINE_BYTES_MAX));
@@ -200,7 +201,9 @@ mod tests {
         driver.put("down", trigger);
         driver.evaluate("down", &[("node=web01", 0.0)]);
         driver.deliver(7);
-        driver.change_settings(|it| it.routes = [(name("tell"), "team=db".parse().unwrap())].into()).unwrap();
+        driver
+            .change_settings(|settings| settings.routes = [(name("tell"), "team=db".parse().unwrap())].into())
+            .unwrap();
         driver.pass(7000);
         let message = Message::of(&driver.state, driver.state.open_tasks().next().unwrap()).unwrap();
         assert_eq!(message.status, "recovered");

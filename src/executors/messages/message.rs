@@ -160,7 +160,7 @@ impl Message {
         };
         if let Some(notification) = state.notification_of(task) {
             let (listed, left_out) = state.alerts_of_run(run);
-            message.alerts = listed.iter().map(|it| Alert::new(it, message.at)).collect();
+            message.alerts = listed.iter().map(|listed| Alert::new(listed, message.at)).collect();
             message.alerts_left_out = left_out;
             message.add_incidents(state);
             message.tell(state, &notification);
@@ -260,7 +260,7 @@ impl Message {
             let Some((id, stored)) = alert.incident.and_then(|id| Some((id, state.incident(id)?))) else {
                 continue;
             };
-            if self.incidents.iter().all(|it| it.id != id) {
+            if self.incidents.iter().all(|incident| incident.id != id) {
                 self.incidents.push(Incident::new(
                     state,
                     id,
@@ -269,10 +269,10 @@ impl Message {
                     link(state, &format!("incidents/{id}")),
                 ));
             }
-            let own = self.incidents.iter().find(|it| it.id == id);
+            let own = self.incidents.iter().find(|incident| incident.id == id);
             alert.evidence = first_lines_of_evidence(state, stored, &alert.labels);
-            alert.began = own.map(|it| it.began);
-            alert.ended = own.and_then(|it| it.ended);
+            alert.began = own.map(|incident| incident.began);
+            alert.ended = own.and_then(|incident| incident.ended);
         }
     }
 
@@ -319,7 +319,7 @@ impl Message {
         }
         if self.status == "recovered"
             && !self.incidents.is_empty()
-            && self.incidents.iter().all(|it| it.end == Some(IncidentEnd::Closed))
+            && self.incidents.iter().all(|incident| incident.end == Some(IncidentEnd::Closed))
         {
             self.title = self.title.replacen("has recovered", "was closed", 1);
         }
@@ -333,14 +333,14 @@ impl Message {
         };
         let since = notification.incident.into();
         let is_sent_again = state.tracks_deliveries();
-        let is_of_expression =
-            *kind == Kind::Trigger && state.trigger(name).is_some_and(|it| it.expression().is_some());
+        let is_of_expression = *kind == Kind::Trigger
+            && state.trigger(name).is_some_and(|trigger| trigger.expression().is_some());
         self.alert = AlertFacts { since, labels, is_sent_again, is_of_expression, ..AlertFacts::default() };
-        let firing = || self.alerts.iter().filter(|it| it.status == "firing");
-        self.severity = firing().map(|it| Severity::of(&it.labels).unwrap_or(Severity::Critical)).max();
+        let firing = || self.alerts.iter().filter(|alert| alert.status == "firing");
+        self.severity = firing().map(|alert| Severity::of(&alert.labels).unwrap_or(Severity::Critical)).max();
         self.severity = self
             .severity
-            .filter(|_| firing().any(|it| it.labels.contains_key("severity")))
+            .filter(|_| firing().any(|alert| alert.labels.contains_key("severity")))
             .or(Severity::of(&self.labels));
         let hosts = |named: &Named| Hosts { count: named.count, hosts: named.nodes.clone() };
         self.firing = hosts(&notification.firing);
@@ -408,15 +408,18 @@ impl Message {
 
     /// Splits the places whose alerts have ended into those that have recovered, and those that were closed or removed.
     fn split_ended(&self, count: u32, hosts: &[Name]) -> (Hosts, Hosts) {
-        let mut dropped: BTreeSet<Option<&Name>> = self.incidents.iter().map(|it| it.host.as_ref()).collect();
-        for incident in
-            self.incidents.iter().filter(|it| matches!(it.end, None | Some(IncidentEnd::Recovered)))
+        let mut dropped: BTreeSet<Option<&Name>> =
+            self.incidents.iter().map(|incident| incident.host.as_ref()).collect();
+        for incident in self
+            .incidents
+            .iter()
+            .filter(|incident| matches!(incident.end, None | Some(IncidentEnd::Recovered)))
         {
             dropped.remove(&incident.host.as_ref());
         }
         let has_cluster = dropped.contains(&None) && count as usize > hosts.len();
         let (others, recovered): (Vec<Name>, Vec<Name>) =
-            hosts.iter().cloned().partition(|it| dropped.contains(&Some(it)));
+            hosts.iter().cloned().partition(|host| dropped.contains(&Some(host)));
         let others = Hosts { count: others.len() as u32 + u32::from(has_cluster), hosts: others };
         (Hosts { count: count.saturating_sub(others.count), hosts: recovered }, others)
     }
@@ -445,7 +448,7 @@ impl Message {
             }
         }
         if self.status == "recovered" || self.recovered.count > 0 && self.alerts.is_empty() {
-            let ended = self.incidents.iter().filter_map(|it| it.ended).max_by_key(|at| at.0);
+            let ended = self.incidents.iter().filter_map(|incident| incident.ended).max_by_key(|at| at.0);
             lines.push(format!(
                 "Over by {}. Values when it fired:",
                 ended.unwrap_or(self.at).to_jiff().strftime(TIME)
@@ -468,32 +471,35 @@ impl Message {
             (None, None) => return Vec::new(),
         };
         let host = host.as_ref().map(|host| format!(" {host}")).unwrap_or_default();
-        let over = if self.status == "firing" && alert.is_some_and(|it| it.status == "recovered") {
+        let over = if self.status == "firing" && alert.is_some_and(|alert| alert.status == "recovered") {
             "over: "
         } else {
             ""
         };
-        let run = detail.and_then(|it| it.run).map(|run| format!(" (run {run})")).unwrap_or_default();
-        let since = if alert.is_some_and(|it| it.status == "firing") { "Since " } else { "" };
+        let run = detail.and_then(|detail| detail.run).map(|run| format!(" (run {run})")).unwrap_or_default();
+        let since = if alert.is_some_and(|alert| alert.status == "firing") { "Since " } else { "" };
         let is_first_of =
-            |id: u64| self.alerts.iter().position(|it| it.incident == Some(id)) == Some(position);
-        let incident = self.incidents.iter().find(|it| is_first_of(it.id));
+            |id: u64| self.alerts.iter().position(|alert| alert.incident == Some(id)) == Some(position);
+        let incident = self.incidents.iter().find(|incident| is_first_of(incident.id));
         // The first alert of an incident has held since that began, which is before the end of its `for`.
-        let is_only =
-            |it: &&Incident| self.alerts.iter().filter(|alert| alert.incident == Some(it.id)).count() == 1;
-        let at = incident.filter(is_only).map_or(at, |it| it.began);
+        let is_only = |incident: &&Incident| {
+            self.alerts.iter().filter(|alert| alert.incident == Some(incident.id)).count() == 1
+        };
+        let at = incident.filter(is_only).map_or(at, |incident| incident.began);
         let at = alert.filter(|_| !over.is_empty()).map_or(at, |alert| alert.ended.unwrap_or(self.at));
-        let unmeasured = alert.and_then(|it| it.unmeasured_since);
+        let unmeasured = alert.and_then(|alert| alert.unmeasured_since);
         let unmeasured = unmeasured
             .map(|at| format!("; not measured since {}", at.to_jiff().strftime(TIME)))
             .unwrap_or_default();
         let first = format!("{since}{}{host}: {over}{text}{run}{unmeasured}", at.to_jiff().strftime(TIME));
-        let story = incident.into_iter().flat_map(|it| it.lines(TIME, self.incidents.len() > 1));
-        let of_alert =
-            alert.filter(|it| it.status == "firing" && self.alert.is_of_expression).map(Alert::further_lines);
-        let status = detail.and_then(|it| it.exit_status).map(|status| format!("exit status {status}"));
-        let evidence = alert.filter(|it| it.status == "firing").map(|it| &it.evidence);
-        let printed = detail.map(|it| &it.output).into_iter().chain(evidence);
+        let story = incident.into_iter().flat_map(|incident| incident.lines(TIME, self.incidents.len() > 1));
+        let of_alert = alert
+            .filter(|alert| alert.status == "firing" && self.alert.is_of_expression)
+            .map(Alert::further_lines);
+        let status =
+            detail.and_then(|detail| detail.exit_status).map(|status| format!("exit status {status}"));
+        let evidence = alert.filter(|alert| alert.status == "firing").map(|alert| &alert.evidence);
+        let printed = detail.map(|detail| &detail.output).into_iter().chain(evidence);
         let printed = printed.flat_map(|text| text.lines()).map(|line| format!("| {line}"));
         let further = of_alert
             .into_iter()

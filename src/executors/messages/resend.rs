@@ -123,7 +123,7 @@ async fn send(
             message
         };
         let mut messages: Vec<Message> =
-            batch.iter().map(|it| handle.read(|state| again(state, it))).collect();
+            batch.iter().map(|announcement| handle.read(|state| again(state, announcement))).collect();
         // Each incident of a trigger would bring all its alerts.
         messages.dedup_by(|later, earlier| later.alert.series.is_some() && later.trigger == earlier.trigger);
         let id = format!("again-{:016x}", rand::random::<u64>());

@@ -16,7 +16,7 @@ pub(super) async fn validate(files: &Workspace, output: &OutputSink) -> Result<(
     let prefixes = [OWN_PREFIX, "/usr", "/usr/local"].map(Path::new);
     let prefix = prefixes
         .into_iter()
-        .find(|prefix| ["bin/puppet", "bin/ruby"].iter().all(|it| prefix.join(it).is_file()));
+        .find(|prefix| ["bin/puppet", "bin/ruby"].iter().all(|program| prefix.join(program).is_file()));
     let prefix = prefix.ok_or(
         "this peer has no Puppet to read the manifests with: install it there, or try the action on a host with `noop: true`",
     )?;

@@ -57,7 +57,9 @@ impl Requirements {
             .filter(|real| root.canonicalize().is_ok_and(|root| real.starts_with(root)));
         let real = real.ok_or_else(|| format!("the project has no {shown}"))?;
         self.files += 1;
-        if self.files > FILES_MAX || real.metadata().is_ok_and(|it| it.len() > 8 * BYTES_MAX as u64) {
+        if self.files > FILES_MAX
+            || real.metadata().is_ok_and(|metadata| metadata.len() > 8 * BYTES_MAX as u64)
+        {
             return Err(format!("{shown} is too large, or includes itself"));
         }
         let text = decode(&std::fs::read(real).map_err(|error| format!("{shown} can't be read: {error}"))?);
@@ -66,9 +68,11 @@ impl Requirements {
                 line.split_whitespace().take_while(|word| !word.starts_with('#')).collect();
             let line = words.join(" ");
             let beside = |other: &str| file.with_file_name(other);
-            if let Some(other) = option(&line, "-r", "--requirement").filter(|it| !it.contains("://")) {
+            if let Some(other) = option(&line, "-r", "--requirement").filter(|path| !path.contains("://")) {
                 self.add(root, &beside(other), is_constraint)?;
-            } else if let Some(other) = option(&line, "-c", "--constraint").filter(|it| !it.contains("://")) {
+            } else if let Some(other) =
+                option(&line, "-c", "--constraint").filter(|path| !path.contains("://"))
+            {
                 self.add(root, &beside(other), true)?;
             } else if let Some(links) = option(&line, "-f", "--find-links").map(beside)
                 && let Ok(inside) = links.strip_prefix(root)
@@ -104,7 +108,7 @@ impl Requirements {
                     || !word.contains("://")
                         && (word.starts_with('.')
                             || word.contains('/')
-                            || [".whl", ".gz", ".zip"].iter().any(|it| word.ends_with(it)))
+                            || [".whl", ".gz", ".zip"].iter().any(|extension| word.ends_with(extension)))
             };
             let links = option(line, "-f", "--find-links");
             self.has_paths |=

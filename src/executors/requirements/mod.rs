@@ -35,8 +35,8 @@ impl Workspace {
             Some(path) => Some(root.join(path)),
             None => [self.directory(), root.clone()]
                 .into_iter()
-                .map(|it| it.join(DEFAULT))
-                .find(|it| it.is_file()),
+                .map(|directory| directory.join(DEFAULT))
+                .find(|path| path.is_file()),
         };
         let Some(file) = file else { return Ok(runtime) };
         let advice = |why: String| {
@@ -81,7 +81,8 @@ impl Workspace {
     pub(super) fn note_on_other_list(&self) -> Option<String> {
         let (action, _) = self.project.as_ref()?;
         let places = [self.directory(), self.files()];
-        let has_list = action.requirements.is_some() || places.iter().any(|it| it.join(DEFAULT).is_file());
+        let has_list =
+            action.requirements.is_some() || places.iter().any(|directory| directory.join(DEFAULT).is_file());
         if has_list || matches!(action.tool, Tool::Puppet(_)) {
             return None;
         }

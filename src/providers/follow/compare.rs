@@ -98,7 +98,7 @@ impl Fleet {
             jvms: jvms_of(state, cluster),
             worked_on: state
                 .nodes_of(cluster)
-                .filter(|it| identity::is_worked_on(state, it))
+                .filter(|node| identity::is_worked_on(state, node))
                 .cloned()
                 .collect(),
             now: state.clock().elapsed,
@@ -384,7 +384,9 @@ impl<'a> Comparison<'a> {
         let at_address = others.get(&self.address_of_listed(host)).and_then(|other| machines.get(other.name));
         match member {
             // The inventory has listed the machine before that got its own node.
-            Some(member) => at_address.is_some_and(|it| is_here(it) && it.at <= member.object.meta.created),
+            Some(member) => {
+                at_address.is_some_and(|listed| is_here(listed) && listed.at <= member.object.meta.created)
+            }
             None => {
                 at_address.is_some()
                     || machines.get(&node_name(key, 1)).is_some_and(is_here)
@@ -428,15 +430,16 @@ impl<'a> Comparison<'a> {
     /// `earlier` has what people gave the host before it was gone.
     fn create(&self, name: Name, key: &str, host: &Listed, earlier: Option<&Object>) -> Change {
         let fleet = self.fleet;
-        let Meta { labels, description, .. } = earlier.map(|it| it.meta.clone()).unwrap_or_default();
-        let mut node = earlier.and_then(|it| it.spec.get::<Node>()).cloned().unwrap_or_else(|| Node {
-            cluster: fleet.cluster.clone(),
-            hostname: host.hostname.clone(),
-            port: host.port,
-            ssh_profile: None,
-            jvms: Vec::new(),
-            peer_labels: BTreeSet::new(),
-        });
+        let Meta { labels, description, .. } = earlier.map(|object| object.meta.clone()).unwrap_or_default();
+        let mut node =
+            earlier.and_then(|object| object.spec.get::<Node>()).cloned().unwrap_or_else(|| Node {
+                cluster: fleet.cluster.clone(),
+                hostname: host.hostname.clone(),
+                port: host.port,
+                ssh_profile: None,
+                jvms: Vec::new(),
+                peer_labels: BTreeSet::new(),
+            });
         // Its profiles may have been deleted meanwhile.
         node.ssh_profile.take_if(|profile| !fleet.ssh_profiles.contains_key(&*profile));
         node.jvms.retain(|jvm| fleet.jvm_profiles.contains_key(jvm));
@@ -528,7 +531,9 @@ impl<'a> Comparison<'a> {
 fn node_name(wanted: &str, number: usize) -> Name {
     let is_valid = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
     let valid = lowercase_without_accents(wanted).replace(|c: char| !is_valid(c), "-");
-    let valid = Some(valid.trim_start_matches(['.', '_', '-'])).filter(|it| !it.is_empty()).unwrap_or("host");
+    let valid = Some(valid.trim_start_matches(['.', '_', '-']))
+        .filter(|trimmed| !trimmed.is_empty())
+        .unwrap_or("host");
     let suffix = if number == 1 { String::new() } else { format!("-{number}") };
     let length = valid.len().min(Name::BYTES_MAX - suffix.len());
     Name::new(&format!("{}{suffix}", &valid[..length])).expect("it has only valid characters")

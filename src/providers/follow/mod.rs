@@ -251,7 +251,7 @@ fn former_uid(deleted: &BTreeMap<&Name, Vec<&Object>>, change: &Change) -> Optio
     for object in deleted.get(name)?.iter().rev() {
         let old: &Node = object.spec.get()?;
         let has_key =
-            object.meta.labels.get(FollowedInventory::HOST).is_some_and(|it| it.to_lowercase() == *key);
+            object.meta.labels.get(FollowedInventory::HOST).is_some_and(|label| label.to_lowercase() == *key);
         if has_key && (old.cluster == new.cluster || old.hostname == new.hostname && old.port == new.port) {
             return Some(object.meta.uid);
         }

@@ -36,13 +36,16 @@ pub(super) async fn follow(round: &Round<'_>, tag: &FollowedTag) -> Result<Follo
         unseen.into_iter().partition(|unseen| warm.contains(&unseen.instance));
     changes.extend(pooled.into_iter().map(Unseen::delete));
     let states = round.providers.states(&tag.ec2_profile, ids).await;
-    report.missing =
-        unseen.iter().filter(|it| it.is_in_doubt(states.as_ref().ok())).map(|it| it.node.clone()).collect();
+    report.missing = unseen
+        .iter()
+        .filter(|host| host.is_in_doubt(states.as_ref().ok()))
+        .map(|host| host.node.clone())
+        .collect();
     if !report.missing.is_empty() {
         report.doubt = Some("EC2 has not shown what has become of them since the backup".to_string());
     }
     match states {
-        Ok(states) => changes.extend(unseen.into_iter().filter_map(|it| it.deletion(&states))),
+        Ok(states) => changes.extend(unseen.into_iter().filter_map(|host| host.deletion(&states))),
         Err(why) => report.refused.push(format!("its instances that do not run can't be looked at: {why}")),
     }
     report.refused.extend(round.change(&singly(changes)).await);
@@ -76,7 +79,7 @@ impl Unseen {
     /// Whether a restored cluster must go on waiting because of it. `states` is `None` if they could not be read.
     fn is_in_doubt(&self, states: Option<&BTreeMap<String, InstanceState>>) -> bool {
         let Some(states) = states else { return self.is_from_backup };
-        let is_forgotten = states.get(&self.instance).is_some_and(|it| self.is_forgotten(it));
+        let is_forgotten = states.get(&self.instance).is_some_and(|state| self.is_forgotten(state));
         self.is_from_backup && is_forgotten && !self.seems_gone
     }
 
@@ -337,7 +340,10 @@ mod tests {
             let hostname = hostname.to_string();
             let running = [Ec2Instance { instance, hostname, details: String::new(), tags: BTreeMap::new() }];
             let compared = world.handle.read(|state| compare(state, &name("db"), &tag, &running));
-            assert_eq!(compared.unseen.into_iter().filter_map(|it| it.deletion(&states)).count(), deleted);
+            assert_eq!(
+                compared.unseen.into_iter().filter_map(|host| host.deletion(&states)).count(),
+                deleted
+            );
         }
 
         // An instance without a public address keeps no other from being followed.

@@ -276,7 +276,7 @@ async fn a_host_that_is_in_use_stays_and_keeps_no_other_from_going() {
     assert_eq!(site.report().unwrap().listed, None, "what was found before an edit no longer holds");
     site.follow("web[1:6]").await;
     assert_eq!(
-        ["web1", "web2"].map(|it| site.node(it).ssh_profile),
+        ["web1", "web2"].map(|host| site.node(host).ssh_profile),
         [Some(name("deploy")), Some(name("own"))]
     );
 
@@ -357,7 +357,8 @@ async fn under_strict_a_returning_host_is_trusted_only_with_its_old_key() {
     site.world.put("ops", Spec::SshProfile(Box::new(profile))).await;
     site.inventory.ssh_profile = Some(name("ops"));
     site.save().await;
-    let with = |it: &Sshd| format!("[all]\nweb[1:2]\nweb3 ansible_host={} ansible_port={}", it.host, it.port);
+    let with =
+        |sshd: &Sshd| format!("[all]\nweb[1:2]\nweb3 ansible_host={} ansible_port={}", sshd.host, sshd.port);
     site.follow(&with(&servers[0])).await;
     let keys = vec![servers[0].host_key(KeyKind::Ed25519)];
     handle
@@ -424,8 +425,9 @@ async fn a_mute_goes_and_returns_with_its_host() {
         site.world.put(&format!("mute-{host}"), Spec::MaintenanceWindow(window)).await;
     }
     site.put_ssh_profile("behind", Some("web8")).await;
-    let mutes =
-        || handle.read(|state| Vec::from_iter(state.maintenance_windows().map(|(it, _)| it.to_string())));
+    let mutes = || {
+        handle.read(|state| Vec::from_iter(state.maintenance_windows().map(|(window, _)| window.to_string())))
+    };
     site.follow("web[1:7]").await;
     assert_eq!(site.names()[7..], ["web8"]);
     assert_eq!(mutes(), ["mute-web8"], "a host that must stay keeps its mute");
@@ -464,9 +466,9 @@ async fn a_rename_waits_until_the_batch_of_its_host_has_ended() {
     };
     driver.put(
         "patch",
-        job(|it| {
-            it.steps = vec![step("tidy", Target::Cluster, |_| ())];
-            it.pace = Some(pace);
+        job(|job| {
+            job.steps = vec![step("tidy", Target::Cluster, |_| ())];
+            job.pace = Some(pace);
         }),
     );
     driver.apply(start_job("patch", |_| ())).unwrap();

@@ -138,7 +138,10 @@ impl Listed {
     }
 
     pub(super) fn state(&self) -> InstanceState {
-        match (self.state.unwrap_or(ListedState::Running), self.address.clone().filter(|it| !it.is_empty())) {
+        match (
+            self.state.unwrap_or(ListedState::Running),
+            self.address.clone().filter(|address| !address.is_empty()),
+        ) {
             (ListedState::Running, Some(hostname)) if !is_address(&hostname) => {
                 InstanceState::Stopped(format!(
                     "`list` gives machine {} an `address` that is neither a host name nor an IP address",
@@ -250,8 +253,8 @@ fn machine(entry: &Value) -> Result<Listed, String> {
         .ok_or("the field `token` is missing: give `null` for a machine that has none")?;
     let word = |names: &[&str]| {
         // Python prints `None` for a missing value, which YAML takes for a text.
-        let is_given = |it: &String| !it.is_empty() && it != "None";
-        Ok::<_, String>(text(fields, names)?.map(|it| bare(&it).to_string()).filter(is_given))
+        let is_given = |word: &String| !word.is_empty() && word != "None";
+        Ok::<_, String>(text(fields, names)?.map(|raw| bare(&raw).to_string()).filter(is_given))
     };
     let named = |word: &str| {
         STATES
@@ -263,17 +266,18 @@ fn machine(entry: &Value) -> Result<Listed, String> {
     let state = state_word.as_deref().and_then(named);
     let unknown_state = state_word.filter(|_| state.is_none());
     let port = word(&["port"])?
-        .map(|it| it.parse().map_err(|_| "`port` must be a number up to 65535"))
+        .map(|port| port.parse().map_err(|_| "`port` must be a number up to 65535"))
         .transpose()?;
     // Earlier releases passed over other names, so what these hold is no error.
-    let status = word(&["status"]).ok().flatten().and_then(|it| named(&it));
-    let state = state.or(status.filter(|it| *it != ListedState::Starting && unknown_state.is_none()));
+    let status = word(&["status"]).ok().flatten().and_then(|status| named(&status));
+    let state = state.or(status.filter(|status| *status != ListedState::Starting && unknown_state.is_none()));
     let address = word(&["address"])?.or_else(|| {
         let other = field(fields, &["ip", "ip_address", "ipv4"])?;
         Some(bare(other.get(0).unwrap_or(other).as_str()?).to_string())
     });
-    let address =
-        address.as_deref().map(|it| MachineProfile::address(it.split('/').next().unwrap_or_default()));
+    let address = address
+        .as_deref()
+        .map(|address| MachineProfile::address(address.split('/').next().unwrap_or_default()));
     let host_keys = match field(fields, &["host_keys"]) {
         None | Some(Value::Null) => None,
         Some(Value::String(lines)) => Some(vec![lines.trim().to_string()]),
@@ -285,7 +289,7 @@ fn machine(entry: &Value) -> Result<Listed, String> {
         id,
         token: word(&["token"])?.unwrap_or_default().to_lowercase(),
         owner: String::new(),
-        name: word(&["name"]).ok().flatten().and_then(|it| Name::new(&it).ok()),
+        name: word(&["name"]).ok().flatten().and_then(|name| Name::new(&name).ok()),
         state,
         unknown_state,
         address: address.map(|(hostname, _)| hostname.to_string()),
@@ -338,7 +342,8 @@ mod tests {
     #[test]
     fn a_machine_runs_once_it_has_an_address() {
         let printed = br#"[{"id": 7, "token": "a", "address": "10.0.0.7", "zone": "x"}, {"id": "b", "token": null, "address": ""}]"#;
-        let states: Vec<_> = read(printed).unwrap().iter().map(|it| (it.id.clone(), it.state())).collect();
+        let states: Vec<_> =
+            read(printed).unwrap().iter().map(|machine| (machine.id.clone(), machine.state())).collect();
         let running = InstanceState::Running { hostname: "10.0.0.7".to_string(), port: None, impaired: None };
         assert_eq!(states, [("7".to_string(), running), ("b".to_string(), InstanceState::Starting)]);
     }

@@ -76,8 +76,8 @@ impl Profile {
                 let mut listed = listing::read(&self.call(call).await.map_err(|failure| failure.why)?)?;
                 // A script may print all machines, whoever their owner is.
                 let known: BTreeSet<String> = all.iter().map(Listed::instance).collect();
-                listed.retain(|it| !known.contains(&it.instance()));
-                listed.iter_mut().for_each(|it| it.owner.clone_from(&owner));
+                listed.retain(|machine| !known.contains(&machine.instance()));
+                listed.iter_mut().for_each(|machine| machine.owner.clone_from(&owner));
                 all.append(&mut listed);
             }
             Ok::<_, String>(all)
@@ -135,9 +135,9 @@ impl Profile {
         }
         // Each further order would leave a machine behind. The cluster keeps the reason of its last failure, on all peers.
         let failure = self.runner.handle.read(|state| state.scaling(&order.cluster)?.failure.clone());
-        let blamed = failure.as_ref().and_then(|it| StrayMachine::read(&it.reason));
+        let blamed = failure.as_ref().and_then(|failure| StrayMachine::read(&failure.reason));
         if let Some(stray) =
-            self.strays(&before).into_iter().find(|it| blamed == Some(StrayMachine(it.bare_id())))
+            self.strays(&before).into_iter().find(|stray| blamed == Some(StrayMachine(stray.bare_id())))
         {
             return Err(ProviderError::Refused(stray_reason(stray)));
         }
@@ -158,8 +158,9 @@ impl Profile {
                 .linearize()
                 .await
                 .map_err(|error| ProviderError::Unknown(error.to_string()))?;
-            let is_new = |it: &&Listed| before.iter().all(|old| old.id != it.id);
-            let is_sure = |it: &&Listed| left == 0 || !it.token.is_empty() && !is_token(&it.token);
+            let is_new = |machine: &&Listed| before.iter().all(|old| old.id != machine.id);
+            let is_sure =
+                |machine: &&Listed| left == 0 || !machine.token.is_empty() && !is_token(&machine.token);
             if let Some(stray) = self.strays(&all).into_iter().filter(is_new).find(is_sure) {
                 return Err(ProviderError::Refused(stray_reason(stray)));
             }
@@ -173,10 +174,10 @@ impl Profile {
 
     /// The machines that no known order has made.
     fn strays<'a>(&self, all: &'a [Listed]) -> Vec<&'a Listed> {
-        let is_ordered = |it: &Listed| {
-            self.runner.handle.read(|state| state.node_of_token(&self.name, &it.token).is_some())
+        let is_ordered = |machine: &Listed| {
+            self.runner.handle.read(|state| state.node_of_token(&self.name, &machine.token).is_some())
         };
-        all.iter().filter(|it| !it.is_deleted() && !is_ordered(it)).collect()
+        all.iter().filter(|machine| !machine.is_deleted() && !is_ordered(machine)).collect()
     }
 
     /// Whether no machine shows that the scripts have worked before.
@@ -186,12 +187,12 @@ impl Profile {
 
     fn state_of(&self, instance: &str, all: &[Listed]) -> InstanceState {
         let is_deleted = self.deleted.lock().contains(instance);
-        if let Some(found) = all.iter().find(|it| it.instance() == instance) {
+        if let Some(found) = all.iter().find(|machine| machine.instance() == instance) {
             return found.state();
         }
         let stored = self.runner.handle.read(|state| {
             let (_, machine) =
-                self.machines(state).find(|(_, it)| it.instance.as_deref() == Some(instance))?;
+                self.machines(state).find(|(_, machine)| machine.instance.as_deref() == Some(instance))?;
             Some((machine.stage, !machine.unreached_by.is_empty()))
         });
         match stored {
@@ -209,29 +210,34 @@ impl Profile {
 
     /// A machine with a token that was never stored here may be anybody's, so it counts as one that has served, and is only reported.
     fn own(&self, all: &[Listed]) -> Vec<OwnInstance> {
-        let own = all.iter().filter(|it| !it.is_deleted() && !it.token.is_empty()).map(|it| {
-            let node = self.runner.handle.read(|state| state.node_of_token(&self.name, &it.token).cloned());
-            OwnInstance {
-                instance: it.instance(),
-                token: it.token.clone(),
-                served: node.is_none(),
-                node: node.or_else(|| it.name.clone()).unwrap_or_else(|| self.name.clone()).to_string(),
-                cluster: String::new(),
-                started: 0,
-                tags: BTreeMap::new(),
-            }
-        });
+        let own =
+            all.iter().filter(|machine| !machine.is_deleted() && !machine.token.is_empty()).map(|machine| {
+                let node =
+                    self.runner.handle.read(|state| state.node_of_token(&self.name, &machine.token).cloned());
+                OwnInstance {
+                    instance: machine.instance(),
+                    token: machine.token.clone(),
+                    served: node.is_none(),
+                    node: node
+                        .or_else(|| machine.name.clone())
+                        .unwrap_or_else(|| self.name.clone())
+                        .to_string(),
+                    cluster: String::new(),
+                    started: 0,
+                    tags: BTreeMap::new(),
+                }
+            });
         own.filter(|_| !self.profile.is_pool()).collect()
     }
 }
 
 fn with_token<'a>(all: &'a [Listed], token: &str) -> Option<&'a Listed> {
-    all.iter().find(|it| it.token == token && !it.is_deleted())
+    all.iter().find(|machine| machine.token == token && !machine.is_deleted())
 }
 
 /// A machine whose state is an unknown word is treated like one that could not be looked at.
 fn doubt_about(instance: &str, all: &[Listed]) -> Option<String> {
-    all.iter().find(|it| it.instance() == instance)?.doubt()
+    all.iter().find(|machine| machine.instance() == instance)?.doubt()
 }
 
 fn stray_reason(stray: &Listed) -> String {
@@ -276,7 +282,7 @@ impl Provider for Profile {
 
     async fn find(&self, token: &str) -> Result<Option<Launched>, ProviderError> {
         Ok(with_token(&self.list().await?, token)
-            .map(|it| Launched { instance: it.instance(), details: String::new() }))
+            .map(|machine| Launched { instance: machine.instance(), details: String::new() }))
     }
 
     async fn describe(&self, instance: &str) -> Result<InstanceState, ProviderError> {
@@ -291,7 +297,12 @@ impl Provider for Profile {
     }
 
     async fn console(&self, instance: &str) -> Result<Option<String>, ProviderError> {
-        Ok(self.list().await?.into_iter().find(|it| it.instance() == instance).and_then(|it| it.console()))
+        Ok(self
+            .list()
+            .await?
+            .into_iter()
+            .find(|machine| machine.instance() == instance)
+            .and_then(|machine| machine.console()))
     }
 
     async fn terminate(&self, instance: &str) -> Result<(), ProviderError> {
@@ -300,7 +311,11 @@ impl Provider for Profile {
             Supply::Pool { stop: Some(stop), .. } => self.run("stop", stop, of_host(instance), None).await,
             Supply::Scripts { delete, .. } => {
                 // Otherwise its id may be that of another machine by now. If the list was wrong, the sweep finds it by its token.
-                match self.list().await?.into_iter().find(|it| it.instance() == instance && !it.is_deleted())
+                match self
+                    .list()
+                    .await?
+                    .into_iter()
+                    .find(|machine| machine.instance() == instance && !machine.is_deleted())
                 {
                     Some(it) => {
                         let variables = vec![
@@ -322,8 +337,9 @@ impl Provider for Profile {
         };
         if let Err(failure) = ended {
             // Many tools fail for a machine that is gone already.
-            let is_there =
-                |all: Vec<Listed>| all.iter().any(|it| it.instance() == instance && !it.is_deleted());
+            let is_there = |all: Vec<Listed>| {
+                all.iter().any(|machine| machine.instance() == instance && !machine.is_deleted())
+            };
             match failure.code {
                 Some(_) if !self.list().await.map_or(true, is_there) => {}
                 Some(_) => return Err(ProviderError::Refused(failure.why)),
@@ -340,15 +356,15 @@ impl Provider for Profile {
 
     async fn survey(&self, machines: &[Watched]) -> Survey {
         let all = self.list().await;
-        let sight = |it: &Watched| {
+        let sight = |machine: &Watched| {
             let all = all.as_ref().map_err(Clone::clone)?;
-            match doubt_about(&it.instance, all) {
+            match doubt_about(&machine.instance, all) {
                 // Not `Busy`, which the sweep may take for the failure of a zone.
                 Some(why) => Err(ProviderError::Refused(why)),
-                None => Ok(Sight::of(self.state_of(&it.instance, all))),
+                None => Ok(Sight::of(self.state_of(&machine.instance, all))),
             }
         };
-        let sights = machines.iter().map(|it| (it.instance.clone(), sight(it))).collect();
+        let sights = machines.iter().map(|machine| (machine.instance.clone(), sight(machine))).collect();
         Survey { own: all.map(|all| self.own(&all)), sights, replace_unhealthy: None, is_throttled: false }
     }
 

@@ -61,11 +61,13 @@ impl Comparer<'_> {
     fn changed(&self) -> Result<Vec<Difference>, String> {
         let state = self.state;
         let listed: BTreeMap<&String, &Existing> =
-            self.list.iter().map(|it| (&it.own.instance, it)).collect();
+            self.list.iter().map(|existing| (&existing.own.instance, existing)).collect();
         let is_of_others = ownership::asks_about_others(state);
         let mut gone = Vec::new();
         let mut moved = Vec::new();
-        for (node, machine) in ownership::known_machines(state).filter(|(_, it)| it.source == *self.source) {
+        for (node, machine) in
+            ownership::known_machines(state).filter(|(_, machine)| machine.source == *self.source)
+        {
             let Some(instance) = &machine.instance else { continue };
             let is_settled = machine.stage == MachineStage::InService && machine.since <= self.listings.asked;
             if state.machine(node).is_some() && (is_of_others || !is_settled) {
@@ -97,7 +99,7 @@ impl Comparer<'_> {
     }
 
     fn has_moved(&self, node: &Name, listed: &str) -> bool {
-        let Some(host) = self.state.node(node).filter(|it| it.hostname != listed) else { return false };
+        let Some(host) = self.state.node(node).filter(|host| host.hostname != listed) else { return false };
         follows_list(self.state, node, self.source) || is_lent(listed) && is_lent(&host.hostname)
     }
 
@@ -105,11 +107,12 @@ impl Comparer<'_> {
     fn launched(&self) -> Result<Vec<Difference>, String> {
         let state = self.state;
         let tokens: BTreeSet<&String> =
-            ownership::known_machines(state).filter_map(|(_, it)| it.token.as_ref()).collect();
+            ownership::known_machines(state).filter_map(|(_, machine)| machine.token.as_ref()).collect();
         let dismissed = ownership::dismissed_instances(state);
         let mut names: BTreeSet<Name> =
             ownership::known_machines(state).map(|(node, _)| node.clone()).collect();
-        let is_reclaimed = ownership::inquiries(state).get(self.source).is_some_and(|it| it.is_reclaimed);
+        let is_reclaimed =
+            ownership::inquiries(state).get(self.source).is_some_and(|inquiry| inquiry.is_reclaimed);
         // After `recover`, no person has agreed to take machines, so they only become hosts.
         let takes_machines = is_reclaimed || ownership::asks_about_others(state);
         let mut found = Vec::new();
@@ -129,7 +132,7 @@ impl Comparer<'_> {
             }
             let Some(cluster) = self.cluster_of(own, hostname, host.as_ref())? else { continue };
             let node = match host {
-                Some(host) if state.node(&host).is_some_and(|it| it.cluster == cluster) => host,
+                Some(host) if state.node(&host).is_some_and(|node| node.cluster == cluster) => host,
                 _ => self.free_name(own, &cluster, &names)?,
             };
             names.insert(node.clone());
@@ -157,8 +160,10 @@ impl Comparer<'_> {
     /// The host without a machine that a person or an inventory has added for this address.
     fn host_at(&self, hostname: &str, port: Option<u16>, taken: &BTreeSet<Name>) -> Option<Name> {
         let mut free = self.state.nodes_at_host(hostname).filter(|name| !taken.contains(*name));
-        free.find(|name| self.state.node(name).is_some_and(|it| it.hostname == hostname && it.port == port))
-            .cloned()
+        free.find(|name| {
+            self.state.node(name).is_some_and(|node| node.hostname == hostname && node.port == port)
+        })
+        .cloned()
     }
 
     /// `None` if the machine belongs to no cluster of this provider.
@@ -171,18 +176,18 @@ impl Comparer<'_> {
         if !self.is_script() {
             return Ok(Name::new(&own.cluster)
                 .ok()
-                .filter(|it| self.state.object(Kind::Cluster, it).is_some()));
+                .filter(|cluster| self.state.object(Kind::Cluster, cluster).is_some()));
         }
         let inquiries = ownership::inquiries(self.state);
         let mut possible = BTreeSet::new();
         for (source, list) in &self.listings.lists {
-            if list.iter().flatten().any(|it| it.own.token == own.token) {
-                possible.extend(inquiries.get(source).into_iter().flat_map(|it| &it.clusters));
+            if list.iter().flatten().any(|existing| existing.own.token == own.token) {
+                possible.extend(inquiries.get(source).into_iter().flat_map(|inquiry| &inquiry.clusters));
             }
         }
-        possible.retain(|it| self.state.object(Kind::Cluster, it).is_some());
-        let of_host = host.and_then(|it| self.state.node(it)).map(|it| &it.cluster);
-        let of_name = possible.iter().copied().find(|it| is_name_in(&own.node, it));
+        possible.retain(|cluster| self.state.object(Kind::Cluster, cluster).is_some());
+        let of_host = host.and_then(|name| self.state.node(name)).map(|node| &node.cluster);
+        let of_name = possible.iter().copied().find(|cluster| is_name_in(&own.node, cluster));
         let cluster = match of_host.or(of_name) {
             None if possible.len() > 1 => {
                 return Err(format!(
@@ -192,13 +197,13 @@ impl Comparer<'_> {
             known => known.or(possible.first().copied()),
         };
         Ok(cluster
-            .filter(|it| inquiries.get(self.source).is_some_and(|own| own.clusters.contains(*it)))
+            .filter(|cluster| inquiries.get(self.source).is_some_and(|own| own.clusters.contains(*cluster)))
             .cloned())
     }
 
     /// The name that the original gave it, if that is known and free.
     fn free_name(&self, own: &OwnInstance, cluster: &Name, taken: &BTreeSet<Name>) -> Result<Name, String> {
-        let original = Name::new(&own.node).ok().filter(|it| is_name_in(it.as_str(), cluster));
+        let original = Name::new(&own.node).ok().filter(|name| is_name_in(name.as_str(), cluster));
         let numbered = (1_u32..).map_while(|number| Name::new(&format!("{cluster}-{number}")).ok());
         let mut names = original.into_iter().chain(numbered);
         names
@@ -211,7 +216,7 @@ impl Comparer<'_> {
         let of_policy = state.policy_of(cluster).map(|(_, policy)| &policy.deploy);
         let mut actions = of_policy.into_iter().chain(state.objects_of(Kind::Action).map(|(name, _)| name));
         let fitting = actions.find(|name| {
-            let kind = state.action(name).map(|it| &it.kind);
+            let kind = state.action(name).map(|action| &action.kind);
             matches!(kind, Some(ActionKind::DeployNode(it)) if it.source == *self.source)
         });
         let missing = "it has new machines, but no deploy-node action says how to log in to them: create one";

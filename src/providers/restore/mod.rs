@@ -83,8 +83,8 @@ async fn ask_group(handle: &Handle, providers: &Providers, group: Group) -> Grou
         if open.is_empty() {
             return group;
         }
-        let is_reclaimed = open.values().any(|it| it.is_reclaimed);
-        let pause = if open.values().all(|it| it.is_answered) { PERIOD } else { RETRY };
+        let is_reclaimed = open.values().any(|inquiry| inquiry.is_reclaimed);
+        let pause = if open.values().all(|inquiry| inquiry.is_answered) { PERIOD } else { RETRY };
         if is_reclaimed != was_reclaimed || last.is_none_or(|at| at.elapsed() >= pause) {
             was_reclaimed = is_reclaimed;
             ask_all(handle, providers, open.into_keys().collect()).await;
@@ -100,7 +100,7 @@ fn open_inquiries(handle: &Handle) -> BTreeMap<MachineSource, Inquiry> {
     handle.read(|state| {
         let open = ownership::inquiries(state)
             .into_iter()
-            .filter(|(_, it)| it.is_reclaimed || !state.is_plane_paused());
+            .filter(|(_, inquiry)| inquiry.is_reclaimed || !state.is_plane_paused());
         open.map(|(source, inquiry)| (source.clone(), inquiry.clone())).collect()
     })
 }
@@ -124,7 +124,7 @@ async fn ask_all(handle: &Handle, providers: &Providers, sources: Vec<MachineSou
                 return;
             }
             let next = handle.read(|state| compare(state, source, &listings));
-            let Some(comparison) = next.filter(|it| last.as_ref() != Some(it)) else { break };
+            let Some(comparison) = next.filter(|comparison| last.as_ref() != Some(comparison)) else { break };
             last = Some(comparison.clone());
             let completed = in_time(with_details(handle, &providers, source, comparison)).await;
             let comparison = completed.unwrap_or_else(Comparison::Failed);
@@ -156,7 +156,7 @@ async fn existing(
 
 /// The machines of the state, as their provider should list them.
 fn known_instances(state: &State, source: &MachineSource) -> Vec<OwnInstance> {
-    let machines = ownership::known_machines(state).filter(|(_, it)| it.source == *source);
+    let machines = ownership::known_machines(state).filter(|(_, machine)| machine.source == *source);
     let instances = machines.filter_map(|(node, machine)| {
         Some(OwnInstance {
             instance: machine.instance.clone()?,
@@ -178,10 +178,10 @@ async fn describe_all(
 ) -> Result<Vec<Existing>, ProviderError> {
     let is_ec2 = matches!(source, MachineSource::Ec2(_));
     let mut machines = provider.own_instances().await?;
-    let listed: BTreeSet<String> = machines.iter().map(|it| it.instance.clone()).collect();
+    let listed: BTreeSet<String> = machines.iter().map(|machine| machine.instance.clone()).collect();
     if is_ec2 {
         // EC2 lists by tags, which may lag or have been edited.
-        machines.extend(known.into_iter().filter(|it| !listed.contains(&it.instance)));
+        machines.extend(known.into_iter().filter(|machine| !listed.contains(&machine.instance)));
     }
     let mut questions = Vec::new();
     for machine in &machines {
@@ -229,12 +229,13 @@ async fn add_details(
     provider: &dyn Provider,
     machine: &mut LaunchedMachine,
 ) -> Result<(), ProviderError> {
-    machine.details = provider.find(&machine.token).await?.map(|it| it.details).unwrap_or_default();
+    machine.details =
+        provider.find(&machine.token).await?.map(|launched| launched.details).unwrap_or_default();
     machine.registered = provider.registrations(&machine.instance, &[]).await?;
     let groups = handle.read(|state| target_groups::arns_of(state, &machine.cluster));
     machine.is_unfinished = is_unfinished(provider, &machine.node, &machine.instance, &groups).await?;
     let needs_keys = handle.read(|state| {
-        let kind = state.action(&machine.deploy).map(|it| &it.kind);
+        let kind = state.action(&machine.deploy).map(|action| &action.kind);
         matches!(kind, Some(ActionKind::DeployNode(it)) if state.needs_recorded_keys(&it.ssh_profile))
     });
     if needs_keys {

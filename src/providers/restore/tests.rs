@@ -136,7 +136,7 @@ impl Site {
         let state = &self.driver.state;
         state
             .nodes_of(&name(cluster))
-            .map(|it| format!("{it} {}", state.node(it).unwrap().hostname))
+            .map(|host| format!("{host} {}", state.node(host).unwrap().hostname))
             .collect()
     }
 
@@ -352,7 +352,10 @@ async fn an_instance_exists_without_its_tag_or_its_address() {
     let ec2 = connect(&rscaler_model::Ec2Profile { address, ..profile(&cloud.url) }).await;
     assert!(ec2.describe(&private).await.is_err());
     let existing = super::describe_all(&ec2, &MachineSource::Ec2(name("aws")), known).await.unwrap();
-    assert_eq!(Vec::from_iter(existing.into_iter().map(|it| it.own.instance)), [untagged, private]);
+    assert_eq!(
+        Vec::from_iter(existing.into_iter().map(|existing| existing.own.instance)),
+        [untagged, private]
+    );
 }
 
 #[cfg(all(feature = "aws", feature = "testing"))]

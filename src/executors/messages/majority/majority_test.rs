@@ -72,7 +72,7 @@ async fn start(
     hook.url = Some(Value::Inline(receiver.url.clone()));
     let mut driver = Driver::with_peers(5);
     driver.put("tell", Spec::Action(action));
-    driver.change_settings(|it| it.notify = vec![name("tell")]).unwrap();
+    driver.change_settings(|settings| settings.notify = vec![name("tell")]).unwrap();
     driver.pass(clock_ms);
     let state = SharedState::new(std::mem::replace(&mut driver.state, State::new()), driver.index);
     let blocks = Arc::clone(InMemoryEngine::start().await.blocks());

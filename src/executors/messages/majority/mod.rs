@@ -94,7 +94,7 @@ impl MajorityWatch {
         let began = Instant::now();
         let has_majority = self.has_majority().await;
         progress.lost_at = if has_majority { None } else { progress.lost_at.or(Some(began)) };
-        let open = progress.current.clone().filter(|it| it.ended.is_none());
+        let open = progress.current.clone().filter(|outage| outage.ended.is_none());
         let changed = match open {
             Some(outage) if has_majority => {
                 // The replicated wall clock catches up only when most peers have reported theirs.
@@ -131,7 +131,7 @@ impl MajorityWatch {
     async fn has_majority(&self) -> bool {
         let applied = self.handle.applied();
         sleep(LOOK_EVERY).await;
-        let is_in_outage = self.last_outage().is_some_and(|it| it.ended.is_none());
+        let is_in_outage = self.last_outage().is_some_and(|outage| outage.ended.is_none());
         !is_in_outage && self.handle.applied() > applied || self.handle.linearize().await.is_ok()
     }
 
@@ -164,7 +164,7 @@ impl MajorityWatch {
         let message = outage.message(&own_name, &silent, wall_clock());
         let receivers = self.handle.read(|state| receivers::due(state, outage, capabilities));
         let attempts: Vec<_> =
-            receivers.iter().map(|it| direct::send(&self.handle, it, message.clone())).collect();
+            receivers.iter().map(|receiver| direct::send(&self.handle, receiver, message.clone())).collect();
         let results = join_all(attempts).await;
         let mut pause = RETRY_PAUSE;
         for (receiver, result) in receivers.into_iter().zip(results) {

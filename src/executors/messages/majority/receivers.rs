@@ -12,7 +12,7 @@ use super::outage::{self, Outage};
 pub(super) fn due(state: &State, outage: &Outage, capabilities: &Capabilities) -> BTreeSet<Name> {
     let mut due = outage.untold(&defaults(state));
     if outage.ended.is_none() {
-        due.extend(outage.opened.iter().filter(|it| needs_resending(state, it)).cloned());
+        due.extend(outage.opened.iter().filter(|receiver| needs_resending(state, receiver)).cloned());
     }
     due.retain(|name| {
         state
@@ -31,13 +31,15 @@ fn defaults(state: &State) -> BTreeSet<Name> {
     }
     let all: BTreeSet<Name> = settings.notify.iter().cloned().collect();
     let mut routed = all.clone();
-    routed.retain(|it| settings.routes.get(it).is_none_or(|route| route.matches(&labels)));
+    routed.retain(|receiver| settings.routes.get(receiver).is_none_or(|route| route.matches(&labels)));
     if routed.is_empty() { all } else { routed }
 }
 
 /// Nobody can close an alert in Alertmanager by hand, so it must expire if this peer is lost too.
 fn needs_resending(state: &State, receiver: &Name) -> bool {
-    let Some(ActionKind::Webhook(webhook)) = state.action(receiver).map(|it| &it.kind) else { return false };
+    let Some(ActionKind::Webhook(webhook)) = state.action(receiver).map(|action| &action.kind) else {
+        return false;
+    };
     webhook.properties().reader == MessageReader::Alertmanager && webhook.body.is_none()
 }
 
@@ -55,8 +57,10 @@ mod tests {
         let Spec::Action(mut action) = webhook() else { panic!("it is an action") };
         change(Arc::make_mut(&mut action));
         driver.put(receiver, Spec::Action(action));
-        driver.change_settings(|it| it.notify.push(name(receiver))).unwrap();
-        driver.change_settings(|it| _ = it.routes.insert(name(receiver), route.parse().unwrap())).unwrap();
+        driver.change_settings(|settings| settings.notify.push(name(receiver))).unwrap();
+        driver
+            .change_settings(|settings| _ = settings.routes.insert(name(receiver), route.parse().unwrap()))
+            .unwrap();
     }
 
     fn due_in(driver: &Driver, outage: &Outage, zone: &str) -> Vec<Name> {
@@ -70,7 +74,9 @@ mod tests {
         let mut driver = Driver::with_peers(1);
         let outage = Outage::default();
         add_default(&mut driver, "db", "team=db", |_| ());
-        add_default(&mut driver, "web", "team=web", |it| it.peer_labels = ["zone=a".to_string()].into());
+        add_default(&mut driver, "web", "team=web", |action| {
+            action.peer_labels = ["zone=a".to_string()].into()
+        });
         assert_eq!(due_in(&driver, &outage, "a"), [name("db"), name("web")]);
         assert_eq!(due_in(&driver, &outage, "b"), [name("db")]);
         add_default(&mut driver, "pager", "severity=critical", |_| ());
