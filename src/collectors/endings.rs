@@ -36,7 +36,9 @@ pub(super) fn find_series<'a>(
             None => store.id(key),
         };
         present.extend(one.id);
-        previous = one.id.filter(|_| one.at.is_none()).or(previous);
+        if one.id.is_some() && one.at.is_none() {
+            previous = one.id;
+        }
         // Only series with labels can store NaN.
         if one.value.is_nan()
             && !is_stale(one.value)

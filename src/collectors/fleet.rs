@@ -109,7 +109,9 @@ impl Node {
     /// Sets the timer for the node's next reading.
     fn schedule(&mut self, name: &Name, timers: &mut TimerQueue<Name>) {
         let next = self.counters.values().map(|watched| watched.due_ms).min();
-        if let Some(at) = next.filter(|_| next != self.due_ms) {
+        if let Some(at) = next
+            && next != self.due_ms
+        {
             timers.add(at, name.clone());
         }
         self.due_ms = next;
@@ -283,9 +285,10 @@ impl Fleet {
             }
             self.next_id += 1;
             let cadence = Cadence::of_host(job.interval, name.as_str());
-            let early = cadence
-                .at_once(now)
-                .filter(|_| self.handle.read(|state| awaits_first_reading(state, name, &counter)));
+            let early = match cadence.at_once(now) {
+                Some(at) if self.handle.read(|state| awaits_first_reading(state, name, &counter)) => Some(at),
+                _ => None,
+            };
             let watched = Watched {
                 id: self.next_id,
                 job,

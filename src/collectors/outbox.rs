@@ -95,12 +95,10 @@ impl Sample {
 
     /// The bytes that its names may take in a command.
     fn key_bytes(&self) -> usize {
-        [&self.target_labels, &self.own_labels]
-            .into_iter()
-            .flatten()
-            .filter(|_| self.id.is_none())
-            .map(|labels| labels.len())
-            .sum()
+        if self.id.is_some() {
+            return 0;
+        }
+        [&self.target_labels, &self.own_labels].into_iter().flatten().map(|labels| labels.len()).sum()
     }
 }
 

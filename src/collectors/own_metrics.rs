@@ -35,7 +35,10 @@ pub async fn store_own_metrics(
         let now = clock.now();
         let since = std::mem::replace(&mut last, now);
         let own_name = |state: &State| Some(state.peer(handle.local())?.name.clone());
-        let Some(peer) = handle.read(own_name).filter(|_| clock.is_shared()) else { continue };
+        let Some(peer) = handle.read(own_name) else { continue };
+        if !clock.is_shared() {
+            continue;
+        }
         for (name, counter, tick) in handle.read(|state| due(state, since, now)) {
             let leads = handle.leadership().borrow().is_local();
             let mut measured =

@@ -43,8 +43,10 @@ pub(super) async fn run(handle: Handle, lease: Lease, stop: CancellationToken) {
         let now = clock.now();
         let own = handle.read(|state| own_policies(state, &handle));
         last.retain(|name, _| own.contains_key(name));
-        for (name, expressions) in own.into_iter().filter(|_| lease.session().is_some() && clock.is_shared())
-        {
+        for (name, expressions) in own {
+            if lease.session().is_none() || !clock.is_shared() {
+                continue;
+            }
             let Expressions { version, interval, .. } = expressions;
             let is_due = |last: &Last| {
                 last.task.is_finished()

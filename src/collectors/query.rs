@@ -152,7 +152,9 @@ pub(super) fn evaluate(
     }
     let lost = lost_alerts(handle, job, cluster, &results.values);
     let (ids, vanished): (Vec<SeriesId>, Vec<Vanished>) = lost.into_iter().unzip();
-    if let Some(query) = Query::parse(&counter.query).ok().filter(|_| !ids.is_empty()) {
+    if !ids.is_empty()
+        && let Ok(query) = Query::parse(&counter.query)
+    {
         // A sample may have come since the evaluation.
         let lag_ms = job.interval_ms().max(job.timeout.as_millis() as i64);
         let found = querier
@@ -187,7 +189,10 @@ fn lost_alerts(
         return Vec::new();
     }
     let lost = |state: &State, id: SeriesId| {
-        let key = state.series().key(id).filter(|_| state.has_alert_on(id))?;
+        let key = state.series().key(id)?;
+        if !state.has_alert_on(id) {
+            return None;
+        }
         let value = values.get(&key_of(key));
         let is_lost = value.is_none_or(|value| state.would_clear(id, *value));
         let node = key.parts().owner().node().map(|node| ("node", node));

@@ -143,7 +143,7 @@ impl CheckLog {
         let with_output = changes_side || self.is_exit_code_new || self.is_output_due(now);
         let has_plugin_changed = self.has_plugin_changed();
         let unreported = self.unreported.take()?;
-        let output = unreported.output.filter(|_| with_output);
+        let output = if with_output { unreported.output } else { None };
         if let Some(output) = &output {
             let is_first_alert = self.reported_output.is_none() && output.exit_code != Some(0);
             self.is_exit_code_new = has_plugin_changed || is_first_alert;

@@ -125,7 +125,10 @@ impl Draft<'_> {
     fn launches(&mut self) {
         let profile = self.profile;
         let parameter = profile.image_id.as_deref().and_then(|id| id.strip_prefix("resolve:ssm:"));
-        let image = profile.image_id.as_deref().filter(|_| parameter.is_none()).unwrap_or("*");
+        let image = match profile.image_id.as_deref() {
+            Some(id) if parameter.is_none() => id,
+            _ => "*",
+        };
         let mut used = vec![format!("arn:{}:ec2:{}::image/{image}", self.partition(), profile.region)];
         for (kind, ids) in [("subnet", &profile.subnets), ("security-group", &profile.security_groups)] {
             // Without ids, EC2 takes those of the template, or the default ones.

@@ -137,11 +137,14 @@ impl AttemptRunner {
         if self.signals.cancel.is_cancelled() {
             return self.cancel_early().await;
         }
-        let Some(_place) = place.filter(|_| !self.signals.drain.is_cancelled()) else {
+        if place.is_none() || self.signals.drain.is_cancelled() {
+            // Another attempt may use the place while this one reports its end.
+            drop(place);
             return self
                 .finish(None, ending(EndingResult::HandedBack, None, "the peer is about to stop"))
                 .await;
-        };
+        }
+        let _place = place;
         let verdict = self.report(Progress::Started).await;
         if verdict != Verdict::Taken {
             debug!(?verdict, "not begun");

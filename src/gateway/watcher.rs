@@ -122,7 +122,7 @@ impl<'a> Follower<'a> {
     pub(super) fn output(&self, bytes: &[u8]) {
         let mut state = self.state.lock();
         let has_output = !state.is_tcp;
-        if let Some(program) = state.program.as_mut().filter(|_| has_output) {
+        if has_output && let Some(program) = &mut state.program {
             program.output(bytes);
         }
     }

@@ -71,7 +71,11 @@ impl Doubts {
                     }
                     (None, Health::Good | Health::Unknown) => None,
                 };
-                reports.extend(why.filter(|_| !stored.is_unhealthy).map(|why| (trouble, why)));
+                if !stored.is_unhealthy
+                    && let Some(why) = why
+                {
+                    reports.push((trouble, why));
+                }
             }
             InstanceState::Starting | InstanceState::Missing => {}
         }

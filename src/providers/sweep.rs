@@ -266,7 +266,9 @@ fn orphans<'a, 'b>(
     for (instance, token) in machines {
         instances.extend(instance);
         // If an order was repeated in another zone, two instances have its token. So that only counts until the id is known.
-        tokens.extend(token.filter(|_| instance.is_none()));
+        if instance.is_none() {
+            tokens.extend(token);
+        }
     }
     own.iter()
         .filter(|machine| {

@@ -24,7 +24,10 @@ fn kill_once(variable: &[u8]) -> usize {
         // Zombies and the kernel's threads show neither for good, but they have no program.
         let is_in_exec = || proc.join("exe").read_link().is_ok() && read("cmdline").is_none();
         read("environ").or_else(|| {
-            for _ in (0..200).take_while(|_| is_in_exec()) {
+            for _ in 0..200 {
+                if !is_in_exec() {
+                    break;
+                }
                 std::thread::sleep(std::time::Duration::from_millis(5));
             }
             read("environ")

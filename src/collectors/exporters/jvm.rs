@@ -97,7 +97,9 @@ impl Jvm {
         }
         let started =
             metrics.samples.iter().find(|(labels, _)| labels.name() == START_TIME).map(|sample| sample.1);
-        if let Some(started) = started.filter(|_| self.counter.filter.accepts(RUNTIME_INFO)) {
+        if let Some(started) = started
+            && self.counter.filter.accepts(RUNTIME_INFO)
+        {
             metrics.samples.extend(runtimes.get(session, started).await.map(|labels| (labels, 1.0)));
         }
         match self.of_rules(session, job).await {
@@ -122,8 +124,10 @@ impl Jvm {
             rules.map(Arc::new).map_err(|(pointer, why)| format!("{pointer}: {why}"))
         };
         let rules = self.rules.get_or_init(compile).await.clone()?;
-        let request = rules.request().filter(|_| session.reader.targets.has_jmx(session.jvm));
-        let Some(request) = request else { return Ok(Metrics::default()) };
+        let Some(request) = rules.request() else { return Ok(Metrics::default()) };
+        if !session.reader.targets.has_jmx(session.jvm) {
+            return Ok(Metrics::default());
+        }
         let answer = session.ask(request).await.map_err(|fault| fault.text)?;
         let deadline = session.deadline + job.timeout;
         spawn_blocking(move || rules.metrics(&answer, deadline)).await.map_err(|error| error.to_string())

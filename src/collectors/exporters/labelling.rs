@@ -55,9 +55,11 @@ impl Keys {
         write_label_set(labels, &mut self.text);
         // The metrics that tell of the reading itself are recognised by their keys.
         let may_be_report = || self.text.strip_suffix('\0').is_some_and(|metric| REPORT.contains(&metric));
-        match stored.id(&self.text).filter(|_| !may_be_report()) {
-            Some(id) => Some(Measured { id: Some(id), value: *value, at: *at, ..Measured::default() }),
-            None => self.measured(labels, *value, *at),
+        match stored.id(&self.text) {
+            Some(id) if !may_be_report() => {
+                Some(Measured { id: Some(id), value: *value, at: *at, ..Measured::default() })
+            }
+            _ => self.measured(labels, *value, *at),
         }
     }
 

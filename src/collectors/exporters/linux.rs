@@ -53,6 +53,11 @@ impl Linux {
         let filter = counter.filter.clone();
         let unwanted =
             COSTLY.iter().filter(|(_, metrics)| !metrics.iter().any(|metric| filter.accepts(metric)));
+        let logs = if filter.accepts("node_log_matches_total") {
+            given.logs.into_iter().map(log).collect()
+        } else {
+            Vec::new()
+        };
         let plan = Plan::new(Options {
             collect: counter.collect.clone(),
             without: unwanted.map(|(group, _)| *group).collect(),
@@ -62,12 +67,7 @@ impl Linux {
             exclude_devices: given.exclude_devices,
             exclude_mounts: given.exclude_mounts,
             excludes_containers: !given.containers.unwrap_or(is_early),
-            logs: given
-                .logs
-                .into_iter()
-                .filter(|_| filter.accepts("node_log_matches_total"))
-                .map(log)
-                .collect(),
+            logs,
         });
         Linux { plan: Arc::new(plan), filter }
     }

@@ -35,7 +35,10 @@ fn flatten(value: &Value, path: &mut String, depth: usize, readings: &mut Readin
         Value::Bool(flag) => Some(f64::from(u8::from(*flag))),
         Value::Number(number) => number.as_f64(),
         // No warning if it is not a number: documents usually contain other texts, too.
-        Value::String(text) => finite(text.trim()).filter(|_| !is_identifier(path, text.trim())),
+        Value::String(text) => match finite(text.trim()) {
+            Some(_) if is_identifier(path, text.trim()) => None,
+            number => number,
+        },
         Value::Array(items) => {
             let children = items.iter().enumerate();
             children.for_each(|(i, item)| child(&i.to_string(), item, path, depth, readings));

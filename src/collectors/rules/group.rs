@@ -166,7 +166,9 @@ impl Evaluator {
             let failed =
                 |why| Outcome { health: RuleHealth::Failed(why), news: News::default(), rows: Rows::new() };
             let outcome = self.in_turn(member, tick).await.unwrap_or_else(failed);
-            if let Some(stored) = member.stored().filter(|_| !outcome.rows.is_empty()) {
+            if !outcome.rows.is_empty()
+                && let Some(stored) = member.stored()
+            {
                 unwritten.insert(if stored.trigger.is_some() { ALERTS } else { stored.name });
             }
             waiting.push((&**member, outcome));

@@ -154,7 +154,10 @@ pub fn evaluate_rules(handle: Handle, metrics: Arc<Metrics>, tick: Timestamp) ->
 }
 
 fn stored_rules(state: &State) -> Vec<Found> {
-    let kinds = [Kind::Counter, Kind::Trigger].into_iter().filter(|_| !state.is_plane_paused());
+    if state.is_plane_paused() {
+        return Vec::new();
+    }
+    let kinds = [Kind::Counter, Kind::Trigger].into_iter();
     let objects =
         kinds.flat_map(|kind| state.objects_of(kind).map(move |(name, object)| (kind, name, object)));
     let rules = objects.filter(|(_, name, object)| StoredRule::of(name, object).is_some());

@@ -84,16 +84,18 @@ impl Reboot<'_> {
             return Ok(());
         }
         let before = self.look(action.only_if_required).await?;
-        match before.needs_reboot.filter(|_| action.only_if_required) {
-            Some(false) => {
-                self.work.output.note("the host asks for no reboot");
-                return Ok(());
+        if action.only_if_required {
+            match before.needs_reboot {
+                Some(false) => {
+                    self.work.output.note("the host asks for no reboot");
+                    return Ok(());
+                }
+                None => {
+                    let advice = "install dnf-plugins-core, dnf5-plugins or yum-utils, or update zypper";
+                    return Err(format!("the host can't tell whether it needs a reboot: {advice}").into());
+                }
+                Some(true) => {}
             }
-            None if action.only_if_required => {
-                let advice = "install dnf-plugins-core, dnf5-plugins or yum-utils, or update zypper";
-                return Err(format!("the host can't tell whether it needs a reboot: {advice}").into());
-            }
-            _ => {}
         }
         if !self.work.reports.reached(TaskCheckpoint::Rebooting { boot_id: before.boot.clone() }).await {
             // Another attempt has the task, and this one is about to be dropped.

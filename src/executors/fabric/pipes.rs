@@ -67,7 +67,11 @@ impl Pipes {
 
     /// Reads until both pipes are empty. Returns whether they had anything.
     fn read_rest(&mut self) -> bool {
-        (0..READS_MAX).take_while(|_| self.stdout.try_read() + self.stderr.try_read() > 0).count() > 0
+        let mut reads = 0;
+        while reads < READS_MAX && self.stdout.try_read() + self.stderr.try_read() > 0 {
+            reads += 1;
+        }
+        reads > 0
     }
 
     /// Fabric prints a line in pieces, and two pipes don't tell which piece came first. So the order is one in which no

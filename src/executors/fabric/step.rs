@@ -70,9 +70,11 @@ impl Step {
         let is_canary = (spread.parallelism != 1 || spread.tolerates_failures())
             && step.tasks.iter().take(spread.canary as usize).any(|canary| canary == task.id);
         let batches = Reach::nodes_of_batches(state, task);
-        for _ in 0..RETRIES_FOLLOWED {
-            let Some(earlier) = repeated(state, run, step).filter(|_| batches.is_none()) else { break };
-            (run, step) = earlier;
+        if batches.is_none() {
+            for _ in 0..RETRIES_FOLLOWED {
+                let Some(earlier) = repeated(state, run, step) else { break };
+                (run, step) = earlier;
+            }
         }
         let is_cluster = match &step.target {
             Target::Selected(selector) => selector.names.is_empty() && selector.labels.0.is_empty(),

@@ -30,7 +30,9 @@ impl MachineExecutor {
         work: &Work,
         mut missed: Option<Missed>,
     ) -> Result<Launched, String> {
-        if let Some(instance) = job.machine.instance.as_ref().filter(|_| missed.is_none()) {
+        if missed.is_none()
+            && let Some(instance) = &job.machine.instance
+        {
             work.output.note(&format!("an earlier attempt has started {instance}"));
             return Ok(Launched { instance: instance.clone(), details: job.machine.details.clone() });
         }
@@ -97,7 +99,8 @@ impl MachineExecutor {
         let (order, round) = self.stored_order(job, work).await?.ok_or("its order was not stored")?;
         if let Some((_, reason)) = missed {
             if before.is_some_and(|(_, before)| round > before) {
-                if matches!(&work.action.kind, ActionKind::DeployNode(it) if it.part == DeployPart::Check) {
+                if matches!(&work.action.kind, ActionKind::DeployNode(deploy) if deploy.part == DeployPart::Check)
+                {
                     return Err(reason);
                 }
                 job.waits(work, "waiting", &NoCapacity(&reason).to_string()).await;

@@ -54,7 +54,7 @@ impl Alert {
             incident: *incident,
             began: None,
             ended: None,
-            unmeasured_since: alert.unmeasured_since.filter(|_| *fires).map(Time::from),
+            unmeasured_since: if *fires { alert.unmeasured_since.map(Time::from) } else { None },
             evidence: String::new(),
             own_labels: alert.own_labels(),
         }

@@ -96,12 +96,8 @@ impl Incident {
         let first = self.remark.as_ref().map_or(first.clone(), |remark| format!("{first}, {}", cut(remark)));
         let repair = self.repair.iter().map(|repair| format!("Repair: {repair}"));
         let printed = self.output.lines().map(|line| format!("| {line}"));
-        [first]
-            .into_iter()
-            .chain(repair)
-            .chain(printed)
-            .chain(self.url.clone().filter(|_| has_own_link))
-            .collect()
+        let link = if has_own_link { self.url.clone() } else { None };
+        [first].into_iter().chain(repair).chain(printed).chain(link).collect()
     }
 }
 
@@ -119,7 +115,7 @@ pub(super) fn first_lines_of_evidence(
     let Some(run) = all().rev().filter_map(|entry| entry.run).find(is_for_it) else { return String::new() };
     // A single line of a step that has failed only says why.
     let has_seen =
-        |repair: &&IncidentEntry| repair.outcome == Some(RunState::Succeeded) || repair.output.contains('\n');
+        |entry: &&IncidentEntry| entry.outcome == Some(RunState::Succeeded) || entry.output.contains('\n');
     let entries = all().filter(|entry| entry.run == Some(run)).filter(has_seen);
     let lines = entries.flat_map(|entry| entry.output.lines()).filter(|line| !line.is_empty());
     let cut = lines.take(EVIDENCE_LINES_MAX).map(|line| super::alerts::cut_to(line, EVIDENCE_LINE_BYTES_MAX));

@@ -226,7 +226,7 @@ impl Message {
     /// Adds what the Alertmanager `receiver` has to know of the trigger.
     pub(super) fn add_series(&mut self, state: &State, receiver: &Name) {
         let is_of_incident = ["firing", "recovered"].contains(&self.status) && self.occasion != "step";
-        if let Some(trigger) = self.trigger.as_ref().filter(|_| is_of_incident) {
+        if is_of_incident && let Some(trigger) = &self.trigger {
             self.alert.series = state.announced_alerts(trigger, receiver);
         }
         self.alert.external_labels = state.settings().external_labels.clone();
@@ -336,12 +336,7 @@ impl Message {
         let is_of_expression = *kind == Kind::Trigger
             && state.trigger(name).is_some_and(|trigger| trigger.expression().is_some());
         self.alert = AlertFacts { since, labels, is_sent_again, is_of_expression, ..AlertFacts::default() };
-        let firing = || self.alerts.iter().filter(|alert| alert.status == "firing");
-        self.severity = firing().map(|alert| Severity::of(&alert.labels).unwrap_or(Severity::Critical)).max();
-        self.severity = self
-            .severity
-            .filter(|_| firing().any(|alert| alert.labels.contains_key("severity")))
-            .or(Severity::of(&self.labels));
+        self.severity = self.highest_severity();
         let hosts = |named: &Named| Hosts { count: named.count, hosts: named.nodes.clone() };
         self.firing = hosts(&notification.firing);
         self.recovered = hosts(&notification.recovered);
@@ -371,16 +366,31 @@ impl Message {
                 .and_then(|path| link(state, &path)),
         };
         self.details = notification.details.iter().map(detail).collect();
-        for (shown, run) in
-            self.details.iter_mut().zip(&notification.details).filter(|_| self.status == "failed")
-        {
-            run.run.into_iter().for_each(|run| failures::explain(state, run, shown));
-            if let Some(repaired) = run.run.and_then(|run| state.alerts_of_run(state.run(run)?).0.first()) {
+        if self.status == "failed" {
+            self.explain_failures(state, notification);
+        }
+        self.name_at_most(usize::MAX);
+    }
+
+    /// Adds to each detail why its run has failed, and which alert has started that run.
+    fn explain_failures(&mut self, state: &State, notification: &Notification) {
+        for (shown, detail) in self.details.iter_mut().zip(&notification.details) {
+            let Some(run) = detail.run else { continue };
+            failures::explain(state, run, shown);
+            if let Some(repaired) = state.run(run).and_then(|run| state.alerts_of_run(run).0.first()) {
                 shown.text =
                     format!("{}; it ran because {}", shown.text, alerts::cut(&repaired.alert.summary()));
             }
         }
-        self.name_at_most(usize::MAX);
+    }
+
+    /// The highest severity of the firing alerts. If none of them has a `severity` label, the labels of the message decide.
+    fn highest_severity(&self) -> Option<Severity> {
+        let firing = self.alerts.iter().filter(|alert| alert.status == "firing");
+        if !firing.clone().any(|alert| alert.labels.contains_key("severity")) {
+            return Severity::of(&self.labels);
+        }
+        firing.map(|alert| Severity::of(&alert.labels).unwrap_or(Severity::Critical)).max()
     }
 
     /// The title names as recovered only the hosts that a reading has shown to be well.
@@ -471,11 +481,8 @@ impl Message {
             (None, None) => return Vec::new(),
         };
         let host = host.as_ref().map(|host| format!(" {host}")).unwrap_or_default();
-        let over = if self.status == "firing" && alert.is_some_and(|alert| alert.status == "recovered") {
-            "over: "
-        } else {
-            ""
-        };
+        let is_over = self.status == "firing" && alert.is_some_and(|alert| alert.status == "recovered");
+        let over = if is_over { "over: " } else { "" };
         let run = detail.and_then(|detail| detail.run).map(|run| format!(" (run {run})")).unwrap_or_default();
         let since = if alert.is_some_and(|alert| alert.status == "firing") { "Since " } else { "" };
         let is_first_of =
@@ -486,12 +493,18 @@ impl Message {
             self.alerts.iter().filter(|alert| alert.incident == Some(incident.id)).count() == 1
         };
         let at = incident.filter(is_only).map_or(at, |incident| incident.began);
-        let at = alert.filter(|_| !over.is_empty()).map_or(at, |alert| alert.ended.unwrap_or(self.at));
+        let at = match alert {
+            Some(alert) if is_over => alert.ended.unwrap_or(self.at),
+            _ => at,
+        };
         let unmeasured = alert.and_then(|alert| alert.unmeasured_since);
         let unmeasured = unmeasured
             .map(|at| format!("; not measured since {}", at.to_jiff().strftime(TIME)))
             .unwrap_or_default();
         let first = format!("{since}{}{host}: {over}{text}{run}{unmeasured}", at.to_jiff().strftime(TIME));
+        if position >= EXPLAINED_MAX {
+            return vec![first];
+        }
         let story = incident.into_iter().flat_map(|incident| incident.lines(TIME, self.incidents.len() > 1));
         let of_alert = alert
             .filter(|alert| alert.status == "firing" && self.alert.is_of_expression)
@@ -501,13 +514,7 @@ impl Message {
         let evidence = alert.filter(|alert| alert.status == "firing").map(|alert| &alert.evidence);
         let printed = detail.map(|detail| &detail.output).into_iter().chain(evidence);
         let printed = printed.flat_map(|text| text.lines()).map(|line| format!("| {line}"));
-        let further = of_alert
-            .into_iter()
-            .flatten()
-            .chain(status)
-            .chain(printed)
-            .chain(story)
-            .filter(|_| position < EXPLAINED_MAX);
+        let further = of_alert.into_iter().flatten().chain(status).chain(printed).chain(story);
         [first].into_iter().chain(further.map(|line| format!("  {line}"))).collect()
     }
 }

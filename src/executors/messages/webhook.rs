@@ -48,7 +48,9 @@ impl MessageExecutor {
         let Post { path, body } = presets::post(action, &message, &receiver);
         let body = own.unwrap_or_else(|| body.to_string());
         let answer = receiver.post(&path, &message.id, body.clone()).await?;
-        if let Some(path) = action.properties().priority_path.filter(|_| message.alert.updates_open_alert) {
+        if message.alert.updates_open_alert
+            && let Some(path) = action.properties().priority_path
+        {
             update_priority(&receiver, &path.replace("{key}", &message.key), &message, &body).await?;
         }
         // Nothing else would close the alert of a test. With a `body`, a person may have meant it.
@@ -88,7 +90,10 @@ async fn own_body(
     }
     let escaped = escape::message(action.preset, message.clone());
     let body = filled(action.body.as_deref(), Syntax::Json, &escaped, output).await?;
-    let fields = body.as_deref().filter(|_| is_opsgenie).and_then(|body| serde_json::from_str(body).ok());
+    if !is_opsgenie {
+        return Ok(body);
+    }
+    let fields = body.as_deref().and_then(|body| serde_json::from_str(body).ok());
     let Some(serde_json::Value::Object(mut fields)) = fields else { return Ok(body) };
     let given = fields.insert("alias".to_string(), message.key.clone().into());
     if given.is_some_and(|alias| alias != message.key) {

@@ -318,7 +318,10 @@ mod tests {
                 let request = Message(Vec::new()).bytes("exec").byte(1).bytes(vec![b'x'; bytes]);
                 incoming.receive(kind::CHANNEL_REQUEST, Fields(&request.0)).unwrap().is_none()
             };
-            let count = (0..1000).take_while(|_| ask()).count();
+            let mut count = 0;
+            while count < 1000 && ask() {
+                count += 1;
+            }
             // There is room again as soon as one was handled.
             drop(requests.try_recv().unwrap());
             assert!(ask() && !ask());

@@ -257,7 +257,7 @@ impl<'a> Comparison<'a> {
         let mut handed_over = Vec::new();
         for member in nodes {
             let is_own = member.node.cluster == fleet.cluster && !fleet.machines.contains_key(member.name);
-            let key = member.object.meta.labels.get(FollowedInventory::HOST).filter(|_| is_own);
+            let key = if is_own { member.object.meta.labels.get(FollowedInventory::HOST) } else { None };
             match key.map(|key| key.to_lowercase()) {
                 Some(key) if key == HANDED_OVER => handed_over.push(member),
                 Some(key) if !keys.contains(&key) => {
@@ -385,7 +385,7 @@ impl<'a> Comparison<'a> {
         match member {
             // The inventory has listed the machine before that got its own node.
             Some(member) => {
-                at_address.is_some_and(|listed| is_here(listed) && listed.at <= member.object.meta.created)
+                at_address.is_some_and(|launch| is_here(launch) && launch.at <= member.object.meta.created)
             }
             None => {
                 at_address.is_some()
@@ -520,9 +520,12 @@ impl<'a> Comparison<'a> {
             Some("some of its lines can't be read".to_string())
         } else if missing > 1 && missing == had {
             Some(format!("it lists none of the {had} hosts that it had"))
-        } else {
-            let largest = sizes.far_above(left).filter(|_| missing > 0)?;
+        } else if missing > 0
+            && let Some(largest) = sizes.far_above(left)
+        {
             Some(format!("it has shrunk from {largest} hosts to {left}"))
+        } else {
+            None
         }
     }
 }

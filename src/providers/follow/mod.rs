@@ -180,7 +180,9 @@ impl Round<'_> {
     async fn change(&self, groups: &[Vec<Change>]) -> Vec<String> {
         let mut refused = Vec::new();
         let mut batches: Vec<&[Vec<Change>]> = groups.chunks(BATCH_MAX).rev().collect();
-        while let Some(batch) = batches.pop().filter(|_| self.is_current()) {
+        while let Some(batch) = batches.pop()
+            && self.is_current()
+        {
             // A change that is refused in every round must not fill the log.
             let done = match self.handle.read(|state| command(state, batch.concat())) {
                 Ok(command) => self.handle.submit(Actor::System, command).await.map(drop),

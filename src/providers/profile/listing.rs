@@ -235,7 +235,10 @@ fn items(value: Value) -> Vec<Value> {
         let mut arrays = fields.values().filter_map(Value::as_array);
         // An empty list of errors must not be taken for that of the machines.
         let is_plain = fields.keys().all(|key| !key.to_lowercase().contains("error"));
-        arrays.next().filter(|_| arrays.next().is_none() && is_plain).cloned()
+        match (arrays.next(), arrays.next()) {
+            (Some(only), None) if is_plain => Some(only.clone()),
+            _ => None,
+        }
     });
     match value {
         Value::Array(entries) => entries,
@@ -264,7 +267,7 @@ fn machine(entry: &Value) -> Result<Listed, String> {
     };
     let state_word = word(&["state"])?;
     let state = state_word.as_deref().and_then(named);
-    let unknown_state = state_word.filter(|_| state.is_none());
+    let unknown_state = if state.is_none() { state_word } else { None };
     let port = word(&["port"])?
         .map(|port| port.parse().map_err(|_| "`port` must be a number up to 65535"))
         .transpose()?;

@@ -210,6 +210,9 @@ impl Profile {
 
     /// A machine with a token that was never stored here may be anybody's, so it counts as one that has served, and is only reported.
     fn own(&self, all: &[Listed]) -> Vec<OwnInstance> {
+        if self.profile.is_pool() {
+            return Vec::new();
+        }
         let own =
             all.iter().filter(|machine| !machine.is_deleted() && !machine.token.is_empty()).map(|machine| {
                 let node =
@@ -227,7 +230,7 @@ impl Profile {
                     tags: BTreeMap::new(),
                 }
             });
-        own.filter(|_| !self.profile.is_pool()).collect()
+        own.collect()
     }
 }
 
@@ -291,9 +294,10 @@ impl Provider for Profile {
         // A login shows whether a new machine with an address runs. Waiting for a known word would end in its deletion.
         let may_run =
             matches!(state, InstanceState::Running { .. }) && !self.deleted.lock().contains(instance);
-        doubt_about(instance, &all)
-            .filter(|_| !may_run)
-            .map_or(Ok(state), |why| Err(ProviderError::Busy(why)))
+        match doubt_about(instance, &all) {
+            Some(why) if !may_run => Err(ProviderError::Busy(why)),
+            _ => Ok(state),
+        }
     }
 
     async fn console(&self, instance: &str) -> Result<Option<String>, ProviderError> {
@@ -317,15 +321,15 @@ impl Provider for Profile {
                     .into_iter()
                     .find(|machine| machine.instance() == instance && !machine.is_deleted())
                 {
-                    Some(it) => {
+                    Some(machine) => {
                         let variables = vec![
-                            ("RSCALER_ID", it.bare_id().to_string()),
-                            ("RSCALER_TOKEN", it.token.clone()),
+                            ("RSCALER_ID", machine.bare_id().to_string()),
+                            ("RSCALER_TOKEN", machine.token.clone()),
                         ];
                         self.call(Call {
                             field: "delete",
                             script: delete,
-                            owner: &it.owner,
+                            owner: &machine.owner,
                             variables,
                             once: None,
                         })

@@ -217,7 +217,7 @@ impl Comparer<'_> {
         let mut actions = of_policy.into_iter().chain(state.objects_of(Kind::Action).map(|(name, _)| name));
         let fitting = actions.find(|name| {
             let kind = state.action(name).map(|action| &action.kind);
-            matches!(kind, Some(ActionKind::DeployNode(it)) if it.source == *self.source)
+            matches!(kind, Some(ActionKind::DeployNode(deploy)) if deploy.source == *self.source)
         });
         let missing = "it has new machines, but no deploy-node action says how to log in to them: create one";
         fitting.or(of_policy).cloned().ok_or_else(|| missing.to_string())

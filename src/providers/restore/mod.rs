@@ -236,7 +236,7 @@ async fn add_details(
     machine.is_unfinished = is_unfinished(provider, &machine.node, &machine.instance, &groups).await?;
     let needs_keys = handle.read(|state| {
         let kind = state.action(&machine.deploy).map(|action| &action.kind);
-        matches!(kind, Some(ActionKind::DeployNode(it)) if state.needs_recorded_keys(&it.ssh_profile))
+        matches!(kind, Some(ActionKind::DeployNode(deploy)) if state.needs_recorded_keys(&deploy.ssh_profile))
     });
     if needs_keys {
         let console = match provider.console(&machine.instance).await {
