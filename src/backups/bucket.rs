@@ -51,28 +51,29 @@ pub(crate) struct Bucket {
 
 impl Bucket {
     pub(crate) fn new(handle: &Handle, plan: &Name, bucket: &BackupBucket) -> anyhow::Result<Bucket> {
-        let open =
-            |secret| rscaler_inventory::credential(handle, Kind::BackupPlan, plan, "credentials", secret);
-        let credentials = bucket.credentials.as_ref().map(open).transpose()?;
+        let credentials = match &bucket.credentials {
+            Some(secret) => {
+                Some(rscaler_inventory::credential(handle, Kind::BackupPlan, plan, "credentials", secret)?)
+            }
+            None => None,
+        };
         let ca = bucket.ca.as_ref().map(|ca| rscaler_inventory::bytes(handle, ca, |_| ())).transpose()?;
         Bucket::reached_with(bucket, credentials, ca.as_deref())
     }
 
     /// The bucket of this name, as AWS's variables in the environment say to reach it.
     pub(crate) fn of_environment(name: &str) -> anyhow::Result<Bucket> {
-        let variable = |names: &[&str]| {
-            names.iter().find_map(|name| std::env::var(name).ok().filter(|text| !text.is_empty()))
-        };
         let bucket = BackupBucket {
             name: name.to_string(),
             prefix: String::new(),
-            region: variable(&["AWS_REGION", "AWS_DEFAULT_REGION"])
+            region: first_variable(&["AWS_REGION", "AWS_DEFAULT_REGION"])
                 .unwrap_or_else(|| "us-east-1".to_string()),
-            endpoint_url: variable(&["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"]),
+            endpoint_url: first_variable(&["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"]),
             credentials: None,
             ca: None,
         };
-        let ca = variable(&["AWS_CA_BUNDLE"]).map(std::fs::read).transpose().context("AWS_CA_BUNDLE")?;
+        let ca =
+            first_variable(&["AWS_CA_BUNDLE"]).map(std::fs::read).transpose().context("AWS_CA_BUNDLE")?;
         Bucket::reached_with(&bucket, None, ca.as_deref())
     }
 
@@ -173,25 +174,35 @@ impl Bucket {
             }
         }
         tags.push(self.upload_part(key, id, tags.len() + 1, part.freeze()).await?);
-        let complete = |keys: &Credentials| {
-            let action =
-                self.bucket.complete_multipart_upload(Some(keys), key, id, tags.iter().map(String::as_str));
-            self.http
-                .post(action.sign(SIGNED_FOR))
-                .header("content-type", "application/xml")
-                .body(action.body())
-        };
         // This answer begins before the work is done, so it can have status 200 and an error.
         let mut tried = 0;
         loop {
             tried += 1;
-            let answer = text(self.send(&complete).await?).await?;
+            let answer = text(self.send(&|keys| self.complete_request(keys, key, id, &tags)).await?).await?;
             if !answer.contains("<Error>") && elements(&answer, "Error").is_empty() {
                 return Ok(());
             } else if tried == TRIES || !may_pass(StatusCode::OK, &answer) {
                 return Err(refusal(StatusCode::OK, &answer));
             }
         }
+    }
+
+    fn complete_request(&self, keys: &Credentials, key: &str, id: &str, tags: &[String]) -> RequestBuilder {
+        let action =
+            self.bucket.complete_multipart_upload(Some(keys), key, id, tags.iter().map(String::as_str));
+        self.http.post(action.sign(SIGNED_FOR)).header("content-type", "application/xml").body(action.body())
+    }
+
+    /// The request for one page of the keys that begin with `start`. `token` comes from the page before.
+    fn list_request(&self, keys: &Credentials, start: &str, token: Option<&str>) -> RequestBuilder {
+        let mut action = self.bucket.list_objects_v2(Some(keys));
+        action.with_prefix(self.key(start));
+        // Our keys need no encoding, and services differ in what they encode.
+        action.query_mut().remove("encoding-type");
+        if let Some(token) = token {
+            action.with_continuation_token(token);
+        }
+        self.http.get(action.sign(SIGNED_FOR))
     }
 
     /// Returns the ETag of the part.
@@ -210,6 +221,11 @@ impl Bucket {
         let response = self.send(&put).await?;
         Ok(response.headers().get("etag").context("the answer has no ETag")?.to_str()?.to_string())
     }
+}
+
+/// The value of the first of these environment variables that is set and not empty.
+fn first_variable(names: &[&str]) -> Option<String> {
+    names.iter().find_map(|name| std::env::var(name).ok().filter(|text| !text.is_empty()))
 }
 
 #[async_trait]
@@ -250,17 +266,8 @@ impl Destination for Bucket {
         let mut names = Vec::new();
         let mut token = None::<String>;
         for _ in 0..PAGES_MAX {
-            let list = |keys: &Credentials| {
-                let mut action = self.bucket.list_objects_v2(Some(keys));
-                action.with_prefix(self.key(start));
-                // Our keys need no encoding, and services differ in what they encode.
-                action.query_mut().remove("encoding-type");
-                if let Some(token) = &token {
-                    action.with_continuation_token(token.clone());
-                }
-                self.http.get(action.sign(SIGNED_FOR))
-            };
-            let page = text(self.send(&list).await?).await?;
+            let page =
+                text(self.send(&|keys| self.list_request(keys, start, token.as_deref())).await?).await?;
             let is_list = ["IsTruncated", "Name"].iter().any(|name| !elements(&page, name).is_empty());
             ensure!(is_list, NOT_S3);
             let keys = elements(&page, "Key");
@@ -319,10 +326,9 @@ fn elements(answer: &str, name: &str) -> Vec<String> {
 /// Whether the same request may succeed later.
 fn may_pass(status: StatusCode, answer: &str) -> bool {
     let codes = elements(answer, "Code");
-    let has_code = |code: &str| codes.iter().any(|found| found == code);
     status.is_server_error()
         || status == StatusCode::TOO_MANY_REQUESTS
-        || ["RequestTimeout", "InternalError", "SlowDown"].into_iter().any(has_code)
+        || codes.iter().any(|code| ["RequestTimeout", "InternalError", "SlowDown"].contains(&code.as_str()))
 }
 
 /// Takes only the code and the message of an error. Its other elements may repeat the request with its token.

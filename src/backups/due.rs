@@ -11,18 +11,20 @@ use rscaler_types::cron::Calendar;
 const RETRY_AFTER: Duration = Duration::from_secs(300);
 
 pub(crate) fn is_due(plan: &BackupPlan, progress: &BackupProgress, now: Timestamp) -> bool {
-    let has_time_since = |last: Timestamp| {
-        // The clock was set back, or this peer does not know the time zone. A backup too many does less harm than none.
-        let Ok(calendar) = Calendar::new(&plan.times) else { return now.since(last) >= rscaler_model::DAY };
-        last > now || calendar.after(last).next().is_some_and(|next| next <= now)
-    };
     let pause = RETRY_AFTER * 2u32.pow(progress.further_failures.min(7));
     match (&progress.failure, &progress.last) {
         _ if progress.is_untried => true,
-        (Some((failed, _)), _) => now.since(*failed) >= pause || has_time_since(*failed),
-        (None, Some(last)) => has_time_since(last.at),
+        (Some((failed, _)), _) => now.since(*failed) >= pause || has_time_since(plan, *failed, now),
+        (None, Some(last)) => has_time_since(plan, last.at, now),
         (None, None) => true,
     }
+}
+
+/// Whether one of the plan's times has come since `last`.
+fn has_time_since(plan: &BackupPlan, last: Timestamp, now: Timestamp) -> bool {
+    // The clock was set back, or this peer does not know the time zone. A backup too many does less harm than none.
+    let Ok(calendar) = Calendar::new(&plan.times) else { return now.since(last) >= rscaler_model::DAY };
+    last > now || calendar.after(last).next().is_some_and(|next| next <= now)
 }
 
 #[cfg(test)]

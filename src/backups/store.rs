@@ -7,7 +7,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
-use ring::digest::{Context as Hasher, SHA256};
+use ring::digest::{Context as Hasher, Digest, SHA256};
 use rscaler_command::{BackupRetention, StoredBackup};
 use rscaler_model::Timestamp;
 
@@ -72,22 +72,23 @@ pub(crate) async fn store(
 
 /// Reads again if reading breaks off, because that says nothing about the backup.
 async fn read_back(destination: &dyn Destination, name: &str, written: Hasher) -> anyhow::Result<()> {
-    let digest = || async {
-        let mut pieces = destination.read(name).await?;
-        let mut read = Hasher::new(&SHA256);
-        while let Some(piece) = pieces.try_next().await? {
-            read.update(&piece);
-        }
-        anyhow::Ok(read.finish())
-    };
-    let mut read = digest().await;
+    let mut read = stored_digest(destination, name).await;
     for _ in 1..READS_MAX {
         if read.is_err() {
-            read = digest().await;
+            read = stored_digest(destination, name).await;
         }
     }
     ensure!(read?.as_ref() == written.finish().as_ref(), "it differs from what was written");
     Ok(())
+}
+
+async fn stored_digest(destination: &dyn Destination, name: &str) -> anyhow::Result<Digest> {
+    let mut pieces = destination.read(name).await?;
+    let mut read = Hasher::new(&SHA256);
+    while let Some(piece) = pieces.try_next().await? {
+        read.update(&piece);
+    }
+    Ok(read.finish())
 }
 
 async fn delete_older(

@@ -37,7 +37,7 @@ impl Clock {
         let local = self.handle.local();
         let (shared, is_wrong) =
             self.handle.read(|state| (state.shared_wall(), state.clock_error(local).is_some()));
-        self.time.look(Instant::now(), wall_clock(), shared, is_wrong)
+        self.time.read(Instant::now(), wall_clock(), shared, is_wrong)
     }
 
     /// Whether the last returned time agrees with the control plane's. If not, either the machine's or the control plane's
@@ -74,13 +74,12 @@ impl SharedTime {
 
     /// The time to use at `now`. `machine` is the machine's clock, `shared` the control plane's clock at the last tick.
     /// `is_wrong` is true if the control plane has found that the machine's clock is wrong.
-    fn look(&mut self, now: Instant, machine: Timestamp, shared: Timestamp, is_wrong: bool) -> Timestamp {
+    fn read(&mut self, now: Instant, machine: Timestamp, shared: Timestamp, is_wrong: bool) -> Timestamp {
         if shared != self.tick.1 {
             self.tick = (now, shared);
         }
-        let goes_on = |(at, shown): (Instant, Timestamp)| shown + now.saturating_duration_since(at);
-        let shared = goes_on(self.tick);
-        let before = goes_on(self.last);
+        let shared = extrapolate(self.tick, now);
+        let before = extrapolate(self.last, now);
         let agrees = if self.follows_machine { AGREES } else { AGREES_AGAIN };
         self.follows_machine = distance(machine, shared) <= agrees;
         let shown = if self.follows_machine {
@@ -95,6 +94,11 @@ impl SharedTime {
         self.last = (now, shown);
         shown
     }
+}
+
+/// What a clock shows at `now` if it showed `shown` at the instant `at`.
+fn extrapolate((at, shown): (Instant, Timestamp), now: Instant) -> Timestamp {
+    shown + now.saturating_duration_since(at)
 }
 
 fn distance(one: Timestamp, other: Timestamp) -> Duration {
@@ -137,7 +141,7 @@ mod tests {
                 let late = self.passed.as_millis() as i64 * 7 % 1_900;
                 let machine = Timestamp(truth.0 + machine);
                 let shared = Timestamp(truth.0 - late + shared);
-                let shown = self.time.look(self.begin + self.passed, machine, shared, is_wrong);
+                let shown = self.time.read(self.begin + self.passed, machine, shared, is_wrong);
                 self.times_set += usize::from(self.time.was_set.take().is_some());
                 if self.time.is_shared {
                     errors.push(shown.0 - truth.0);

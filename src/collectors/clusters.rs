@@ -203,12 +203,11 @@ pub(super) async fn evaluate(
     cluster: &Name,
     tick: Timestamp,
 ) -> Result<query::Results, String> {
-    let waited = || "it has waited too long for other queries: give those a shorter `timeout`";
     let turn = timeout(job.interval.max(job.timeout), reader.queries.acquire(Some(cluster)))
         .await
         .ok()
         .flatten()
-        .ok_or_else(waited)?;
+        .ok_or("it has waited too long for other queries: give those a shorter `timeout`")?;
     let handle = reader.handle.clone();
     let job = Arc::clone(job);
     let cluster = cluster.clone();

@@ -57,26 +57,37 @@ pub(super) fn find_series<'a>(
     }
     // The reading of an absent service has no series at all, so only the stored `up` dates the reading before it.
     if is_labelled && present.is_empty() {
-        let is_up = |id: &SeriesId| store.key(*id).is_some_and(|key| key.parts().metric() == "up");
-        previous = all.iter().copied().filter(is_up).max_by_key(|id| store.live_at(*id));
+        previous =
+            all.iter().copied().filter(|id| is_up_series(state, *id)).max_by_key(|id| store.live_at(*id));
     }
     // A first or requested reading is not made at its usual time.
     let previous = previous.and_then(|id| store.live_at(id));
-    // Samples with their own times get no marker, because the next one may be older than it.
-    let is_of_reading = |at: i64| {
-        at < tick.0 && (!is_labelled || (tick.0 - at) % job.interval_ms() == 0 || Some(at) == previous)
-    };
-    let marker = |id: SeriesId| match store.live_at(id) {
-        Some(at) => is_of_reading(at).then(|| if is_labelled || is_gone(id) { STALE } else { UNMEASURED }),
-        // A failed reading has ended it, and has left its alert.
-        None => (!is_labelled && state.has_alert_on(id) && is_gone(id)).then_some(STALE),
-    };
-    let lacking = all
-        .into_iter()
-        .filter(|id| present.binary_search(id).is_err() && store.is_labelled(*id) == is_labelled);
-    lacking
-        .filter_map(|id| Some(Measured { id: Some(id), value: marker(id)?, ..Measured::default() }))
-        .collect()
+    let mut markers = Vec::new();
+    for id in all {
+        if present.binary_search(&id).is_ok() || store.is_labelled(id) != is_labelled {
+            continue;
+        }
+        let value = match store.live_at(id) {
+            Some(at) => {
+                // Samples with their own times get no marker, because the next one may be older than it.
+                let is_of_reading = at < tick.0
+                    && (!is_labelled || (tick.0 - at) % job.interval_ms() == 0 || Some(at) == previous);
+                if !is_of_reading {
+                    continue;
+                }
+                if is_labelled || is_gone(id) { STALE } else { UNMEASURED }
+            }
+            // A failed reading has ended the series already, but its alert is still there.
+            None if !is_labelled && state.has_alert_on(id) && is_gone(id) => STALE,
+            None => continue,
+        };
+        markers.push(Measured { id: Some(id), value, ..Measured::default() });
+    }
+    markers
+}
+
+fn is_up_series(state: &State, id: SeriesId) -> bool {
+    state.series().key(id).is_some_and(|key| key.parts().metric() == "up")
 }
 
 /// What a reading says about the series that it lacks.
@@ -112,12 +123,14 @@ impl Completeness {
     pub(super) fn shows_end_of(&self, state: &State, id: SeriesId) -> bool {
         let store = state.series();
         let instance = store.key(id).and_then(|key| key.instance.as_deref()).unwrap_or_default();
-        let is_null = |path: &String| {
-            instance.strip_prefix(path).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
-        };
         let jvm = store.key(id).and_then(|key| key.jvm.as_deref());
         (self.is_whole || self.whole_jvms.iter().any(|whole_jvm| Some(whole_jvm.as_str()) == jvm))
-            && !self.nulls.iter().any(is_null)
+            && !self.nulls.iter().any(|path| is_within(instance, path))
             && store.latest(id).is_none_or(|(at, _)| at < self.quiet_since_ms)
     }
+}
+
+/// Whether `instance` is the dotted `path` itself, or lies below it.
+fn is_within(instance: &str, path: &str) -> bool {
+    instance.strip_prefix(path).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
 }

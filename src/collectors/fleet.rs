@@ -406,15 +406,7 @@ impl Fleet {
             for (name, node) in &mut self.nodes {
                 let named = Vec::from_iter(servers::named_on(state, name).into_iter().cloned());
                 let earlier = std::mem::replace(&mut node.named, named);
-                let is_changed = |entry: &&NamedServer| {
-                    earlier.contains(entry) != node.named.contains(entry)
-                        || entry
-                            .password
-                            .iter()
-                            .any(|secret| edited.contains(&(Kind::Secret, secret.clone())))
-                };
-                let changed = earlier.iter().chain(&node.named).filter(is_changed);
-                let packs: BTreeSet<&str> = changed.map(|server| server.pack.as_str()).collect();
+                let packs = changed_packs(&earlier, &node.named, edited);
                 for (counter, watched) in &mut node.counters {
                     if servers::pack_of(state, counter).is_some_and(|pack| packs.contains(pack)) {
                         watched.is_outdated = watched.in_flight;
@@ -575,18 +567,32 @@ impl Fleet {
     }
 }
 
+/// The packs with a server that was added, removed or changed, or whose password is among the `edited` objects.
+fn changed_packs<'a>(
+    earlier: &'a [NamedServer],
+    current: &'a [NamedServer],
+    edited: &BTreeSet<(Kind, Name)>,
+) -> BTreeSet<&'a str> {
+    let changed = earlier.iter().chain(current).filter(|server| {
+        earlier.contains(server) != current.contains(server)
+            || server.password.iter().any(|secret| edited.contains(&(Kind::Secret, secret.clone())))
+    });
+    changed.map(|server| server.pack.as_str()).collect()
+}
+
 /// The times of the last samples of a node's counters. Another peer may have read them.
 fn newest_samples<'a>(
     state: &State,
     node: &Name,
     counters: impl Iterator<Item = &'a Name>,
 ) -> BTreeMap<Name, i64> {
+    counters.filter_map(|counter| Some((counter.clone(), newest_sample(state, node, counter)?))).collect()
+}
+
+fn newest_sample(state: &State, node: &Name, counter: &Name) -> Option<i64> {
     let series = state.series();
-    let newest = |counter: &Name| {
-        let all = series.of_counter_on(counter.as_str(), node.as_str());
-        all.into_iter().filter_map(|id| Some(series.latest(id)?.0)).max()
-    };
-    counters.filter_map(|counter| Some((counter.clone(), newest(counter)?))).collect()
+    let all = series.of_counter_on(counter.as_str(), node.as_str());
+    all.into_iter().filter_map(|id| Some(series.latest(id)?.0)).max()
 }
 
 /// Whether a counter has not been read on a node since it was made or changed.

@@ -108,8 +108,15 @@ pub(super) fn fitting<'a>(
     rows_left: usize,
     bytes_left: &mut usize,
 ) -> usize {
-    let fits = |row: &&Sample| std::mem::replace(bytes_left, bytes_left.saturating_sub(row.key_bytes())) > 0;
-    rows.into_iter().take(rows_left).take_while(fits).count()
+    let mut count = 0;
+    for row in rows.into_iter().take(rows_left) {
+        if *bytes_left == 0 {
+            break;
+        }
+        *bytes_left = bytes_left.saturating_sub(row.key_bytes());
+        count += 1;
+    }
+    count
 }
 
 /// How many samples wait to be sent.
@@ -216,8 +223,7 @@ impl Queue {
                 .and_then(|node| self.nodes.get(node))
                 .map_or(0, |waiting| waiting.rows.len());
             let has_room = rows == 0 || rows + next_rows <= SampleBatch::ROWS_MAX;
-            let is_full = |reports, bytes| reports == Collected::REPORTS_MAX || bytes >= REPORT_BYTES_MAX;
-            if !has_room || *key_bytes_left == 0 || is_full(reports, bytes) {
+            if !has_room || *key_bytes_left == 0 || reaches_report_limit(reports, bytes) {
                 break;
             }
             *turns_left -= 1;
@@ -231,7 +237,7 @@ impl Queue {
             rest.rows =
                 taken.rows.split_off(fitting(&taken.rows, SampleBatch::ROWS_MAX - rows, key_bytes_left));
             rows += taken.rows.len();
-            while !is_full(reports, bytes)
+            while !reaches_report_limit(reports, bytes)
                 && let Some((counter, report)) = rest.reports.pop_first()
             {
                 reports += 1;
@@ -261,6 +267,10 @@ impl Queue {
             }
         }
     }
+}
+
+fn reaches_report_limit(reports: usize, bytes: usize) -> bool {
+    reports == Collected::REPORTS_MAX || bytes >= REPORT_BYTES_MAX
 }
 
 impl Pending {
@@ -440,7 +450,8 @@ pub(super) fn encode<'a>(
 ) -> SampleBatch {
     let mut keys: Vec<SeriesKey> = Vec::new();
     let mut new: BTreeMap<KeyRef<'a>, RowSeries> = BTreeMap::new();
-    let encode = |(place, row): (&'a Arc<str>, &'a Sample)| {
+    let mut encoded = Vec::with_capacity(rows.size_hint().0);
+    for (place, row) in rows {
         let counter = &*row.counter;
         let jvm = row.target_labels.as_deref();
         let instance = row.own_labels.as_deref();
@@ -454,10 +465,9 @@ pub(super) fn encode<'a>(
         // All other NaN values get the same bits, so that all peers store the same bytes.
         let is_marker = is_stale(row.value) || row.value.to_bits() == UNMEASURED.to_bits();
         let value = if row.value.is_nan() && !is_marker { f64::NAN } else { row.value };
-        SampleRow { series, at: row.at, value }
-    };
-    let rows = rows.map(encode).collect();
-    SampleBatch { source, keys, rows }
+        encoded.push(SampleRow { series, at: row.at, value });
+    }
+    SampleBatch { source, keys, rows: encoded }
 }
 
 #[cfg(test)]

@@ -34,8 +34,8 @@ pub async fn store_own_metrics(
         sleep(LOOK_EVERY).await;
         let now = clock.now();
         let since = std::mem::replace(&mut last, now);
-        let own_name = |state: &State| Some(state.peer(handle.local())?.name.clone());
-        let Some(peer) = handle.read(own_name) else { continue };
+        let own_name = handle.read(|state| Some(state.peer(handle.local())?.name.clone()));
+        let Some(peer) = own_name else { continue };
         if !clock.is_shared() {
             continue;
         }

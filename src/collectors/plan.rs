@@ -67,18 +67,19 @@ impl Check {
     /// # Errors
     /// The reason why the pattern is invalid.
     pub(super) fn form(&self) -> Result<&parse::Parse, &str> {
+        self.form.get_or_init(|| self.compile_form()).as_ref().map_err(String::as_str)
+    }
+
+    fn compile_form(&self) -> Result<parse::Parse, String> {
         use rscaler_model::Parse;
-        let make = || {
-            Ok(match &self.parse {
-                Parse::Number => parse::Parse::Number,
-                Parse::Pairs => parse::Parse::Pairs,
-                Parse::Json => parse::Parse::Json,
-                Parse::Nagios => parse::Parse::Nagios,
-                Parse::Prometheus | Parse::Metrics => parse::Parse::Prometheus,
-                Parse::Regex(pattern) => parse::Parse::pattern(pattern).map_err(|error| error.to_string())?,
-            })
-        };
-        self.form.get_or_init(make).as_ref().map_err(String::as_str)
+        Ok(match &self.parse {
+            Parse::Number => parse::Parse::Number,
+            Parse::Pairs => parse::Parse::Pairs,
+            Parse::Json => parse::Parse::Json,
+            Parse::Nagios => parse::Parse::Nagios,
+            Parse::Prometheus | Parse::Metrics => parse::Parse::Prometheus,
+            Parse::Regex(pattern) => parse::Parse::pattern(pattern).map_err(|error| error.to_string())?,
+        })
     }
 }
 

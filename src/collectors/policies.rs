@@ -48,11 +48,11 @@ pub(super) async fn run(handle: Handle, lease: Lease, stop: CancellationToken) {
                 continue;
             }
             let Expressions { version, interval, .. } = expressions;
-            let is_due = |last: &Last| {
+            let is_due = last.get(&name).is_none_or(|last| {
                 last.task.is_finished()
                     && (last.version != version || now.since(last.at) + PERIOD / 2 >= interval)
-            };
-            if last.get(&name).is_none_or(is_due) {
+            });
+            if is_due {
                 let task = evaluations.spawn(evaluate(
                     handle.clone(),
                     Arc::clone(&turns),

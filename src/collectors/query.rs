@@ -52,10 +52,9 @@ pub(super) struct Results {
 impl Results {
     /// Each value with its place.
     pub(super) fn into_measured(self) -> impl Iterator<Item = (Arc<str>, Measured)> {
-        let measured = |((place, jvm, instance), value)| {
-            (place, Measured { target_labels: jvm, own_labels: instance, value, ..Measured::default() })
-        };
-        self.values.into_iter().map(measured)
+        self.values.into_iter().map(|((place, target_labels, own_labels), value)| {
+            (place, Measured { target_labels, own_labels, value, ..Measured::default() })
+        })
     }
 
     /// The same with a marker for each series that has left the results.
@@ -78,8 +77,9 @@ impl Results {
             handle.read(|state| {
                 for (place, measured) in some {
                     // A query has no result for a host that is down, and its alerts must not end for that.
-                    let is_down = |node: Name| measured.is_empty() && !state.is_reached(&node);
-                    let is_whole = is_whole && !Name::new(place).is_ok_and(is_down);
+                    let is_down =
+                        measured.is_empty() && Name::new(place).is_ok_and(|node| !state.is_reached(&node));
+                    let is_whole = is_whole && !is_down;
                     let ended = find_series(state, job, (place, tick), measured.iter_mut(), |id| {
                         is_whole && !unmeasured.contains(&id)
                     });
@@ -87,8 +87,7 @@ impl Results {
                 }
             });
         }
-        let with_place = |(place, measured): (Arc<str>, Vec<_>)| std::iter::repeat(place).zip(measured);
-        all.into_iter().flat_map(with_place).collect()
+        all.into_iter().flat_map(|(place, measured)| std::iter::repeat(place).zip(measured)).collect()
     }
 }
 
@@ -188,23 +187,25 @@ fn lost_alerts(
     if handle.read(|state| state.triggers_on(&job.counter).next().is_none()) {
         return Vec::new();
     }
-    let lost = |state: &State, id: SeriesId| {
-        let key = state.series().key(id)?;
-        if !state.has_alert_on(id) {
-            return None;
-        }
-        let value = values.get(&key_of(key));
-        let is_lost = value.is_none_or(|value| state.would_clear(id, *value));
-        let node = key.parts().owner().node().map(|node| ("node", node));
-        is_lost.then_some((id, Vanished { labels: Labels::new(node), seen_ms: state.series().latest(id)?.0 }))
-    };
-    let of_some = |some: &[Arc<str>]| {
+    let mut lost = Vec::new();
+    for some in places(handle, cluster).chunks(AT_ONCE) {
         handle.read(|state| {
             let ids = some.iter().flat_map(|place| state.series().of_counter_on(job.counter.as_str(), place));
-            ids.filter_map(|id| lost(state, id)).collect::<Vec<_>>()
-        })
-    };
-    places(handle, cluster).chunks(AT_ONCE).flat_map(of_some).collect()
+            lost.extend(ids.filter_map(|id| lost_alert(state, id, values)));
+        });
+    }
+    lost
+}
+
+fn lost_alert(state: &State, id: SeriesId, values: &BTreeMap<Key, f64>) -> Option<(SeriesId, Vanished)> {
+    let key = state.series().key(id)?;
+    if !state.has_alert_on(id) {
+        return None;
+    }
+    let value = values.get(&key_of(key));
+    let is_lost = value.is_none_or(|value| state.would_clear(id, *value));
+    let node = key.parts().owner().node().map(|node| ("node", node));
+    is_lost.then_some((id, Vanished { labels: Labels::new(node), seen_ms: state.series().latest(id)?.0 }))
 }
 
 /// The nodes of a cluster and its own place, in ascending order.

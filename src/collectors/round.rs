@@ -96,31 +96,10 @@ impl Round {
     /// Cancel safe: if the future is dropped, the scripts are killed.
     pub(super) async fn run(self, reader: &Reader, metrics: &Metrics, results: &Results) {
         let visit = &Visit::new(reader, &self.node, &self.permits);
-        let measure = |due: Due| async move {
-            let _level = GaugeGuard::new(&metrics.checks_in_flight);
-            let begun = Instant::now();
-            // Otherwise the other readings of the round would never end.
-            let outcome = AssertUnwindSafe(visit.read(&due.job, due.tick, &due.earlier)).catch_unwind().await;
-            let panicked = || {
-                error!(host = %visit.node, counter = %due.job.counter, "a reading panicked");
-                Failure::new(
-                    FailureKind::Configuration,
-                    "rscaler has a bug in this reading: see the peer's log",
-                )
-            };
-            let mut outcome = outcome.unwrap_or_else(|_| Some(ReadResult::failed(panicked())));
-            let duration = begun.elapsed();
-            if let Some(outcome) = &mut outcome {
-                Box::pin(exporters::settle(reader, visit.node.as_str(), &due.job, due.tick, outcome)).await;
-                spans::log_end(duration, outcome.value_count(), outcome.trouble());
-            }
-            Ended { due, outcome, duration }
-        };
         let read = |due: Due| {
             let span = spans::host_reading(&reader.handle, visit.node, &due.job.counter);
-            measure(due).instrument(span)
+            measure(visit, metrics, due).instrument(span)
         };
-        let is_script = |due: &Due| matches!(due.job.work, Work::Ssh(_) | Work::Metrics(_) | Work::Linux(_));
         let (mut scripts, others): (Vec<_>, Vec<_>) = self.readings.into_iter().partition(is_script);
         scripts.sort_by_key(|due| due.priority);
         // These begin together, so that one request to a JVM reads them all.
@@ -155,6 +134,32 @@ impl Round {
             let _ = results.send((self.node.clone(), ended));
         }
     }
+}
+
+fn is_script(due: &Due) -> bool {
+    matches!(due.job.work, Work::Ssh(_) | Work::Metrics(_) | Work::Linux(_))
+}
+
+/// Makes one reading, and prepares its result for the log.
+async fn measure(visit: &Visit<'_>, metrics: &Metrics, due: Due) -> Ended {
+    let _level = GaugeGuard::new(&metrics.checks_in_flight);
+    let begun = Instant::now();
+    // A panic is caught, because the other readings of the round would otherwise never end.
+    let outcome = AssertUnwindSafe(visit.read(&due.job, due.tick, &due.earlier)).catch_unwind().await;
+    let mut outcome = match outcome {
+        Ok(outcome) => outcome,
+        Err(_) => {
+            error!(host = %visit.node, counter = %due.job.counter, "a reading panicked");
+            let reason = "rscaler has a bug in this reading: see the peer's log";
+            Some(ReadResult::failed(Failure::new(FailureKind::Configuration, reason)))
+        }
+    };
+    let duration = begun.elapsed();
+    if let Some(outcome) = &mut outcome {
+        Box::pin(exporters::settle(visit.reader, visit.node.as_str(), &due.job, due.tick, outcome)).await;
+        spans::log_end(duration, outcome.value_count(), outcome.trouble());
+    }
+    Ended { due, outcome, duration }
 }
 
 #[cfg(test)]

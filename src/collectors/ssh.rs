@@ -86,13 +86,10 @@ impl<'a> Visit<'a> {
                     Box::pin(exporters::script::read(self, job, check, tick, earlier)).await
                 }
                 Work::Jvm(jvm) => {
-                    let is_ignored = |jvm: &Name| {
-                        self.reader.handle.read(|state| {
-                            let named = servers::named_for(state, self.node, &job.counter);
-                            servers::is_ignored(&named, Some(jvm.as_str()))
-                        })
-                    };
-                    let read = jvm.read(&self.reader.jmx, self.node, job, &earlier.runtimes, is_ignored);
+                    let read =
+                        jvm.read(&self.reader.jmx, self.node, job, &earlier.runtimes, |name: &Name| {
+                            self.is_jvm_ignored(job, name)
+                        });
                     Some(Box::pin(read).await)
                 }
                 Work::Scrape(scrape) => Box::pin(exporters::scrape::of_node(self, job, scrape)).await,
@@ -109,6 +106,13 @@ impl<'a> Visit<'a> {
         timeout(longest, read).await.unwrap_or_else(|_| {
             let reason = format!("the reading had no result after {longest:?}");
             Some(ReadResult::failed(Failure::new(FailureKind::TimedOut, reason)))
+        })
+    }
+
+    fn is_jvm_ignored(&self, job: &Job, jvm: &Name) -> bool {
+        self.reader.handle.read(|state| {
+            let named = servers::named_for(state, self.node, &job.counter);
+            servers::is_ignored(&named, Some(jvm.as_str()))
         })
     }
 
@@ -379,8 +383,8 @@ async fn read_output(
     let rscaler_ssh::CheckOutput { stdout, stderr, without_shell, .. } = output;
     let may_be_login = without_shell && matches!(form, parse::Parse::Nagios);
     if may_be_login && !parse::is_of_plugin(&parse::Printed { stdout: &stdout, exit_code }) {
-        let said = first_line(&stdout, secrets).unwrap_or_else(|| "nothing".to_string());
-        let reason = format!("the login starts no shell, and its answer is not a plugin's: {said}");
+        let answer = first_line(&stdout, secrets).unwrap_or_else(|| "nothing".to_string());
+        let reason = format!("the login starts no shell, and its answer is not a plugin's: {answer}");
         return Err(Failure::new(FailureKind::Exit, reason + &quote(&stderr, secrets)));
     }
     let is_large = stdout.len() > LARGE_BYTES;

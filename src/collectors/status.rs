@@ -93,9 +93,9 @@ impl CheckLog {
         let Some(unreported) = &self.unreported else { return Urgency::None };
         let Some((reported_at, reported)) = &self.reported else { return Urgency::Now };
         let since = now.saturating_sub(*reported_at);
-        let kind = |failure: &Option<(FailureKind, String)>| failure.as_ref().map(|(kind, _)| *kind);
         let has_come_or_gone = self.is_absent != self.is_reported_absent;
-        if kind(reported) != kind(&unreported.failure) || self.has_plugin_changed() || has_come_or_gone {
+        let has_kind_changed = failure_kind(reported.as_ref()) != failure_kind(unreported.failure.as_ref());
+        if has_kind_changed || self.has_plugin_changed() || has_come_or_gone {
             Urgency::Now
         } else if (*reported != unreported.failure && since >= REASON_EVERY)
             || since >= REFRESH_EVERY
@@ -171,6 +171,10 @@ impl CheckLog {
         };
         last.map(|(kind, _)| *kind).filter(|kind| !kind.has_samples())
     }
+}
+
+fn failure_kind(failure: Option<&(FailureKind, String)>) -> Option<FailureKind> {
+    failure.map(|(kind, _)| *kind)
 }
 
 /// Merges two reports of one counter, of which the first was not sent.

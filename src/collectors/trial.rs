@@ -73,16 +73,17 @@ impl Trials {
                     Vec::new()
                 }
             };
-            (trial.duration_ms, trial.series) = (began.elapsed().as_millis() as u64, measured.len());
+            trial.duration_ms = began.elapsed().as_millis() as u64;
+            trial.series = measured.len();
             let mut bytes = 0;
-            let shown = measured
-                .iter()
-                .map(|(place, measured)| show(&trial.counter, &trial.cluster, place, measured));
-            let fits = |sample: &TriedSample| {
+            for (place, measured) in &measured {
+                let sample = show(&trial.counter, &trial.cluster, place, measured);
                 bytes += sample.series.len() + sample.value.len() + 32;
-                bytes <= SHOWN_BYTES_MAX
-            };
-            trial.samples = shown.take_while(fits).collect();
+                if bytes > SHOWN_BYTES_MAX {
+                    break;
+                }
+                trial.samples.push(sample);
+            }
             Ok(trial)
         })
     }

@@ -34,16 +34,10 @@ impl Ec2 {
         let Registration { balancer, target } = registration;
         let batch = Arc::clone(self.reads.health.lock().entry(balancer.clone()).or_default());
         let (shared, is_shared) = batch.read(target, |ids| self.standings(balancer, ids)).await;
-        let of_target = |all: &Standings| match all {
-            Ok(all) => {
-                Ok(all.as_ref().and_then(|all| all.get(target)).cloned().unwrap_or(TargetState::Absent))
-            }
-            Err(error) => Err(error.clone()),
-        };
         if is_shared && matches!(*shared, Ok(None)) {
-            return of_target(&self.standings(balancer, vec![target.clone()]).await);
+            return state_of_target(&self.standings(balancer, vec![target.clone()]).await, target);
         }
-        of_target(&shared)
+        state_of_target(&shared, target)
     }
 
     /// All targets of a target group. `None` if it does not exist.
@@ -102,6 +96,13 @@ impl Ec2 {
                 Ok(Some(all.collect()))
             }
         }
+    }
+}
+
+fn state_of_target(all: &Standings, target: &str) -> Result<TargetState, ProviderError> {
+    match all {
+        Ok(all) => Ok(all.as_ref().and_then(|all| all.get(target)).cloned().unwrap_or(TargetState::Absent)),
+        Err(error) => Err(error.clone()),
     }
 }
 

@@ -59,8 +59,9 @@ impl Ec2 {
         self.clients.rate_limit.launches.take().await;
         let error = match request.send().await {
             Ok(answer) => {
-                let unclear = || ProviderError::Unknown("EC2's answer names no instance".to_string());
-                let launched = answer.instances().first().and_then(launched).ok_or_else(unclear)?;
+                let Some(launched) = answer.instances().first().and_then(launched) else {
+                    return Err(ProviderError::Unknown("EC2's answer names no instance".to_string()));
+                };
                 return Ok(LaunchResult::Made(launched));
             }
             Err(error) => error,

@@ -261,8 +261,11 @@ fn own_instance(instance: &Instance) -> OwnInstance {
 }
 
 fn tags(instance: &Instance) -> BTreeMap<String, String> {
-    let pair = |tag: &Tag| Some((tag.key()?.to_string(), tag.value()?.to_string()));
-    instance.tags().iter().filter_map(pair).collect()
+    instance.tags().iter().filter_map(key_and_value).collect()
+}
+
+fn key_and_value(tag: &Tag) -> Option<(String, String)> {
+    Some((tag.key()?.to_string(), tag.value()?.to_string()))
 }
 
 #[cfg(test)]

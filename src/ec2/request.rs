@@ -95,13 +95,12 @@ impl Ec2 {
     }
 
     fn block_device(&self, disk: &Ec2Disk) -> BlockDeviceMapping {
-        let number = |number: u32| i32::try_from(number).unwrap_or(i32::MAX);
         let more = self.profile.options.disks.get(&disk.device).cloned().unwrap_or_default();
         let volume = EbsBlockDevice::builder()
-            .volume_size(number(disk.size_gib))
+            .volume_size(saturating_i32(disk.size_gib))
             .set_volume_type(disk.volume_type.as_deref().map(VolumeType::from))
-            .set_iops(more.iops.map(number))
-            .set_throughput(more.throughput.map(number))
+            .set_iops(more.iops.map(saturating_i32))
+            .set_throughput(more.throughput.map(saturating_i32))
             // EC2 refuses `false` for a copy of an encrypted disk.
             .set_encrypted(disk.encrypted.then_some(true))
             .set_kms_key_id(more.kms_key)
@@ -122,6 +121,10 @@ impl Ec2 {
         ]);
         tags.into_iter().map(|(key, value)| Tag::builder().key(key).value(value).build()).collect()
     }
+}
+
+fn saturating_i32(number: u32) -> i32 {
+    i32::try_from(number).unwrap_or(i32::MAX)
 }
 
 fn user_data(text: &str, order: &Order) -> Result<String, String> {

@@ -10,6 +10,7 @@ use rscaler_planners::target_groups::{TargetState, called};
 use tracing::warn;
 
 use super::error::failure;
+use super::reads::Unread;
 use super::{Ec2, PROFILE, own_instance, tag_filter};
 use rscaler_cloud::survey::{Health, Sight, Survey, Watched};
 use rscaler_cloud::{InstanceState, ProviderError};
@@ -89,24 +90,35 @@ impl Ec2 {
             states.push(state);
         }
         let statuses = self.statuses(running).await;
-        let see = |machine: &Watched, state: Result<InstanceState, ProviderError>| {
-            let mut sight = Sight::of(state?);
-            if let InstanceState::Running { impaired, .. } = &mut sight.state {
-                let status = statuses.as_ref().map_err(|unread| unread.error.clone())?.get(&machine.instance);
-                *impaired = status.and_then(impairment).map(String::from);
-                sight.ends = status.and_then(planned_end);
-                if self.profile.options.replace_unhealthy.is_some() {
-                    sight.health = health(&self.registered(machine), status, balanced);
-                }
-            }
-            Ok(sight)
-        };
-        let sights = machines.iter().zip(states);
+        let sights = machines.iter().zip(states).map(|(machine, state)| {
+            let observed = state.and_then(|state| self.with_health(machine, state, &statuses, balanced));
+            (machine.instance.clone(), observed)
+        });
         let unread = [others.as_ref().err(), statuses.as_ref().err()];
         ZoneLook {
-            sights: sights.map(|(machine, state)| (machine.instance.clone(), see(machine, state))).collect(),
+            sights: sights.collect(),
             is_throttled: unread.into_iter().flatten().any(|unread| unread.is_throttled),
         }
+    }
+
+    /// Adds the results of EC2's status checks and of the balancers' health checks to the state of a running machine.
+    fn with_health(
+        &self,
+        machine: &Watched,
+        state: InstanceState,
+        statuses: &Result<BTreeMap<String, InstanceStatus>, Unread>,
+        balanced: &Balanced,
+    ) -> Result<Sight, ProviderError> {
+        let mut sight = Sight::of(state);
+        if let InstanceState::Running { impaired, .. } = &mut sight.state {
+            let status = statuses.as_ref().map_err(|unread| unread.error.clone())?.get(&machine.instance);
+            *impaired = status.and_then(impairment).map(String::from);
+            sight.ends = status.and_then(planned_end);
+            if self.profile.options.replace_unhealthy.is_some() {
+                sight.health = health(&self.registered(machine), status, balanced);
+            }
+        }
+        Ok(sight)
     }
 
     async fn balanced(&self, machines: &[Watched]) -> Balanced {

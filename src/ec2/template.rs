@@ -121,20 +121,19 @@ pub(super) fn interfaces(
         interfaces
             .insert(0, (true, Interface::builder().device_index(0).delete_on_termination(true).build()));
     }
-    let complete = |(is_primary, mut interface): (bool, Interface)| {
+    for (is_primary, interface) in &mut interfaces {
         let lacks_subnet = interface.subnet_id.is_none() && interface.network_interface_id.is_none();
-        if subnet.is_some() && (is_primary || lacks_subnet) {
+        if subnet.is_some() && (*is_primary || lacks_subnet) {
             interface.subnet_id = subnet.map(String::from);
         }
-        if is_primary {
+        if *is_primary {
             interface.associate_public_ip_address = public_ip.or(interface.associate_public_ip_address);
             if !profile.security_groups.is_empty() {
                 interface.groups = Some(profile.security_groups.clone());
             }
         }
-        interface
-    };
-    Ok(interfaces.into_iter().map(complete).collect())
+    }
+    Ok(interfaces.into_iter().map(|(_, interface)| interface).collect())
 }
 
 /// A parameter of a request overwrites that of the template, so everything else that the template says about an interface has to be

@@ -7,6 +7,7 @@ use async_trait::async_trait;
 use rscaler_command::{Change, Command, Ending, EndingResult, Expect, RejectionKind};
 use rscaler_handle::{Handle, SubmitError};
 use rscaler_model::{AddNodeAction, Kind, Name, Node, Origin, Spec, TaskCheckpoint};
+use rscaler_state::State;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::{Executor, Work, ending};
@@ -37,8 +38,10 @@ impl AddNodeExecutor {
         let cluster = run.scope.cluster.clone().ok_or("the run has no cluster")?;
         let results = self.handle.read(|state| state.results_for(&work.task))?;
         let printed = results.into_iter().rev().find(|(variable, _)| *variable == action.hostname_from);
-        let missing = || format!("no earlier step has printed `{}`", action.hostname_from);
-        let hostname = printed.ok_or_else(missing)?.1.trim().to_string();
+        let Some((_, hostname)) = printed else {
+            return Err(format!("no earlier step has printed `{}`", action.hostname_from));
+        };
+        let hostname = hostname.trim().to_string();
         let node = Node {
             cluster: cluster.clone(),
             hostname: hostname.clone(),
@@ -56,11 +59,7 @@ impl AddNodeExecutor {
                 Some(name) => name,
                 None => {
                     // If somebody repeats a run, its machine may be there already.
-                    let known = self.handle.read(|state| {
-                        let is_same =
-                            |known: &Node| (&known.hostname, known.port) == (&node.hostname, node.port);
-                        state.nodes_of(&cluster).find(|name| state.node(name).is_some_and(is_same)).cloned()
-                    });
+                    let known = self.handle.read(|state| host_at_same_address(state, &node));
                     if let Some(known) = known {
                         return Ok((known, false));
                     }
@@ -81,11 +80,11 @@ impl AddNodeExecutor {
 
     /// The cluster's name with the lowest number that no node has.
     fn free_name(&self, cluster: &Name) -> Result<Name, String> {
-        let free = |state: &rscaler_state::State| {
-            let names = (1..).map(|number| Name::new(&format!("{cluster}-{number}")));
-            names.into_iter().find(|name| name.as_ref().map_or(true, |name| state.node(name).is_none()))
-        };
-        let name = self.handle.read(free).ok_or("there is no free name")?;
+        let mut names = (1..).map(|number| Name::new(&format!("{cluster}-{number}")));
+        let free = self
+            .handle
+            .read(|state| names.find(|name| name.as_ref().map_or(true, |name| state.node(name).is_none())));
+        let name = free.ok_or("there is no free name")?;
         name.map_err(|error| format!("the cluster's name is too long for names of hosts: {error}"))
     }
 
@@ -138,6 +137,16 @@ impl AddNodeExecutor {
             Err(error) => format!("host `{name}` could not be deleted: {error}"),
         }
     }
+}
+
+/// The host in the cluster of `node` that has the same hostname and port.
+fn host_at_same_address(state: &State, node: &Node) -> Option<Name> {
+    state
+        .nodes_of(&node.cluster)
+        .find(|name| {
+            state.node(name).is_some_and(|known| known.hostname == node.hostname && known.port == node.port)
+        })
+        .cloned()
 }
 
 #[async_trait]

@@ -75,13 +75,17 @@ fn unpack_entries(content: &mut impl Read, directory: &Path) -> io::Result<()> {
         symlink(target, path)?;
     }
     let root = directory.canonicalize()?;
-    let leaves = |path: &Path| !path.canonicalize().is_ok_and(|file| file.starts_with(&root));
-    match links.iter().find(|(path, _)| leaves(path)) {
+    match links.iter().find(|(path, _)| !stays_inside(&root, path)) {
         Some((_, target)) => {
             Err(refused(&format!("it has a link to {}, which is not in it", target.display())))
         }
         None => Ok(()),
     }
+}
+
+/// Whether `path` exists and is below `root` after all links are followed.
+fn stays_inside(root: &Path, path: &Path) -> bool {
+    path.canonicalize().is_ok_and(|file| file.starts_with(root))
 }
 
 /// Where the entry with this path belongs.

@@ -40,8 +40,9 @@ impl Download {
         let confinement = Confinement { read, write: vec![directory.to_path_buf()], offline: false };
         let mut script = Script::new(&confinement, "/bin/sh".as_ref());
         script.command.args(["-c", WAIT, "sh"]).arg(program).current_dir(directory).envs(trust);
-        let is_proxy = |name: &str| PROXIES.iter().any(|proxy| proxy.eq_ignore_ascii_case(name));
-        script.command.envs(std::env::vars_os().filter(|(name, _)| name.to_str().is_some_and(is_proxy)));
+        script
+            .command
+            .envs(std::env::vars_os().filter(|(name, _)| name.to_str().is_some_and(is_proxy_variable)));
         Download { script, given: vec![directory.to_path_buf()] }
     }
 
@@ -61,27 +62,34 @@ impl Download {
     /// Runs the program until all its processes have ended. They are killed if this is dropped.
     ///
     /// # Errors
-    /// The end of what it said, in one line.
+    /// The end of what it printed, in one line.
     pub(super) async fn run(mut self) -> Result<(), String> {
-        let failed = |error: io::Error| format!("it can't be started: {error}");
         self.script.command.stdout(Stdio::piped()).stderr(Stdio::piped());
-        let Process { mut supervisor, mut input, user } = self.script.start().map_err(failed)?;
-        self.given.iter().try_for_each(|path| user.give(path)).map_err(failed)?;
+        let Process { mut supervisor, mut input, user } = self.script.start().map_err(start_error)?;
+        self.given.iter().try_for_each(|path| user.give(path)).map_err(start_error)?;
         // If the program has ended already, its output says why.
         let _ = input.write_all(b"\n").await;
-        let (said, of_supervisor) =
+        let (printed, of_supervisor) =
             tokio::join!(end_of(supervisor.stdout.take()), end_of(supervisor.stderr.take()));
-        let status = supervisor.wait().await.map_err(failed)?;
+        let status = supervisor.wait().await.map_err(start_error)?;
         if status.success() {
             return Ok(());
         }
-        let said = format!("{said} {of_supervisor}").split_whitespace().collect::<Vec<_>>().join(" ");
+        let printed = format!("{printed} {of_supervisor}").split_whitespace().collect::<Vec<_>>().join(" ");
         Err(match rscaler_sandbox::exceeded(status) {
             Some(limit) => limit.to_string(),
-            None if said.is_empty() => format!("it ended with {status}"),
-            None => said,
+            None if printed.is_empty() => format!("it ended with {status}"),
+            None => printed,
         })
     }
+}
+
+fn start_error(error: io::Error) -> String {
+    format!("it can't be started: {error}")
+}
+
+fn is_proxy_variable(name: &str) -> bool {
+    PROXIES.iter().any(|proxy| proxy.eq_ignore_ascii_case(name))
 }
 
 /// The last whole lines of a stream.

@@ -79,7 +79,6 @@ impl Install {
         output.note(&format!("installing {file} on this peer, once"));
         python::create_readable(&cache).map_err(failed)?;
         let mut download = Download::new(program, &target, read);
-        let is_setting = |name: &str| SETTINGS.iter().any(|prefix| name.starts_with(prefix));
         download
             .command()
             .envs(std::env::vars_os().filter(|(name, _)| name.to_str().is_some_and(is_setting)));
@@ -90,6 +89,10 @@ impl Install {
             Err(_) => Err(failed(io::Error::other("it took more than 15 minutes"))),
         }
     }
+}
+
+fn is_setting(name: &str) -> bool {
+    SETTINGS.iter().any(|prefix| name.starts_with(prefix))
 }
 
 /// Returns whether the installation is complete.
@@ -135,12 +138,11 @@ async fn install(download: Download, target: PathBuf) -> io::Result<()> {
 
 /// Deletes the installations that are too old or too many, and what failed or interrupted ones have left.
 fn delete_unused(cache: &Path) {
-    let age = |path: PathBuf| path.metadata().ok()?.modified().ok()?.elapsed().ok();
     let paths = fs::read_dir(cache).into_iter().flatten().flatten().map(|entry| entry.path());
     let locks = paths.filter(|path| path.extension().is_some_and(|ending| ending == "lock"));
     let mut complete = Vec::new();
     for target in locks.map(|lock| lock.with_extension("")) {
-        match age(target.with_extension("done")) {
+        match age(&target.with_extension("done")) {
             Some(age) => complete.push((age, target)),
             None => delete_if(&target, || !target.with_extension("done").exists()),
         }
@@ -152,9 +154,14 @@ fn delete_unused(cache: &Path) {
         let size = fs::read_to_string(&mark).ok().and_then(|text| text.parse().ok());
         bytes = bytes.saturating_add(size.unwrap_or(0));
         if newer >= KEPT_MIN && unused > UNUSED_MAX || bytes > BYTES_MAX && unused > UNUSED_MIN {
-            delete_if(&target, || age(mark).is_some_and(|age| age > UNUSED_MIN));
+            delete_if(&target, || age(&mark).is_some_and(|age| age > UNUSED_MIN));
         }
     }
+}
+
+/// The time since a file was last modified.
+fn age(path: &Path) -> Option<Duration> {
+    path.metadata().ok()?.modified().ok()?.elapsed().ok()
 }
 
 /// Deletes an installation unless a peer is making it or a script is using it. `is_unused` is asked once it is locked.
@@ -180,9 +187,8 @@ fn try_lock(target: &Path) -> io::Result<Option<File>> {
 }
 
 fn is_at(file: &File, path: &Path) -> bool {
-    let identity =
-        |known: io::Result<fs::Metadata>| known.ok().map(|metadata| (metadata.dev(), metadata.ino()));
-    identity(file.metadata()).is_some_and(|own| Some(own) == identity(path.metadata()))
+    let Ok(open) = file.metadata() else { return false };
+    path.metadata().is_ok_and(|named| named.dev() == open.dev() && named.ino() == open.ino())
 }
 
 /// An installation that a process goes on using for later runs.

@@ -44,20 +44,22 @@ impl JmxInvokeExecutor {
     }
 
     async fn invoke(&self, node: &Name, action: &JmxInvokeAction, work: &Work) -> Result<String, Ending> {
-        let wrong = |why: String| ending(EndingResult::Failed, None, why);
         let labels = self.handle.read(|state| state.labels_for(&work.task));
         let of_alert =
             labels.iter().find(|(name, _)| name == "RSCALER_LABEL_jvm").map(|(_, jvm)| jvm.as_str());
-        let jvm = self.jvm(node, action, of_alert).map_err(wrong)?;
-        let address = self.targets.address(node, &jvm).map_err(|error| wrong(error.to_string()))?;
-        let text = |arg| {
-            rscaler_inventory::text_in(&self.handle, work.task.run, arg, |secret| work.output.hide(secret))
-        };
-        let args = action.args.iter().map(text).collect::<Result<_, _>>();
+        let jvm = self.jvm(node, action, of_alert).map_err(failed_ending)?;
+        let address = self.targets.address(node, &jvm).map_err(|error| failed_ending(error.to_string()))?;
+        let mut args = Vec::new();
+        for arg in &action.args {
+            let text = rscaler_inventory::text_in(&self.handle, work.task.run, arg, |secret| {
+                work.output.hide(secret)
+            });
+            args.push(text.map_err(|error| failed_ending(error.to_string()))?);
+        }
         let invocation = Invocation {
             mbean: action.mbean.clone(),
             operation: action.operation.clone(),
-            args: args.map_err(|error| wrong(error.to_string()))?,
+            args,
             signature: action.signature.clone(),
         };
         if work.is_requested(&self.handle) {
@@ -75,6 +77,10 @@ impl JmxInvokeExecutor {
         };
         result.map_err(|fault| judge(&jvm, &fault))
     }
+}
+
+fn failed_ending(why: String) -> Ending {
+    ending(EndingResult::Failed, None, why)
 }
 
 /// Converts a fault to the task's ending. If the operation may have been carried out, the ending is not `Failed`.

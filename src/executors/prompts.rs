@@ -51,9 +51,12 @@ impl Prompts {
         let mut waiting = self.0.lock();
         let asked = waiting.get(&task).is_some_and(|waiting| waiting.number == number);
         let asked = if asked { waiting.remove(&task) } else { None };
-        let refused = || format!("task {task} no longer waits for an answer to this question");
-        asked.ok_or_else(refused)?.answer.send(answer).map_err(|_| refused())
+        asked.ok_or_else(|| no_longer_waits(task))?.answer.send(answer).map_err(|_| no_longer_waits(task))
     }
+}
+
+fn no_longer_waits(task: TaskId) -> String {
+    format!("task {task} no longer waits for an answer to this question")
 }
 
 /// Asks people on behalf of one attempt.

@@ -52,17 +52,20 @@ pub(super) fn clear(directory: &Path) -> bool {
 
 /// Deletes what a script has left. The standard library does that recursively, so a deep tree would overflow this peer's stack.
 pub(super) fn delete(directory: &Path) {
-    let remove = || run(Command::new("rm").args(["-rf", "--"]).arg(directory));
-    if remove() {
+    if remove_tree(directory) {
         return;
     }
     // The script may have made a directory read-only, or was still writing when it was killed.
     if !geteuid().is_root() && !directory.is_symlink() {
         run(Command::new("chmod").args(["-R", "--", "u+rwX"]).arg(directory));
     }
-    if !remove() {
+    if !remove_tree(directory) {
         warn!(directory = %directory.display(), "a temporary directory could not be deleted");
     }
+}
+
+fn remove_tree(directory: &Path) -> bool {
+    run(Command::new("rm").args(["-rf", "--"]).arg(directory))
 }
 
 fn run(command: &mut Command) -> bool {
@@ -78,16 +81,21 @@ pub fn delete_abandoned() {
 }
 
 fn is_locked(directory: &Path) -> bool {
-    let is_held = |file: fs::File| matches!(file.try_lock(), Err(fs::TryLockError::WouldBlock));
     directory.is_dir() && fs::File::open(directory).is_ok_and(is_held)
 }
 
+fn is_held(file: fs::File) -> bool {
+    matches!(file.try_lock(), Err(fs::TryLockError::WouldBlock))
+}
+
 fn is_abandoned(name: &OsStr) -> bool {
-    let owner = || {
-        let (id, _) = name.to_str()?.strip_prefix(PREFIX)?.split_once('-')?;
-        Pid::from_raw(id.parse().ok()?)
-    };
-    owner().is_some_and(|owner| owner == getpid() || test_kill_process(owner) == Err(Errno::SRCH))
+    owner(name).is_some_and(|owner| owner == getpid() || test_kill_process(owner) == Err(Errno::SRCH))
+}
+
+/// The process whose id is in the name of a temporary directory.
+fn owner(name: &OsStr) -> Option<Pid> {
+    let (id, _) = name.to_str()?.strip_prefix(PREFIX)?.split_once('-')?;
+    Pid::from_raw(id.parse().ok()?)
 }
 
 #[cfg(test)]

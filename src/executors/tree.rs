@@ -31,32 +31,40 @@ pub(super) struct Tree {
 /// The disk is full.
 pub(super) fn unpack(pieces: &[Arc<[u8]>], root: &Path, modified: SystemTime) -> io::Result<Modes> {
     let mut modes = Modes::new();
-    let write = |Entry { path, mode, kind }: &Entry, content: &mut dyn Read| {
-        let target = root.join(path);
-        create_readable(if *kind == EntryKind::Directory {
-            &target
-        } else {
-            target.parent().unwrap_or(root)
-        })?;
-        let readable = if *kind == EntryKind::Directory || mode & 0o100 != 0 { 0o755 } else { 0o644 };
-        if let EntryKind::File(_) = kind {
-            let mut file = File::create_new(&target)?;
-            io::copy(content, &mut file)?;
-            file.set_permissions(Permissions::from_mode(readable))?;
-            file.set_modified(modified)?;
-        }
-        if *mode != readable {
-            modes.insert(path.clone(), *mode);
-        }
-        Ok(())
-    };
-    for Entry { path, kind, .. } in rscaler_archive::read(pieces, write)? {
+    let entries = rscaler_archive::read(pieces, |entry, content| {
+        write_entry(root, entry, content, modified, &mut modes)
+    })?;
+    for Entry { path, kind, .. } in entries {
         match kind {
             EntryKind::Link(target) => symlink(target, root.join(path))?,
             EntryKind::Directory | EntryKind::File(_) => {}
         }
     }
     Ok(modes)
+}
+
+/// Creates a directory or a file, and notes its mode in `modes` if that differs from the one on disk. Links are left to the caller.
+fn write_entry(
+    root: &Path,
+    entry: &Entry,
+    content: &mut dyn Read,
+    modified: SystemTime,
+    modes: &mut Modes,
+) -> io::Result<()> {
+    let Entry { path, mode, kind } = entry;
+    let target = root.join(path);
+    create_readable(if *kind == EntryKind::Directory { &target } else { target.parent().unwrap_or(root) })?;
+    let readable = if *kind == EntryKind::Directory || mode & 0o100 != 0 { 0o755 } else { 0o644 };
+    if let EntryKind::File(_) = kind {
+        let mut file = File::create_new(&target)?;
+        io::copy(content, &mut file)?;
+        file.set_permissions(Permissions::from_mode(readable))?;
+        file.set_modified(modified)?;
+    }
+    if *mode != readable {
+        modes.insert(path.clone(), *mode);
+    }
+    Ok(())
 }
 
 /// Copies a directory, with the times of its files. No script may be able to write to either of the two.

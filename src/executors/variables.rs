@@ -158,14 +158,13 @@ impl Results {
                 results.by_node.entry(name).or_default().extend(node.map(|node| (node.clone(), value)));
             }
         }
-        let is_given = |name: &String| handle.read(|state| state.arguments_of(&work.task).contains_key(name));
-        results.missing.retain(|name, _| !is_given(name));
+        results.missing.retain(|name, _| !is_argument(handle, work, name));
         results.values.retain(|name, _| !results.missing.contains_key(name));
         results.by_node.retain(|name, _| results.missing.contains_key(name));
         let rules = ResultRules::of(handle, work);
         for name in results.values.keys().chain(results.by_node.keys()) {
             // In 0.1.0, fabfiles and playbooks got no results, and only the script knows its own defaults.
-            if !rules.is_job && !is_given(name) {
+            if !rules.is_job && !is_argument(handle, work, name) {
                 work.output
                     .note(&format!("the result `{name}` overrides any default of that name in the script"));
             }
@@ -184,4 +183,8 @@ impl Results {
             self.values.extend(rules.defaults.get(&name).map(|default| (name, default.clone())));
         }
     }
+}
+
+fn is_argument(handle: &Handle, work: &Work, name: &str) -> bool {
+    handle.read(|state| state.arguments_of(&work.task).contains_key(name))
 }

@@ -85,8 +85,11 @@ impl VerifyExecutor {
         let results = self.handle.read(|state| state.results_on(&work.task, Some(node)))?;
         let value_of = |name: &str| {
             let is_parameter = work.action.parameters.iter().any(|parameter| parameter.name == name);
-            let missing = || is_parameter.then(|| Err(format!("parameter `{name}` has no value")));
-            results.get(name).cloned().or_else(|| given.get(name).cloned().map(Ok)).or_else(missing)
+            let value = results.get(name).cloned().or_else(|| given.get(name).cloned().map(Ok));
+            if value.is_none() && is_parameter {
+                return Some(Err(format!("parameter `{name}` has no value")));
+            }
+            value
         };
         let mut verify = verify.clone();
         for expression in std::iter::once(&mut verify.expression).chain(&mut verify.requests) {

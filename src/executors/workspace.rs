@@ -108,29 +108,23 @@ impl Workspace {
         std::fs::create_dir(workspace.work())?;
         std::fs::create_dir(workspace.gateways())?;
         // The script may have another user than this peer. This also undoes the umask.
-        let allow = |path: &Path, mode| std::fs::set_permissions(path, Permissions::from_mode(mode));
-        allow(workspace.path(), 0o711)?;
-        allow(&workspace.gateways(), 0o711)?;
-        allow(&workspace.files(), 0o755)?;
+        set_mode(workspace.path(), 0o711)?;
+        set_mode(&workspace.gateways(), 0o711)?;
+        set_mode(&workspace.files(), 0o755)?;
         // It does not belong to the script, which could replace the directory of another job by a link.
-        allow(&workspace.work(), 0o711)?;
-        let put = |path: &Path, value: &Value| -> anyhow::Result<()> {
-            // Neither scripts nor files can be secrets.
-            std::fs::write(path, rscaler_inventory::bytes_in(handle, run, value, |_| ())?)?;
-            Ok(allow(path, 0o644)?)
-        };
+        set_mode(&workspace.work(), 0o711)?;
         match &workspace.project {
             Some((action, version)) => {
                 workspace.modes = Arc::new(write_project(handle, action, version, &workspace.files())?)
             }
-            None => put(&workspace.script, script)?,
+            None => write_readable(handle, run, &workspace.script, script)?,
         }
         for file in files {
             let path = workspace.directory().join(file.as_str());
             if workspace.is_project() && std::fs::remove_file(&path).is_ok() {
                 workspace.notes.push(format!("the file `{file}` takes the place of the project's own"));
             }
-            put(&path, &Value::File(file.clone()))
+            write_readable(handle, run, &path, &Value::File(file.clone()))
                 .with_context(|| format!("the file `{file}` can't be written"))?;
         }
         let note = workspace.note_on_other_list();
@@ -167,17 +161,8 @@ impl Workspace {
     pub(super) async fn keep_changes(&self, copy: &Tree, work: &Work) {
         let files = self.files();
         let root = copy.root.clone();
-        let is_changed = move |path: &Path| {
-            let state = |root: &Path| {
-                root.join(path)
-                    .symlink_metadata()
-                    .ok()
-                    .map(|metadata| (metadata.len(), metadata.modified().ok()))
-            };
-            !path.iter().any(|part| part == ".git" || part == "__pycache__") && state(&files) != state(&root)
-        };
         let below = copy.root.strip_prefix(self.path()).unwrap_or(&copy.root);
-        keep_files_if(self.path(), below, work, is_changed).await;
+        keep_files_if(self.path(), below, work, move |path: &Path| is_changed(&files, &root, path)).await;
     }
 
     pub(super) fn is_project(&self) -> bool {
@@ -205,6 +190,26 @@ impl Workspace {
     pub(super) fn work(&self) -> PathBuf {
         self.path().join("work")
     }
+}
+
+/// Whether the file at `path` differs between the two trees. Files of git and caches of Python never count.
+fn is_changed(original: &Path, copy: &Path, path: &Path) -> bool {
+    !path.iter().any(|part| part == ".git" || part == "__pycache__")
+        && size_and_time(&original.join(path)) != size_and_time(&copy.join(path))
+}
+
+fn size_and_time(path: &Path) -> Option<(u64, Option<SystemTime>)> {
+    path.symlink_metadata().ok().map(|metadata| (metadata.len(), metadata.modified().ok()))
+}
+
+fn write_readable(handle: &Handle, run: RunId, path: &Path, value: &Value) -> anyhow::Result<()> {
+    // Neither scripts nor files can be secrets.
+    std::fs::write(path, rscaler_inventory::bytes_in(handle, run, value, |_| ())?)?;
+    Ok(set_mode(path, 0o644)?)
+}
+
+fn set_mode(path: &Path, mode: u32) -> std::io::Result<()> {
+    std::fs::set_permissions(path, Permissions::from_mode(mode))
 }
 
 /// Unpacks a project, and checks that it has what the action names.

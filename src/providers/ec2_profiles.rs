@@ -91,10 +91,11 @@ impl Profiles {
         let found = self.handle.read(|state| {
             let profile = state.ec2_profile(name)?.clone();
             let objects = [Some((Kind::Ec2Profile, name.clone())), secret_of(&profile), file_of(&profile)];
-            let version = |(kind, name): (Kind, Name)| {
-                state.object(kind, &name).map_or((0, 0), |object| (object.meta.uid, object.meta.version))
-            };
-            let versions = objects.into_iter().flatten().map(version).collect();
+            let versions = objects
+                .into_iter()
+                .flatten()
+                .map(|(kind, name)| uid_and_version(state, kind, &name))
+                .collect();
             Some((profile, Origin { versions, owners: (self.owner_ids)(state, &self.control_plane) }))
         });
         let (profile, origin) = found.ok_or_else(|| format!("there is no ec2-profile `{name}`"))?;
@@ -117,6 +118,10 @@ impl Profiles {
         self.open.lock().insert(name.clone(), (origin, Arc::clone(&provider)));
         Ok(provider)
     }
+}
+
+fn uid_and_version(state: &State, kind: Kind, name: &Name) -> (u64, u64) {
+    state.object(kind, name).map_or((0, 0), |object| (object.meta.uid, object.meta.version))
 }
 
 fn cluster_use(state: &State, profile: &Name) -> ClusterUse {

@@ -59,12 +59,11 @@ impl Sweeper {
         Box::pin(async move {
             let handle = self.handle.clone();
             let providers = Arc::clone(&self.providers);
-            let leads = || handle.leadership().borrow().is_local();
             let sweeps = async {
                 let mut ticks = every(PERIOD);
                 loop {
                     ticks.tick().await;
-                    if leads() {
+                    if is_leader(&handle) {
                         self.sweep().await;
                     } else {
                         self.doubts.clear();
@@ -76,7 +75,7 @@ impl Sweeper {
                 let mut notices = Notices::default();
                 loop {
                     ticks.tick().await;
-                    if leads() {
+                    if is_leader(&handle) {
                         notices.look(&handle, &providers).await;
                     }
                 }
@@ -151,9 +150,10 @@ impl Sweeper {
         now: Timestamp,
     ) -> Vec<MachineSeen> {
         let sight_of = |machine: &Watched| survey.sights.get(&machine.instance);
-        let known = watched
-            .iter()
-            .filter(|machine| matches!(sight_of(machine), Some(Ok(observed)) if observed.state != InstanceState::Missing));
+        let known = watched.iter().filter(|machine| match sight_of(machine) {
+            Some(Ok(observed)) => observed.state != InstanceState::Missing,
+            _ => false,
+        });
         let answering: BTreeSet<&str> = known.map(|machine| machine.zone.as_str()).collect();
         // Without the list, or if the profile has the credentials of another account now, an unknown machine may still run.
         let is_missing_gone = survey.own.as_ref().is_ok_and(|own| !own.is_empty() || !answering.is_empty());
@@ -187,7 +187,7 @@ impl Sweeper {
                         .to_string())
                 }
             };
-            // A script that fails does so until a person mends it.
+            // A script that fails does so until a person fixes it.
             let error = survey.own.as_ref().err().or_else(|| sight_of(machine)?.as_ref().err());
             let trouble = error.map(ToString::to_string).unwrap_or_default();
             if matches!(source, MachineSource::Profile(_)) && trouble != *known {
@@ -254,6 +254,10 @@ impl Sweeper {
         self.reported.insert(orphan.instance.clone());
         Ok(Some(saw(&node, &orphan.instance, MachineState::Orphaned, reason)))
     }
+}
+
+fn is_leader(handle: &Handle) -> bool {
+    handle.leadership().borrow().is_local()
 }
 
 /// Those of `own` that are none of the machines, which are given as (instance, token).

@@ -117,13 +117,7 @@ impl Jvm {
     }
 
     async fn of_rules(&self, session: &Session<'_>, job: &Job) -> Result<Metrics, String> {
-        let compile = || async {
-            let counter = self.counter.clone();
-            let rules =
-                spawn_blocking(move || Rules::new(&counter)).await.map_err(|error| error.to_string())?;
-            rules.map(Arc::new).map_err(|(pointer, why)| format!("{pointer}: {why}"))
-        };
-        let rules = self.rules.get_or_init(compile).await.clone()?;
+        let rules = self.rules.get_or_init(|| self.compile_rules()).await.clone()?;
         let Some(request) = rules.request() else { return Ok(Metrics::default()) };
         if !session.reader.targets.has_jmx(session.jvm) {
             return Ok(Metrics::default());
@@ -133,15 +127,17 @@ impl Jvm {
         spawn_blocking(move || rules.metrics(&answer, deadline)).await.map_err(|error| error.to_string())
     }
 
+    async fn compile_rules(&self) -> Result<Arc<Rules>, String> {
+        let counter = self.counter.clone();
+        let rules = spawn_blocking(move || Rules::new(&counter)).await.map_err(|error| error.to_string())?;
+        rules.map(Arc::new).map_err(|(pointer, why)| format!("{pointer}: {why}"))
+    }
+
     /// Of series with equal labels, the first counts.
     fn exposed(&self, jvm: &Name, metrics: Metrics) -> Exposed {
         let Metrics { samples, mut metadata, trouble } = metrics;
         let mut seen = HashSet::with_capacity(samples.len());
-        let named = |labels: Labels| {
-            let labels = if labels.get("jvm").is_empty() { labels } else { exported(&labels, &["jvm"]) };
-            labels.with("jvm", jvm.as_str())
-        };
-        let samples = samples.into_iter().map(|(labels, value)| (named(labels), value));
+        let samples = samples.into_iter().map(|(labels, value)| (with_jvm_label(labels, jvm), value));
         let samples = samples.filter(|(labels, _)| seen.insert(labels.clone())).collect();
         let mut exposed = Exposed::filtered(
             samples,
@@ -152,6 +148,12 @@ impl Jvm {
         exposed.scraped.metadata = metadata;
         exposed
     }
+}
+
+/// Sets the label `jvm`. If the series has such a label already, that one becomes `exported_jvm`.
+fn with_jvm_label(labels: Labels, jvm: &Name) -> Labels {
+    let labels = if labels.get("jvm").is_empty() { labels } else { exported(&labels, &["jvm"]) };
+    labels.with("jvm", jvm.as_str())
 }
 
 impl Runtimes {

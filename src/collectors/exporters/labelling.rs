@@ -53,10 +53,8 @@ impl Keys {
     ) -> Option<Measured> {
         self.text.clear();
         write_label_set(labels, &mut self.text);
-        // The metrics that tell of the reading itself are recognised by their keys.
-        let may_be_report = || self.text.strip_suffix('\0').is_some_and(|metric| REPORT.contains(&metric));
         match stored.id(&self.text) {
-            Some(id) if !may_be_report() => {
+            Some(id) if !may_be_report(&self.text) => {
                 Some(Measured { id: Some(id), value: *value, at: *at, ..Measured::default() })
             }
             _ => self.measured(labels, *value, *at),
@@ -90,6 +88,11 @@ impl Keys {
     }
 }
 
+/// Whether a label set may be that of a metric about the reading itself. Those metrics are recognised by their keys, so they need one.
+fn may_be_report(label_set: &str) -> bool {
+    label_set.strip_suffix('\0').is_some_and(|metric| REPORT.contains(&metric))
+}
+
 /// An exporter's own `job`, `instance`, `node` and `cluster` get the prefix `exported_`, as in Prometheus. So no host can pass
 /// its series off as another's.
 fn write_label_set(labels: &Labels, out: &mut String) {
@@ -104,18 +107,18 @@ fn write_label_set(labels: &Labels, out: &mut String) {
 
 /// Puts `exported_` before the labels with these names, as often as it takes to find a free name.
 pub(super) fn exported(labels: &Labels, taken: &[&str]) -> Labels {
-    let free = |name: &str| {
-        let mut names =
-            std::iter::successors(Some(name.to_string()), |name| Some(format!("exported_{name}")));
-        names.find(|name| labels.get(name).is_empty()).unwrap_or_default()
-    };
     let renamed: Vec<_> = labels
         .iter()
         .filter(|(name, _)| taken.contains(name))
-        .map(|(name, value)| (free(name), value))
+        .map(|(name, value)| (free_label_name(labels, name), value))
         .collect();
     let kept = labels.iter().filter(|(name, _)| !taken.contains(name));
     Labels::new(kept.chain(renamed.iter().map(|(name, value)| (name.as_str(), *value))))
+}
+
+fn free_label_name(labels: &Labels, name: &str) -> String {
+    let mut names = std::iter::successors(Some(name.to_string()), |name| Some(format!("exported_{name}")));
+    names.find(|name| labels.get(name).is_empty()).unwrap_or_default()
 }
 
 /// Whether [`relabel`] would change anything.
@@ -125,7 +128,6 @@ pub(super) fn needs_relabelling(counter: &ScrapeCounter) -> bool {
 
 /// Does what Prometheus does between a scrape and its storage. `target` has the [`TARGET_LABELS`] of what was read.
 pub(super) fn relabel(counter: &ScrapeCounter, target: &Labels, mut exposed: Exposed) -> Exposed {
-    let is_of_place = |name: &str| name == "node" || name == "cluster";
     let taken: &[&str] = if counter.options().honor_labels { &["node", "cluster"] } else { &TARGET_LABELS };
     let mut seen = HashSet::new();
     let mut repeated = None;
@@ -138,7 +140,7 @@ pub(super) fn relabel(counter: &ScrapeCounter, target: &Labels, mut exposed: Exp
         let all = Labels::new(ours.chain(exported(&labels, taken).iter()));
         let Some(all) = counter.filter.relabelling().apply(all) else { continue };
         // These two follow from where the series is stored.
-        let labels = all.filter(|name| !is_of_place(name) || all.get(name) != target.get(name));
+        let labels = all.filter(|name| !is_place_label(name) || all.get(name) != target.get(name));
         if seen.insert(labels.clone()) {
             exposed.scraped.samples.push((labels, value, at));
         } else {
@@ -149,6 +151,10 @@ pub(super) fn relabel(counter: &ScrapeCounter, target: &Labels, mut exposed: Exp
         format!("`metric_relabel_configs` gives several series of `{:.80}` the same labels, and only the first is stored", labels.name())
     });
     Exposed { trouble: exposed.trouble.or(repeated), has_targets: true, scraped: exposed.scraped }
+}
+
+fn is_place_label(name: &str) -> bool {
+    name == "node" || name == "cluster"
 }
 
 #[cfg(test)]

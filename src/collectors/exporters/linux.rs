@@ -6,10 +6,11 @@ use std::time::{Duration, Instant};
 use rscaler_handle::{Handle, wall_clock};
 use rscaler_labels::{Labels, Matcher, is_stale};
 use rscaler_linux::{History, Log, Needed, Options, Plan, Reading, StoredSeries, explains_unit_state};
-use rscaler_model::{FailureKind, Kind, LinuxCounter, MetricFilter, WatchedLog};
+use rscaler_model::{FailureKind, Kind, LinuxCounter, MetricFilter, SeriesId, WatchedLog};
 use rscaler_promql::{Samples, Storage};
 use rscaler_querier::Querier;
 use rscaler_ssh::CheckEnd;
+use rscaler_state::State;
 
 use super::labelling::Keys;
 use super::{Exposed, result_of_host};
@@ -145,38 +146,53 @@ fn log(WatchedLog { name, file, unit, pattern }: WatchedLog) -> Log {
     Log { name, file: file.unwrap_or_default(), unit: unit.unwrap_or_default(), pattern }
 }
 
-/// What the stored series tell of the readings that any peer has made before. `None` if this one is shutting down.
+/// Rebuilds the history of earlier readings, by any peer, from the stored series. Returns `None` if this peer is shutting down.
 async fn restore(visit: &Visit<'_>, job: &Job, now_ms: i64) -> Option<Box<History>> {
     let handle = visit.reader.handle.clone();
     let newest: Vec<_> = handle.read(|state| {
-        let store = state.series();
-        let newest = |id| {
-            let key = store.key(id)?;
-            let needed = History::needs(key.parts().metric())?;
-            Some((Labels::new(key.parts().labels()), needed, store.latest(id)?))
-        };
-        store
-            .of_counter_on(job.counter.as_str(), visit.node.as_str())
-            .into_iter()
-            .filter_map(newest)
-            .collect()
+        let ids = state.series().of_counter_on(job.counter.as_str(), visit.node.as_str());
+        ids.into_iter().filter_map(|id| NewestSample::of(state, id)).collect()
     });
     if newest.is_empty() {
         return Some(Box::default());
     }
     let node = visit.node.clone();
-    let restore = move || {
-        let stored = newest.into_iter().map(|(labels, needed, (at_ms, value))| {
-            let is_live = !is_stale(value);
-            let is_enough = needed == Needed::Time || needed == Needed::Sample && is_live;
-            let earlier =
-                (!is_enough).then(|| last_samples(&handle, node.as_str(), &labels, at_ms)).flatten();
-            let newest = || Vec::from_iter((is_live || is_enough).then_some((at_ms, value)));
-            StoredSeries { labels, is_live, samples: earlier.unwrap_or_else(newest) }
-        });
-        Box::new(History::restored(&stored.collect::<Vec<_>>(), now_ms))
-    };
-    tokio::task::spawn_blocking(restore).await.ok()
+    let restored = tokio::task::spawn_blocking(move || {
+        let stored: Vec<_> = newest.into_iter().map(|series| series.load(&handle, node.as_str())).collect();
+        Box::new(History::restored(&stored, now_ms))
+    });
+    restored.await.ok()
+}
+
+/// The newest sample of a stored series that the history needs.
+struct NewestSample {
+    labels: Labels,
+    needed: Needed,
+    at_ms: i64,
+    value: f64,
+}
+
+impl NewestSample {
+    fn of(state: &State, id: SeriesId) -> Option<NewestSample> {
+        let key = state.series().key(id)?;
+        let needed = History::needs(key.parts().metric())?;
+        let (at_ms, value) = state.series().latest(id)?;
+        Some(NewestSample { labels: Labels::new(key.parts().labels()), needed, at_ms, value })
+    }
+
+    /// Reads earlier samples from the store if this one is not enough for the history.
+    fn load(self, handle: &Handle, node: &str) -> StoredSeries {
+        let NewestSample { labels, needed, at_ms, value } = self;
+        let is_live = !is_stale(value);
+        let is_enough = needed == Needed::Time || needed == Needed::Sample && is_live;
+        let earlier = if is_enough { None } else { last_samples(handle, node, &labels, at_ms) };
+        let samples = match earlier {
+            Some(samples) => samples,
+            None if is_live || is_enough => vec![(at_ms, value)],
+            None => Vec::new(),
+        };
+        StoredSeries { labels, is_live, samples }
+    }
 }
 
 /// The last few samples of a series up to `end_ms`, which may be on disk by now.

@@ -173,26 +173,15 @@ pub(super) async fn settle(reader: &Reader, place: &str, job: &Job, tick: Timest
         read.warning.get_or_insert_with(|| why.to_string());
     }
     let has_new = read.result.iter().flatten().chain(&read.report).any(|measured| measured.id.is_none());
-    let looks_at_all = tick.0 / job.interval_ms() % DESCRIBE_EVERY == 0;
-    if !is_labelled || !has_new && !looks_at_all {
+    let checks_all = tick.0 / job.interval_ms() % DESCRIBE_EVERY == 0;
+    if !is_labelled || !has_new && !checks_all {
         return;
     }
     let mut described = std::mem::take(&mut read.metadata);
     if matches!(job.work, Work::Linux(_) | Work::Jvm(_)) {
         // Programs come and go on a busy host, so many readings have a new series. Hardly any has a new metric.
-        let metrics: BTreeSet<String> = handle.read(|state| {
-            let stored = |id| state.series().key(id)?.instance.as_deref();
-            let measured =
-                read.result.iter().flatten().filter(|measured| looks_at_all || measured.id.is_none());
-            let sets = measured
-                .filter_map(|measured| measured.own_labels.as_deref().or_else(|| stored(measured.id?)));
-            let metrics = sets.map(|set| read_set(set).0);
-            metrics.filter(|metric| state.wants_metadata(&job.counter, metric)).map(str::to_string).collect()
-        });
-        let describe = |metric: &String| {
-            rscaler_linux::metadata(metric).or_else(|| rscaler_mbeans::builtin::metadata(metric))
-        };
-        described.extend(metrics.iter().filter_map(describe).map(MetricMetadata::from));
+        let metrics = handle.read(|state| metrics_to_describe(state, job, read, checks_all));
+        described.extend(metrics.iter().filter_map(|metric| built_in_metadata(metric)));
     }
     handle.read(|state| described.retain(|metadata| state.wants_metadata(&job.counter, &metadata.metric)));
     let describe = async {
@@ -204,4 +193,21 @@ pub(super) async fn settle(reader: &Reader, place: &str, job: &Job, tick: Timest
         }
     };
     let _ = timeout(DESCRIBE_TIMEOUT, describe).await;
+}
+
+/// The metrics of a reading whose metadata the state wants. Unless `checks_all` is set, only new series are considered.
+fn metrics_to_describe(state: &State, job: &Job, read: &ReadResult, checks_all: bool) -> BTreeSet<String> {
+    let measured = read.result.iter().flatten().filter(|measured| checks_all || measured.id.is_none());
+    let sets = measured.filter_map(|measured| match measured.own_labels.as_deref() {
+        Some(set) => Some(set),
+        None => state.series().key(measured.id?)?.instance.as_deref(),
+    });
+    let metrics = sets.map(|set| read_set(set).0);
+    metrics.filter(|metric| state.wants_metadata(&job.counter, metric)).map(str::to_string).collect()
+}
+
+fn built_in_metadata(metric: &str) -> Option<MetricMetadata> {
+    rscaler_linux::metadata(metric)
+        .or_else(|| rscaler_mbeans::builtin::metadata(metric))
+        .map(MetricMetadata::from)
 }

@@ -130,15 +130,16 @@ impl<'a> Reading<'a> {
 
     fn request(&mut self) -> Result<Target, Failure> {
         let counter = self.counter;
-        let mut text = |value: &Option<Value>| value.as_ref().map(|value| self.text(value)).transpose();
-        let credentials = match (counter.username.clone(), text(&counter.token)?) {
-            (Some(user), _) => {
-                Credentials::Basic { user, password: text(&counter.password)?.unwrap_or_default() }
-            }
+        let credentials = match (counter.username.clone(), self.optional_text(counter.token.as_ref())?) {
+            (Some(user), _) => Credentials::Basic {
+                user,
+                password: self.optional_text(counter.password.as_ref())?.unwrap_or_default(),
+            },
             (None, token) => token.map_or(Credentials::None, Credentials::Bearer),
         };
         let usual = if counter.insecure { Trust::Anybody } else { Trust::System };
-        let trust = text(&counter.ca)?.map_or(usual, |pem| Trust::Authority(pem.into_bytes()));
+        let trust =
+            self.optional_text(counter.ca.as_ref())?.map_or(usual, |pem| Trust::Authority(pem.into_bytes()));
         let mut target =
             Target::new(&self.url, credentials, &trust, self.job.timeout).map_err(misconfigured)?;
         for (name, value) in &counter.options().headers {
@@ -151,8 +152,12 @@ impl<'a> Reading<'a> {
         Ok(target)
     }
 
+    fn optional_text(&mut self, value: Option<&Value>) -> Result<Option<String>, Failure> {
+        value.map(|value| self.text(value)).transpose()
+    }
+
     /// A server may repeat the credentials, cut or encoded so that they can't be masked. Then nothing of its answers is quoted.
-    fn told(&self, text: String) -> String {
+    fn redacted(&self, text: String) -> String {
         let has_secret =
             self.counter.options().headers.values().any(|value| matches!(value, Value::Secret(_)));
         let has_login = self.counter.username.is_some() || self.counter.token.is_some();
@@ -166,7 +171,7 @@ impl<'a> Reading<'a> {
             self.http_status = status.map(|(_, status)| *status as u16).filter(|status| *status > 0);
             return Ok(Exposed::filtered(
                 samples,
-                trouble.map(|trouble| self.told(trouble)),
+                trouble.map(|trouble| self.redacted(trouble)),
                 &self.counter.filter,
             ));
         }
@@ -176,15 +181,17 @@ impl<'a> Reading<'a> {
         // Beyond the quota, the series that fit are stored. Far beyond it, they are not worth reading.
         let series_max = self.handle.read(|state| state.series().per_node_max()).max(SERIES_PER_NODE) * 2;
         let scraped = target.scrape(dial, Arc::new(move |metric| counter.filter.accepts(metric)), series_max);
-        let late =
-            |_| Failure::new(FailureKind::TimedOut, format!("{} did not answer within {limit:?}", self.url));
-        timeout(limit, scraped).await.map_err(late)?.map(Exposed::whole).map_err(|error| {
+        let Ok(scraped) = timeout(limit, scraped).await else {
+            let reason = format!("{} did not answer within {limit:?}", self.url);
+            return Err(Failure::new(FailureKind::TimedOut, reason));
+        };
+        scraped.map(Exposed::whole).map_err(|error| {
             let kind = match error {
                 rscaler_scrape::Error::TooLarge(_) => FailureKind::TooMuchOutput,
                 rscaler_scrape::Error::Parse(_) => FailureKind::Parse,
                 _ => FailureKind::Http,
             };
-            Failure::new(kind, format!("{}: {}", self.url, self.told(error.to_string())))
+            Failure::new(kind, format!("{}: {}", self.url, self.redacted(error.to_string())))
         })
     }
 
@@ -205,12 +212,15 @@ impl<'a> Reading<'a> {
 fn masked(mut exposed: Exposed, secrets: &mut Option<Secrets>) -> Exposed {
     let Some(secrets) = secrets else { return exposed };
     for (labels, ..) in &mut exposed.scraped.samples {
-        let mut mask =
-            |name, value: &str| if name == NAME { value.to_string() } else { secrets.clean_text(value) };
-        let values: Vec<_> = labels.iter().map(|(name, value)| (name, mask(name, value))).collect();
+        let values: Vec<_> =
+            labels.iter().map(|(name, value)| (name, masked_value(name, value, secrets))).collect();
         *labels = Labels::new(values.iter().map(|(name, value)| (*name, value.as_str())));
     }
     exposed
+}
+
+fn masked_value(name: &str, value: &str, secrets: &mut Secrets) -> String {
+    if name == NAME { value.to_string() } else { secrets.clean_text(value) }
 }
 
 /// The host as a URL writes it, and the port.

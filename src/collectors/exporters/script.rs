@@ -121,11 +121,12 @@ fn incomplete(stdout: &[u8], servers: &[Server], secrets: &mut Secrets) -> Optio
         servers.iter().filter(|server| server.health.is_failure()).map(|server| server.reason.as_bytes());
     let lines = stdout.split(|byte| *byte == b'\n').filter_map(|line| line.strip_prefix(INCOMPLETE));
     let lines = of_servers.chain(lines);
-    let told = lines.clone().take(REASONS_MAX).map(|line| secrets.quote(line.trim_ascii(), REASON_BYTES_MAX));
-    let mut told: Vec<String> = told.map(|text| text.replace(char::is_control, " ")).collect();
-    let more = lines.count() - told.len();
-    told.extend((more > 0).then(|| format!("and {more} more")));
-    (!told.is_empty()).then(|| told.join("; "))
+    let reasons =
+        lines.clone().take(REASONS_MAX).map(|line| secrets.quote(line.trim_ascii(), REASON_BYTES_MAX));
+    let mut reasons: Vec<String> = reasons.map(|text| text.replace(char::is_control, " ")).collect();
+    let more = lines.count() - reasons.len();
+    reasons.extend((more > 0).then(|| format!("and {more} more")));
+    (!reasons.is_empty()).then(|| reasons.join("; "))
 }
 
 async fn parse(
@@ -144,9 +145,12 @@ async fn parse(
     let parse = move || {
         rscaler_scrape::parse(&hidden.clean_alone(&output.stdout), Format::Text, &|_| true, SERIES_PER_NODE)
     };
-    let wrong = |why: &dyn ToString| Failure::new(FailureKind::Parse, why.to_string());
-    let parsed = tokio::task::spawn_blocking(parse).await.map_err(|error| wrong(&error))?;
-    parsed.map(Exposed::whole).map_err(|error| wrong(&error))
+    let parsed = tokio::task::spawn_blocking(parse).await.map_err(parse_failure)?;
+    parsed.map(Exposed::whole).map_err(parse_failure)
+}
+
+fn parse_failure(error: impl ToString) -> Failure {
+    Failure::new(FailureKind::Parse, error.to_string())
 }
 
 #[cfg(test)]

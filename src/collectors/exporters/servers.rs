@@ -90,11 +90,9 @@ impl Briefing {
         if briefing.has_servers {
             briefing.add_named(handle, job, &named)?;
             // To hide a password such as `postgres` in the script's own words would garble them, and give it away.
-            let is_in_name =
-                |word: &str| named.iter().flat_map(|named| &named.server).any(|server| server.contains(word));
-            briefing
-                .passwords
-                .retain(|password| !script.contains(password.as_str()) && !is_in_name(password));
+            briefing.passwords.retain(|password| {
+                !script.contains(password.as_str()) && !is_in_server_name(&named, password)
+            });
         }
         Ok(briefing)
     }
@@ -148,6 +146,10 @@ impl Briefing {
     }
 }
 
+fn is_in_server_name(named: &[NamedServer], word: &str) -> bool {
+    named.iter().flat_map(|server| &server.server).any(|name| name.contains(word))
+}
+
 fn server_seconds_max(job: &Job) -> u64 {
     job.timeout.as_secs().saturating_sub(RESERVE_SECS).max(2)
 }
@@ -175,50 +177,64 @@ fn containers_on(state: &State, node: &Name) -> String {
 }
 
 fn remembered(state: &State, counter: &Name, node: &Name, named: &[&NamedServer]) -> String {
-    let line = |id| {
-        let key = state.series().key(id)?.parts();
-        let own = key.labels().filter(|(name, _)| *name == NAME || !TARGET_LABELS.contains(name));
-        (!servers::is_ignored(named, servers::of_series(key))).then(|| Labels::new(own).to_string())
-    };
     let mut known = servers::last_series(state, node, counter, REMEMBERED);
     if known.is_empty() {
         known = before_move(state, counter, node).unwrap_or_default();
     }
-    Vec::from_iter(known.into_iter().take(SERVERS_MAX).filter_map(line)).join("\n")
+    let lines = known.into_iter().take(SERVERS_MAX).filter_map(|id| remembered_line(state, id, named));
+    Vec::from_iter(lines).join("\n")
+}
+
+/// The series without its target labels, or `None` if its server is ignored.
+fn remembered_line(state: &State, id: SeriesId, named: &[&NamedServer]) -> Option<String> {
+    let key = state.series().key(id)?.parts();
+    let own = key.labels().filter(|(name, _)| *name == NAME || !TARGET_LABELS.contains(name));
+    (!servers::is_ignored(named, servers::of_series(key))).then(|| Labels::new(own).to_string())
 }
 
 fn last_values(state: &State, counter: &Name, node: &Name) -> String {
     let store = state.series();
-    let line = |id| {
-        let key = store.key(id)?.parts();
-        if key.labels().any(|(name, _)| name != NAME && !TARGET_LABELS.contains(&name)) {
-            return None;
-        }
-        let (at, mut value) = store.latest(id)?;
-        // A failed reading has ended the series.
-        if store.live_at(id).is_none() {
-            (_, value) = store.window(id, at - LAST_VALUE_AGE_MAX_MS, at).pop()?;
-        }
-        Some(format!("{} {value}\n", key.metric()))
-    };
     let all = store.of_counter_on(counter.as_str(), node.as_str());
-    all.into_iter().filter(|id| store.is_labelled(*id)).filter_map(line).take(LAST_VALUES_MAX).collect()
+    all.into_iter()
+        .filter(|id| store.is_labelled(*id))
+        .filter_map(|id| last_value_line(state, id))
+        .take(LAST_VALUES_MAX)
+        .collect()
+}
+
+/// The metric and its last value, or `None` if the series has labels of its own.
+fn last_value_line(state: &State, id: SeriesId) -> Option<String> {
+    let store = state.series();
+    let key = store.key(id)?.parts();
+    if key.labels().any(|(name, _)| name != NAME && !TARGET_LABELS.contains(&name)) {
+        return None;
+    }
+    let (at, mut value) = store.latest(id)?;
+    // A failed reading has ended the series.
+    if store.live_at(id).is_none() {
+        (_, value) = store.window(id, at - LAST_VALUE_AGE_MAX_MS, at).pop()?;
+    }
+    Some(format!("{} {value}\n", key.metric()))
 }
 
 /// A host that has moved to another cluster has new series, and the same servers. So its first readings get the memory that it had.
 fn before_move(state: &State, counter: &Name, node: &Name) -> Option<Vec<SeriesId>> {
     let store = state.series();
-    let memory = |counter: &Name, place: &str| servers::of_metric(state, place, counter, REMEMBERED);
     let created = state.object(Kind::Node, node)?.meta.created;
     let former = state.former_nodes_named(node).next_back().filter(|former| former.left >= created)?;
-    if state.clock().wall.since(former.left) > MOVE_MEMORY || !memory(counter, node.as_str()).is_empty() {
+    if state.clock().wall.since(former.left) > MOVE_MEMORY
+        || !servers::of_metric(state, node.as_str(), counter, REMEMBERED).is_empty()
+    {
         return None;
     }
     let pack = servers::pack_of(state, counter);
-    let is_alike =
-        |other: &&Name| *other == counter || pack.is_some() && servers::pack_of(state, other) == pack;
-    let counters = state.objects_of(Kind::Counter).map(|(name, _)| name).filter(is_alike);
-    let mut all = Vec::from_iter(counters.flat_map(|counter| memory(counter, &former.place())));
+    let mut all = Vec::new();
+    for (other, _) in state.objects_of(Kind::Counter) {
+        let is_alike = other == counter || pack.is_some() && servers::pack_of(state, other) == pack;
+        if is_alike {
+            all.extend(servers::of_metric(state, &former.place(), other, REMEMBERED));
+        }
+    }
     let last_seen = |id: &SeriesId| store.latest(*id).map(|(at, _)| at);
     let last = all.iter().filter_map(last_seen).max();
     all.retain(|id| last_seen(id) == last);
@@ -237,24 +253,26 @@ fn pack_age_secs(state: &State, counter: &Name, node: &Name) -> u64 {
 
 /// The servers in a script's output. Of several lines about one server, the worst counts, and those come first.
 pub(super) fn reported(stdout: &[u8], secrets: &mut Secrets) -> Vec<Server> {
-    let parse = |line: &[u8]| {
-        let line = String::from_utf8_lossy(line);
-        let mut words = line.splitn(4, ' ');
-        let name = words.next().filter(|name| (1..=NAME_BYTES_MAX).contains(&name.len()))?;
-        let health = Health::parse(words.next()?)?;
-        let grant =
-            words.next().filter(|grant| *grant != "-" && grant.len() <= NAME_BYTES_MAX).unwrap_or_default();
-        let reason = secrets.quote(words.next().unwrap_or_default().trim().as_bytes(), REASON_BYTES_MAX);
-        let reason = reason.replace(char::is_control, " ");
-        Some(Server { name: name.to_string(), health, reason, grant: grant.to_string() })
-    };
     let lines = stdout.split(|byte| *byte == b'\n').filter_map(|line| line.strip_prefix(MARK));
-    let mut all = Vec::from_iter(lines.take(10 * SERVERS_MAX).filter_map(parse));
+    let mut all = Vec::from_iter(lines.take(10 * SERVERS_MAX).filter_map(|line| parse_server(line, secrets)));
     all.sort_by_key(|server| server.health);
     let mut seen = std::collections::HashSet::new();
     all.retain(|server| seen.insert(server.name.clone()));
     all.truncate(SERVERS_MAX);
     all
+}
+
+/// Parses a line with the words `NAME HEALTH GRANT REASON`.
+fn parse_server(line: &[u8], secrets: &mut Secrets) -> Option<Server> {
+    let line = String::from_utf8_lossy(line);
+    let mut words = line.splitn(4, ' ');
+    let name = words.next().filter(|name| (1..=NAME_BYTES_MAX).contains(&name.len()))?;
+    let health = Health::parse(words.next()?)?;
+    let grant =
+        words.next().filter(|grant| *grant != "-" && grant.len() <= NAME_BYTES_MAX).unwrap_or_default();
+    let reason = secrets.quote(words.next().unwrap_or_default().trim().as_bytes(), REASON_BYTES_MAX);
+    let reason = reason.replace(char::is_control, " ");
+    Some(Server { name: name.to_string(), health, reason, grant: grant.to_string() })
 }
 
 /// The sample of [`STATUS`] for a server that was read at the target `instance`.

@@ -58,16 +58,23 @@ fn flatten(value: &Value, path: &mut String, depth: usize, readings: &mut Readin
 
 /// Whether a text only looks like a number, so that its value would be wrong.
 fn is_identifier(path: &str, text: &str) -> bool {
-    let is_digits = |part: &str| part.bytes().all(|byte| byte.is_ascii_digit());
     // A short hash, such as `12e45`. Programs print one digit before an exponent, or a point, or a sign after the `e`.
     if let Some((before, after)) = text.split_once(['e', 'E']) {
         return before.len() > 1 && is_digits(before) && is_digits(after);
     }
     // Version `1.10` is not 1.1. Only the key tells it from a load or a price of `1.10`.
     let loses_zero = text.split_once('.').is_some_and(|(_, minor)| minor.len() > 1 && minor.ends_with('0'));
+    loses_zero && is_version_key(path)
+}
+
+/// Whether the last word of `path` says that its value is a version.
+fn is_version_key(path: &str) -> bool {
     let word = path.rsplit(|c: char| !c.is_ascii_alphabetic()).next().unwrap_or_default();
-    let is_version = |name: &&str| word.eq_ignore_ascii_case(name) || word.ends_with(*name);
-    loses_zero && ["Version", "Release", "Ver"].iter().any(is_version)
+    ["Version", "Release", "Ver"].iter().any(|name| word.eq_ignore_ascii_case(name) || word.ends_with(*name))
+}
+
+fn is_digits(part: &str) -> bool {
+    part.bytes().all(|byte| byte.is_ascii_digit())
 }
 
 fn child(key: &str, value: &Value, path: &mut String, depth: usize, readings: &mut Readings) {

@@ -18,7 +18,6 @@ pub(super) fn parse(stdout: &[u8]) -> Result<Parsed, ParseError> {
 /// A guess what the user meant. The number itself is not guessed, because `1,234` means different numbers in different
 /// countries.
 fn hint(text: &str) -> &'static str {
-    let is_number = |t: &str| finite(t).is_some();
     let mut words = text.split_whitespace();
     let first_line_is_number = text.lines().next().is_some_and(|line| is_number(line.trim()));
     if text.lines().count() > 1 && first_line_is_number {
@@ -37,6 +36,10 @@ fn hint(text: &str) -> &'static str {
     } else {
         ""
     }
+}
+
+fn is_number(text: &str) -> bool {
+    finite(text).is_some()
 }
 
 #[cfg(test)]

@@ -18,9 +18,9 @@ pub(super) fn parse(stdout: &[u8]) -> Result<Parsed, ParseError> {
         match pair(text) {
             Ok((name, value)) => {
                 if has_value(name) {
-                    let shown = || excerpt(name.as_bytes());
                     readings.warn(|| {
-                        format!("line {number}: \"{}\" is taken as a name; print one pair a line", shown())
+                        let shown = excerpt(name.as_bytes());
+                        format!("line {number}: \"{shown}\" is taken as a name; print one pair a line")
                     });
                 }
                 readings.push(Some(name), value);

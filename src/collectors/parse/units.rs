@@ -41,16 +41,25 @@ fn factor(unit: &str) -> Option<f64> {
     if PLAIN.contains(&unit) {
         return Some(1.0);
     }
-    let prefixes =
-        |names: &'static [&'static str]| names.iter().filter_map(move |name| unit.strip_suffix(*name));
-    let of_bytes = |prefix: &str| Some(1024f64.powi(power(prefix.strip_suffix('i').unwrap_or(prefix))?));
-    let of_decimal = |prefix: &str| match prefix {
+    seconds(unit)
+        .or_else(|| prefixes(unit, BYTES).find_map(binary_factor))
+        .or_else(|| prefixes(unit, DECIMAL).find_map(|prefix| decimal_factor(prefix, unit)))
+}
+
+/// What is left of `unit` before each of the `names` that it ends with.
+fn prefixes<'a>(unit: &'a str, names: &'a [&str]) -> impl Iterator<Item = &'a str> {
+    names.iter().filter_map(move |name| unit.strip_suffix(*name))
+}
+
+fn binary_factor(prefix: &str) -> Option<f64> {
+    Some(1024f64.powi(power(prefix.strip_suffix('i').unwrap_or(prefix))?))
+}
+
+fn decimal_factor(prefix: &str, unit: &str) -> Option<f64> {
+    match prefix {
         "m" if !unit.contains(['b', 'B']) => Some(1e-3),
         _ => Some(1000f64.powi(power(prefix)?)),
-    };
-    seconds(unit)
-        .or_else(|| prefixes(BYTES).find_map(of_bytes))
-        .or_else(|| prefixes(DECIMAL).find_map(of_decimal))
+    }
 }
 
 fn power(prefix: &str) -> Option<i32> {

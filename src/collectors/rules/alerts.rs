@@ -67,8 +67,7 @@ pub(super) fn compare(
         to_ms: at.0 - definition.offset_ms,
         step_ms: 1,
     };
-    let places_of = |results: &[Series]| places(handle, querier, &evaluated, results);
-    for (series, place) in results.iter().zip(places_of(results)?) {
+    for (series, place) in results.iter().zip(places(handle, querier, &evaluated, results)?) {
         let Some(place) = place else { continue };
         let id = id_of(series, &place);
         let old = known.remove(&id);
@@ -103,17 +102,18 @@ pub(super) fn compare(
     }
     let evidence = Evidence { handle, querier, name, expression, rule, at };
     let unmeasured = evidence.find_unmeasured(&known, results.is_empty())?;
-    // A sample may have come between the evaluation and the look at its inputs.
+    // A sample may have arrived between the evaluation and the check of its inputs. So the rule is evaluated again before an alert
+    // changes for lack of a result.
     let mut returned = BTreeSet::new();
-    let changes = |active: &ActiveAlert| {
-        (active.phase.is_active() || active.alert.unmeasured_since.is_some())
-            && advance(active.phase, false) != active.phase
-    };
-    if known.iter().any(|(id, active)| changes(active) && !unmeasured.contains_key(id)) {
+    let would_change = known.iter().any(|(id, ActiveAlert { phase, alert, .. })| {
+        (phase.is_active() || alert.unmeasured_since.is_some())
+            && advance(*phase, false) != *phase
+            && !unmeasured.contains_key(id)
+    });
+    if would_change {
         let again = rule.evaluate(context, Alert::PER_TRIGGER_MAX)?.series;
-        returned.extend(
-            again.iter().zip(places_of(&again)?).filter_map(|(series, place)| Some(id_of(series, &place?))),
-        );
+        let places = places(handle, querier, &evaluated, &again)?;
+        returned.extend(again.iter().zip(places).filter_map(|(series, place)| Some(id_of(series, &place?))));
     }
     for (id, ActiveAlert { phase: before, alert, .. }) in &known {
         let gap = unmeasured.get(id);
@@ -132,11 +132,13 @@ pub(super) fn compare(
 }
 
 fn known_alerts(state: &State, name: &Name) -> BTreeMap<u64, ActiveAlert> {
-    let with_id = |alert: ActiveAlert| match alert.subject {
-        Subject::Result { id, .. } => Some((id, alert)),
-        _ => None,
-    };
-    state.alerts_of(name).filter_map(with_id).collect()
+    let mut known = BTreeMap::new();
+    for alert in state.alerts_of(name) {
+        if let Subject::Result { id, .. } = alert.subject {
+            known.insert(id, alert);
+        }
+    }
+    known
 }
 
 /// The alerts that stay pending after their `for`, because another peer gets an answer from their host or site.
@@ -194,11 +196,15 @@ fn places(
 
 fn has_left(state: &State, clusters: &[ClusterSelector], labels: &Labels) -> bool {
     let Ok(name) = Name::new(labels.get("node")) else { return false };
-    let is_named = |cluster: &Name| ["", cluster.as_str()].contains(&labels.get("cluster"));
     let is_present = state.node(&name).is_some_and(|node| {
-        is_named(&node.cluster) && clusters.iter().any(|selector| selector.covers(&node.cluster))
+        fits_cluster(labels, &node.cluster) && clusters.iter().any(|selector| selector.covers(&node.cluster))
     });
-    !is_present && state.former_nodes_named(&name).any(|former| is_named(&former.cluster))
+    !is_present && state.former_nodes_named(&name).any(|former| fits_cluster(labels, &former.cluster))
+}
+
+/// Whether `labels` name this cluster, or none at all.
+fn fits_cluster(labels: &Labels, cluster: &Name) -> bool {
+    ["", cluster.as_str()].contains(&labels.get("cluster"))
 }
 
 fn alert(

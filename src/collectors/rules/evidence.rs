@@ -84,14 +84,9 @@ impl Evidence<'_> {
                 candidates.iter().map(|(_, active)| versioned::last_seen(state, active, &times)).collect();
             (times, seen)
         });
-        let vanished = |((_, active), seen): (&(&u64, &ActiveAlert), &LastSeen)| Vanished {
-            labels: Labels::new(
-                active.alert.labels.iter().map(|(name, value)| (name.as_str(), value.as_str())),
-            ),
-            seen_ms: seen.at.0,
-        };
         let inputs = self.rule.inputs();
-        let vanished: Vec<Vanished> = candidates.iter().zip(&seen).map(vanished).collect();
+        let vanished: Vec<Vanished> =
+            candidates.iter().zip(&seen).map(|((_, active), seen)| vanished(&active.alert, seen)).collect();
         let missing = self
             .querier
             .find_unmeasured(&inputs, (self.at.0, 0), &vanished)
@@ -117,7 +112,7 @@ impl Evidence<'_> {
         edited: Option<Timestamp>,
     ) -> Result<bool, String> {
         let empty = self.querier.empty_inputs(inputs, self.at.0).map_err(|error| error.to_string())?;
-        // An alternative that found nothing before the edit, such as a metric of another exporter, is no slip.
+        // An alternative that found nothing before the edit, such as a metric of another exporter, is not a mistake of that edit.
         let earlier = edited.map(|edited| self.handle.read(|state| self.selectors_before(state, edited)));
         let is_new = |input: &&Input| match &earlier {
             Some(known) => known.as_ref().is_some_and(|known| !known.contains(&text_of(input))),
@@ -146,16 +141,18 @@ impl Evidence<'_> {
 
     /// False if the host or the cluster of an alert was removed, or is no longer among the trigger's.
     fn is_still_watched(&self, state: &State, ActiveAlert { alert, .. }: &ActiveAlert) -> bool {
-        let is_covered =
-            |cluster: &Name| self.expression.clusters.iter().any(|selector| selector.covers(cluster));
         alert
             .cluster
             .iter()
-            .all(|cluster| is_covered(cluster) && state.object(Kind::Cluster, cluster).is_some())
+            .all(|cluster| self.covers(cluster) && state.object(Kind::Cluster, cluster).is_some())
             && alert
                 .node
                 .iter()
                 .all(|node| state.node(node).map(|host| &host.cluster) == alert.cluster.as_ref())
+    }
+
+    fn covers(&self, cluster: &Name) -> bool {
+        self.expression.clusters.iter().any(|selector| selector.covers(cluster))
     }
 
     /// Each evaluation stores the metric `ALERTS`. After a pause of the control plane, the last may be long ago.
@@ -164,6 +161,13 @@ impl Evidence<'_> {
         let times =
             store.of_counter(&alerts_counter(self.name)).into_iter().filter_map(|id| store.live_at(id));
         times.max().map(|last| (Timestamp(last) + self.expression.rule.offset).min(self.at))
+    }
+}
+
+fn vanished(alert: &Alert, seen: &LastSeen) -> Vanished {
+    Vanished {
+        labels: Labels::new(alert.labels.iter().map(|(name, value)| (name.as_str(), value.as_str()))),
+        seen_ms: seen.at.0,
     }
 }
 

@@ -163,9 +163,7 @@ impl Evaluator {
                     return;
                 }
             }
-            let failed =
-                |why| Outcome { health: RuleHealth::Failed(why), news: News::default(), rows: Rows::new() };
-            let outcome = self.in_turn(member, tick).await.unwrap_or_else(failed);
+            let outcome = self.in_turn(member, tick).await.unwrap_or_else(failed_outcome);
             if !outcome.rows.is_empty()
                 && let Some(stored) = member.stored()
             {
@@ -247,4 +245,8 @@ impl Evaluator {
             }
         }
     }
+}
+
+fn failed_outcome(why: String) -> Outcome {
+    Outcome { health: RuleHealth::Failed(why), news: News::default(), rows: Rows::new() }
 }

@@ -96,12 +96,8 @@ impl Rules {
             if responsible_peer(&peers, &key) != Some(handle.local()) {
                 continue;
             }
-            let is_same = |members: &[Arc<Member>]| {
-                members.len() == rules.len()
-                    && members.iter().zip(&rules).all(|(member, rule)| member.is(&rule.2))
-            };
             let scheduled = match before.remove(&key) {
-                Some(known) if is_same(&known.members) => known,
+                Some(known) if has_same_rules(&known.members, &rules) => known,
                 known => {
                     let members = rules.into_iter().filter_map(Member::new).map(Arc::new).collect();
                     Scheduled {
@@ -137,6 +133,11 @@ impl Rules {
             scheduled.last = Some(self.evaluations.spawn(evaluation));
         }
     }
+}
+
+fn has_same_rules(members: &[Arc<Member>], rules: &[Found]) -> bool {
+    members.len() == rules.len()
+        && members.iter().zip(rules).all(|(member, (_, _, object))| member.is(object))
 }
 
 /// Evaluates the rules whose interval divides `tick`, and commits the results. This is for a simulation, which has its own clock.

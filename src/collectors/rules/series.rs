@@ -60,10 +60,10 @@ pub(super) fn rows(
     for some in others.chunks(AT_ONCE) {
         let ended: Vec<SeriesId> =
             handle.read(|state| some.iter().copied().filter(|id| is_live(state, *id, at)).collect());
-        let marker = |id| {
-            Sample::of_counter(counter, at, Measured { id: Some(id), value: STALE, ..Measured::default() })
-        };
-        rows.extend(ended.into_iter().map(|id| (Arc::default(), marker(id))));
+        for id in ended {
+            let marker = Measured { id: Some(id), value: STALE, ..Measured::default() };
+            rows.push((Arc::default(), Sample::of_counter(counter, at, marker)));
+        }
     }
     Ok(rows)
 }
@@ -95,8 +95,8 @@ fn key(
         (None, Some(cluster)) if labels.get("node").is_empty() => cluster_place(cluster.as_str()).into(),
         _ => Arc::default(),
     };
-    let is_implied = |name: &str| !place.is_empty() && ["node", "cluster"].contains(&name);
-    let kept = labels.iter().filter(|(name, _)| *name != NAME && !is_implied(name));
+    let implied: &[&str] = if place.is_empty() { &[] } else { &["node", "cluster"] };
+    let kept = labels.iter().filter(|(name, _)| *name != NAME && !implied.contains(name));
     let (mut of_target, mut others): (Vec<_>, Vec<_>) =
         kept.partition(|(name, _)| TARGET_LABELS.contains(name));
     let mut target = String::new();

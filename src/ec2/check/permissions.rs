@@ -4,7 +4,7 @@
 use std::error::Error;
 
 use aws_sdk_ec2::error::{ProvideErrorMetadata, SdkError};
-use aws_sdk_ec2::types::{Filter, InstanceStateName, Tag};
+use aws_sdk_ec2::types::{Filter, Instance, InstanceStateName, Tag};
 use rscaler_model::{Balancer, Ec2Profile, MachineChoice, Name};
 use rscaler_planners::target_groups::called;
 
@@ -135,12 +135,12 @@ impl Ec2 {
         let is_over = Filter::builder().name("instance-state-name").values("terminated").build();
         let listed = self.list(vec![is_over, tag_filter(PROFILE, self.name.as_str())]).await.ok()?;
         // An API that ignores dry runs may ignore filters, too.
-        let is_terminated = |state: Option<&InstanceStateName>| state == Some(&InstanceStateName::Terminated);
-        listed
-            .into_iter()
-            .find(|instance| is_terminated(instance.state().and_then(|state| state.name())))?
-            .instance_id
+        listed.into_iter().find(is_terminated)?.instance_id
     }
+}
+
+fn is_terminated(instance: &Instance) -> bool {
+    instance.state().and_then(|state| state.name()) == Some(&InstanceStateName::Terminated)
 }
 
 /// The fewest launches in which each type, each subnet and each market occurs. All combinations would use up the account's rate.
@@ -149,13 +149,16 @@ fn choices(profile: &Ec2Profile) -> Vec<MachineChoice> {
         profile.spot && (profile.options.on_demand_base > 0 || profile.options.on_demand_fallback);
     let markets = if has_both_markets { vec![true, false] } else { vec![profile.spot] };
     let count = profile.instance_types.len().max(profile.subnets.len()).max(markets.len());
-    let choice = |number: usize| MachineChoice {
-        instance_type: profile.instance_types.iter().cycle().nth(number).cloned(),
-        subnet: profile.subnets.iter().cycle().nth(number).cloned(),
-        zone: None,
-        spot: markets[number % markets.len()],
-    };
-    (0..count).map(choice).collect()
+    let mut choices = Vec::new();
+    for number in 0..count {
+        choices.push(MachineChoice {
+            instance_type: profile.instance_types.iter().cycle().nth(number).cloned(),
+            subnet: profile.subnets.iter().cycle().nth(number).cloned(),
+            zone: None,
+            spot: markets[number % markets.len()],
+        });
+    }
+    choices
 }
 
 /// Judges the answer to a read or a dry run.

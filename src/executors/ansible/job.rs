@@ -31,10 +31,6 @@ impl Job<'_> {
     /// The step has no nodes, or a secret can't be read.
     pub(super) fn describe(&self, handle: &Handle, targets: &Targets) -> Result<serde_json::Value, String> {
         let Job { action, work, tree, .. } = self;
-        let text = |value: &Value| {
-            rscaler_inventory::text_in(handle, work.task.run, value, |secret| work.output.hide(secret))
-                .map_err(|error| error.to_string())
-        };
         // A secret may have `{{` by chance, and people who may only run the playbook give the parameters.
         let typed = work
             .action
@@ -47,7 +43,7 @@ impl Job<'_> {
         let mut literals = Map::new();
         for (name, value) in &action.variables {
             let kind = if let Value::Inline(_) = value { &mut variables } else { &mut literals };
-            kind.insert(name.clone(), text(value)?.into());
+            kind.insert(name.clone(), self.text(handle, value)?.into());
         }
         let of_run = Variables::of(handle, work)?;
         literals.extend(of_run.parameters.iter().map(|(name, value)| (name.clone(), json!(value))));
@@ -89,10 +85,21 @@ impl Job<'_> {
             "variables": variables,
             "literals": literals,
             "environment": of_run.environment(),
-            "vault_password": action.vault_password.as_ref().map(text).transpose()?,
+            "vault_password": self.vault_password(handle)?,
             "batch": work.action.spread.batch,
             "forks": Some(work.action.spread.parallelism).filter(|most| *most > 0),
         }))
+    }
+
+    fn vault_password(&self, handle: &Handle) -> Result<Option<String>, String> {
+        self.action.vault_password.as_ref().map(|value| self.text(handle, value)).transpose()
+    }
+
+    /// Resolves a value. If it is a secret, it is masked in the task's output from now on.
+    fn text(&self, handle: &Handle, value: &Value) -> Result<String, String> {
+        let work = self.work;
+        rscaler_inventory::text_in(handle, work.task.run, value, |secret| work.output.hide(secret))
+            .map_err(|error| error.to_string())
     }
 
     /// The nodes that the task may reach besides its `own`.
@@ -140,12 +147,15 @@ fn is_narrowed(state: &State, work: &Work) -> bool {
 
 /// Puts the targets among the other nodes, so that `groups['web'][0]` is the same host in each batch. They keep their own order.
 fn merge_by_name(nodes: &mut [serde_json::Value]) {
-    let is_target = |node: &serde_json::Value| node["is_target"] == true;
     let targets: Vec<_> = nodes.iter().filter(|node| is_target(node)).cloned().collect();
     nodes.sort_by(|one, other| one["name"].as_str().cmp(&other["name"].as_str()));
     for (place, target) in nodes.iter_mut().filter(|node| is_target(node)).zip(targets) {
         *place = target;
     }
+}
+
+fn is_target(node: &serde_json::Value) -> bool {
+    node["is_target"] == true
 }
 
 fn node(state: &State, targets: &Targets, name: &Name, is_target: bool) -> Option<serde_json::Value> {

@@ -15,12 +15,12 @@ mod failures;
 mod job;
 mod requirements;
 
+use std::env;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::sync::Arc;
 use std::time::Duration;
-use std::{env, io};
 
 use async_trait::async_trait;
 use rscaler_command::{Ending, EndingResult};
@@ -84,11 +84,12 @@ impl AnsibleExecutor {
             work.output.note(&format!("warning: {warning}"));
         }
         let Runtime { interpreter, read } = runtime;
-        let failed = |error: io::Error| error.to_string();
         let targets = self.targets.for_action(&work.action);
-        let gateway = open_gateway(files.path(), &targets, &self.pool, work).map_err(failed)?;
-        let ssh_config = gateway.write_ssh_config(&interpreter).map_err(failed)?;
-        let programs = gateway.write_programs(&interpreter, !action.network).map_err(failed)?;
+        let gateway =
+            open_gateway(files.path(), &targets, &self.pool, work).map_err(|error| error.to_string())?;
+        let ssh_config = gateway.write_ssh_config(&interpreter).map_err(|error| error.to_string())?;
+        let programs =
+            gateway.write_programs(&interpreter, !action.network).map_err(|error| error.to_string())?;
 
         let [(_, socket), _] = gateway.env();
         let known_hosts = ssh_config.with_file_name("known_hosts");

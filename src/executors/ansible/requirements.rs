@@ -63,10 +63,7 @@ impl Installer<'_> {
     async fn required(&self) -> Result<Option<PathBuf>, String> {
         let directory = self.files.directory();
         let playbook = &self.files.script;
-        let has_file = |base: &Path| {
-            PLACES.iter().any(|place| NAMES.iter().any(|name| base.join(place).join(name).is_file()))
-        };
-        if !has_file(&directory) && !playbook.parent().is_some_and(has_file) {
+        if !has_requirements_file(&directory) && !playbook.parent().is_some_and(has_requirements_file) {
             return Ok(None);
         }
         let read = self.readable(self.own, [self.files.files()]);
@@ -110,6 +107,10 @@ impl Installer<'_> {
     fn call<'c>(&self, command: &'c mut Command, task: &str) -> &'c mut Command {
         command.args(PYTHON_OPTIONS).arg(self.runner.join(MODULE)).arg(task)
     }
+}
+
+fn has_requirements_file(base: &Path) -> bool {
+    PLACES.iter().any(|place| NAMES.iter().any(|name| base.join(place).join(name).is_file()))
 }
 
 fn offline(runtime: &Runtime, read: Vec<PathBuf>) -> Script {

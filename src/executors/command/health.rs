@@ -41,31 +41,31 @@ impl CommandExecutor {
 
     /// The node may be restarting, so every error only counts for this try.
     async fn check(&self, node: &Name, script: &Value, work: &Work) -> Result<(), String> {
-        let text = |error: &dyn std::error::Error| error.to_string();
         let mut request = Request::new(
             rscaler_inventory::text_in(&self.handle, work.task.run, script, |_| ())
-                .map_err(|error| text(&error))?,
+                .map_err(|error| error.to_string())?,
         );
         let (variables, missing) = self.variables(work)?;
         request.env = variables.into_iter().collect();
         missing.check(&mut request, &ResultRules::of(&self.handle, work)).await?;
         request.timeout = TRY_MAX.min(work.deadline.saturating_duration_since(Instant::now()) + PAUSE);
         let targets = self.targets.for_action(&work.action);
-        let endpoint = targets.endpoint(node).map_err(|error| text(&error))?;
+        let endpoint = targets.endpoint(node).map_err(|error| error.to_string())?;
         let connection = self
             .pool
             .connection(&targets.slot(node), &endpoint, Urgency::Now)
             .await
-            .map_err(|error| text(&error))?;
-        let running = connection.exec(request).await.map_err(|error| text(&error))?;
+            .map_err(|error| error.to_string())?;
+        let running = connection.exec(request).await.map_err(|error| error.to_string())?;
         // All of it is masked before it is cut, or a part of a secret could remain.
-        let (finished, stdout, stderr) = running.collect(64 << 10).await.map_err(|error| text(&error))?;
-        let said = work.output.cleaned(String::from_utf8_lossy(&[stderr, stdout].concat()).trim());
-        let said = &said[..said.floor_char_boundary(SHOWN_BYTES_MAX)];
+        let (finished, stdout, stderr) =
+            running.collect(64 << 10).await.map_err(|error| error.to_string())?;
+        let printed = work.output.cleaned(String::from_utf8_lossy(&[stderr, stdout].concat()).trim());
+        let printed = &printed[..printed.floor_char_boundary(SHOWN_BYTES_MAX)];
         match finished.outcome {
             CommandEnd::Exited(0) => Ok(()),
-            CommandEnd::Exited(code) if said.is_empty() => Err(format!("exit code {code}")),
-            CommandEnd::Exited(code) => Err(format!("exit code {code}: {said}")),
+            CommandEnd::Exited(code) if printed.is_empty() => Err(format!("exit code {code}")),
+            CommandEnd::Exited(code) => Err(format!("exit code {code}: {printed}")),
             _ => Err("it was ended before it gave a result".to_string()),
         }
     }

@@ -151,20 +151,17 @@ impl ScriptAttempt<'_> {
             result.show_stderr(secret, self.work);
         }
         let exit_code = ended.exit_code;
-        let failed = |why: &str| {
-            ending(EndingResult::Failed, exit_code, format!("the script has no secret result: {why}"))
-        };
         let ended = match secret {
             _ if !has_succeeded => ended,
-            Ok(secret) if secret.is_empty() => failed("it printed nothing"),
+            Ok(secret) if secret.is_empty() => no_secret_result(exit_code, "it printed nothing"),
             Ok(secret) => match self.seal(&secret).await {
                 Ok(()) => ended,
                 // Another attempt may have the task now, and needs the output.
-                Err(why) => return failed(&why),
+                Err(why) => return no_secret_result(exit_code, &why),
             },
             // An earlier attempt may have come this far.
             Err(_) if is_gone && self.has_file(ScriptOptions::SECRET_RESULT) => ended,
-            Err(why) => failed(&why),
+            Err(why) => no_secret_result(exit_code, &why),
         };
         self.delete_held(&result.hold).await;
         ended
@@ -226,6 +223,10 @@ impl ScriptAttempt<'_> {
             .handle
             .read(|state| state.files_of(self.work.task.id).any(|(_, file)| file.name == name))
     }
+}
+
+fn no_secret_result(exit_code: Option<i32>, why: &str) -> Ending {
+    ending(EndingResult::Failed, exit_code, format!("the script has no secret result: {why}"))
 }
 
 fn text_of(held: Held) -> Result<String, String> {

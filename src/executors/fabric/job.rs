@@ -44,19 +44,18 @@ impl Job<'_> {
     /// # Errors
     /// It could not be started.
     pub(super) async fn run(mut self, work: &Work) -> Result<Ending, String> {
-        let failed = |error: io::Error| format!("the script can't be started: {error}");
         let name = format!("{}-{}", work.task.id, work.task.attempt);
         let tree = self.script.copy_for(&name).await?;
         self.request["fabfile"] = json!(tree.script);
         self.request["root"] = json!(tree.root);
-        let own = gateway_directory(self.script).map_err(failed)?;
-        let gateway = open_gateway(own.path(), self.targets, self.pool, work).map_err(failed)?;
-        let programs = self.script.write_programs(&gateway).map_err(failed)?;
-        let pipes = Pipes::new(&self.script.files.work(), &name).map_err(failed)?;
+        let own = gateway_directory(self.script).map_err(start_error)?;
+        let gateway = open_gateway(own.path(), self.targets, self.pool, work).map_err(start_error)?;
+        let programs = self.script.write_programs(&gateway).map_err(start_error)?;
+        let pipes = Pipes::new(&self.script.files.work(), &name).map_err(start_error)?;
         let mut running = self
             .script
             .start_job(&name, gateway.env(), [&tree.directory, &programs], pipes.paths())
-            .map_err(failed)?;
+            .map_err(start_error)?;
 
         let over = CancellationToken::new();
         let mut followers = JoinSet::new();
@@ -96,30 +95,34 @@ impl Job<'_> {
                 is_handed_over |= result == "handed_over";
                 is_for_all |= result == "for_all";
             };
-            let told = talk(gateway, &self.request, work, take).await?;
+            let reported = talk(gateway, &self.request, work, take).await?;
             let own = if is_for_all || work.task.node.is_none() {
                 &self.step.nodes[..]
             } else {
                 work.task.node.as_slice()
             };
-            Some(match (told.result, own) {
+            Some(match (reported.result, own) {
                 (EndingResult::Succeeded, _) if is_handed_over => ending(EndingResult::Follows, None, ""),
                 (EndingResult::Succeeded, _) => {
-                    end_success(work, self.step.purpose, logins.missed(own, gateway), told).await
+                    end_success(work, self.step.purpose, logins.missed(own, gateway), reported).await
                 }
-                (EndingResult::Failed, [node]) => end_failure(work, node, gateway, told),
-                _ => told,
+                (EndingResult::Failed, [node]) => end_failure(work, node, gateway, reported),
+                _ => reported,
             })
         });
         tokio::select! {
             biased;
             () = work.cancel.cancelled() => Some(ending(EndingResult::Cancelled, None, "it was cancelled, and its script was ended")),
             () = sleep_until(work.deadline) => Some(ending(EndingResult::TimedOut, None, "it exceeded its timeout, and its script was ended")),
-            told = &mut talk => told,
+            reported = &mut talk => reported,
             // The result may still be on its way. If the process failed early, there is none.
             () = over.cancelled() => timeout(LAST_WORDS, talk).await.ok().flatten(),
         }
     }
+}
+
+fn start_error(error: io::Error) -> String {
+    format!("the script can't be started: {error}")
 }
 
 /// A directory for the socket of a gateway. The script, which may have another user, can enter it.

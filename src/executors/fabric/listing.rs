@@ -1,7 +1,7 @@
 //! Lists the tasks of a script, without running it.
 
 use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
@@ -76,16 +76,20 @@ pub fn list_text<'a>(
     script: &'a [u8],
 ) -> BoxFuture<'a, Result<Value, String>> {
     Box::pin(async move {
-        let failed = |error: std::io::Error| error.to_string();
-        let directory = temporary::create().map_err(failed)?;
-        let file = directory.path().join(name);
-        std::fs::write(&file, script).map_err(failed)?;
-        // The process may have another user.
-        for (path, mode) in [(directory.path(), 0o755), (&*file, 0o644)] {
-            std::fs::set_permissions(path, std::fs::Permissions::from_mode(mode)).map_err(failed)?;
-        }
+        let (directory, file) = write_temporary(name, script).map_err(|error| error.to_string())?;
         list(python, directory.path(), &super::package::unpacked(&file).await?).await
     })
+}
+
+/// Writes a script into a new temporary directory. Every user can read it, because the process that lists it may have another user.
+fn write_temporary(name: &str, script: &[u8]) -> std::io::Result<(temporary::Directory, PathBuf)> {
+    let directory = temporary::create()?;
+    let file = directory.path().join(name);
+    std::fs::write(&file, script)?;
+    for (path, mode) in [(directory.path(), 0o755), (&*file, 0o644)] {
+        std::fs::set_permissions(path, std::fs::Permissions::from_mode(mode))?;
+    }
+    Ok((directory, file))
 }
 
 /// The same for the script at `path` in the archive of a project. Without a path, it is the one that `fab` finds in the root.

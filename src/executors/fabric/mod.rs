@@ -150,13 +150,19 @@ impl FabricExecutor {
         let mut scripts = self.scripts.lock();
         scripts.retain(|_, script| script.strong_count() > 0);
         let entry = scripts.entry((work.task.run, work.task.step)).or_default();
-        let is_usable = |started: &Result<Script, String>| started.as_ref().map_or(true, Script::is_running);
-        let usable = entry.upgrade().filter(|script| script.started.get().is_none_or(is_usable));
+        let usable = entry.upgrade().filter(|script| !script.has_exited());
         usable.unwrap_or_else(|| {
             let new = Arc::new(StepScript { started: OnceCell::new(), idle: Arc::downgrade(&self.idle) });
             *entry = Arc::downgrade(&new);
             new
         })
+    }
+}
+
+impl StepScript {
+    /// Whether its process was started, and has ended since.
+    fn has_exited(&self) -> bool {
+        matches!(self.started.get(), Some(Ok(script)) if !script.is_running())
     }
 }
 

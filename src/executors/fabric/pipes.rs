@@ -36,8 +36,10 @@ struct Pipe {
 
 impl Pipes {
     pub(super) fn new(directory: &Path, job: &str) -> io::Result<Pipes> {
-        let pipe = |stream: Stream| Pipe::new(directory.join(format!("{job}.{stream:?}")), stream);
-        Ok(Pipes { stdout: pipe(Stream::Stdout)?, stderr: pipe(Stream::Stderr)? })
+        Ok(Pipes {
+            stdout: job_pipe(directory, job, Stream::Stdout)?,
+            stderr: job_pipe(directory, job, Stream::Stderr)?,
+        })
     }
 
     pub(super) fn paths(&self) -> [&Path; 2] {
@@ -84,6 +86,10 @@ impl Pipes {
         second.pass_on(second.text.len(), output);
         first.pass_on(first.text.len(), output);
     }
+}
+
+fn job_pipe(directory: &Path, job: &str, stream: Stream) -> io::Result<Pipe> {
+    Pipe::new(directory.join(format!("{job}.{stream:?}")), stream)
 }
 
 impl Pipe {

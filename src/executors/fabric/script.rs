@@ -179,17 +179,20 @@ impl Script {
         pipes: [&Path; 2],
     ) -> io::Result<RunningJob> {
         let (send, ended) = oneshot::channel();
-        let over = || io::Error::other("its process has ended");
-        self.jobs.lock().as_mut().ok_or_else(over)?.running.insert(job.to_string(), send);
+        self.jobs.lock().as_mut().ok_or_else(process_ended)?.running.insert(job.to_string(), send);
         let [(_, path), (_, token)] = gateway;
         let start = json!({"start": {
             "id": job, "gateway": path, "token": token, "directory": directory, "stdout": pipes[0], "stderr": pipes[1],
             "programs": programs,
         }});
-        self.requests.send(start).map_err(|_| over())?;
+        self.requests.send(start).map_err(|_| process_ended())?;
         let requests = self.requests.clone();
         Ok(RunningJob { id: job.to_string(), requests, ended: Some(ended) })
     }
+}
+
+fn process_ended() -> io::Error {
+    io::Error::other("its process has ended")
 }
 
 /// A job of a script. When it is dropped, all its processes are killed.

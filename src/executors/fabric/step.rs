@@ -157,8 +157,8 @@ fn whole_target(
 fn repeated<'a>(state: &'a State, run: &Run, step: &RunStep) -> Option<(&'a Run, &'a RunStep)> {
     let Target::These(nodes) = &step.target else { return None };
     let earlier: &Run = state.run(run.retry_of?)?;
-    let is_same = |other: &&RunStep| {
+    let same_step = earlier.steps.iter().find(|other| {
         other.plan == step.plan && nodes_of(state, other).any(|node| nodes.first() == Some(&node))
-    };
-    Some((earlier, earlier.steps.iter().find(is_same)?))
+    })?;
+    Some((earlier, same_step))
 }

@@ -73,19 +73,22 @@ pub(super) async fn until_prepared(connection: &Connection, time: Duration) -> R
 }
 
 fn judge(end: &CommandEnd, stdout: &[u8], stderr: &[u8]) -> Result<(), NotPrepared> {
-    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes.trim_ascii()).into_owned();
     match end {
         CommandEnd::Exited(0) => Ok(()),
         CommandEnd::Exited(129..) | CommandEnd::Signalled(_) => Err(NotPrepared::Interrupted(
             "a signal ended the wait for cloud-init, as at a reboot".to_string(),
         )),
         CommandEnd::TimedOut => {
-            let stdout = text(stdout);
+            let stdout = trimmed_text(stdout);
             let state = stdout.lines().last().unwrap_or("cloud-init does not answer");
             Err(NotPrepared::Failed(format!("its time is over: {state}")))
         }
-        _ => Err(NotPrepared::Failed(format!("cloud-init failed: {}", text(stderr)))),
+        _ => Err(NotPrepared::Failed(format!("cloud-init failed: {}", trimmed_text(stderr)))),
     }
+}
+
+fn trimmed_text(bytes: &[u8]) -> String {
+    String::from_utf8_lossy(bytes.trim_ascii()).into_owned()
 }
 
 #[cfg(test)]

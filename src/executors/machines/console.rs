@@ -1,12 +1,11 @@
 //! Takes the host keys of a new machine from its console. They come through the provider's API, so nobody on the network can
 //! pose as the machine at the first login.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use rscaler_command::Command;
-use rscaler_model::{Actor, MachineSource};
-use rscaler_ssh::{Endpoint, HostKeyPolicy, keys_on_console};
+use rscaler_model::{Actor, MachineSource, Name};
+use rscaler_ssh::{HostKeyPolicy, keys_on_console};
 use tokio::time::Instant;
 
 use super::polling::pause;
@@ -38,10 +37,9 @@ impl MachineExecutor {
             }
             job.waits(work, "waiting", &format!("{place} no host keys yet, which `host_key: strict` needs"))
                 .await;
-            let is_strict = |endpoint: Arc<Endpoint>| matches!(endpoint.host_key, HostKeyPolicy::Strict);
             // A person who reads what it waits for may change the profile, or record a key.
             let has_key = self.handle.read(|state| !state.host_keys(&job.node).is_empty());
-            if has_key || !self.targets.endpoint(&job.node).is_ok_and(is_strict) {
+            if has_key || !self.checks_host_key_strictly(&job.node) {
                 return Ok(());
             }
             if Instant::now() >= next_advice {
@@ -66,6 +64,10 @@ impl MachineExecutor {
         let command = Command::SetHostKeys { node: job.node.clone(), keys };
         let recorded = self.handle.submit(Actor::Peer(self.handle.local()), command).await;
         recorded.map(drop).map_err(|error| format!("its host keys can't be recorded: {error}"))
+    }
+
+    fn checks_host_key_strictly(&self, node: &Name) -> bool {
+        self.targets.endpoint(node).is_ok_and(|endpoint| matches!(endpoint.host_key, HostKeyPolicy::Strict))
     }
 
     /// Says how long the wait for the keys may last, and how a person can end it.

@@ -9,7 +9,6 @@ use rscaler_model::{
     ActionKind, DeployNodeAction, DeployPart, MachineReport, MachineSource, MachineStage, Name, OrderMiss,
     Stream,
 };
-use rscaler_state::State;
 use rscaler_util::backoff::varied_pause;
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -182,10 +181,12 @@ impl MachineExecutor {
     /// Whether this is the check of a pool, by which a person trusts the key of a host that has none recorded.
     fn records_key(&self, job: &Job, work: &Work) -> bool {
         let ActionKind::DeployNode(deploy) = &work.action.kind else { return false };
-        let is_unknown = |state: &State| {
+        if deploy.part != DeployPart::Check || !job.provider.is_pool() {
+            return false;
+        }
+        self.handle.read(|state| {
             state.needs_recorded_keys(&deploy.ssh_profile) && state.host_keys(&job.node).is_empty()
-        };
-        deploy.part == DeployPart::Check && job.provider.is_pool() && self.handle.read(is_unknown)
+        })
     }
 
     async fn enter_service(&self, work: &Work) -> Result<Name, String> {

@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;
 
 use rscaler_model::{ActionKind, DeployPart, MachineChoice, MachineReport, OrderMiss};
+use rscaler_state::State;
 use rscaler_util::encodings::NoCapacity;
 
 use super::polling::pause;
@@ -119,18 +120,20 @@ impl MachineExecutor {
             let token = state.machine(&job.node)?.token.clone()?;
             let facts = state.machine_facts(&job.node);
             let stored = facts.and_then(|facts| Some((facts.choice.clone()?, facts.rounds)));
-            let derived = || {
-                let profile = state.profile_of(&job.machine)?;
-                let (choice, round) =
-                    choice_of_token(&profile.instance_types, &profile.subnets, &token, work.task.run.0);
-                Some((MachineChoice { spot: profile.spot, ..choice }, round))
-            };
-            let (choice, round) = stored.or_else(derived).unwrap_or_default();
+            let (choice, round) =
+                stored.or_else(|| derived_choice(state, job, &token, work.task.run.0)).unwrap_or_default();
             let node = job.node.clone();
             let cluster = job.machine.cluster.clone();
             Some((Order { node, cluster, token, choice, is_repeated: true }, round))
         }))
     }
+}
+
+/// The choice and the round that a token stands for. This is used if the state has not stored the choice.
+fn derived_choice(state: &State, job: &Job, token: &str, run: u64) -> Option<(MachineChoice, u32)> {
+    let profile = state.profile_of(&job.machine)?;
+    let (choice, round) = choice_of_token(&profile.instance_types, &profile.subnets, token, run);
+    Some((MachineChoice { spot: profile.spot, ..choice }, round))
 }
 
 /// Sends an order until its result is clear, or its zone seems to be down and `may_move` allows another one.

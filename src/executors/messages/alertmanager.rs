@@ -85,9 +85,11 @@ pub(super) async fn send(receiver: &Receiver<'_>, id: &str, messages: &[Message]
 
 /// The labels of what Alertmanager lists under the names of these alerts.
 async fn listed(receiver: &Receiver<'_>, alerts: &[Posted<'_>]) -> HashSet<Labels> {
-    let pattern = |name: &String| name.replace(|character: char| !character.is_ascii_alphanumeric(), ".");
-    let names: BTreeSet<String> =
-        alerts.iter().filter_map(|alert| alert.labels.get("alertname")).map(pattern).collect();
+    let names: BTreeSet<String> = alerts
+        .iter()
+        .filter_map(|alert| alert.labels.get("alertname"))
+        .map(|name| name_pattern(name))
+        .collect();
     if names.is_empty() {
         return HashSet::new();
     }
@@ -101,40 +103,46 @@ async fn listed(receiver: &Receiver<'_>, alerts: &[Posted<'_>]) -> HashSet<Label
         .collect()
 }
 
+/// A regular expression that matches `name`. Each special character becomes `.`, so nothing has to be escaped.
+fn name_pattern(name: &str) -> String {
+    name.replace(|character: char| !character.is_ascii_alphanumeric(), ".")
+}
+
 /// One for each series of a trigger, or else one for the whole message.
 fn alerts(message: &Message) -> Vec<Posted<'_>> {
-    let of_series = |AnnouncedAlert { alert, since, ended, is_of_expression, .. }: &AnnouncedAlert| {
-        let mut labels = valid(message.alert.external_labels.iter().chain(&alert.labels));
-        let mut annotations = valid(alert.annotations.iter());
-        // Those of an expression are as Prometheus sends them.
-        if !is_of_expression {
-            labels.insert("key".to_string(), message.key.clone());
-            let lines =
-                [message.description.clone(), alert.summary()].into_iter().filter(|line| !line.is_empty());
-            annotations.insert("description".to_string(), lines.collect::<Vec<_>>().join("\n"));
-        }
-        let time = |time: rscaler_model::Timestamp| Time::from(time).to_jiff();
-        let times =
-            ended.map_or(Times::Open(Some(time(*since))), |ended| Times::Over(time(*since), time(ended)));
-        Posted { message, labels, annotations, times }
+    match &message.alert.series {
+        Some(series) => series.iter().map(|announced| of_series(message, announced)).collect(),
+        None => vec![whole(message)],
+    }
+}
+
+fn of_series<'a>(message: &'a Message, announced: &AnnouncedAlert) -> Posted<'a> {
+    let AnnouncedAlert { alert, since, ended, is_of_expression, .. } = announced;
+    let mut labels = valid(message.alert.external_labels.iter().chain(&alert.labels));
+    let mut annotations = valid(alert.annotations.iter());
+    // The alerts of an expression keep exactly the labels and annotations that Prometheus would send.
+    if !is_of_expression {
+        labels.insert("key".to_string(), message.key.clone());
+        let lines =
+            [message.description.clone(), alert.summary()].into_iter().filter(|line| !line.is_empty());
+        annotations.insert("description".to_string(), lines.collect::<Vec<_>>().join("\n"));
+    }
+    let since = Time::from(*since).to_jiff();
+    let times = match ended {
+        Some(ended) => Times::Over(since, Time::from(*ended).to_jiff()),
+        None => Times::Open(Some(since)),
     };
-    message
-        .alert
-        .series
-        .as_ref()
-        .map_or_else(|| vec![whole(message)], |series| series.iter().map(of_series).collect())
+    Posted { message, labels, annotations, times }
 }
 
 fn whole(message: &Message) -> Posted<'_> {
     let at = message.at.to_jiff();
-    let lasting =
-        |hours| Times::Between(at, at.saturating_add(SignedDuration::from_hours(hours)).unwrap_or(at));
     let times = match (message.status, message.occasion) {
         ("recovered", _) => Times::Over(message.alert.since.to_jiff(), at),
         (_, "heartbeat") => Times::Open(None),
         ("firing", occasion) if occasion != "step" && message.alert.is_sent_again => Times::Open(None),
-        ("firing", occasion) if occasion != "step" => lasting(365 * 24),
-        _ => lasting(1),
+        ("firing", occasion) if occasion != "step" => lasting(at, 365 * 24),
+        _ => lasting(at, 1),
     };
     let mut labels = valid(message.alert.external_labels.iter().chain(&message.alert.labels));
     labels.extend(own_labels(message));
@@ -147,6 +155,10 @@ fn whole(message: &Message) -> Posted<'_> {
     }
 }
 
+fn lasting(at: Timestamp, hours: i64) -> Times {
+    Times::Between(at, at.saturating_add(SignedDuration::from_hours(hours)).unwrap_or(at))
+}
+
 fn own_labels(message: &Message) -> Labels {
     let unnamed = if message.occasion == "heartbeat" { "Watchdog" } else { "rscaler" };
     let name = message.trigger.as_ref().or(message.schedule.as_ref()).map_or(unnamed, |name| name.as_str());
@@ -157,11 +169,15 @@ fn own_labels(message: &Message) -> Labels {
 
 /// Alertmanager refuses an alert with a label that is not named like a variable, and drops labels that are empty.
 fn valid<'a>(labels: impl Iterator<Item = (&'a String, &'a String)>) -> Labels {
-    let valid = |name: &str| {
-        let first = if name.starts_with(|first: char| first.is_ascii_digit()) { "_" } else { "" };
-        format!("{first}{}", name.replace(|character: char| !character.is_ascii_alphanumeric(), "_"))
-    };
-    labels.filter(|(_, value)| !value.is_empty()).map(|(name, value)| (valid(name), value.clone())).collect()
+    labels
+        .filter(|(_, value)| !value.is_empty())
+        .map(|(name, value)| (valid_label_name(name), value.clone()))
+        .collect()
+}
+
+fn valid_label_name(name: &str) -> String {
+    let first = if name.starts_with(|first: char| first.is_ascii_digit()) { "_" } else { "" };
+    format!("{first}{}", name.replace(|character: char| !character.is_ascii_alphanumeric(), "_"))
 }
 
 /// What [`send`] posts first for one message.

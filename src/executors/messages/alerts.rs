@@ -60,20 +60,28 @@ impl Alert {
         }
     }
 
-    /// What its summary does not say. Many public rules have the facts only in `description`, and some only in their labels.
+    /// The lines that add to the summary. Many public rules have the facts only in `description`, and some only in their labels.
     pub(super) fn further_lines(&self) -> Vec<String> {
-        let one_line = |text: &String| text.split_whitespace().collect::<Vec<_>>().join(" ");
-        let description =
-            ["description", "message"].iter().find_map(|name| self.annotations.get(*name)).map(one_line);
+        let description = ["description", "message"]
+            .iter()
+            .find_map(|name| self.annotations.get(*name))
+            .map(|text| one_line(text));
         let description = description.filter(|text| !text.is_empty() && *text != self.summary);
-        let said = format!("{} {}", self.summary, description.as_deref().unwrap_or_default());
-        let is_said = |pair: &str| pair.split_once('=').is_some_and(|(_, value)| said.contains(value));
-        let labels =
-            Some(self.own_labels.clone()).filter(|all| !all.is_empty() && !all.split(", ").any(is_said));
+        let shown = format!("{} {}", self.summary, description.as_deref().unwrap_or_default());
+        let shows_a_label = self
+            .own_labels
+            .split(", ")
+            .filter_map(|pair| pair.split_once('='))
+            .any(|(_, value)| shown.contains(value));
+        let labels = (!self.own_labels.is_empty() && !shows_a_label).then(|| self.own_labels.clone());
         let runbook = ["runbook_url", "runbook"].iter().find_map(|name| self.annotations.get(*name));
         let runbook = runbook.map(|url| format!("Runbook: {}", one_line(url)));
         description.into_iter().chain(labels).chain(runbook).map(|line| cut(&line)).collect()
     }
+}
+
+fn one_line(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 pub(super) fn cut(text: &str) -> String {

@@ -95,24 +95,24 @@ impl MessageExecutor {
     }
 
     fn server(&self, action: &EmailAction, output: &OutputSink) -> Result<Server, String> {
-        let host = &action.host;
-        let encrypted = || {
-            let mut tls = TlsParameters::builder(host.clone());
-            if let Some(pem) = text_of(&self.0, action.ca.as_ref(), output)? {
-                let authority =
-                    Certificate::from_pem(pem.as_bytes()).map_err(|error| format!("`ca`: {error}"))?;
-                tls = tls.certificate_store(CertificateStore::None).add_root_certificate(authority);
-            }
-            tls.build().map_err(|error| format!("TLS can't be set up: {error}"))
-        };
         let (tls, port) = match action.security {
-            SmtpSecurity::Starttls => (Tls::Required(encrypted()?), 587),
-            SmtpSecurity::Tls => (Tls::Wrapper(encrypted()?), 465),
+            SmtpSecurity::Starttls => (Tls::Required(self.tls_parameters(action, output)?), 587),
+            SmtpSecurity::Tls => (Tls::Wrapper(self.tls_parameters(action, output)?), 465),
             SmtpSecurity::None => (Tls::None, 25),
         };
         let login = action.username.clone().zip(text_of(&self.0, action.password.as_ref(), output)?);
         let credentials = login.map(|(user, password)| Credentials::new(user, password));
-        Ok(Server { host: host.clone(), port: action.port.unwrap_or(port), tls, credentials })
+        Ok(Server { host: action.host.clone(), port: action.port.unwrap_or(port), tls, credentials })
+    }
+
+    fn tls_parameters(&self, action: &EmailAction, output: &OutputSink) -> Result<TlsParameters, String> {
+        let mut tls = TlsParameters::builder(action.host.clone());
+        if let Some(pem) = text_of(&self.0, action.ca.as_ref(), output)? {
+            let authority =
+                Certificate::from_pem(pem.as_bytes()).map_err(|error| format!("`ca`: {error}"))?;
+            tls = tls.certificate_store(CertificateStore::None).add_root_certificate(authority);
+        }
+        tls.build().map_err(|error| format!("TLS can't be set up: {error}"))
     }
 }
 

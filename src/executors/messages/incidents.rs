@@ -42,7 +42,7 @@ pub(super) struct Incident {
 }
 
 impl Incident {
-    /// A message that waits for its receiver still tells how things stood `at` its time.
+    /// `at` is the time of the message. A later end of the incident is left out, even if the message is only sent after that.
     pub(super) fn new(
         state: &State,
         id: u64,
@@ -53,12 +53,6 @@ impl Incident {
         let end = stored.end.filter(|(ended, _)| *ended <= at);
         let is_closed = end.is_some_and(|(_, how)| how == IncidentEnd::Closed);
         let repair = stored.entries_of(EntryKind::Repair).next_back();
-        let outcome = |outcome| match outcome {
-            None | Some(RunState::Running) => "is running",
-            Some(RunState::Succeeded) => "has succeeded",
-            Some(RunState::Failed) => "has failed",
-            Some(RunState::Cancelled) => "was cancelled",
-        };
         let open = repair.filter(|repair| repair.outcome.is_none()).and_then(|repair| state.run(repair.run?));
         let printed = open
             .map(|run| state.output_of_repair(run))
@@ -76,7 +70,7 @@ impl Incident {
             ended: end.map(|(ended, _)| ended.into()),
             duration: Duration::from_secs(end.map_or(at, |(ended, _)| ended).since(stored.began).as_secs())
                 .into(),
-            repair: repair.map(|repair| format!("{} {}", repair.text, outcome(repair.outcome))),
+            repair: repair.map(|repair| format!("{} {}", repair.text, outcome_text(repair.outcome))),
             output: cut(&lines[lines.len().saturating_sub(LINES_MAX)..].join("\n")),
             remark: remark.map(|remark| remark.text.split_whitespace().collect::<Vec<_>>().join(" ")),
             url,
@@ -101,25 +95,39 @@ impl Incident {
     }
 }
 
+fn outcome_text(outcome: Option<RunState>) -> &'static str {
+    match outcome {
+        None | Some(RunState::Running) => "is running",
+        Some(RunState::Succeeded) => "has succeeded",
+        Some(RunState::Failed) => "has failed",
+        Some(RunState::Cancelled) => "was cancelled",
+    }
+}
+
 /// The first lines of the newest evidence that was collected for the alert with these `labels`.
 pub(super) fn first_lines_of_evidence(
     state: &State,
     incident: &Stored,
     labels: &BTreeMap<String, String>,
 ) -> String {
-    let all = || incident.entries_of(EntryKind::Evidence);
-    let is_for_it = |id: &RunId| {
-        let alert = state.run(*id).and_then(|run| state.alerts_of_run(run).0.first());
-        alert.is_some_and(|listed| listed.alert.labels == *labels)
-    };
-    let Some(run) = all().rev().filter_map(|entry| entry.run).find(is_for_it) else { return String::new() };
-    // A single line of a step that has failed only says why.
-    let has_seen =
-        |entry: &&IncidentEntry| entry.outcome == Some(RunState::Succeeded) || entry.output.contains('\n');
-    let entries = all().filter(|entry| entry.run == Some(run)).filter(has_seen);
+    let mut runs = incident.entries_of(EntryKind::Evidence).rev().filter_map(|entry| entry.run);
+    let Some(run) = runs.find(|run| is_run_for_alert(state, *run, labels)) else { return String::new() };
+    let entries = incident
+        .entries_of(EntryKind::Evidence)
+        .filter(|entry| entry.run == Some(run) && has_evidence(entry));
     let lines = entries.flat_map(|entry| entry.output.lines()).filter(|line| !line.is_empty());
     let cut = lines.take(EVIDENCE_LINES_MAX).map(|line| super::alerts::cut_to(line, EVIDENCE_LINE_BYTES_MAX));
     Vec::from_iter(cut).join("\n")
+}
+
+fn is_run_for_alert(state: &State, id: RunId, labels: &BTreeMap<String, String>) -> bool {
+    let alert = state.run(id).and_then(|run| state.alerts_of_run(run).0.first());
+    alert.is_some_and(|listed| listed.alert.labels == *labels)
+}
+
+/// Whether an entry has collected anything. If a step has failed and printed a single line, that line only says why it failed.
+fn has_evidence(entry: &IncidentEntry) -> bool {
+    entry.outcome == Some(RunState::Succeeded) || entry.output.contains('\n')
 }
 
 #[cfg(test)]

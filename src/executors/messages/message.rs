@@ -163,7 +163,7 @@ impl Message {
             message.alerts = listed.iter().map(|listed| Alert::new(listed, message.at)).collect();
             message.alerts_left_out = left_out;
             message.add_incidents(state);
-            message.tell(state, &notification);
+            message.add_notification(state, &notification);
             match state.key_of_message(run) {
                 0 => {}
                 SCHEDULE_KEY => message.key = format!("rscaler-schedule-{}", notification.source.1),
@@ -242,7 +242,7 @@ impl Message {
             cluster: notification.cluster.clone(),
             ..Message::default()
         };
-        message.tell(state, &notification);
+        message.add_notification(state, &notification);
         message.alert.labels.clone_from(&announcement.labels);
         message
     }
@@ -276,7 +276,7 @@ impl Message {
         }
     }
 
-    fn tell(&mut self, state: &State, notification: &Notification) {
+    fn add_notification(&mut self, state: &State, notification: &Notification) {
         let (kind, name) = &notification.source;
         self.incident = format!("{kind}-{name}-{}", notification.incident.0);
         self.status = match notification.status {
@@ -329,7 +329,10 @@ impl Message {
         }
         let labels = match single {
             Some(_) => self.labels.clone(),
-            None => state.announcement_of(notification).map(|told| told.labels.clone()).unwrap_or_default(),
+            None => state
+                .announcement_of(notification)
+                .map(|announcement| announcement.labels.clone())
+                .unwrap_or_default(),
         };
         let since = notification.incident.into();
         let is_sent_again = state.tracks_deliveries();
@@ -337,11 +340,18 @@ impl Message {
             && state.trigger(name).is_some_and(|trigger| trigger.expression().is_some());
         self.alert = AlertFacts { since, labels, is_sent_again, is_of_expression, ..AlertFacts::default() };
         self.severity = self.highest_severity();
-        let hosts = |named: &Named| Hosts { count: named.count, hosts: named.nodes.clone() };
-        self.firing = hosts(&notification.firing);
-        self.recovered = hosts(&notification.recovered);
-        self.flapping = hosts(&notification.flapping);
-        let detail = |detail: &rscaler_model::Detail| Detail {
+        self.firing = hosts_of(&notification.firing);
+        self.recovered = hosts_of(&notification.recovered);
+        self.flapping = hosts_of(&notification.flapping);
+        self.details = notification.details.iter().map(|detail| self.detail_of(state, detail)).collect();
+        if self.status == "failed" {
+            self.explain_failures(state, notification);
+        }
+        self.name_at_most(usize::MAX);
+    }
+
+    fn detail_of(&self, state: &State, detail: &rscaler_model::Detail) -> Detail {
+        Detail {
             host: detail.node.clone(),
             text: detail.text.clone(),
             at: detail.at.into(),
@@ -364,12 +374,7 @@ impl Message {
                 .map(|run| format!("runs/{run}"))
                 .or(detail.node.as_ref().map(|node| format!("hosts/{node}")))
                 .and_then(|path| link(state, &path)),
-        };
-        self.details = notification.details.iter().map(detail).collect();
-        if self.status == "failed" {
-            self.explain_failures(state, notification);
         }
-        self.name_at_most(usize::MAX);
     }
 
     /// Adds to each detail why its run has failed, and which alert has started that run.
@@ -485,14 +490,11 @@ impl Message {
         let over = if is_over { "over: " } else { "" };
         let run = detail.and_then(|detail| detail.run).map(|run| format!(" (run {run})")).unwrap_or_default();
         let since = if alert.is_some_and(|alert| alert.status == "firing") { "Since " } else { "" };
-        let is_first_of =
-            |id: u64| self.alerts.iter().position(|alert| alert.incident == Some(id)) == Some(position);
-        let incident = self.incidents.iter().find(|incident| is_first_of(incident.id));
+        let incident =
+            self.incidents.iter().find(|incident| self.first_alert_position(incident) == Some(position));
         // The first alert of an incident has held since that began, which is before the end of its `for`.
-        let is_only = |incident: &&Incident| {
-            self.alerts.iter().filter(|alert| alert.incident == Some(incident.id)).count() == 1
-        };
-        let at = incident.filter(is_only).map_or(at, |incident| incident.began);
+        let at =
+            incident.filter(|incident| self.has_single_alert(incident)).map_or(at, |incident| incident.began);
         let at = match alert {
             Some(alert) if is_over => alert.ended.unwrap_or(self.at),
             _ => at,
@@ -517,6 +519,18 @@ impl Message {
         let further = of_alert.into_iter().flatten().chain(status).chain(printed).chain(story);
         [first].into_iter().chain(further.map(|line| format!("  {line}"))).collect()
     }
+
+    fn first_alert_position(&self, incident: &Incident) -> Option<usize> {
+        self.alerts.iter().position(|alert| alert.incident == Some(incident.id))
+    }
+
+    fn has_single_alert(&self, incident: &Incident) -> bool {
+        self.alerts.iter().filter(|alert| alert.incident == Some(incident.id)).count() == 1
+    }
+}
+
+fn hosts_of(named: &Named) -> Hosts {
+    Hosts { count: named.count, hosts: named.nodes.clone() }
 }
 
 /// The address of a page, if the settings have a `public_url`.
@@ -528,10 +542,15 @@ fn link(state: &State, path: &str) -> Option<String> {
 fn outline(samples: &[(i64, f64)]) -> Vec<f64> {
     let Some(((_, last), earlier)) = samples.split_last() else { return Vec::new() };
     let mean = samples.iter().map(|(_, value)| value).sum::<f64>() / samples.len() as f64;
-    let farthest = |part: &[(i64, f64)]| {
-        part.iter().map(|(_, value)| *value).max_by(|a, b| (a - mean).abs().total_cmp(&(b - mean).abs()))
-    };
-    earlier.chunks(earlier.len().div_ceil(59).max(1)).filter_map(farthest).chain([*last]).collect()
+    earlier
+        .chunks(earlier.len().div_ceil(59).max(1))
+        .filter_map(|part| farthest_from(mean, part))
+        .chain([*last])
+        .collect()
+}
+
+fn farthest_from(mean: f64, part: &[(i64, f64)]) -> Option<f64> {
+    part.iter().map(|(_, value)| *value).max_by(|a, b| (a - mean).abs().total_cmp(&(b - mean).abs()))
 }
 
 #[cfg(test)]

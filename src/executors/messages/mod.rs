@@ -36,11 +36,9 @@ pub(super) struct MessageExecutor(pub(super) Handle);
 impl MessageExecutor {
     fn message(&self, work: &Work) -> Result<Message, String> {
         let message = self.0.read(|state| Message::of(state, &work.task)).ok_or("its run was deleted")?;
-        let is_asked_for = |(name, _): &(String, String)| {
-            work.action.parameters.iter().any(|parameter| parameter.name == *name)
-        };
-        let results =
-            self.0.read(|state| state.results_for(&work.task)).into_iter().flatten().filter(is_asked_for);
+        let results = self.0.read(|state| state.results_for(&work.task)).into_iter().flatten();
+        let results = results
+            .filter(|(name, _)| work.action.parameters.iter().any(|parameter| parameter.name == *name));
         Ok(Message { params: results.chain(Variables::of(&self.0, work)?.parameters).collect(), ..message })
     }
 

@@ -17,24 +17,23 @@ pub(super) struct Post {
 pub(super) fn post(action: &WebhookAction, message: &Message, receiver: &Receiver<'_>) -> Post {
     let Message { title, text, key: alert, url, .. } = message;
     let is_over = message.status == "recovered";
-    let at = |path: &str, body| Post { path: path.to_string(), body };
     let key = receiver.token.as_deref().unwrap_or_default();
     let priority = |severity| priority(action.properties(), severity);
     let source = message.cluster.as_ref().map_or("rscaler", |cluster| cluster.as_str());
     let escaped = |text: &str| escape::text(action.preset, text);
     match action.preset {
-        None => at("", json!(message)),
+        None => post_to("", json!(message)),
         Some(Preset::Slack) => {
             let link = url.as_ref().map(|url| format!("\n<{url}|Open in rscaler>")).unwrap_or_default();
-            at("", json!({"text": format!("*{}*\n{}{link}", escaped(title), escaped(text))}))
+            post_to("", json!({"text": format!("*{}*\n{}{link}", escaped(title), escaped(text))}))
         }
         Some(Preset::Mattermost) => {
             let title = escaped(title);
             let text = text.replace('`', "'");
             let url = url.as_deref().unwrap_or_default();
-            at("", json!({"text": format!("**{title}**\n```\n{text}\n```\n{url}")}))
+            post_to("", json!({"text": format!("**{title}**\n```\n{text}\n```\n{url}")}))
         }
-        Some(Preset::Teams) => at("", teams(message)),
+        Some(Preset::Teams) => post_to("", teams(message)),
         Some(Preset::Pagerduty) => {
             let severity = message.severity.unwrap_or(if message.status == "info" {
                 Severity::Info
@@ -45,11 +44,11 @@ pub(super) fn post(action: &WebhookAction, message: &Message, receiver: &Receive
             let links = Vec::from_iter(url.iter().map(|url| json!({"href": url, "text": "Open in rscaler"})));
             let event = if is_over { "resolve" } else { "trigger" };
             let body = json!({"routing_key": key, "event_action": event, "dedup_key": alert, "payload": payload, "links": links});
-            at("/v2/enqueue", body)
+            post_to("/v2/enqueue", body)
         }
         Some(Preset::Opsgenie) if is_over => {
             let path = format!("/v2/alerts/{alert}/close?identifierType=alias");
-            at(&path, json!({"source": "rscaler", "note": title}))
+            post_to(&path, json!({"source": "rscaler", "note": title}))
         }
         Some(Preset::Opsgenie) => {
             let title = cut(title, 130);
@@ -58,24 +57,29 @@ pub(super) fn post(action: &WebhookAction, message: &Message, receiver: &Receive
             if let Some(severity) = message.severity {
                 body["priority"] = json!(priority(severity));
             }
-            at("/v2/alerts", body)
+            post_to("/v2/alerts", body)
         }
-        Some(Preset::Telegram) => {
-            at(&format!("/bot{key}/sendMessage"), json!({"chat_id": action.chat, "text": whole(message)}))
-        }
-        Some(Preset::Alertmanager) => at(alertmanager::PATH, alertmanager::body(message)),
+        Some(Preset::Telegram) => post_to(
+            &format!("/bot{key}/sendMessage"),
+            json!({"chat_id": action.chat, "text": whole(message)}),
+        ),
+        Some(Preset::Alertmanager) => post_to(alertmanager::PATH, alertmanager::body(message)),
         Some(Preset::Ntfy) => {
             let severity =
                 if is_over { Severity::Info } else { message.severity.unwrap_or(Severity::Warning) };
             let priority = priority(severity).and_then(|priority| priority.parse::<u8>().ok());
             // ntfy shows "triggered" in place of an empty message.
             let text = if text.is_empty() { title } else { text };
-            at(
+            post_to(
                 "",
                 json!({"topic": receiver.topic, "title": title, "message": text, "priority": priority, "click": url}),
             )
         }
     }
+}
+
+fn post_to(path: &str, body: Value) -> Post {
+    Post { path: path.to_string(), body }
 }
 
 fn priority(properties: &PresetProperties, severity: Severity) -> Option<&'static str> {
@@ -91,22 +95,23 @@ fn priority(properties: &PresetProperties, severity: Severity) -> Option<&'stati
 /// Services refuse or drop what is too long. So the text names fewer hosts and alerts, and only if that is not enough, its end is cut. The title
 /// and the link stay.
 pub(super) fn fitted(preset: Option<Preset>, mut message: Message) -> Message {
-    let fits = |message: &Message| {
-        let sent = match preset {
-            Some(Preset::Teams) => teams(message).to_string(),
-            _ => escape::text(preset, &whole(message)),
-        };
-        sent.len() <= PresetProperties::of(preset).bytes_max
-    };
     for names_max in [100, 50, 25, 10, 3] {
-        if !fits(&message) {
+        if !fits(preset, &message) {
             message.name_at_most(names_max);
         }
     }
-    while !fits(&message) && message.text.len() > 100 {
+    while !fits(preset, &message) && message.text.len() > 100 {
         message.text = format!("{}…", cut(&message.text, message.text.len() * 9 / 10));
     }
     message
+}
+
+fn fits(preset: Option<Preset>, message: &Message) -> bool {
+    let sent = match preset {
+        Some(Preset::Teams) => teams(message).to_string(),
+        _ => escape::text(preset, &whole(message)),
+    };
+    sent.len() <= PresetProperties::of(preset).bytes_max
 }
 
 fn whole(Message { title, text, url, .. }: &Message) -> String {
@@ -118,17 +123,20 @@ fn cut(text: &str, bytes_max: usize) -> &str {
 }
 
 fn teams(message: &Message) -> Value {
-    // Unlike a text block, a text run is not read as Markdown.
-    let line = |text: &str, weight: &str| json!({"type": "RichTextBlock", "inlines": [{"type": "TextRun", "text": text, "weight": weight}]});
-    let lines = [line(&message.title, "Bolder")]
+    let lines = [teams_line(&message.title, "Bolder")]
         .into_iter()
-        .chain(message.text.lines().map(|text| line(text, "Default")));
+        .chain(message.text.lines().map(|text| teams_line(text, "Default")));
     let actions = message
         .url
         .iter()
         .map(|url| json!({"type": "Action.OpenUrl", "title": "Open in rscaler", "url": url}));
     let card = json!({"type": "AdaptiveCard", "version": "1.4", "body": Vec::from_iter(lines), "actions": Vec::from_iter(actions)});
     json!({"type": "message", "attachments": [{"contentType": "application/vnd.microsoft.card.adaptive", "content": card}]})
+}
+
+/// A line of a Teams card. It is a text run, because a text block would be read as Markdown.
+fn teams_line(text: &str, weight: &str) -> Value {
+    json!({"type": "RichTextBlock", "inlines": [{"type": "TextRun", "text": text, "weight": weight}]})
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use jiff::fmt::rfc2822::DateTimeParser;
-use reqwest::header::{DATE, HeaderMap, RETRY_AFTER};
+use reqwest::header::{DATE, HeaderMap, HeaderName, RETRY_AFTER};
 use reqwest::{Client, Method, RequestBuilder, Response, StatusCode, Url, redirect};
 use rscaler_handle::Handle;
 use rscaler_model::{PresetProperties, TokenUse, UrlForm, Value, WebhookAction};
@@ -179,20 +179,26 @@ fn refusal(
 
 /// The pause that `Retry-After` asks for, or Telegram in its body.
 fn asked_pause(headers: &HeaderMap, body: &str, now: Timestamp) -> Option<Duration> {
-    let header = |name| headers.get(name).and_then(|value| value.to_str().ok()).map(str::trim);
-    let date = |text: &str| DateTimeParser::new().parse_timestamp(text).ok();
-    let of_header = header(RETRY_AFTER).and_then(|text| match text.parse::<f64>() {
+    let of_header = header_text(headers, RETRY_AFTER).and_then(|text| match text.parse::<f64>() {
         Ok(seconds) => Duration::try_from_secs_f64(seconds).ok(),
         Err(_) => {
-            // The date is one of the receiver's clock.
-            let now = header(DATE).and_then(date).unwrap_or(now);
-            Some(Duration::try_from(date(text)?.duration_since(now)).unwrap_or_default())
+            // The date comes from the receiver's clock, so it is compared with the `Date` of the answer.
+            let now = header_text(headers, DATE).and_then(parse_date).unwrap_or(now);
+            Some(Duration::try_from(parse_date(text)?.duration_since(now)).unwrap_or_default())
         }
     });
     of_header.or_else(|| {
         let body: serde_json::Value = serde_json::from_str(body).ok()?;
         body["parameters"]["retry_after"].as_u64().map(Duration::from_secs)
     })
+}
+
+fn header_text(headers: &HeaderMap, name: HeaderName) -> Option<&str> {
+    headers.get(name).and_then(|value| value.to_str().ok()).map(str::trim)
+}
+
+fn parse_date(text: &str) -> Option<Timestamp> {
+    DateTimeParser::new().parse_timestamp(text).ok()
 }
 
 async fn beginning(mut response: Response, bytes_max: usize) -> String {

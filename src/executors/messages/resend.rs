@@ -1,6 +1,7 @@
 //! Sends alerts to Alertmanagers again while they last, and the heartbeat. The state says which peer does that for an action. The log learns
 //! of each failure, which passes the job to another peer, and of the first success after it.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
@@ -45,10 +46,7 @@ pub fn run(handle: Handle, stop: CancellationToken) -> BoxFuture<'static, ()> {
 /// Calls the webhook of the setting `heartbeat` while that is this peer's job, and a majority agrees.
 async fn beat(handle: &Handle) {
     loop {
-        let ours = || handle.read(|state| state.heartbeat_of(handle.local()));
-        let Some((name, action)) =
-            (if ours().is_some() && handle.linearize().await.is_ok() { ours() } else { None })
-        else {
+        let Some((name, action)) = confirmed_heartbeat(handle).await else {
             sleep(Duration::from_secs(2)).await;
             continue;
         };
@@ -60,6 +58,13 @@ async fn beat(handle: &Handle) {
         report(handle, name, failure.map(|why| output.cleaned(&why))).await;
         sleep_until(began + pause).await;
     }
+}
+
+/// The heartbeat action, if this peer must call it. The state is read again after a majority has confirmed that it is current.
+async fn confirmed_heartbeat(handle: &Handle) -> Option<(Name, Arc<Action>)> {
+    handle.read(|state| state.heartbeat_of(handle.local()))?;
+    handle.linearize().await.ok()?;
+    handle.read(|state| state.heartbeat_of(handle.local()))
 }
 
 async fn send_heartbeat(handle: &Handle, action: &Action, output: &OutputSink) -> Result<(), String> {
@@ -117,13 +122,10 @@ async fn send(
 ) -> Result<(), String> {
     let receiver = Receiver::new(handle, webhook, output)?;
     for batch in resending.announcements.chunks(BATCH_ALERTS_MAX) {
-        let again = |state: &State, announcement: &Announcement| {
-            let mut message = Message::again(state, announcement);
-            message.add_series(state, action);
-            message
-        };
-        let mut messages: Vec<Message> =
-            batch.iter().map(|announcement| handle.read(|state| again(state, announcement))).collect();
+        let mut messages: Vec<Message> = batch
+            .iter()
+            .map(|announcement| handle.read(|state| message_to_resend(state, announcement, action)))
+            .collect();
         // Each incident of a trigger would bring all its alerts.
         messages.dedup_by(|later, earlier| later.alert.series.is_some() && later.trigger == earlier.trigger);
         let id = format!("again-{:016x}", rand::random::<u64>());
@@ -131,4 +133,10 @@ async fn send(
         sent.map_err(|_| "the receiver has not answered in time")?.map_err(super::Refusal::into_reason)?;
     }
     Ok(())
+}
+
+fn message_to_resend(state: &State, announcement: &Announcement, action: &Name) -> Message {
+    let mut message = Message::again(state, announcement);
+    message.add_series(state, action);
+    message
 }

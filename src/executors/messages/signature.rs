@@ -16,11 +16,12 @@ const LENIENT: GeneralPurpose = GeneralPurpose::new(
 /// The header `webhook-signature`. It is a list, of which a receiver needs one.
 pub(super) fn header(secret: &str, id: &str, timestamp: i64, body: &str) -> String {
     let signed = format!("{id}.{timestamp}.{body}");
-    let signature = |key: Vec<u8>| {
-        let tag = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, &key), signed.as_bytes());
-        format!("v1,{}", STANDARD.encode(tag))
-    };
-    keys(secret).into_iter().map(signature).collect::<Vec<_>>().join(" ")
+    keys(secret).iter().map(|key| signature(key, &signed)).collect::<Vec<_>>().join(" ")
+}
+
+fn signature(key: &[u8], signed: &str) -> String {
+    let tag = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key), signed.as_bytes());
+    format!("v1,{}", STANDARD.encode(tag))
 }
 
 /// The libraries decode a secret also without its prefix or its padding. But there are receivers that take the text of such a secret

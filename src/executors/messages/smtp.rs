@@ -48,29 +48,36 @@ impl Server {
         to: &[Address],
         content: &[u8],
     ) -> Result<Delivery, Refusal> {
-        let why = |error: &Error| format!("{}: {error}", self.host);
-        let refusal = |error: Error| match error.is_permanent() {
-            true => Refusal::Permanent(why(&error)),
-            false => Refusal::Temporary(why(&error)),
-        };
         let mut delivery = Delivery::default();
         // Some servers hang up at a recipient that they refuse. Each further connection has at least one recipient less.
         let mut connection = loop {
             // Even a 5xx is not about this mail yet, and a wrong password can be corrected.
-            let mut connection = self.connect(from).await.map_err(|error| Refusal::Temporary(why(&error)))?;
+            let mut connection =
+                self.connect(from).await.map_err(|error| Refusal::Temporary(self.reason(&error)))?;
             let known = delivery.refused.len();
             match address(&mut connection, from, to, content, &mut delivery).await {
                 Ok(()) => break connection,
                 Err(_) if delivery.refused.len() > known => {}
-                Err(error) => return Err(refusal(error)),
+                Err(error) => return Err(self.refusal(&error)),
             }
         };
         if !to.iter().all(|to| delivery.has_refused(to)) {
-            delivery.answer = Some(connection.message(content).await.map_err(refusal)?);
+            delivery.answer = Some(connection.message(content).await.map_err(|error| self.refusal(&error))?);
         }
         // The mail is through. A server that is slow to say goodbye must not make it count as unanswered.
         let _ = tokio::time::timeout(std::time::Duration::from_secs(1), connection.abort()).await;
         Ok(delivery)
+    }
+
+    fn reason(&self, error: &Error) -> String {
+        format!("{}: {error}", self.host)
+    }
+
+    fn refusal(&self, error: &Error) -> Refusal {
+        match error.is_permanent() {
+            true => Refusal::Permanent(self.reason(error)),
+            false => Refusal::Temporary(self.reason(error)),
+        }
     }
 
     async fn connect(&self, from: &Address) -> Result<AsyncSmtpConnection, Error> {
@@ -97,14 +104,12 @@ async fn address(
     content: &[u8],
     delivery: &mut Delivery,
 ) -> Result<(), Error> {
-    let is_ascii = |address: &Address| address.user().is_ascii() && address.domain().is_ascii();
-    let offers = |extension| connection.server_info().supports_feature(extension);
-    let takes_utf8 = offers(Extension::SmtpUtfEight);
+    let takes_utf8 = connection.server_info().supports_feature(Extension::SmtpUtfEight);
     let mut parameters = Vec::new();
     if takes_utf8 && !(is_ascii(from) && to.iter().all(is_ascii)) {
         parameters.push(MailParameter::SmtpUtfEight);
     }
-    if offers(Extension::EightBitMime) && !content.is_ascii() {
+    if connection.server_info().supports_feature(Extension::EightBitMime) && !content.is_ascii() {
         parameters.push(MailParameter::Body(MailBodyParameter::EightBitMime));
     }
     connection.command(Mail::new(Some(from.clone()), parameters)).await?;
@@ -140,16 +145,21 @@ async fn address(
     Ok(())
 }
 
+fn is_ascii(address: &Address) -> bool {
+    address.user().is_ascii() && address.domain().is_ascii()
+}
+
 /// The name in `EHLO`. Relays refuse a loopback address and a name without a domain, so a host that has no full name gives the
 /// domain of the sender.
 fn greeting(host: &str, from: &Address) -> ClientId {
-    let is_full = |name: &&str| {
-        name.contains('.')
-            && !name.starts_with("localhost.")
-            && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-".contains(&byte))
-    };
-    let name = [host, from.domain()].into_iter().find(is_full).unwrap_or("rscaler.invalid");
+    let name = [host, from.domain()].into_iter().find(|name| is_full_name(name)).unwrap_or("rscaler.invalid");
     ClientId::Domain(name.to_string())
+}
+
+fn is_full_name(name: &str) -> bool {
+    name.contains('.')
+        && !name.starts_with("localhost.")
+        && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-".contains(&byte))
 }
 
 #[cfg(test)]

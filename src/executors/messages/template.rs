@@ -34,16 +34,22 @@ pub(super) async fn fill_in_apart(
     syntax: Syntax,
     message: &Message,
 ) -> Result<String, String> {
-    let failed = |error: std::io::Error| format!("the process for the template has failed: {error}");
     let mut command = tokio::process::Command::new(rscaler_sandbox::SELF);
     command.arg(COMMAND).env_clear().stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
-    let mut child = command.kill_on_drop(true).spawn().map_err(failed)?;
+    let mut child = command.kill_on_drop(true).spawn().map_err(process_error)?;
     if let Some(mut input) = child.stdin.take() {
-        input.write_all(json!([template, syntax, message]).to_string().as_bytes()).await.map_err(failed)?;
+        input
+            .write_all(json!([template, syntax, message]).to_string().as_bytes())
+            .await
+            .map_err(process_error)?;
     }
-    let output = child.wait_with_output().await.map_err(failed)?;
+    let output = child.wait_with_output().await.map_err(process_error)?;
     serde_json::from_slice(&output.stdout)
         .unwrap_or(Err("the template needs too much memory or time".to_string()))
+}
+
+fn process_error(error: std::io::Error) -> String {
+    format!("the process for the template has failed: {error}")
 }
 
 /// The child process.
@@ -80,22 +86,19 @@ pub(super) fn fill_in(template: &str, syntax: Syntax, message: &impl Serialize) 
             minijinja::escape_formatter(out, state, value)
         }
     });
-    let wrong = |error: minijinja::Error| format!("the template is wrong: {error}");
-    let template = environment.template_from_str(template).map_err(wrong)?;
+    let template = environment.template_from_str(template).map_err(template_error)?;
     let variables = minijinja::Value::from_serialize(message);
     let known: Vec<String> =
         variables.try_iter().into_iter().flatten().map(|name| name.to_string()).collect();
-    let is_known =
-        |name: &String| known.contains(name) || environment.globals().any(|(global, _)| global == name);
-    if let Some(unknown) =
-        template.undeclared_variables(false).into_iter().filter(|name| !is_known(name)).min()
-    {
+    let mut unknown = template.undeclared_variables(false);
+    unknown.retain(|name| !known.contains(name) && !environment.globals().any(|(global, _)| global == name));
+    if let Some(unknown) = unknown.into_iter().min() {
         return Err(format!(
             "the template has an unknown variable `{unknown}`; there are: {}",
             known.join(", ")
         ));
     }
-    let text = template.render(&variables).map_err(wrong)?;
+    let text = template.render(&variables).map_err(template_error)?;
     if text.len() > FILLED_BYTES_MAX {
         return Err("the template makes more than 256 KiB".to_string());
     }
@@ -105,6 +108,10 @@ pub(super) fn fill_in(template: &str, syntax: Syntax, message: &impl Serialize) 
         )),
         _ => Ok(text),
     }
+}
+
+fn template_error(error: minijinja::Error) -> String {
+    format!("the template is wrong: {error}")
 }
 
 #[cfg(test)]

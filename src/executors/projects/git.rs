@@ -40,20 +40,15 @@ pub(super) async fn fetch(
     if !rscaler_sandbox::is_allowed() {
         return Err("this peer can't confine git: see `rscaler doctor`".to_string());
     }
-    let text = |value: Value| {
-        rscaler_inventory::text(handle, &value, |secret| output.hide(secret))
-            .map_err(|error| error.to_string())
-    };
-    let secret = git.secret.clone().map(Value::Secret).map(text).transpose()?;
-    let ca = git.ca.clone().map(Value::File).map(text).transpose()?;
-    let recorded = || handle.read(|state| Some(state.project_history(project)?.known_hosts.clone()));
-    let known_hosts = git.known_hosts.clone().or_else(recorded).unwrap_or_default();
+    let secret = git.secret.clone().map(|name| resolve(handle, &Value::Secret(name), output)).transpose()?;
+    let ca = git.ca.clone().map(|name| resolve(handle, &Value::File(name), output)).transpose()?;
+    let known_hosts =
+        git.known_hosts.clone().or_else(|| recorded_known_hosts(handle, project)).unwrap_or_default();
 
-    let failed = |error: io::Error| format!("a temporary directory can't be written: {error}");
-    let directory = temporary::create().map_err(failed)?;
+    let directory = temporary::create().map_err(directory_error)?;
     let work = directory.path().join("work");
-    std::fs::set_permissions(directory.path(), PermissionsExt::from_mode(0o711)).map_err(failed)?;
-    std::fs::create_dir(&work).map_err(failed)?;
+    std::fs::set_permissions(directory.path(), PermissionsExt::from_mode(0o711)).map_err(directory_error)?;
+    std::fs::create_dir(&work).map_err(directory_error)?;
     let mut download = Download::new("/bin/sh".as_ref(), &work, Vec::new());
     let command = download.command();
     command.args(["-c", SCRIPT, "sh", &git.repository, git.reference.as_deref().unwrap_or_default()]);
@@ -85,14 +80,14 @@ pub(super) async fn fetch(
     }
     if let Some(ca) = ca {
         download.command().env("GIT_SSL_CAINFO", work.join("ca.pem"));
-        download.give("ca.pem", ca.as_bytes()).map_err(failed)?;
+        download.give("ca.pem", ca.as_bytes()).map_err(directory_error)?;
     }
-    download.give("known_hosts", known_hosts.as_bytes()).map_err(failed)?;
+    download.give("known_hosts", known_hosts.as_bytes()).map_err(directory_error)?;
     download.run().await.map_err(explained)?;
 
-    let now_known = read(&work.join("known_hosts")).map_err(failed)?;
+    let now_known = read(&work.join("known_hosts")).map_err(directory_error)?;
     *new_known_hosts = now_known.strip_prefix(&known_hosts).unwrap_or_default().to_string();
-    let line = read(&work.join("commit")).map_err(failed)?;
+    let line = read(&work.join("commit")).map_err(directory_error)?;
     let (hash, subject) = line.trim_end().split_once(' ').unwrap_or((line.trim_end(), ""));
     if stored.is_some_and(|commit| commit.hash == hash) {
         return Ok(None);
@@ -102,6 +97,19 @@ pub(super) async fn fetch(
     let reference = git.reference.clone();
     let commit = Commit { repository, reference, hash: hash.to_string(), subject };
     Ok(Some(Checkout { directory, commit }))
+}
+
+fn recorded_known_hosts(handle: &Handle, project: &Name) -> Option<String> {
+    handle.read(|state| Some(state.project_history(project)?.known_hosts.clone()))
+}
+
+/// Resolves a value. If it is a secret, it is masked in `output` from now on.
+fn resolve(handle: &Handle, value: &Value, output: &OutputSink) -> Result<String, String> {
+    rscaler_inventory::text(handle, value, |secret| output.hide(secret)).map_err(|error| error.to_string())
+}
+
+fn directory_error(error: io::Error) -> String {
+    format!("a temporary directory can't be written: {error}")
 }
 
 /// Variables that make git send `$TOKEN` to the server of the repository, and not to those of submodules.

@@ -168,8 +168,10 @@ impl ProjectExecutor {
             self.handle.linearize().await.map(drop).map_err(|error| error.to_string())
         };
         let reference = git.reference.as_deref().unwrap_or_default();
-        let explained = |why| format!("`{reference}` of project `{project}` can't be fetched: {why}");
-        fetching.await.map_err(explained).inspect_err(|why| *failed = Some((run, why.clone())))
+        let Err(why) = fetching.await else { return Ok(()) };
+        let why = format!("`{reference}` of project `{project}` can't be fetched: {why}");
+        *failed = Some((run, why.clone()));
+        Err(why)
     }
 
     /// Puts the files of a checkout into the log.
@@ -250,26 +252,19 @@ impl ProjectExecutor {
         known_hosts: &mut String,
         work: &Work,
     ) -> Result<Option<String>, String> {
-        let current = || {
-            self.handle.read(|state| {
-                let version = state.current_version(project)?;
-                Some((version.number, version.commit.clone()?))
-            })
-        };
-        let described = |commit: &Commit| format!("commit {} ({})", commit.hash, commit.subject);
-        let before = current();
+        let before = self.current_commit(project);
         let stored = before.as_ref().map(|(_, commit)| commit);
         let Some(checkout) =
             git::fetch(&self.handle, project, git, stored, known_hosts, &work.output).await?
         else {
             return Ok(before.map(|(number, commit)| {
-                format!("project {project} is unchanged, at version {number}: {}", described(&commit))
+                format!("project {project} is unchanged, at version {number}: {}", describe_commit(&commit))
             }));
         };
-        let what = described(&checkout.commit);
+        let what = describe_commit(&checkout.commit);
         let version = self.store_pieces(project, checkout, work).await?;
         self.handle.linearize().await.map_err(|error| error.to_string())?;
-        if current() != before {
+        if self.current_commit(project) != before {
             return Ok(None);
         }
         match self.submit(ProjectChange::AddVersion(version)).await? {
@@ -281,6 +276,14 @@ impl ProjectExecutor {
             })),
             other => Err(format!("an unexpected reply: {other:?}")),
         }
+    }
+
+    /// The number and the commit of the current version of a project.
+    fn current_commit(&self, project: &Name) -> Option<(u64, Commit)> {
+        self.handle.read(|state| {
+            let version = state.current_version(project)?;
+            Some((version.number, version.commit.clone()?))
+        })
     }
 
     fn repository(&self, name: &Name) -> Result<Option<GitSource>, String> {
@@ -300,6 +303,10 @@ impl ProjectExecutor {
         let submitted = self.handle.submit(Actor::Peer(self.handle.local()), Command::Project(change));
         submitted.await.map_err(|error| error.to_string())
     }
+}
+
+fn describe_commit(commit: &Commit) -> String {
+    format!("commit {} ({})", commit.hash, commit.subject)
 }
 
 const FETCHING: Reasons = Reasons {

@@ -154,26 +154,25 @@ fn input(
     project: Option<&[u8]>,
 ) -> anyhow::Result<Vec<u8>> {
     let mut archive = tar::Builder::new(Vec::new());
-    let mut put = |path: String, content: &[u8]| append(&mut archive, &path, content);
     // Neither manifests nor files can be secrets.
     let content = |value: &Value| rscaler_inventory::bytes_in(handle, run, value, |_| ());
     for (path, program) in PROGRAMS {
-        put((*path).to_string(), program.as_bytes())?;
+        append(&mut archive, path, program.as_bytes())?;
     }
     if let Some(project) = project {
-        put("project.tar.gz".to_string(), project)?;
+        append(&mut archive, "project.tar.gz", project)?;
     } else {
         let manifest = if let Value::File(name) = &action.manifest { name.as_str() } else { MANIFEST };
-        put(format!("manifest/{manifest}"), &content(&action.manifest)?)?;
+        append(&mut archive, &format!("manifest/{manifest}"), &content(&action.manifest)?)?;
     }
     for (directory, files) in [("modules", action.modules.iter()), ("hiera", action.hiera.as_slice().iter())]
     {
         for file in files {
-            put(format!("{directory}/{file}"), &content(&Value::File(file.clone()))?)?;
+            append(&mut archive, &format!("{directory}/{file}"), &content(&Value::File(file.clone()))?)?;
         }
     }
     if !action.facts.is_empty() {
-        put("facts.json".to_string(), &serde_json::to_vec(&action.facts)?)?;
+        append(&mut archive, "facts.json", &serde_json::to_vec(&action.facts)?)?;
     }
     Ok(archive.into_inner()?)
 }

@@ -67,14 +67,14 @@ impl Requirements {
             let words: Vec<&str> =
                 line.split_whitespace().take_while(|word| !word.starts_with('#')).collect();
             let line = words.join(" ");
-            let beside = |other: &str| file.with_file_name(other);
             if let Some(other) = option(&line, "-r", "--requirement").filter(|path| !path.contains("://")) {
-                self.add(root, &beside(other), is_constraint)?;
+                self.add(root, &file.with_file_name(other), is_constraint)?;
             } else if let Some(other) =
                 option(&line, "-c", "--constraint").filter(|path| !path.contains("://"))
             {
-                self.add(root, &beside(other), true)?;
-            } else if let Some(links) = option(&line, "-f", "--find-links").map(beside)
+                self.add(root, &file.with_file_name(other), true)?;
+            } else if let Some(links) =
+                option(&line, "-f", "--find-links").map(|links| file.with_file_name(links))
                 && let Ok(inside) = links.strip_prefix(root)
                 && links.exists()
             {
@@ -89,33 +89,41 @@ impl Requirements {
     }
 
     fn add_line(&mut self, line: &str, is_constraint: bool) {
-        let is_in_name = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
-        let (name, rest) = line.split_at(line.find(|c| !is_in_name(c)).unwrap_or(line.len()));
+        let (name, rest) = line.split_at(line.find(|c| !is_name_character(c)).unwrap_or(line.len()));
         let name =
             if rest.starts_with('/') { String::new() } else { name.to_lowercase().replace(['_', '.'], "-") };
-        let first_word = || line.split(' ').next().unwrap_or(line).to_string();
+        let first_word = line.split(' ').next().unwrap_or(line);
         let lines = if is_constraint { &mut self.constraints } else { &mut self.packages };
         // If one package has a hash, pip wants a fixed version and a hash for all.
         if OWN.contains(&name.as_str()) || name == "ansible" && line.contains("--hash") {
-            self.left_out.extend((!is_constraint).then(first_word));
+            if !is_constraint {
+                self.left_out.push(first_word.to_string());
+            }
         } else if name == "ansible" {
             // It brings collections. pip chooses those that fit this peer's Ansible.
-            self.left_out.extend((!is_constraint && !rest.is_empty()).then(first_word));
+            if !is_constraint && !rest.is_empty() {
+                self.left_out.push(first_word.to_string());
+            }
             lines.push(name);
         } else {
-            let is_path = |word: &str| {
-                word.contains("file:")
-                    || !word.contains("://")
-                        && (word.starts_with('.')
-                            || word.contains('/')
-                            || [".whl", ".gz", ".zip"].iter().any(|extension| word.ends_with(extension)))
-            };
             let links = option(line, "-f", "--find-links");
             self.has_paths |=
                 line.split(' ').any(is_path) || links.is_some_and(|place| !place.contains("://"));
             lines.push(line.to_string());
         }
     }
+}
+
+fn is_name_character(c: char) -> bool {
+    c.is_ascii_alphanumeric() || "-_.".contains(c)
+}
+
+fn is_path(word: &str) -> bool {
+    word.contains("file:")
+        || !word.contains("://")
+            && (word.starts_with('.')
+                || word.contains('/')
+                || [".whl", ".gz", ".zip"].iter().any(|extension| word.ends_with(extension)))
 }
 
 /// The text of a file. `pip freeze >requirements.txt` writes UTF-16 in PowerShell, and pip reads that.

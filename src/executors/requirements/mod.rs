@@ -39,17 +39,11 @@ impl Workspace {
                 .find(|path| path.is_file()),
         };
         let Some(file) = file else { return Ok(runtime) };
-        let advice = |why: String| {
-            let why = why.trim_end_matches('.');
-            format!(
-                "{why}. If the script needs other packages or none, say so in the action's `requirements`"
-            )
-        };
         // Paths such as `-e .` begin where a person would start pip, not where the file is.
         let start =
             Path::new(if file.starts_with(self.directory()) { action.directory.as_str() } else { "" });
         let shown = file.strip_prefix(&root).unwrap_or(&file).display().to_string();
-        let wanted = Requirements::read(&root, &file).map_err(advice)?;
+        let wanted = Requirements::read(&root, &file).map_err(with_advice)?;
         if !wanted.left_out.is_empty() {
             output.note(&format!("this peer's own versions are used for: {}", wanted.left_out.join(", ")));
         }
@@ -71,8 +65,8 @@ impl Workspace {
                 command.env("PROJECT", &root).env("START", start);
             }
         });
-        let directory = installed.await.map_err(advice)?;
-        let _ = self.packages.set(InUse::of(&directory).map_err(|error| advice(error.to_string()))?);
+        let directory = installed.await.map_err(with_advice)?;
+        let _ = self.packages.set(InUse::of(&directory).map_err(|error| with_advice(error.to_string()))?);
         let interpreter = python::interpreter(&directory);
         Ok(Runtime { interpreter, read: runtime.read.into_iter().chain([directory]).collect() })
     }
@@ -98,13 +92,19 @@ impl Workspace {
     }
 }
 
+fn with_advice(why: String) -> String {
+    let why = why.trim_end_matches('.');
+    format!("{why}. If the script needs other packages or none, say so in the action's `requirements`")
+}
+
 /// A file in `directory` that lists packages in a format that `pip install -r` does not read.
 fn other_list(directory: &Path) -> Option<&'static str> {
     let lists = [("pyproject.toml", "dependencies"), ("Pipfile", "packages]")];
-    let has_packages = |(name, mark): &(&str, &str)| {
-        std::fs::read_to_string(directory.join(name)).is_ok_and(|text| text.contains(mark))
-    };
-    lists.into_iter().find(has_packages).map(|(name, _)| name)
+    lists.into_iter().find(|(name, mark)| file_contains(&directory.join(name), mark)).map(|(name, _)| name)
+}
+
+fn file_contains(path: &Path, mark: &str) -> bool {
+    std::fs::read_to_string(path).is_ok_and(|text| text.contains(mark))
 }
 
 /// The settings of pip on this machine, and the certificates and directories of packages that they name.

@@ -76,9 +76,6 @@ struct Member<'a> {
 
 impl Fleet {
     pub(super) fn of(state: &State, cluster: &Name) -> Fleet {
-        let all = |kind| -> BTreeMap<Name, Arc<Object>> {
-            state.objects_of(kind).map(|(name, object)| (name.clone(), Arc::clone(object))).collect()
-        };
         let mut gone: BTreeMap<String, Vec<_>> = BTreeMap::new();
         for (name, object, _) in state.deleted_objects(Kind::Node) {
             if let Some(key) = object.meta.labels.get(FollowedInventory::HOST) {
@@ -91,10 +88,10 @@ impl Fleet {
         Fleet {
             cluster: cluster.clone(),
             gone,
-            nodes: all(Kind::Node),
+            nodes: objects_by_name(state, Kind::Node),
             machines: launches.collect(),
-            ssh_profiles: all(Kind::SshProfile),
-            jvm_profiles: all(Kind::JvmProfile),
+            ssh_profiles: objects_by_name(state, Kind::SshProfile),
+            jvm_profiles: objects_by_name(state, Kind::JvmProfile),
             jvms: jvms_of(state, cluster),
             worked_on: state
                 .nodes_of(cluster)
@@ -126,20 +123,28 @@ impl Fleet {
 
     /// The node that a host had here, or at the same address in another cluster.
     fn earlier(&self, key: &str, host: &Listed) -> Option<&(Name, Arc<Object>)> {
-        let is_same = |object: &Object| {
-            let has_address = |node: &Node| node.hostname == host.hostname && node.port == host.port;
-            self.is_in_cluster(object) || object.spec.get().is_some_and(has_address)
-        };
         self.gone
             .get(key)?
             .iter()
-            .rfind(|(_, object)| is_same(object))
+            .rfind(|(_, object)| self.is_earlier_node(object, host))
             .filter(|(name, _)| !self.is_taken(name))
+    }
+
+    fn is_earlier_node(&self, object: &Object, host: &Listed) -> bool {
+        self.is_in_cluster(object)
+            || object
+                .spec
+                .get::<Node>()
+                .is_some_and(|node| node.hostname == host.hostname && node.port == host.port)
     }
 
     fn ssh_profile(&self, name: Option<&Name>) -> Option<&SshProfile> {
         self.ssh_profiles.get(name?)?.spec.get()
     }
+}
+
+fn objects_by_name(state: &State, kind: Kind) -> BTreeMap<Name, Arc<Object>> {
+    state.objects_of(kind).map(|(name, object)| (name.clone(), Arc::clone(object))).collect()
 }
 
 pub(super) fn compare(
@@ -196,11 +201,6 @@ pub(super) fn compare(
         ..FollowReport::default()
     };
     if doubt.is_none() {
-        let deletion = |member: &Member<'_>| Change::Delete {
-            kind: Kind::Node,
-            name: member.name.clone(),
-            expect: Expect::Version(member.object.meta.version),
-        };
         let changes = renamed.values().map(deletion).chain(created).chain(updated);
         let mut others = renames::groups(changes.map(|change| comparison.step(change)).collect());
         others.retain(|group| !fleet.postpones(group));
@@ -220,6 +220,14 @@ pub(super) fn compare(
     report.earlier_sizes = sizes.after_doubt();
     report.ssh_profile.clone_from(&before.ssh_profile);
     Plan { deletions: Vec::new(), others: singly(created), report }
+}
+
+fn deletion(member: &Member<'_>) -> Change {
+    Change::Delete {
+        kind: Kind::Node,
+        name: member.name.clone(),
+        expect: Expect::Version(member.object.meta.version),
+    }
 }
 
 struct Comparison<'a> {
@@ -398,21 +406,17 @@ impl<'a> Comparison<'a> {
     /// Why a listed host gets no node of its own.
     fn obstacle(&self, key: &str, host: &Listed, others: &BTreeMap<Address, Member<'a>>) -> Option<String> {
         let cluster = &self.fleet.cluster;
-        let by_hand = || {
-            let label = FollowedInventory::HOST;
-            format!("it was added by hand; with the label `{label}={HANDED_OVER}`, it follows the inventory")
-        };
         if let Some(other) = others.get(&self.address_of_listed(host)) {
             let of = &other.node.cluster;
             return Some(if of == cluster {
-                by_hand()
+                added_by_hand()
             } else {
                 "it is a host of another cluster".to_string()
             });
         }
-        let namesake = self.fleet.nodes.get(&node_name(key, 1))?;
-        let is_here = namesake.spec.get::<Node>().is_some_and(|node| node.cluster == *cluster);
-        (is_here && !namesake.meta.labels.contains_key(FollowedInventory::HOST)).then(by_hand)
+        let same_name = self.fleet.nodes.get(&node_name(key, 1))?;
+        let is_here = same_name.spec.get::<Node>().is_some_and(|node| node.cluster == *cluster);
+        (is_here && !same_name.meta.labels.contains_key(FollowedInventory::HOST)).then(added_by_hand)
     }
 
     fn take_name(&self, key: &str, taken: &mut BTreeSet<Name>) -> Name {
@@ -530,16 +534,24 @@ impl<'a> Comparison<'a> {
     }
 }
 
+fn added_by_hand() -> String {
+    let label = FollowedInventory::HOST;
+    format!("it was added by hand; with the label `{label}={HANDED_OVER}`, it follows the inventory")
+}
+
 /// A valid name that is close to `wanted`. From 2 on, it ends with the number.
 fn node_name(wanted: &str, number: usize) -> Name {
-    let is_valid = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
-    let valid = lowercase_without_accents(wanted).replace(|c: char| !is_valid(c), "-");
+    let valid = lowercase_without_accents(wanted).replace(|c: char| !is_name_character(c), "-");
     let valid = Some(valid.trim_start_matches(['.', '_', '-']))
         .filter(|trimmed| !trimmed.is_empty())
         .unwrap_or("host");
     let suffix = if number == 1 { String::new() } else { format!("-{number}") };
     let length = valid.len().min(Name::BYTES_MAX - suffix.len());
     Name::new(&format!("{}{suffix}", &valid[..length])).expect("it has only valid characters")
+}
+
+fn is_name_character(c: char) -> bool {
+    c.is_ascii_alphanumeric() || "._-".contains(c)
 }
 
 #[cfg(test)]

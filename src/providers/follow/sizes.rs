@@ -41,9 +41,9 @@ impl Sizes {
         // If much fewer are left, a person has deleted the others.
         earlier.retain(|(_, size)| *size as usize > left && !is_much_less(left, *size as usize));
         let size = u32::try_from(present).unwrap_or(u32::MAX);
-        let covers =
-            |(at, other): &(Elapsed, u32)| *other == size || *other > size && now.since(*at) < SPACING;
-        if left < present && !earlier.iter().any(covers) {
+        let is_covered =
+            earlier.iter().any(|(at, other)| *other == size || *other > size && now.since(*at) < SPACING);
+        if left < present && !is_covered {
             earlier.push((now, size));
         }
         earlier

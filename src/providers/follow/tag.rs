@@ -117,7 +117,6 @@ fn compare(state: &State, cluster: &Name, tag: &FollowedTag, running: &[Ec2Insta
         let hostname = instance.hostname.clone();
         if let Some((name, Object { meta, .. }, node)) = known.remove(instance.instance.as_str()) {
             // It may have another address after it was stopped. Names that people have given stay.
-            let is_address = |text: &str| text.parse::<IpAddr>().is_ok() || is_lent(text);
             let has_moved = node.hostname != hostname && is_address(&node.hostname) && is_address(&hostname);
             let hostname = if has_moved { hostname } else { node.hostname.clone() };
             let more = jvms.iter().filter(|jvm| !node.jvms.contains(jvm));
@@ -169,6 +168,10 @@ fn compare(state: &State, cluster: &Name, tag: &FollowedTag, running: &[Ec2Insta
         });
     }
     compared
+}
+
+fn is_address(text: &str) -> bool {
+    text.parse::<IpAddr>().is_ok() || is_lent(text)
 }
 
 #[cfg(all(test, feature = "aws", feature = "testing"))]

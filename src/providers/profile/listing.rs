@@ -176,24 +176,21 @@ pub(super) fn read(printed: &[u8]) -> Result<Vec<Listed>, String> {
         return Err("`list` has printed nothing: print `[]` if there are no machines".to_string());
     }
     let mut ids = BTreeSet::new();
-    let read = |(entry, number): (Value, usize)| {
+    let mut machines = Vec::new();
+    for (entry, number) in entries(&String::from_utf8_lossy(printed))?.into_iter().zip(1_usize..) {
         let machine = machine(&entry).map_err(|why| format!("entry {number} of `list`: {why}"))?;
-        let is_first = ids.insert(machine.id.clone());
-        is_first
-            .then_some(machine)
-            .ok_or_else(|| format!("entry {number} of `list`: each machine needs an `id` of its own"))
-    };
-    entries(&String::from_utf8_lossy(printed))?.into_iter().zip(1..).map(read).collect()
+        if !ids.insert(machine.id.clone()) {
+            return Err(format!("entry {number} of `list`: each machine needs an `id` of its own"));
+        }
+        machines.push(machine);
+    }
+    Ok(machines)
 }
 
 /// The items of a list, or the objects that follow each other, in JSON or YAML. A tool may print a notice first.
 fn entries(printed: &str) -> Result<Vec<Value>, String> {
     let printed = printed.trim_start_matches('\u{feff}');
-    let is_json = |line: &str| match line.trim().strip_prefix('[') {
-        Some(rest) => rest.trim_start().is_empty() || rest.trim_start().starts_with(['{', ']']),
-        None => line.trim_start().starts_with('{') || line.trim() == "null",
-    };
-    let values = match behind_notice(printed, is_json) {
+    let values = match behind_notice(printed, begins_json) {
         Some(json) => json_values(&json).or_else(|why| yaml_values(&json).map_err(|_| why)),
         None => yaml_values(printed).or_else(|why| {
             behind_notice(printed, |line| line.starts_with('-')).map_or(Err(why), |yaml| yaml_values(&yaml))
@@ -203,16 +200,25 @@ fn entries(printed: &str) -> Result<Vec<Value>, String> {
     Ok(values.map_err(|why| format!("{needed}: {why}"))?.into_iter().flat_map(items).collect())
 }
 
+fn begins_json(line: &str) -> bool {
+    match line.trim().strip_prefix('[') {
+        Some(rest) => rest.trim_start().is_empty() || rest.trim_start().starts_with(['{', ']']),
+        None => line.trim_start().starts_with('{') || line.trim() == "null",
+    }
+}
+
 /// The text from the first line that `is_start`. The lines before it are empty, so that errors have the right line numbers.
 /// `None` if they may be a part of the list, whose machines would then seem to be gone.
 fn behind_notice(printed: &str, is_start: impl Fn(&str) -> bool) -> Option<String> {
     let lines: Vec<&str> = printed.split_inclusive('\n').collect();
     let start = lines.iter().take(TEXT_LINES_MAX + 1).position(|line| is_start(line))?;
-    let has_id = |line: &&str| {
-        let key = line.trim_start_matches([' ', '-', '{']).split_once(':');
-        key.is_some_and(|(key, _)| bare(key).eq_ignore_ascii_case("id"))
-    };
-    (!lines[..start].iter().any(has_id)).then(|| "\n".repeat(start) + &lines[start..].concat())
+    (!lines[..start].iter().any(|line| has_id_key(line)))
+        .then(|| "\n".repeat(start) + &lines[start..].concat())
+}
+
+fn has_id_key(line: &str) -> bool {
+    let key = line.trim_start_matches([' ', '-', '{']).split_once(':');
+    key.is_some_and(|(key, _)| bare(key).eq_ignore_ascii_case("id"))
 }
 
 fn json_values(json: &str) -> Result<Vec<Value>, String> {
@@ -254,27 +260,16 @@ fn machine(entry: &Value) -> Result<Listed, String> {
         .ok_or("it needs an `id` of 1 to 200 bytes")?;
     field(fields, &["token"])
         .ok_or("the field `token` is missing: give `null` for a machine that has none")?;
-    let word = |names: &[&str]| {
-        // Python prints `None` for a missing value, which YAML takes for a text.
-        let is_given = |word: &String| !word.is_empty() && word != "None";
-        Ok::<_, String>(text(fields, names)?.map(|raw| bare(&raw).to_string()).filter(is_given))
-    };
-    let named = |word: &str| {
-        STATES
-            .iter()
-            .find(|(_, words)| words.contains(&word.to_lowercase().as_str()))
-            .map(|(state, _)| *state)
-    };
-    let state_word = word(&["state"])?;
-    let state = state_word.as_deref().and_then(named);
+    let state_word = word(fields, &["state"])?;
+    let state = state_word.as_deref().and_then(state_named);
     let unknown_state = if state.is_none() { state_word } else { None };
-    let port = word(&["port"])?
+    let port = word(fields, &["port"])?
         .map(|port| port.parse().map_err(|_| "`port` must be a number up to 65535"))
         .transpose()?;
-    // Earlier releases passed over other names, so what these hold is no error.
-    let status = word(&["status"]).ok().flatten().and_then(|status| named(&status));
+    // Earlier releases ignored fields with other names, so a wrong value in such a field is not an error.
+    let status = word(fields, &["status"]).ok().flatten().and_then(|status| state_named(&status));
     let state = state.or(status.filter(|status| *status != ListedState::Starting && unknown_state.is_none()));
-    let address = word(&["address"])?.or_else(|| {
+    let address = word(fields, &["address"])?.or_else(|| {
         let other = field(fields, &["ip", "ip_address", "ipv4"])?;
         Some(bare(other.get(0).unwrap_or(other).as_str()?).to_string())
     });
@@ -290,9 +285,9 @@ fn machine(entry: &Value) -> Result<Listed, String> {
     };
     Ok(Listed {
         id,
-        token: word(&["token"])?.unwrap_or_default().to_lowercase(),
+        token: word(fields, &["token"])?.unwrap_or_default().to_lowercase(),
         owner: String::new(),
-        name: word(&["name"]).ok().flatten().and_then(|name| Name::new(&name).ok()),
+        name: word(fields, &["name"]).ok().flatten().and_then(|name| Name::new(&name).ok()),
         state,
         unknown_state,
         address: address.map(|(hostname, _)| hostname.to_string()),
@@ -302,11 +297,25 @@ fn machine(entry: &Value) -> Result<Listed, String> {
     })
 }
 
+/// The bare text of the first of these fields, or `None` if it has no value.
+fn word(fields: &Map<String, Value>, names: &[&str]) -> Result<Option<String>, String> {
+    // Python prints `None` for a missing value, which YAML takes for a text.
+    Ok(text(fields, names)?
+        .map(|raw| bare(&raw).to_string())
+        .filter(|word| !word.is_empty() && word != "None"))
+}
+
+fn state_named(word: &str) -> Option<ListedState> {
+    STATES.iter().find(|(_, words)| words.contains(&word.to_lowercase().as_str())).map(|(state, _)| *state)
+}
+
 /// The field with the first of these names, in any case.
 fn field<'a>(fields: &'a Map<String, Value>, names: &[&str]) -> Option<&'a Value> {
-    let in_any_case =
-        |name: &str| fields.iter().find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value);
-    names.iter().find_map(|name| fields.get(*name).or_else(|| in_any_case(name)))
+    names.iter().find_map(|name| fields.get(*name).or_else(|| field_in_any_case(fields, name)))
+}
+
+fn field_in_any_case<'a>(fields: &'a Map<String, Value>, name: &str) -> Option<&'a Value> {
+    fields.iter().find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value)
 }
 
 fn text(fields: &Map<String, Value>, names: &[&str]) -> Result<Option<String>, String> {

@@ -117,12 +117,6 @@ impl Profile {
     }
 
     async fn create(&self, order: &Order, create: &Value) -> Result<LaunchResult, ProviderError> {
-        let made = |found: &Listed| {
-            let kind = order.choice.instance_type.as_deref().unwrap_or("machine");
-            let details =
-                order.choice.subnet.as_ref().map_or(kind.to_string(), |zone| format!("{kind}, {zone}"));
-            Ok(LaunchResult::Made(Launched { instance: found.instance(), details }))
-        };
         // A list that fails before the first order shows a wrong profile while no machine can be lost yet.
         let before = match self.list().await {
             Err(error) if !order.is_repeated && self.is_unproven() => {
@@ -131,7 +125,7 @@ impl Profile {
             known => known?,
         };
         if let Some(found) = with_token(&before, &order.token) {
-            return made(found);
+            return Ok(made(order, found));
         }
         // Each further order would leave a machine behind. The cluster keeps the reason of its last failure, on all peers.
         let failure = self.runner.handle.read(|state| state.scaling(&order.cluster)?.failure.clone());
@@ -150,7 +144,7 @@ impl Profile {
         for left in (0..LOOKS_AFTER_CREATE).rev() {
             let all = self.list().await?;
             if let Some(found) = with_token(&all, &order.token) {
-                return made(found);
+                return Ok(made(order, found));
             }
             // The order of another peer is stored before its machine appears, and a tag may follow its machine.
             self.runner
@@ -158,11 +152,12 @@ impl Profile {
                 .linearize()
                 .await
                 .map_err(|error| ProviderError::Unknown(error.to_string()))?;
-            let is_new = |machine: &&Listed| before.iter().all(|old| old.id != machine.id);
-            let is_sure =
-                |machine: &&Listed| left == 0 || !machine.token.is_empty() && !is_token(&machine.token);
-            if let Some(stray) = self.strays(&all).into_iter().filter(is_new).find(is_sure) {
-                return Err(ProviderError::Refused(stray_reason(stray)));
+            for stray in self.strays(&all) {
+                let is_new = before.iter().all(|old| old.id != stray.id);
+                let has_foreign_token = !stray.token.is_empty() && !is_token(&stray.token);
+                if is_new && (left == 0 || has_foreign_token) {
+                    return Err(ProviderError::Refused(stray_reason(stray)));
+                }
             }
             tokio::time::sleep(LOOK_PAUSE).await;
         }
@@ -174,10 +169,25 @@ impl Profile {
 
     /// The machines that no known order has made.
     fn strays<'a>(&self, all: &'a [Listed]) -> Vec<&'a Listed> {
-        let is_ordered = |machine: &Listed| {
-            self.runner.handle.read(|state| state.node_of_token(&self.name, &machine.token).is_some())
-        };
-        all.iter().filter(|machine| !machine.is_deleted() && !is_ordered(machine)).collect()
+        all.iter().filter(|machine| !machine.is_deleted() && !self.is_ordered(machine)).collect()
+    }
+
+    fn is_ordered(&self, machine: &Listed) -> bool {
+        self.runner.handle.read(|state| state.node_of_token(&self.name, &machine.token).is_some())
+    }
+
+    /// False only if `list` succeeds, and shows that the machine is gone.
+    async fn may_exist(&self, instance: &str) -> bool {
+        let Ok(all) = self.list().await else { return true };
+        all.iter().any(|machine| machine.instance() == instance && !machine.is_deleted())
+    }
+
+    fn surveyed_state(&self, instance: &str, all: &[Listed]) -> Result<Sight, ProviderError> {
+        match doubt_about(instance, all) {
+            // This is not `Busy`, because the sweep may take that for the failure of a zone.
+            Some(why) => Err(ProviderError::Refused(why)),
+            None => Ok(Sight::of(self.state_of(instance, all))),
+        }
     }
 
     /// Whether no machine shows that the scripts have worked before.
@@ -232,6 +242,12 @@ impl Profile {
             });
         own.collect()
     }
+}
+
+fn made(order: &Order, found: &Listed) -> LaunchResult {
+    let kind = order.choice.instance_type.as_deref().unwrap_or("machine");
+    let details = order.choice.subnet.as_ref().map_or(kind.to_string(), |zone| format!("{kind}, {zone}"));
+    LaunchResult::Made(Launched { instance: found.instance(), details })
 }
 
 fn with_token<'a>(all: &'a [Listed], token: &str) -> Option<&'a Listed> {
@@ -341,11 +357,8 @@ impl Provider for Profile {
         };
         if let Err(failure) = ended {
             // Many tools fail for a machine that is gone already.
-            let is_there = |all: Vec<Listed>| {
-                all.iter().any(|machine| machine.instance() == instance && !machine.is_deleted())
-            };
             match failure.code {
-                Some(_) if !self.list().await.map_or(true, is_there) => {}
+                Some(_) if !self.may_exist(instance).await => {}
                 Some(_) => return Err(ProviderError::Refused(failure.why)),
                 None => return Err(ProviderError::Unknown(failure.why)),
             }
@@ -360,15 +373,12 @@ impl Provider for Profile {
 
     async fn survey(&self, machines: &[Watched]) -> Survey {
         let all = self.list().await;
-        let sight = |machine: &Watched| {
-            let all = all.as_ref().map_err(Clone::clone)?;
-            match doubt_about(&machine.instance, all) {
-                // Not `Busy`, which the sweep may take for the failure of a zone.
-                Some(why) => Err(ProviderError::Refused(why)),
-                None => Ok(Sight::of(self.state_of(&machine.instance, all))),
-            }
-        };
-        let sights = machines.iter().map(|machine| (machine.instance.clone(), sight(machine))).collect();
+        let sights = machines.iter().map(|Watched { instance, .. }| {
+            let observed =
+                all.as_ref().map_err(Clone::clone).and_then(|all| self.surveyed_state(instance, all));
+            (instance.clone(), observed)
+        });
+        let sights = sights.collect();
         Survey { own: all.map(|all| self.own(&all)), sights, replace_unhealthy: None, is_throttled: false }
     }
 

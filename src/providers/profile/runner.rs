@@ -116,9 +116,9 @@ impl Runner {
         if code == 0 {
             return Ok(stdout);
         }
-        let said =
+        let printed =
             secrets.clean_text(&String::from_utf8_lossy(if stderr.is_empty() { &stdout } else { &stderr }));
-        Err(Failure { code: Some(code), ..unknown(Runner::reason(code, &said)) })
+        Err(Failure { code: Some(code), ..unknown(Runner::reason(code, &printed)) })
     }
 
     /// Runs any script.
@@ -140,9 +140,11 @@ impl Runner {
     /// Tells the machines of this profile from those of others, and from those of other control planes. There are several only after
     /// a restore. New machines get the first.
     pub(super) fn owners(&self, profile: &Name) -> Vec<String> {
-        let owner =
-            |id: &String| hex::encode(&digest(&SHA256, format!("{id} {profile}").as_bytes()).as_ref()[..16]);
-        self.handle.read(|state| (self.owner_ids)(state, &self.control_plane)).iter().map(owner).collect()
+        self.handle
+            .read(|state| (self.owner_ids)(state, &self.control_plane))
+            .iter()
+            .map(|id| owner_hash(id, profile))
+            .collect()
     }
 
     async fn on_node(&self, node: &Name, sudo: bool, mut request: Request) -> Ended {
@@ -179,6 +181,10 @@ impl Runner {
             CommandEnd::Cancelled => Err("it was cancelled".to_string()),
         }
     }
+}
+
+fn owner_hash(id: &str, profile: &Name) -> String {
+    hex::encode(&digest(&SHA256, format!("{id} {profile}").as_bytes()).as_ref()[..16])
 }
 
 const TOO_MUCH: &str = "it has printed more than 8 MiB";
