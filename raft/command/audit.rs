@@ -1,4 +1,4 @@
-//! The parts of commands that tell what clients did.
+//! The parts of commands that record the actions of clients for the audit trail.
 
 use std::net::IpAddr;
 
@@ -64,13 +64,13 @@ impl Refusals {
 #[stored(variants = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Activity {
-    /// It answers the question of a task. The answer is not stored.
+    /// A client answers the question of a task. The answer is not stored.
     Answer(TaskId),
-    /// It downloads a backup.
+    /// A client downloads a backup.
     Backup,
-    /// It makes this peer the leader.
+    /// A client transfers the leadership to this peer.
     LeaderTransfer(PeerId),
-    /// It has a counter read once, which need not be stored.
+    /// A client requests one trial reading of a counter. The counter need not be stored.
     #[since(level::LABELS, fields = 2)]
     CounterTrial {
         /// The name of the counter.

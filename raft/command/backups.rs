@@ -43,7 +43,7 @@ pub enum BackupChange {
     /// A person has shown the recovery key with this public half. Refused if backups are made for another one.
     #[since(level::RECOVERY_KEY)]
     RecoveryKeySaved([u8; 32]),
-    /// Gives the backup that has begun its expiry, before it is written. Refused unless `maker` has begun it.
+    /// Sets the expiry of the backup in progress, before it is written. Refused unless `maker` has begun that backup.
     #[since(level::BACKUP_EXPIRY, fields = 3)]
     Retain {
         /// The plan of the backup.
@@ -70,7 +70,7 @@ impl BackupRetention {
     pub const ENTRIES_MAX: usize = 2000;
 }
 
-/// A backup that is in its place.
+/// A backup that was written to its destination.
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct StoredBackup {

@@ -24,17 +24,17 @@ pub enum ClusterChange {
     Remove(Name, String),
     /// Lets a machine serve again whose removal still waits for a balancer.
     CancelRemoval(Name),
-    /// Counts the time for which a machine is unreachable from now on.
+    /// Restarts the timer that measures how long a machine has been unreachable.
     RestartUnreachable(Name),
     /// Ends the cluster's renewal.
     EndRenewal,
     /// Lets a restored cluster go on without an answer of its provider.
     ConfirmHosts,
-    /// Lets the cluster want the incomplete release with this number.
+    /// Accepts the incomplete release with this number as a release that the cluster's hosts should have.
     AcceptRelease(u64),
     /// Begins a run that gives a host the wanted release with this number.
     Install(Name, u64),
-    /// Answers the failure of such a run.
+    /// Handles the failure of a run that `Install` has begun.
     FailInstall {
         /// The host that has not got its release.
         host: Name,

@@ -316,7 +316,8 @@ pub enum Command {
     },
     /// Starts the runs of schedules whose times have come. Only the leader proposes it. Times that were applied before are ignored.
     RunSchedules(Vec<DueTimes>),
-    /// Says that somebody takes care of what a trigger has reported. It then sends no reminders until something else fires.
+    /// Records that a person is handling what a trigger has reported. The trigger then sends no reminders until something else
+    /// fires.
     Acknowledge {
         /// A trigger that has sent a message, and still fires.
         trigger: Name,
@@ -330,7 +331,8 @@ pub enum Command {
     /// Like [`Command::Samples`] and [`Command::Checks`] for each of many nodes. The samples of a node that another peer collects by
     /// now count as dropped.
     ///
-    /// Logs have it with the first level, although the first versions don't know it. So it is only proposed packed.
+    /// This variant has the first feature level, but the earliest versions of that level can't decode it. So it is only proposed
+    /// in packed form.
     Collected(Collected),
     /// [`Command::Samples`] or [`Command::Collected`], compressed.
     #[since(level::COMPACT)]
@@ -361,13 +363,15 @@ pub enum Command {
         /// The limit for which the time was computed. The command is refused if there is another one by now.
         keep_bytes: u64,
     },
-    /// Turns on what this feature level changes about older commands. The leader proposes it once all peers know the level.
+    /// Activates the changes that this feature level makes to the behavior of older commands. The leader proposes it once all
+    /// peers support the level.
     #[since(*_0)]
     UseLevel(u16),
     /// Changes the files of a project, or which of them a run uses.
     #[since(level::PROJECTS)]
     Project(ProjectChange),
-    /// Sending alerts to an Alertmanager again has begun to fail, or works again. Other results are not in the log.
+    /// Reports that re-sending alerts to an Alertmanager has begun to fail, or works again. Other results are not written to the
+    /// log.
     #[since(level::DELIVERIES, fields = 2)]
     Resent {
         /// The action that sends them.
@@ -416,13 +420,13 @@ pub enum Command {
     /// Records what happens to backups.
     #[since(level::BACKUPS)]
     Backup(BackupChange),
-    /// Lets a control plane work that was restored paused.
+    /// Resumes a control plane that was restored in the paused state.
     #[since(level::BACKUPS)]
     Resume,
-    /// Reports the news of rules. Each evaluation is accepted or ignored by itself.
+    /// Reports the changes in the results of rules. Each evaluation is accepted or ignored by itself.
     #[since(level::ALERTS)]
     Evaluated(Vec<Evaluation>),
-    /// Says when a window that recurs is open now, or next. Only the leader proposes it.
+    /// Sets the current or next opening period of a recurring maintenance window. Only the leader proposes it.
     #[since(level::ALERTS, fields = 4)]
     PlanWindow {
         /// The name of the window.
@@ -443,15 +447,15 @@ pub enum Command {
     /// Replaces the machine of this node by a new one.
     #[since(level::SCALING)]
     ReplaceNode(Name),
-    /// Says that a person takes care of these incidents.
+    /// Records that a person is handling these incidents.
     #[since(level::INCIDENTS, fields = 2)]
     AcknowledgeIncidents {
-        /// Those that are over are left out.
+        /// The ids of the incidents. Incidents that have ended are skipped.
         ids: Vec<u64>,
         /// What others should know.
         note: String,
     },
-    /// Ends an incident and its alerts without evidence.
+    /// Closes an incident and ends its alerts, although no data shows a recovery.
     #[since(level::INCIDENTS, fields = 2)]
     CloseIncident {
         /// Its number.
@@ -502,18 +506,19 @@ pub enum Command {
         /// What was found.
         report: Box<rscaler_model::FollowReport>,
     },
-    /// As [`Command::Configure`], but objects that come back get what belonged to them, if that is still kept.
+    /// Like [`Command::Configure`], but a restored object also gets back the data that belonged to it, if that data is still
+    /// kept.
     #[since(level::BELONGINGS, fields = 2)]
     Undo {
         /// The changes that reverse earlier ones.
         changes: Vec<Change>,
-        /// For each change that puts an earlier version, the [`rscaler_model::Meta::uid`] of that.
+        /// For each change that restores an earlier version of an object, the [`rscaler_model::Meta::uid`] of that object.
         uids: Vec<Option<u64>>,
     },
     /// Lets a restored control plane take back the machines of the one that was backed up.
     #[since(level::BELONGINGS, fields = 1)]
     ReclaimMachines {
-        /// Gives them up for good instead.
+        /// If true, the control plane gives up these machines permanently instead of taking them back.
         forget: bool,
     },
     /// Gives a peer another name.
@@ -521,7 +526,7 @@ pub enum Command {
     RenamePeer {
         /// The number of the peer.
         peer: PeerId,
-        /// No other peer may have it.
+        /// The new name, which no other peer may have.
         name: Name,
     },
     /// The leader has written all events up to this one to the log of its process.
@@ -596,7 +601,8 @@ impl Command {
         self.feature_level()
     }
 
-    /// Whether it is taken although the disks are nearly full: it frees space, or an operator needs it to do that.
+    /// Whether the command is accepted even if the disks are nearly full. That is so if it frees space, or if an operator needs
+    /// it in order to free space.
     pub fn may_use_reserve(&self) -> bool {
         match self {
             Command::Configure(changes) => changes.iter().all(|change| match change {

@@ -150,7 +150,7 @@ impl Rejection {
     /// The longest text in a refusal, in bytes.
     const TEXT_BYTES_MAX: usize = 2 << 10;
 
-    /// Cuts the refusal to the limits above, since it is sent and remembered. Its texts may quote large values.
+    /// Truncates the refusal to the limits above, because it is sent to the client and stored. Its texts may quote large values.
     pub fn bounded(mut self) -> Rejection {
         self.fields.truncate(Self::FIELDS_MAX);
         let texts = self.fields.iter_mut().flat_map(|field| [&mut field.pointer, &mut field.detail]);

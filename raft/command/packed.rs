@@ -9,14 +9,14 @@ use super::{Collected, Command, SampleBatch};
 use rscaler_model::{Leveled, stored};
 use rscaler_series::encoding::rows;
 
-/// The fastest level. Higher ones gain little on numbers.
+/// The fastest zstd compression level. Higher levels gain little on numbers.
 const LEVEL: i32 = 1;
 /// The largest size after decompression. Larger commands stay as they are.
 const UNPACKED_BYTES_MAX: usize = 1 << 20;
-/// Fewer samples than this get no smaller.
+/// A batch with fewer samples than this is not packed, because compression would not make it smaller.
 const ITEMS_MIN: usize = 16;
 
-/// Readings, together with their compressed form. Only that is encoded.
+/// Readings, together with their compressed form. Only the compressed form is serialized.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Packed {
     readings: Readings,
@@ -55,13 +55,15 @@ impl Command {
     pub fn is_worth_packing(&self) -> bool {
         match self {
             Command::Samples(batch) => batch.rows.len() >= ITEMS_MIN,
-            // However small it is. Some versions of the first level can't read it, and only its packed form keeps them from joining.
+            // Always pack this command, even if it is small. Some versions of the first feature level can't decode it, and only
+            // the packed form keeps those versions from joining.
             Command::Collected(_) => true,
             _ => false,
         }
     }
 
-    /// A command with the same effect that takes less room, or else this one.
+    /// Returns the compressed form of this command, which has the same effect. Returns the command unchanged if it can't be
+    /// packed.
     pub fn packed(self) -> Command {
         let readings = match self {
             Command::Samples(batch) => Readings::Samples(batch),

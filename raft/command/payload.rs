@@ -55,7 +55,7 @@ impl Payload {
             known: FEATURE_LEVEL,
         };
         match rscaler_codec::decode_plain::<(u16, Proposal)>(body) {
-            // It can be read, but not what it turns on.
+            // This version can decode the command, but does not support the feature level that it activates.
             Ok((_, Proposal { command: Command::UseLevel(level), .. })) if level > FEATURE_LEVEL => {
                 Err(too_new(level))
             }

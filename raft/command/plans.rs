@@ -109,7 +109,7 @@ pub enum Operation {
     Balancers(BalancerChanges),
     /// Makes these changes of a cluster together, in their order.
     ChangeCluster(Name, Vec<ClusterChange>),
-    /// Brings a receiver closer to what is true.
+    /// Withdraws, retries or sends a message, so that the receiver learns the current state.
     Delivery(DeliveryChange),
 }
 
@@ -125,7 +125,7 @@ pub enum DeliveryChange {
     Send(ThreadId),
 }
 
-/// The messages of a trigger to a receiver, of which each replaces the earlier ones.
+/// Identifies a thread: a sequence of messages from one trigger to one receiver, in which each message replaces the earlier ones.
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub struct ThreadId {
@@ -152,7 +152,8 @@ impl PeerReport {
     pub const BYTES_MAX: usize = 512 << 10;
 }
 
-/// A failed check of a peer's machine. It has texts and no enum, so that a leader can pass on the checks of a later version.
+/// A failed check of a peer's machine. It uses strings instead of an enum, so that a leader can pass on checks that a later
+/// version has added.
 #[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct MachineFault {

@@ -38,13 +38,13 @@ pub enum SampleSource {
     },
     /// A client that pushes samples, or a peer that reads a counter for a whole cluster.
     Push,
-    /// An agent that sends what it has held back, in any order.
+    /// An agent that sends the samples that it has buffered, in any order.
     #[since(level::LIVE_SERIES)]
     Backlog,
 }
 
-/// The value of a row for a series without labels that could not be read. It ends the series like a stale marker, but what was not
-/// measured has not recovered, so triggers are not told.
+/// The sample value that marks a series without labels as unreadable. It ends the series like a stale marker. Triggers are not
+/// notified, because a failed reading is not a recovery.
 pub const UNMEASURED: f64 = f64::from_bits(0x7ff0_0000_0000_0003);
 
 /// Results of one node's readings since the last batch.
@@ -76,7 +76,8 @@ pub struct CheckReport {
     pub output: Option<CheckOutput>,
 }
 
-/// What a peer has read on many nodes. An entry for each node would cost far more than its samples do.
+/// The readings that a peer has taken on many hosts. They share one log entry, because an entry for each host would cost far more
+/// than its samples do.
 #[stored(fields = 2)]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub struct Collected {

@@ -40,7 +40,7 @@ pub enum Progress {
     Leaves(TaskFile),
     /// The attempt has ended.
     Finished(Ending),
-    /// The machine of the task's node has come further.
+    /// The task reports progress on the machine of its host.
     Machine(MachineReport),
     /// The task has come this far. The next attempt continues there.
     #[since(level::FACTS)]
@@ -80,7 +80,7 @@ pub enum EndingResult {
     Unknown,
     /// The executor did not start it, and another peer may take it. Does not count as a try for [`rscaler_model::Retry`].
     HandedBack,
-    /// The receiver of a message will never take it. It has failed, and is not tried again.
+    /// The receiver has permanently rejected the message. The task has failed, and is not tried again.
     #[since(level::DELIVERIES)]
     Refused,
     /// The receiver of a message asks for a pause. For some hours, this does not count as a try for [`rscaler_model::Retry`].

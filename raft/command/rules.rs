@@ -5,7 +5,7 @@ use std::sync::Arc;
 use rscaler_model::{Alert, Kind, Name, Timestamp, stored};
 use serde::{Deserialize, Serialize};
 
-/// What is new in the results of a rule. An evaluation with much news comes in several of these.
+/// The changes in the results of a rule. An evaluation with many changes is split into several of these.
 #[stored(fields = 6)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Evaluation {
@@ -29,7 +29,8 @@ impl Evaluation {
     /// A command gets no more alerts once they have this many bytes.
     const BYTES_MAX: usize = 256 << 10;
 
-    /// The parts that fit into a command each. Alerts begin before others end, so that a node that has both does not recover in between.
+    /// Splits the evaluation into parts that each fit into one command. Present alerts come before absent ones, so that a host
+    /// that has both does not recover in between.
     pub fn into_parts(mut self) -> Vec<Evaluation> {
         let present = std::mem::take(&mut self.present).into_iter().map(|(id, alert)| (id, Some(alert)));
         let absent = std::mem::take(&mut self.absent).into_iter().map(|id| (id, None));
@@ -58,7 +59,7 @@ impl Evaluation {
 pub enum RuleHealth {
     /// It has results, or it has none although there are series to look at.
     Ok,
-    /// It has no result, and none of its selectors finds a series. This is the first of them.
+    /// The rule has no result, and none of its selectors matches a series. The string is the first selector.
     Unmatched(String),
     /// It has failed for this reason. Its alerts stay as they are.
     Failed(String),

@@ -63,7 +63,8 @@ pub struct StartJob {
 #[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Delivery {
-    /// What it tells of, such as a push or each of several alerts. A request that tells of nothing new is a repetition.
+    /// The ids of the events that the request reports, such as a push or each of several alerts. A request without a new id is a
+    /// duplicate.
     pub ids: Vec<u128>,
     /// For how long these are remembered.
     pub kept_for: Duration,

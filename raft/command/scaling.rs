@@ -72,7 +72,7 @@ pub enum MachineState {
     /// The provider is going to retire it.
     #[since(SCALING)]
     Retiring,
-    /// The provider can't be asked about it. Without a reason: it can be asked again.
+    /// The provider can't be queried about the machine. A report with an empty reason means that queries work again.
     #[since(SCALING)]
     Unseen,
 }
@@ -107,18 +107,19 @@ impl PolicyReadings {
     }
 }
 
-/// How far the load balancers of a machine's provider have followed its service.
+/// The state of a machine's registration with the load balancers of its provider.
 #[stored(variants = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub enum Attachment {
-    /// They send it requests.
+    /// The load balancers send requests to the machine.
     #[default]
     Attached,
-    /// A change may have been made in part. With the reason, if it has failed.
+    /// A change of the registration may be only partly done. The string is the reason, if the change has failed.
     Changing(Option<String>),
-    /// They send it none.
+    /// The load balancers send no requests to the machine.
     Detached,
-    /// AWS keeps requests from it, and rscaler leaves it at that. With the reason, if a person has to act.
+    /// AWS sends no requests to the machine, and rscaler does not try to change that. The string is the reason, if a person has
+    /// to act.
     #[since(PLANS)]
     Withheld(Option<String>),
 }

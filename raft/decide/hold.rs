@@ -53,7 +53,7 @@ pub fn paused_since(alert: &Alert, interval: Duration) -> Option<Timestamp> {
     alert.unmeasured_since.map(|measured| measured + interval).or(alert.passing_since)
 }
 
-/// The phase in which a pause that ends at `at` does not count towards `for`.
+/// Returns `phase`, adjusted so that a pause that ends at `at` does not count towards `for`.
 pub fn resume(phase: Phase, paused_since: Option<Timestamp>, at: Timestamp) -> Phase {
     match (phase, paused_since) {
         (Phase::Pending { since, gaps }, Some(paused)) => {

@@ -17,5 +17,5 @@ pub mod spread;
 pub mod threshold;
 pub mod watch;
 
-// A path for other programs.
+// This re-export lets other programs import the module as `clock` from this crate.
 pub use rscaler_model::wall_clock as clock;

@@ -16,7 +16,7 @@ pub struct Cluster {
     pub name: Name,
     pub now: Timestamp,
     pub elapsed: Elapsed,
-    /// For the premise of the plan.
+    /// The plan carries this fingerprint as a premise, so that `apply` skips it if the cluster has changed since.
     pub fingerprint: [u8; 32],
     /// Sorted by name. A machine that has no host yet is among them.
     pub hosts: Vec<Host>,
@@ -48,7 +48,7 @@ pub enum Evidence {
 
 #[derive(Clone, Debug)]
 pub struct HealthCheck {
-    /// Whether the cluster has the expression, and not its policy.
+    /// Whether the health check's expression is defined in the cluster itself, and not in its scaling policy.
     pub is_own: bool,
     /// Whether the check takes hosts out of service. In a dry run it does not.
     pub is_enforced: bool,
@@ -134,7 +134,7 @@ pub struct Readings {
     /// Whether the host is among the results of `unhealthy`.
     pub is_named: bool,
     pub sign: Option<Sign>,
-    /// Whether the last login has had no answer.
+    /// Whether the host did not answer the last login attempt.
     pub is_silent: bool,
     /// Whether the last reading of the host's exporters, sites and JVMs has succeeded. Filled only for a silent host.
     pub application_answers: bool,

@@ -7,7 +7,8 @@ use std::sync::Arc;
 use rscaler_model::balancers::{BalancerHost, BalancerRecord, Members};
 use rscaler_model::{Action, Name, Step, Timestamp};
 
-/// The most hosts of a cluster's balancers that are watched, and told, one by one. Each needs its own copy of the list.
+/// The maximum number of a cluster's balancer hosts that are tracked and updated individually. Each needs its own copy of the
+/// member list.
 pub const HOSTS_MAX: usize = 32;
 
 #[derive(Clone, Debug, Default)]
@@ -58,7 +59,7 @@ pub struct ServerReading {
     pub servers: BTreeSet<String>,
 }
 
-/// The state of the single run with which an earlier release told all balancers.
+/// The state of the single run with which an earlier version of rscaler updated all balancers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Handover {
     Running,

@@ -19,7 +19,7 @@ pub struct Receiver {
     pub has_own_retry: bool,
     /// `None` if it has accepted the last attempt.
     pub outage: Option<Outage>,
-    /// Whether a pause that it has asked for still lasts.
+    /// Whether the receiver has asked for a pause, and that pause is not over yet.
     pub is_busy: bool,
     /// The open runs of each trigger or other source, oldest first. Only the first of a queue is tried.
     pub queues: Vec<Vec<QueuedMessage>>,
@@ -51,7 +51,7 @@ pub struct QueuedMessage {
     pub is_replaced: bool,
     /// If it is muted, acknowledged or explained by another alert: that reason, in words.
     pub objection: Option<String>,
-    /// A run keeps the action that it began with.
+    /// Whether the action was edited after the run began. A run keeps the action that it began with.
     pub is_action_edited: bool,
     /// Whether no peer has the `peer_labels` of that action, while one has those of the present action.
     pub is_stranded: bool,

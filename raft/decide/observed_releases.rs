@@ -29,12 +29,12 @@ pub struct RekeyedHost {
     pub has_other_member: bool,
 }
 
-/// The readings that start anew with a machine.
+/// The readings that are reset when a host is replaced by a new machine.
 #[derive(Clone, Copy, Debug)]
 pub struct Uptime {
     /// By the host's clock.
     pub boot_time_seconds: u64,
-    /// Of its busiest network device. A new container has the boot time of the old one, but new devices.
+    /// The bytes sent by the host's busiest network device. A new container has the boot time of the old one, but new devices.
     pub sent_bytes: u64,
 }
 
@@ -71,7 +71,7 @@ pub struct LaggingHost {
     pub must_leave_first: bool,
     /// Whether the set-up of a new machine waits for nothing but its releases.
     pub is_ready_for_service: bool,
-    /// A failure that no plan has answered yet.
+    /// A failed installation that no plan has handled yet.
     pub failure: Option<FailedInstall>,
     /// The end of its pause.
     pub not_before: Elapsed,

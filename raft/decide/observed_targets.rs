@@ -33,7 +33,7 @@ impl Host {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Want {
     Serving,
-    /// A person has ordered it out, so it leaves even if no other host serves.
+    /// A person has cordoned the host, so it is taken out even if no other host serves.
     Cordoned,
     /// It is out for a job or a release.
     Drained,
@@ -66,10 +66,10 @@ impl Membership {
 /// Which document names a load balancer.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Source {
-    /// rscaler corrects what others change.
+    /// The cluster names the load balancer. rscaler corrects changes that others make to the registration.
     Cluster,
-    /// rscaler registers only a machine that is new, or that it has taken out itself.
+    /// The profile names the load balancer. rscaler registers only a machine that is new, or that it has taken out itself.
     Profile,
-    /// None does any more, so people may empty or delete the load balancer.
+    /// No document names the load balancer any more, so people may empty or delete it.
     Former,
 }

@@ -35,10 +35,10 @@ pub struct WouldHaveFired {
 /// A stored series: its key, its counter's interval, its samples in the order of their time.
 pub type Stored<S> = (SeriesKey, Duration, S);
 
-/// The time for which a node was in the cluster.
+/// A period during which a host was in the cluster.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Stay {
-    /// Nodes of the same name have one stay each.
+    /// The name of the host. If several hosts have had this name, each has its own `Stay`.
     pub node: Name,
     /// The node in the keys of its series: its name, or its [`rscaler_model::FormerNode::place`].
     pub place: String,
@@ -185,8 +185,8 @@ impl<'a> Fleet<'a> {
         *earliest = first.min(*earliest);
     }
 
-    /// Lets the next node of this name come when it has joined. Pushed samples may be older than their node; then it comes
-    /// with the first of them.
+    /// Schedules the next host of this name to be added at the time when it joined. Pushed samples may be older than their host;
+    /// it is then added at the time of its first sample.
     fn expect(&mut self, node: &'a Name) {
         let Some(stay) = self.coming.get_mut(node).and_then(VecDeque::pop_front) else { return };
         let first = self.first.get(stay.place.as_str());
@@ -220,7 +220,7 @@ impl<'a> Fleet<'a> {
     }
 }
 
-/// A value with an order, as a heap needs it. The order has no meaning.
+/// Wraps a float so that it implements `Ord`, which the heap requires. The order has no meaning.
 #[derive(Clone, Copy)]
 struct Bits(f64);
 

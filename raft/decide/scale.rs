@@ -30,21 +30,23 @@ struct Tolerance {
     grow_above: f64,
     /// It then wants as many as bring the load down to this.
     grow_to: f64,
-    /// It is content with fewer nodes if their load would be at most this.
+    /// The target accepts fewer hosts if their load would be at most this.
     shrink_to: f64,
 }
 
-/// For a load that is smoothed, and has room for its noise. A trace of noise must not cost a further node.
+/// The tolerance for a smoothed load, which already includes a margin for noise. It is slightly above 1, so that very little
+/// noise does not add a host.
 const NARROW: Tolerance = Tolerance { grow_above: 1.02, grow_to: 1.005, shrink_to: 1.005 };
-/// For a single value.
+/// The tolerance for a single reading that is not smoothed.
 const WIDE: Tolerance = Tolerance { grow_above: 1.12, grow_to: 1.0, shrink_to: 1.05 };
-/// A step waits for the nodes that it has ordered for this long besides their `warm_up`.
+/// A step rule waits this long, in addition to `warm_up`, for the hosts that it has ordered.
 const BOOT_MAX: Duration = Duration::from_secs(300);
 /// A target may add this many nodes at once, even if that more than doubles the cluster.
 const GROWTH_MIN: u32 = 4;
-/// From this use of the CPU, in percent, the load may be any higher one.
+/// At or above this CPU usage, in percent, the CPU is saturated: the real load may be much higher than the reading.
 const SATURATED: f64 = 97.0;
-/// It is then taken to be so many times as high. Too many nodes cost a few minutes, and too few a further boot.
+/// The load of a saturated CPU is multiplied by this factor. Too many hosts cost only a few minutes of running time, while too
+/// few mean waiting for another boot.
 const SATURATED_FACTOR: f64 = 2.0;
 
 /// What a decision is based on.
@@ -60,7 +62,7 @@ pub struct Situation<'a> {
     pub serving: u32,
     /// Whether the readings are unsettled, because new nodes take load and still warm up.
     pub is_changing: bool,
-    /// How many nodes may be removed, or not be added after all.
+    /// How many hosts may be removed, including ordered hosts whose launch may be cancelled.
     pub removable: u32,
     /// What each rule measures; `None` for a schedule, and if too few nodes have data.
     pub readings: Vec<Option<f64>>,
@@ -128,7 +130,8 @@ pub fn bounds(policy: &ScalingPolicy, row: &Scaling) -> (u32, u32) {
     (row.min.unwrap_or(policy.min).min(max), max)
 }
 
-/// Takes the bounds of the schedules at these positions, which have had their time together. Earlier ones no longer count.
+/// Sets the bounds from the schedules at these positions, which became due at the same time. The bounds of earlier schedules are
+/// discarded.
 pub fn set_bounds(policy: &ScalingPolicy, row: &mut Scaling, rules: &[usize]) {
     (row.min, row.max) = (None, None);
     for rule in rules {
@@ -182,17 +185,20 @@ fn is_saturated(situation: &Situation<'_>, at: usize) -> bool {
     has_ceiling(rule) && reading.is_some_and(|cpu| cpu >= SATURATED && cpu > *target)
 }
 
-/// Decides with the `loads` of [`observe`], as the peers of a feature level do. So entries of an older log still have the same result.
+/// Decides with the `loads` of [`observe`]. It uses the logic of the feature level `level`, so that older log entries still give
+/// the same result.
 pub fn decide_with(situation: &Situation<'_>, loads: &[Option<Load>], level: u16) -> Verdict {
     let Situation { policy, row, now, .. } = situation;
     let holding = holding(situation);
     let is_careful = level >= level::SCALING;
-    // Without nodes, a reading is one of the whole cluster. It must not count for nothing.
+    // If no host serves, the reading describes the whole cluster. Count at least one host, so that the load is not multiplied by
+    // zero.
     let serving = situation.serving.max(is_careful.into());
     let mut wants = Vec::with_capacity(policy.rules.len());
     for (at, since) in holding.iter().enumerate() {
         wants.push(match load_of(situation, at, serving) {
-            // An empty queue needs no room for its noise, which never quite decays.
+            // A load of zero, such as an empty queue, wants no hosts. The margin for noise is ignored, because it never decays to
+            // zero.
             Some(value) if value == 0.0 && level >= level::ROTATION => Want::Nodes(0),
             Some(value) => Want::Nodes(for_target(situation, value, loads.get(at).copied().flatten())),
             None => want(situation, at, *since),
@@ -213,7 +219,7 @@ pub fn decide_with(situation: &Situation<'_>, loads: &[Option<Load>], level: u16
         return verdict;
     }
     let wanted = verdict.wants.iter().enumerate().filter_map(|(at, want)| Some((want.nodes()?, at)));
-    // Of rules that want the same, the first is named.
+    // If several rules want the same number, the first one is given as the reason.
     let Some((most, rule)) = wanted.max_by_key(|(nodes, at)| (*nodes, usize::MAX - at)) else {
         verdict.held = without_data.map(Held::NoData);
         return verdict;
@@ -325,8 +331,9 @@ impl Verdict {
     }
 }
 
-/// A step adds no nodes while those that were ordered are missing, unless they are overdue. And it keeps other rules from shrinking the cluster until a
-/// condition for fewer nodes is met on its measure: an empty queue does not show that the workers are idle.
+/// Applies two restrictions to step rules. A step adds no hosts while ordered hosts are still missing, unless those are overdue.
+/// A step that removes hosts also keeps other rules from shrinking the cluster until a condition for fewer hosts is met on its
+/// own measure: an empty queue does not show that the workers are idle.
 fn restrain_steps(situation: &Situation<'_>, wants: &mut [Want], level: u16) {
     let rules = &situation.policy.rules;
     let desired = situation.row.desired;
@@ -375,7 +382,8 @@ fn holds_since(situation: &Situation<'_>, at: usize, rule: &ScalingRule) -> Opti
     op.holds(value, *threshold).then(|| before.map_or(*now, |before| before.min(*now)))
 }
 
-/// The last value of the target at this position, in nodes that it would keep at their target. `None` for other rules.
+/// Converts the last reading of the target rule at this position into the number of hosts that would bring it to the target.
+/// Returns `None` for other rules, or if there is no reading.
 pub(crate) fn load_of(situation: &Situation<'_>, at: usize, serving: u32) -> Option<f64> {
     let ScalingRule::Target { measure, value: target } = situation.policy.rules.get(at)? else { return None };
     let nodes = if measure.aggregate == Aggregate::Sum { 1.0 } else { f64::from(serving) };
@@ -387,7 +395,7 @@ fn for_target(situation: &Situation<'_>, value: f64, load: Option<Load>) -> u32 
     let desired = situation.row.desired;
     let Some(load) = load else { return needed(value, desired, WIDE) };
     let expected = load.expected(situation.policy);
-    // A high value that may be a spike adds no node, but it keeps those that it would need.
+    // A high value that may be a spike adds no host, but the existing hosts that it would need are not removed.
     let kept = if load.may_have_risen() { value.min(f64::from(desired)) } else { 0.0 };
     needed(expected.max(kept), desired, NARROW)
 }
@@ -426,7 +434,7 @@ fn want(situation: &Situation<'_>, at: usize, holding: Option<Timestamp>) -> Wan
     }
 }
 
-/// A share of some nodes, at least one.
+/// Returns `percent` percent of `nodes`, rounded up, and at least one.
 fn part(nodes: u32, percent: u32) -> u32 {
     let part = (u64::from(nodes) * u64::from(percent)).div_ceil(100);
     u32::try_from(part).unwrap_or(u32::MAX).max(1)
@@ -435,7 +443,7 @@ fn part(nodes: u32, percent: u32) -> u32 {
 /// How many nodes are needed for `load`, in units of what one node should have. If it is near what `desired` nodes can take, that
 /// is `desired`.
 fn needed(load: f64, desired: u32, tolerance: Tolerance) -> u32 {
-    // The conversion stops at the largest and the smallest number.
+    // The cast saturates at 0 and at `u32::MAX`.
     let nodes = |load: f64| load.ceil() as u32;
     if load > f64::from(desired) * tolerance.grow_above {
         return nodes(load / tolerance.grow_to);

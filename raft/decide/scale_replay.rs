@@ -12,7 +12,7 @@ use rscaler_model::{
 
 /// How many decisions are returned at most.
 pub const DECISIONS_MAX: usize = 1000;
-/// A load that is exactly at its target is no shortage, whatever its last digits are.
+/// This is subtracted from the load, so that a rounding error does not make a load exactly at its target count as a shortage.
 const ROUNDING: f64 = 1e-9;
 
 /// The measurements of a cluster at one time in the past.
@@ -35,7 +35,7 @@ pub struct Replayed {
     pub decisions: Vec<ScalingDecision>,
     /// How long its nodes would have run altogether, in ms.
     pub node_ms: i64,
-    /// How long the nodes that there were have run altogether, in ms.
+    /// The total running time of the hosts that the cluster really had, in ms.
     pub real_node_ms: i64,
     /// How many nodes there would have been, for each of the times that were replayed.
     pub nodes: Vec<u32>,
@@ -55,7 +55,7 @@ pub fn replay(policy: &ScalingPolicy, past: &[Past]) -> Replayed {
 pub struct Shortage {
     /// With the nodes that the policy would have had.
     pub ms: i64,
-    /// With the nodes that there were.
+    /// The duration with the hosts that the cluster really had.
     pub real_ms: i64,
 }
 
@@ -71,7 +71,7 @@ pub struct Simulation {
     shortage: Shortage,
 }
 
-/// What lasts from one step until the next.
+/// The state at the last step, which is assumed to hold until the next step.
 struct Moment {
     at: Timestamp,
     real_nodes: u32,
@@ -80,7 +80,7 @@ struct Moment {
 }
 
 impl Simulation {
-    /// It begins with the nodes of its first step.
+    /// Creates a simulation. The cluster starts with the number of hosts that is passed to the first step.
     pub fn new(policy: ScalingPolicy) -> Simulation {
         let (row, loads, new, done, shortage) = Default::default();
         Simulation { policy, row, loads, new, last: None, done, shortage }
@@ -148,7 +148,7 @@ impl Simulation {
         u32::try_from(count).unwrap_or(u32::MAX)
     }
 
-    /// What has happened. [`Replayed::nodes`] is empty: each step has returned its number.
+    /// Returns the results of the simulation. [`Replayed::nodes`] is empty, because each step has already returned its number.
     pub fn finish(self) -> (Replayed, Shortage) {
         (Replayed { demand: self.row.demand, ..self.done }, self.shortage)
     }
@@ -176,7 +176,8 @@ impl Simulation {
         }
     }
 
-    /// The newest nodes leave first, as orders are withdrawn before working machines go.
+    /// Applies a decision. The newest hosts leave first, because real scaling cancels launches before it removes working
+    /// machines.
     fn resize(&mut self, decision: ScalingDecision) {
         let ScalingDecision { at, from, to, .. } = decision;
         self.new.extend((from..to).map(|_| at + self.policy.warm_up));

@@ -10,7 +10,7 @@ use rscaler_model::{Name, Timestamp};
 pub struct Candidate {
     /// The name of the machine's host.
     pub host: Name,
-    /// The worst machine leaves first, wherever it is.
+    /// The machine with the worst verdict leaves first, regardless of its zone.
     pub verdict: Verdict,
     /// If the machine is on demand: how many such machines its profile wants to keep.
     pub on_demand_base: Option<u32>,

@@ -7,9 +7,10 @@ use super::{
 };
 use rscaler_model::{Aggregate, Alarm, Evidence, Held, Name, Operator, Per, Phase, RunId, Timestamp};
 
-/// How long a passing alarm is kept after its cooldown, so that people can see what became of its run.
+/// How long a passing (short-lived) alarm is kept after its cooldown, so that people can see the result of its run. See
+/// `has_passing_alarms`.
 const PASSING_KEPT: Duration = Duration::from_secs(3600);
-/// With more passing alarms than this, none is kept after its recovery.
+/// If the watch has more passing alarms than this, an alarm is deleted as soon as it recovers.
 const PASSING_MAX: usize = 40_000;
 
 impl Watch {
@@ -106,7 +107,8 @@ impl Watch {
         }
     }
 
-    /// Whether alarms come and go with series, and not with the nodes of a cluster.
+    /// Whether the alarms are *passing*: they are created and deleted with series or results, and not with the hosts of a
+    /// cluster.
     pub(super) fn has_passing_alarms(&self) -> bool {
         let per = self.plan.per;
         per == Per::Series || per == Per::Node && self.plan.mode == Mode::Results

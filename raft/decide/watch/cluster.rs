@@ -105,7 +105,8 @@ impl Watch {
             .filter(move |(_, at)| hold::is_fresh(*at, held_since, self.plan.intervals[position]))
     }
 
-    /// Whether a condition of a firing has none of the series left that it has had since: they were removed, or have ended.
+    /// Whether a condition of a firing subject has lost all series that it has had since it began to hold: they were removed, or
+    /// have ended.
     pub(super) fn has_lost_all_series(
         &self,
         condition: Option<u8>,
@@ -173,7 +174,7 @@ impl Watch {
         let wall = env.wall();
         let quiet = self.plan.interval_max() * hold::FRESH_INTERVALS;
         if !self.row.open && wall > due && wall >= env.resumed() + quiet {
-            // The last moment of the second before, so that this tick evaluates it.
+            // Set the clock to the last millisecond of the previous second, so that this tick evaluates that second.
             self.row.clock = Timestamp(super::second(wall).saturating_mul(1000) - 1);
             self.row.open = true;
             self.changed.row = true;

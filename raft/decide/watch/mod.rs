@@ -146,7 +146,7 @@ pub trait Environment {
     fn ends_only_on_evidence(&self) -> bool {
         false
     }
-    /// For a series without a fresh sample: whether nothing shows that it is gone.
+    /// Whether a series without a fresh sample is still expected to report, because nothing shows that it is gone.
     fn awaits_evidence(&self, _: SeriesId) -> bool {
         false
     }
@@ -450,7 +450,7 @@ impl Watch {
         }
     }
 
-    /// Does what has become due with time alone.
+    /// Does the work that becomes due as time passes, even if no sample arrives.
     pub fn tick(&mut self, env: &impl Environment, out: &mut Vec<TriggerEvent>) {
         let wall = env.wall();
         if self.plan.mode == Mode::Cluster {
@@ -554,7 +554,7 @@ impl Watch {
         match subject {
             _ if self.is_per_node() => self.node_of(subject).cloned(),
             _ if self.plan.per != Per::Series => None,
-            // The id of a series changes when the clock is set back.
+            // Derive the key from the series key, because the id of a series changes when the clock is set back.
             Subject::Series { series, .. } => Some(key_for(&*self.members.get(series)?.key)),
             _ => Some(key_for(subject)),
         }
@@ -570,7 +570,7 @@ impl Watch {
         }
     }
 
-    /// Takes a subject that no longer fires from its alarm, which recovers if that was its last.
+    /// Removes a subject that no longer fires from its alarm. The alarm recovers if that was its last active subject.
     fn deactivate(&mut self, subject: &Subject, at: Timestamp, out: &mut Vec<TriggerEvent>) {
         let unit = self.unit_of(subject);
         if let Some(active) = self.active.get_mut(&unit) {

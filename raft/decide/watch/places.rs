@@ -63,11 +63,12 @@ impl Watch {
                     Some(_) => None,
                     None => member.key.instance.clone(),
                 };
-                // Otherwise each instance of the cluster would be a place of every node.
+                // Skip cluster-wide series that have an instance. Otherwise each such instance would be a place on every host.
                 if member.node.is_none() && instance.is_some() {
                     continue;
                 }
-                // A query may have moved from the nodes to the cluster, or back.
+                // If two series share a spot, keep the one with the newer sample: a query may have moved from the hosts to the
+                // cluster, or back.
                 let spot = spots[position].entry((member.key.jvm.clone(), instance)).or_insert((id, sample));
                 if sample.at > spot.1.at {
                     *spot = (id, sample);

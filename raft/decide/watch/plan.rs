@@ -32,7 +32,8 @@ pub struct Plan {
     pub(super) mode: Mode,
     /// Whether one of its counters may have series of the whole cluster.
     pub(super) may_read_cluster: bool,
-    /// The conditions, as bits, for which any sample stands for all nodes: their query has results only for some.
+    /// A bit mask of the conditions for which a sample of any host shows that no host lacks data. Their query returns results for
+    /// only some hosts.
     pub(super) answer_for_all: u16,
 }
 

@@ -188,7 +188,7 @@ impl Watch {
                     let data = self.data_of(position, None, since, wall);
                     record_gap(&mut found, [silence(to_u8(position), Some(node))], data);
                 }
-                // While one of its nodes has data, the series of a cluster may rest.
+                // A cluster-wide series does not count as missing while any host of the cluster has data for the condition.
                 if self.plan.mode == Mode::Single {
                     let data = self.data_of(position, at, begin, wall);
                     record_gap(&mut found, self.series_among(position, &self.of_cluster), data);

@@ -8,7 +8,7 @@ use crate::threshold::Verdict;
 use rscaler_model::{Phase, Subject, SubjectState, Timestamp};
 
 impl Watch {
-    /// Moves on a subject that depends on several series. `at` is the time of their newest sample.
+    /// Advances the phase of a subject that depends on several series. `at` is the time of their newest sample.
     pub(super) fn step_joint(
         &mut self,
         subject: Subject,
@@ -88,13 +88,14 @@ impl Watch {
         let mut next = self.forget_passed_alarms(wall);
         let mut stale = Vec::new();
         for (subject, tracked) in &self.tracked {
-            // These exist because there are no samples, or end with an evaluation.
+            // These subjects never become stale: a silence exists because there are no samples, and only an evaluation ends a
+            // result.
             if matches!(subject, Subject::Silence { .. } | Subject::Result { .. }) {
                 continue;
             }
             if tracked.phase.is_active() && env.ends_only_on_evidence() {
                 if let Subject::Cluster { condition } = subject {
-                    // Nothing announces that its last series is gone, so each tick looks.
+                    // The watch is not notified when the subject's last series is gone, so it checks at every tick.
                     next = wall;
                     stale.extend(
                         self.has_lost_all_series(*condition, tracked.phase, env).then(|| subject.clone()),
@@ -103,7 +104,7 @@ impl Watch {
                 continue;
             }
             let measured = self.measured_at(subject).unwrap_or(Timestamp(i64::MIN));
-            // A control plane that was stopped could not get samples.
+            // Do not count the time before the control plane resumed, because it could not receive samples while it was stopped.
             let due = measured.max(env.resumed()) + FORGET_AFTER;
             if due <= wall { stale.push(subject.clone()) } else { next = next.min(due) }
         }
