@@ -9,15 +9,15 @@ use crate::{Name, Timestamp, stored};
 
 /// The label with the name of an alert.
 pub const ALERT_NAME: &str = "alertname";
-/// Begins the name of the counter that has a trigger's series of the metric `ALERTS`. It is no valid name.
+/// The name prefix of the counter that holds a trigger's series of the metric `ALERTS`. It is not a valid object name.
 const ALERTS_COUNTER: &str = "~alerts/";
 
-/// What is wrong, and where.
+/// An alert: its labels and annotations describe the problem, and its host and cluster say where it is.
 #[stored(fields = 5)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Alert {
-    /// Those of its series and its trigger, and [`ALERT_NAME`].
+    /// The labels of the alert's series and of its trigger, and [`ALERT_NAME`].
     pub labels: BTreeMap<String, String>,
     /// Texts for people, with their templates filled in.
     pub annotations: BTreeMap<String, String>,
@@ -27,7 +27,7 @@ pub struct Alert {
     pub node: Option<Name>,
     /// The cluster that it is about.
     pub cluster: Option<Name>,
-    /// It lasts only because no reading since this time has shown its end.
+    /// If set, the alert has not been measured since this time. It stays active only because no reading has shown a recovery.
     #[since(INCIDENTS)]
     pub unmeasured_since: Option<Timestamp>,
     /// For people: one of the series that have not been measured since then.
@@ -48,7 +48,8 @@ pub struct Alert {
 #[stored(variants = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Signal {
-    /// Only the present status of checks: of this counter, or else of the one that the alert's labels name.
+    /// The expression reads only the current status of checks. The check is this counter or, with `None`, the one that the
+    /// alert's labels name.
     Check(Option<Name>),
     /// Other values of probes, such as their duration.
     Probe,
@@ -60,7 +61,7 @@ impl Alert {
     /// The most alerts of one trigger with an expression.
     pub const PER_TRIGGER_MAX: usize = 20_000;
 
-    /// An alert without annotations and without a place.
+    /// Creates an alert without annotations, host or cluster.
     pub fn new(labels: BTreeMap<String, String>, value: Option<f64>) -> Alert {
         Alert { labels, value: value.map(f64::to_bits), ..Alert::default() }
     }
@@ -125,14 +126,15 @@ pub enum Severity {
     Info,
     /// It can wait for the next day.
     Warning,
-    /// It should be seen to soon.
+    /// Somebody should handle it soon.
     Error,
     /// It is worth waking somebody.
     Critical,
 }
 
 impl Severity {
-    /// By the label `severity`. A word that is not known must not make an alert less urgent.
+    /// Reads the severity from the label `severity`, or returns `None` without that label. An unknown value must not make an
+    /// alert less urgent.
     pub fn of(labels: &BTreeMap<String, String>) -> Option<Severity> {
         Some(match labels.get("severity")?.to_ascii_lowercase().as_str() {
             "info" | "information" | "informational" | "notice" | "none" | "low" | "debug" | "p4" | "p5" => {
@@ -147,7 +149,8 @@ impl Severity {
     }
 }
 
-/// A number with four significant digits, or all that come before the point.
+/// Formats a number with four significant digits, or with all digits before the decimal point if there are more. Very large
+/// numbers use scientific notation.
 pub fn rounded(value: f64) -> String {
     if value.abs() >= 1e15 {
         return format!("{value:.3e}");
@@ -156,7 +159,7 @@ pub fn rounded(value: f64) -> String {
     text.parse::<f64>().map_or(text, |value| value.to_string())
 }
 
-/// A name that stands for `value` in the keys of rows.
+/// Returns a hash of `value` in the form of a name, for use in the keys of rows.
 pub fn key_for(value: &impl Serialize) -> Name {
     Name::new(&hex::encode(&rscaler_codec::fingerprint(value)[..10])).unwrap_or_else(|_| Name::first())
 }

@@ -1,5 +1,5 @@
-//! The audit trail: the events of what people and their programs did. Each names the hash of the one before it, so that an
-//! event that is missing or was changed shows.
+//! The audit trail: the events that record what people and their programs did. Each event contains the hash of the previous one,
+//! so that a missing or changed event can be detected.
 
 use std::sync::Arc;
 
@@ -81,7 +81,7 @@ impl Link {
     }
 }
 
-/// The details of what a person did. Beyond the budget, they are deleted before their event is.
+/// The details of a change that a person made. If the space for them is used up, they are deleted earlier than their event.
 #[stored(variants = 3)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub enum Revision {
@@ -100,7 +100,8 @@ pub enum Revision {
 #[stored(fields = 2)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct StartedStep {
-    /// The action, if it came with the request. Of a stored one, the trail has every change.
+    /// The action, if the request defined it inline. A stored action is not copied, because the audit trail already has every
+    /// change to it.
     pub inline: Option<Arc<Action>>,
     /// The arguments, without sealed ones.
     pub with: Arguments,

@@ -34,7 +34,8 @@ impl CheckStatus {
         CheckStatus { last, failure: None, failures_in_row: 0, failures_total: 0, output: None, full: None }
     }
 
-    /// Whether there is nothing to tell: no failure, no exit code but 0, and never a full quota.
+    /// Whether there is nothing to report: the reading has not failed, the exit code is 0 or absent, and no quota was ever
+    /// exceeded.
     pub fn is_calm(&self) -> bool {
         let exit_code = self.output.as_ref().and_then(|output| output.exit_code);
         self.failure.is_none() && self.full.is_none() && exit_code.is_none_or(|code| code == 0)
@@ -46,7 +47,7 @@ impl CheckStatus {
             || self.full_at(now).is_some()
     }
 
-    /// The state and the words of a Nagios plugin that could be read, and is not OK.
+    /// Returns the state and the message of a Nagios plugin, if the plugin could be read and its state is not OK.
     pub fn plugin_alert(&self, counter: &Counter) -> Option<(&'static str, String)> {
         let is_read = self.failure.as_ref().is_none_or(|(kind, _)| kind.has_samples());
         let is_plugin =
@@ -109,7 +110,7 @@ pub enum FailureKind {
     Missing,
     /// The attribute could not be read: its MBean threw an exception.
     Threw,
-    /// A URL gave no answer, or not one of success. That does not tell whether the node is up.
+    /// A URL did not answer, or answered with an error status. This does not show whether the host is up.
     Http,
     /// Samples were stored, but something that should be watched is not: a limit has cut the reading, a part of the host did not
     /// answer, or a probe has failed.

@@ -47,7 +47,8 @@ impl Event {
             || self.is_update_from_pack()
     }
 
-    /// Peers change objects of these kinds for no other reason, and never did before 0.4.0.
+    /// Whether the event is an update of an object from its pack. A peer updates objects of these kinds for no other reason, and
+    /// never did so before 0.4.0.
     fn is_update_from_pack(&self) -> bool {
         matches!(self.origin.actor, Actor::Peer(_))
             && matches!(
@@ -248,9 +249,9 @@ pub enum EventKind {
     Scaled(Name),
     /// A run was paused, resumed or cancelled, or one of its steps needs approval or was decided on.
     RunChanged(RunId),
-    /// A time of a schedule got no run.
+    /// A schedule was due, but no run was started.
     ScheduleSkipped(Name),
-    /// Somebody takes care of what a trigger has reported.
+    /// A person has acknowledged what a trigger has reported.
     TriggerAcknowledged(Name),
     /// No run could be started for a message about this object.
     NotificationDropped(Kind, Name),

@@ -28,7 +28,7 @@ pub struct FormerNode {
 }
 
 impl FormerNode {
-    /// What takes the place of the node in its series.
+    /// Returns the text that replaces the host's name in the keys of its series.
     pub fn place(&self) -> String {
         former_place(self.name.as_str(), self.number)
     }

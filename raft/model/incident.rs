@@ -1,4 +1,4 @@
-//! Incidents: the story of one trigger's firing on one host.
+//! Incidents: the record of one trigger's firing on one host.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -16,7 +16,8 @@ use crate::{
 pub struct Incident {
     /// The trigger that fires.
     pub trigger: Name,
-    /// The first of its worst alerts, which has its place. Of the annotations, only the summary is kept.
+    /// The first of its most severe alerts, which also gives the incident's host and cluster. Of the annotations, only the
+    /// summary is kept.
     pub alert: Alert,
     /// Since when the condition held.
     pub began: Timestamp,
@@ -24,15 +25,15 @@ pub struct Incident {
     pub fired: Timestamp,
     /// When and how its last alert has ended.
     pub end: Option<(Timestamp, IncidentEnd)>,
-    /// Whether its end has been told. Until then, an alert that comes back continues it.
+    /// Whether the end of the incident has been announced. Until then, an alert that fires again continues the incident.
     pub is_final: bool,
-    /// Who takes care of it.
+    /// The acknowledgement of the person who handles the incident, if there is one.
     pub acknowledged: Option<Acknowledgement>,
     /// `None` before the first message about it.
     pub paging: Option<Paging>,
-    /// What has happened. Of a long story, the middle is left out.
+    /// The timeline of the incident. If it grows too long, entries in the middle are removed.
     pub entries: Vec<IncidentEntry>,
-    /// How many entries that are.
+    /// The number of entries that were removed from `entries`.
     pub left_out: u32,
     /// Whether it is only about the check or site of its alert. All other alerts of a trigger at one place share an incident.
     #[since(crate::level::PLANS)]
@@ -43,7 +44,7 @@ pub struct Incident {
     /// What its trigger was watching when it fired. `None` for a built-in trigger, and if there was no room for it.
     #[since(crate::level::KEPT_CRITERIA)]
     pub criterion: Option<Criterion>,
-    /// What keeps all its alerts from the receivers, or did so until its end.
+    /// Why none of its alerts is sent to the receivers. If the incident has ended, this is the reason that applied at its end.
     #[since(crate::level::ONE_CHECK)]
     pub silence: Option<Silence>,
 }
@@ -114,7 +115,7 @@ pub enum CriterionTest {
     },
 }
 
-/// Thresholds are finite.
+/// `Eq` is valid here because thresholds are finite, and so never NaN.
 impl Eq for CriterionTest {}
 
 /// Why an incident is over.
@@ -129,18 +130,18 @@ pub enum IncidentEnd {
     Removed,
 }
 
-/// How far the messages about an incident have come.
+/// The notification state of an incident.
 #[stored(fields = 4)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Paging {
-    /// What pagers know it by: the first of the incidents that began together. 0 for the key of the whole trigger, which
-    /// earlier releases have used.
+    /// The key that identifies the incident at pagers: the number of the first of the incidents that began together. 0 stands for
+    /// the key of the whole trigger, which earlier releases used.
     pub key: u64,
-    /// When it was first told, or began to be unacknowledged again.
+    /// When the first message about the incident was sent, or when the incident became unacknowledged again.
     pub since: Elapsed,
-    /// When it was last told.
+    /// When the last message about the incident was sent.
     pub last_message: Elapsed,
-    /// Whether the receivers of `escalate` hear of it.
+    /// Whether the receivers of `escalate` are notified too.
     pub is_escalated: bool,
 }
 
@@ -162,7 +163,7 @@ pub struct IncidentEntry {
     pub output: String,
 }
 
-/// What an [`IncidentEntry`] tells of. Entries of the same moment are shown in this order.
+/// The kind of an [`IncidentEntry`]. Entries with the same time are shown in this order.
 #[stored(variants = 10)]
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum EntryKind {
@@ -172,9 +173,9 @@ pub enum EntryKind {
     Fired,
     /// Its trigger has started a run.
     Repair,
-    /// Its trigger has started no run, or nobody was told.
+    /// The trigger has started no run, or nobody was notified.
     Note,
-    /// A person takes care of it.
+    /// A person has acknowledged the incident.
     Acknowledged,
     /// One of its alerts has recovered.
     Recovered,
@@ -184,7 +185,7 @@ pub enum EntryKind {
     Removed,
     /// A message was sent.
     Message,
-    /// A step has looked at its host. It is shown before the repair.
+    /// A step has collected evidence on the incident's host. This entry is shown before the repair.
     Evidence,
 }
 

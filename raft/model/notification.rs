@@ -10,17 +10,17 @@ use super::{Actor, DAY, Kind, Name, References, RunId, SeriesKey, Timestamp, Val
 /// The most entries of a list of receivers, or of other triggers.
 const NAMES_MAX: usize = 16;
 
-/// Whom a trigger tells, and when.
+/// Defines whom a trigger notifies, and when.
 #[stored(fields = 6)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Notify {
     /// The actions that send its messages. `None` for those of the settings.
     pub to: Option<Vec<Name>>,
-    /// How long news are gathered for one message.
+    /// How long changes are collected before they are sent in one message.
     pub group_wait: Duration,
     /// After this time, a message is sent again if nobody has acknowledged it.
     pub repeat: Option<Duration>,
-    /// Who else is told if nobody acknowledges.
+    /// The additional receivers that are notified if nobody acknowledges.
     pub escalate: Option<Escalation>,
     /// It sends nothing about a node for which one of these triggers fires.
     pub depends_on: Vec<Name>,
@@ -113,7 +113,7 @@ pub enum Status {
 }
 
 impl Status {
-    /// Whether a later message about the same trigger replaces such a one.
+    /// Whether a message with this status is replaced by a later message about the same trigger.
     pub fn is_of_incident(self) -> bool {
         matches!(self, Status::Firing | Status::Recovered)
     }
@@ -166,13 +166,13 @@ pub struct Detail {
     pub run: Option<RunId>,
 }
 
-/// Somebody takes care of what a trigger has reported.
+/// Records that a person is handling what a trigger has reported.
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Acknowledgement {
-    /// Who that is.
+    /// The person who has acknowledged.
     pub by: Actor,
-    /// When they said so.
+    /// The time of the acknowledgement.
     pub at: Timestamp,
     /// What they want others to know.
     pub note: String,
@@ -181,7 +181,7 @@ pub struct Acknowledgement {
 impl Named {
     const NODES_MAX: usize = 200;
 
-    /// Counts one more, and keeps the name of its node if there is room.
+    /// Adds one to the count, and records the host's name if the list is not full.
     pub fn add(&mut self, node: Option<&Name>) {
         self.count += 1;
         if self.nodes.len() < Named::NODES_MAX {
@@ -230,7 +230,7 @@ impl Notification {
         }
     }
 
-    /// One line that says the most important.
+    /// Returns a one-line summary of the message.
     pub fn title(&self) -> String {
         let (kind, name) = &self.source;
         let place = self.firing.place();

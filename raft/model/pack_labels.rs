@@ -12,7 +12,8 @@ pub fn contains(label: &str) -> bool {
     label == REFERENCE || label == PINNED
 }
 
-/// All other labels. Only those reach alerts, because an alert whose labels change is another alert.
+/// Returns the labels without the two pack labels. Only these reach alerts, because a change of an alert's labels would make it a
+/// different alert.
 pub fn without(labels: &BTreeMap<String, String>) -> BTreeMap<String, String> {
     let mut others = labels.clone();
     others.retain(|label, _| !contains(label));

@@ -220,7 +220,8 @@ pub enum Data {
     /// It has recent samples. A firing subject is reported like this even without them.
     #[default]
     Known,
-    /// It has never had a sample.
+    /// It has no recent sample, but at most three intervals have passed since samples could first be expected, for example after
+    /// the trigger was changed or the control plane resumed.
     Awaited,
     /// It has had none for three intervals.
     Missing,
@@ -328,14 +329,14 @@ pub enum Standing {
     Recovering,
     /// Its condition holds, but not for long enough yet.
     Pending,
-    /// There has never been a sample.
+    /// There is no recent sample yet, and it is too early to report missing data.
     Waiting,
     /// Its condition does not hold.
     Ok,
 }
 
 impl Standing {
-    /// What a phase and the state of the data come to.
+    /// Combines a phase and the state of the data into the state that is shown to users.
     pub fn new(phase: Phase, data: Data) -> Standing {
         match (data, phase) {
             (Data::Missing, _) => Standing::NoData,

@@ -14,7 +14,8 @@ use crate::level::FIRST;
 /// A type that may be in the log or in the state. [`macro@crate::stored`] implements it.
 #[diagnostic::on_unimplemented(message = "`{Self}` is stored, so it needs the attribute `#[stored]`")]
 pub trait Leveled {
-    /// False if all values have the first level. Then nobody has to look at each sample or byte of a list.
+    /// False if all values of the type have the first level. The elements of a list, such as samples or bytes, then need not be
+    /// inspected.
     const VARIES: bool;
 
     /// The feature level that a peer must support to read this value.

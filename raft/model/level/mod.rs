@@ -18,7 +18,8 @@ pub const FINAL_DOT: u16 = 3;
 pub(crate) const SSH_OPTIONS: u16 = 3;
 /// The samples of a node stay when it is removed. Samples can be deleted, and their disk space can be limited.
 pub const PAST: u16 = 4;
-/// A peer answers what has disturbed it. This is not in the log, but tells whom to ask.
+/// A peer can be asked for the disturbances that it has had. This adds nothing to the log; the level only shows which peers can
+/// be asked.
 pub const STEADINESS: u16 = 4;
 /// A session outlasts a stall of its peer, and a command whose peer is lost is resumed by another one.
 pub const STALLS: u16 = 4;
@@ -68,9 +69,10 @@ pub const LIVE_SERIES: u16 = 10;
 pub const PUSHED_LABELS: u16 = 10;
 /// Counters of type `jvm`, scripts with labelled series, relabelling, and further settings of `linux` and `scrape`.
 pub const SERVICES: u16 = 10;
-/// An alert is a series. Triggers with expressions and brakes, recording rules, routes, and windows that recur.
+/// An alert is a series. Adds triggers with expressions and rate limits, recording rules, routes, and recurring windows.
 pub const ALERTS: u16 = 10;
-/// Jobs, steps that clean up after a cancel, and further fields of actions. Fabric keeps its care in a rollout.
+/// Adds jobs, steps that clean up after a cancellation, and further fields of actions. In a rollout, Fabric still goes host by
+/// host and stops at the first failure.
 pub const JOBS: u16 = 10;
 /// Machine profiles, releases, balancers and expressions of policies. Targets are smoothed, and needless orders are withdrawn.
 pub const SCALING: u16 = 10;

@@ -4,13 +4,13 @@
 
 const CATALOGUE: &str = include_str!("measures.txt");
 
-/// Those that a condition may name. The others are only parts of formulas.
+/// The measures that a condition may name. The others are only parts of formulas.
 const FOR_CONDITIONS: [&str; 9] =
     ["cpu", "memory", "disk", "load", "heap", "requests", "errors", "latency", "pool"];
-/// It has two readings of a counter with an interval of up to a minute.
+/// The rate window for conditions. It is long enough to contain two readings of a counter with an interval of up to a minute.
 const WINDOW_OF_CONDITIONS: &str = "2m";
 
-/// The head of a measure that has a title.
+/// The header line of a measure that has a title.
 pub struct Titled {
     /// Without the `$`.
     pub name: &'static str,

@@ -14,7 +14,7 @@ use crate::{Credential, KIB, Name, References, Service, Step, ValidationErrors, 
 pub struct Cluster {
     /// The instances of EC2 that become its nodes by themselves.
     pub follow: Option<FollowedTag>,
-    /// They get its members after each change.
+    /// The steps that send the cluster's members to its balancers after each change.
     #[since(ROTATION)]
     pub balancers: Vec<Step>,
     /// PromQL whose results are the nodes that don't work.
@@ -29,7 +29,7 @@ pub struct Cluster {
     /// The target groups of AWS that its members are registered in. Documents have them in `balancers`.
     #[since(PLANS)]
     pub target_groups: Vec<TargetGroup>,
-    /// What people have said about the servers that its packs read.
+    /// The user's settings for the servers that the cluster's packs read.
     #[since(SERVERS)]
     pub services: Vec<NamedServer>,
 }
@@ -40,7 +40,7 @@ impl Cluster {
         self.follow.is_some() || self.inventory.is_some()
     }
 
-    /// Whether both follow the same in the same way.
+    /// Whether both clusters follow the same tag or inventory, with the same settings.
     pub fn follows_like(&self, other: &Cluster) -> bool {
         self.follow == other.follow && self.inventory == other.inventory
     }
@@ -50,7 +50,7 @@ impl Cluster {
         self.inventory.as_deref_mut().map(FollowedInventory::credentials_mut).unwrap_or_default()
     }
 
-    /// Its balancers and its test of health.
+    /// Returns the cluster's balancers and its health check.
     pub fn service(&self) -> Service<'_> {
         Service {
             balancers: &self.balancers,

@@ -19,7 +19,7 @@ pub struct Ec2Options {
     pub role_arn: Option<String>,
     /// The external id that the role's trust policy asks for.
     pub external_id: Option<String>,
-    /// So many machines of a cluster are on demand, although the profile has `spot`.
+    /// This number of a cluster's machines are on-demand instances, even though the profile has `spot`.
     pub on_demand_base: u32,
     /// Whether a machine is launched on demand if there is no spot capacity.
     pub on_demand_fallback: bool,
@@ -63,7 +63,7 @@ impl Ec2Profile {
         matches!(self.address, Ec2Address::PublicIp | Ec2Address::PublicDns)
     }
 
-    /// Finds nothing in a profile without options, which older entries of the log rely on.
+    /// Validates the options. It must report no error for a profile without options, because older log entries rely on that.
     pub(super) fn check_options(&self, errors: &mut ValidationErrors) {
         let options = &self.options;
         if let Some(role) = &options.role_arn {
@@ -105,7 +105,7 @@ impl Ec2Profile {
 }
 
 impl Ec2DiskOptions {
-    /// The ranges of the numbers are left to EC2, which raises them from time to time.
+    /// Validates the options of a disk. EC2 checks the exact ranges of the numbers, because it raises them from time to time.
     fn check(&self, pointer: &str, disk: &Ec2Disk, errors: &mut ValidationErrors) {
         for (field, number) in [("iops", self.iops), ("throughput", self.throughput)] {
             let fits = number.is_none_or(|number| number > 0 && i32::try_from(number).is_ok());

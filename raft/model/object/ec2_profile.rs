@@ -192,7 +192,8 @@ impl ObjectContent for Ec2Profile {
 }
 
 impl Ec2Profile {
-    /// Names in place of ids are the usual mistake. Other clouds may have other ids.
+    /// Checks the format of the region and the ids, because giving a name instead of an id is a common mistake. Other clouds may
+    /// use other formats.
     fn check_ids(&self, errors: &mut ValidationErrors) {
         let is_region = self.region.ends_with(|end: char| end.is_ascii_digit());
         errors.require(is_region, "/region", "a region such as `eu-west-1`, without the letter of a zone");

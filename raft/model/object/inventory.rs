@@ -162,7 +162,7 @@ pub struct FollowReport {
     pub listed: Option<u32>,
     /// Why the last reading has failed.
     pub failure: Option<String>,
-    /// Why the answer is not believed, so that it deletes no node.
+    /// Why the inventory's answer is not trusted. No host is deleted because of such an answer.
     pub doubt: Option<String>,
     /// The nodes that the doubted answer lacks. A person can delete them.
     pub missing: Vec<Name>,
@@ -174,7 +174,7 @@ pub struct FollowReport {
     pub label_keys: BTreeSet<String>,
     /// The SSH profile that the nodes have got. Nodes with another one keep it if the cluster names a new one.
     pub ssh_profile: Option<Name>,
-    /// How many nodes the inventory had before it lately shrank, each with the time when it did.
+    /// The number of hosts that the inventory had before each recent decrease, with the time of that decrease.
     #[since(level::INVENTORIES)]
     pub earlier_sizes: Vec<(Elapsed, u32)>,
     /// The names in the inventory of machines that scaling has launched. They stay here for as long as they are listed.

@@ -23,7 +23,7 @@ const PART_BYTES_MAX: usize = 255;
 pub struct Job {
     /// The cluster that targets such as [`Target::Cluster`] refer to. `None` if each start names it.
     pub cluster: Option<Name>,
-    /// Each reaches all scripts, and the other actions that have a parameter of its name.
+    /// The job's parameters. Each is passed to all scripts, and to the other actions that have a parameter of the same name.
     pub parameters: Vec<Parameter>,
     /// 1 to 64, in order.
     pub steps: Vec<Step>,
@@ -31,7 +31,8 @@ pub struct Job {
     pub overlap: Overlap,
     /// Patterns for the refs that a start may choose. `None` allows all.
     pub refs: Option<Vec<String>>,
-    /// The actions that tell of its approvals, and of failed runs of its webhook. `None` for those of the settings.
+    /// The actions that send notifications about its approvals, and about failed runs of its webhook. `None` uses those of the
+    /// settings.
     pub notify: Option<Vec<Name>>,
     /// `None` if no other program can start it without a token.
     pub webhook: Option<JobWebhook>,

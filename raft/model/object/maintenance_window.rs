@@ -30,7 +30,7 @@ pub struct MaintenanceWindow {
 #[stored(variants = 2)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum WindowPart {
-    /// What its receivers are told.
+    /// The notifications to the trigger's receivers.
     Messages,
     /// The run of its steps.
     Steps,

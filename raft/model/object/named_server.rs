@@ -12,7 +12,7 @@ const SERVER_BYTES_MAX: usize = 200;
 const TIMEOUT_MIN: Duration = Duration::from_secs(2);
 const TIMEOUT_MAX: Duration = Duration::from_secs(600);
 
-/// What a person has said about a server of a pack: where it is, how to log in, or that it is not to be watched.
+/// The user's settings for a server that a pack monitors: its address, how to log in, or that it must be ignored.
 #[stored(fields = 7)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct NamedServer {
@@ -22,7 +22,7 @@ pub struct NamedServer {
     pub server: Option<String>,
     /// `None` for each node of the cluster. This is no reference, because it must not keep a node from being removed.
     pub node: Option<Name>,
-    /// Whether it is neither read nor missed.
+    /// Whether the server is ignored: it is not read, and not reported as missing.
     pub is_ignored: bool,
     /// The account in the server.
     pub user: Option<String>,
@@ -116,7 +116,8 @@ fn can_use_tls(server: &str) -> bool {
     !is_local && !server.starts_with("http://")
 }
 
-/// Scripts get the name as one word, and hand it to clients.
+/// Validates the name of a server. Only plain characters are allowed, because scripts get the name as one word and pass it to
+/// client programs.
 fn check_server(server: &str, pointer: &str, errors: &mut ValidationErrors) {
     let is_plain = server.chars().all(|c| c.is_ascii_alphanumeric() || "_./:@+?[]-".contains(c));
     if !is_plain || server.starts_with('-') || !(1..=SERVER_BYTES_MAX).contains(&server.len()) {

@@ -12,7 +12,8 @@ use crate::{ALERT_NAME, Name, ValidationErrors, stored};
 #[stored(fields = 5)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Rule {
-    /// The API checks its syntax: another version of the parser must not make peers disagree.
+    /// The PromQL expression. The API checks its syntax and `apply` does not, so that different versions of the parser can't make
+    /// peers disagree.
     pub expr: String,
     /// The rules of a group that have the same interval are evaluated for the same time, one after the other.
     pub group: Option<String>,

@@ -12,7 +12,7 @@ use crate::{DAY, KIB, Name, References, Step, ValidationErrors, old_forms, store
 #[stored(fields = 7)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Schedule {
-    /// Only the leader computes them, because peers may know different rules for time zones.
+    /// The times at which the steps run. Only the leader computes them, because peers may have different rules for time zones.
     pub times: Times,
     /// The cluster that targets such as [`crate::Target::Cluster`] refer to.
     pub cluster: Option<Name>,
@@ -27,7 +27,7 @@ pub struct Schedule {
     pub overlap: Overlap,
     /// Times that pass while it is disabled do not count as missed.
     pub enabled: bool,
-    /// The actions that tell of its failed runs. `None` for those of the settings.
+    /// The actions that send notifications about its failed runs. `None` uses those of the settings.
     pub notify: Option<Vec<Name>>,
 }
 

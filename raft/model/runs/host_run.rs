@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{RunId, RunState, Timestamp, stored};
 
-/// A run as a host's history tells it. Incidents keep a few, because runs are forgotten much sooner.
+/// A summary of a run in a host's history. Incidents keep a few of these, because runs are deleted much sooner than incidents.
 #[stored(fields = 7)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct HostRun {

@@ -8,9 +8,9 @@ use crate::{Action, ActionKind, Step, Target, ValidationErrors, When, stored};
 #[stored(variants = 2)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum HostCount {
-    /// So many.
+    /// A fixed number of hosts.
     Hosts(u32),
-    /// So many of each hundred, rounded down.
+    /// A percentage of all hosts, rounded down.
     Percent(u8),
 }
 

@@ -10,7 +10,7 @@ use crate::{Elapsed, Name, Pace, StepState, StepTasks, Timestamp, stored};
 #[stored(fields = 10)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Rollout {
-    /// That of its job, when the run was created.
+    /// The pace that the job had when the run was created.
     pub pace: Pace,
     /// The hosts whose turn has come.
     pub hosts: BTreeMap<Name, RolloutHost>,
@@ -36,7 +36,7 @@ impl Rollout {
     /// The most hosts of one run.
     pub const HOSTS_MAX: usize = 20_000;
 
-    /// One whose first batch has not begun.
+    /// Creates a rollout whose first batch has not begun.
     pub fn new(pace: Pace) -> Rollout {
         Rollout {
             pace,

@@ -44,7 +44,7 @@ pub struct Run {
     pub created: Timestamp,
     /// When it ended. `None` while it is running.
     pub finished: Option<Timestamp>,
-    /// The alerts that it repairs or tells of. A retry has none of its own.
+    /// The alerts that the run repairs or reports. A retry has none of its own.
     #[since(level::ALERTS, old_form)]
     pub alerts: Option<Arc<RunAlerts>>,
     /// The job whose steps it has.
@@ -79,13 +79,13 @@ pub struct Run {
     pub unconfirmed: Vec<Name>,
 }
 
-/// Why hosts may get a cluster's releases in an order that nobody has meant.
+/// A reason why hosts may get a cluster's releases in an unintended order.
 #[stored(variants = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum ReleaseConflict {
     /// This run of this job releases to the cluster at the same time.
     Overlap(RunId, Name),
-    /// New hosts have got the release of this job later so far, and will get it earlier.
+    /// The order changes: new hosts used to get the release of this job later, and will now get it earlier.
     Order(Name),
 }
 
@@ -274,7 +274,8 @@ pub enum RunOwner {
     Cluster(Name),
     /// The schedule whose time has come.
     Schedule(Name),
-    /// The object that messages are about. They get out even if its own runs have used up its share.
+    /// The object that the messages are about. Messages have their own share, so they are sent even if the object's runs have
+    /// used up theirs.
     Messages((Kind, Name)),
     /// The job whose webhook was called.
     Job(Name),
@@ -342,7 +343,7 @@ pub struct RunStep {
     /// What it has done in earlier batches.
     #[since(level::ROLLOUTS)]
     pub past: PastBatches,
-    /// How many of the `failed` tasks have only found their host dead. A release goes on without those.
+    /// How many of the `failed` tasks failed only because their host was dead. A release continues without these hosts.
     #[since(level::ROTATION)]
     pub excused: u32,
     /// See [`crate::StepOptions::is_evidence`].
@@ -370,7 +371,7 @@ impl RunStep {
         self.rounds().flat_map(StepTasks::iter)
     }
 
-    /// How many these are.
+    /// The number of its tasks in all batches.
     pub fn task_count(&self) -> u32 {
         self.rounds().map(|tasks| tasks.count).sum()
     }

@@ -1,4 +1,4 @@
-//! The alerts that a run repairs or tells of.
+//! The alerts that a run repairs or reports.
 
 use std::sync::Arc;
 
@@ -26,7 +26,7 @@ pub struct RunAlerts {
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct RunAlert {
-    /// For one that is over, as it was when it was last told.
+    /// The alert. If it has ended, this is its state at the last notification.
     pub alert: Arc<Alert>,
     /// When it began to fire. Only for a message.
     pub since: Option<Timestamp>,
@@ -38,7 +38,7 @@ pub struct RunAlert {
 }
 
 impl RunAlerts {
-    /// Those of a run that an alarm, or a person, has started for this alert.
+    /// Returns the alerts of a repair run, which an alarm or a person has started for this alert.
     pub fn of_repair(unit: Option<Name>, alert: Option<Arc<Alert>>) -> RunAlerts {
         let alerts =
             Vec::from_iter(alert.map(|alert| RunAlert { alert, fires: true, ..RunAlert::default() }));

@@ -26,7 +26,7 @@ pub struct Step {
     pub target: Target,
     /// Whether the next steps run if this one fails.
     pub on_failure: OnFailure,
-    /// What most steps leave at its default.
+    /// The further settings, which most steps leave at their defaults.
     pub options: StepOptions,
     /// The action, if the step holds it itself.
     #[since(level::ROLLOUTS)]
@@ -76,7 +76,7 @@ pub struct StepOptions {
 pub enum OnRollback {
     /// The step runs, and makes its result anew.
     Repeat,
-    /// The step is no part of the version, as a migration is not.
+    /// The rollback skips the step, because it is not part of the version. A migration is an example.
     Skip,
 }
 
@@ -135,7 +135,7 @@ impl Step {
     /// How long a step may collect evidence, unless it has a `timeout`.
     pub const EVIDENCE_TIMEOUT: Duration = Duration::from_secs(20);
 
-    /// What stands in the field `action` beside `inline`. Programs of earlier releases see this name.
+    /// Returns the placeholder that the field `action` holds if `inline` is set. Programs of earlier releases see this name.
     pub fn name_of_inline() -> Name {
         Name::new("rscaler.inline").expect("this is a name")
     }

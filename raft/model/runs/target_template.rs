@@ -260,7 +260,8 @@ fn texts(template: &TargetTemplate) -> impl Iterator<Item = &str> {
         .chain(template.labels.0.iter().filter_map(|(_, condition)| exact_value(condition)))
 }
 
-/// In a pattern, `$` is the end of the text.
+/// Returns the value of a condition, unless it is a pattern. Patterns have no variables, because `$` means the end of the text
+/// there.
 fn exact_value(condition: &LabelCondition) -> Option<&str> {
     match condition {
         LabelCondition::Is(value) | LabelCondition::IsNot(value) if condition.pattern().is_none() => {

@@ -1,4 +1,4 @@
-//! What each load balancer of a cluster was told, and the changes that the planner makes to that.
+//! Records the member list that was sent to each load balancer of a cluster, and defines the planner's changes to these records.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,7 +24,7 @@ pub enum BalancerId {
     All,
 }
 
-/// What a balancer was told, and what it has confirmed.
+/// Records which members were sent to a balancer, and which it has confirmed.
 #[stored(fields = 12)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct BalancerRecord {
@@ -55,7 +55,7 @@ pub struct BalancerRecord {
 }
 
 impl BalancerRecord {
-    /// A balancer that was never told anything.
+    /// Creates the record of a balancer that has never been sent a member list.
     pub fn new(id: BalancerId, since: Timestamp) -> BalancerRecord {
         BalancerRecord {
             id,
@@ -136,7 +136,7 @@ pub enum BalancerChange {
         phased: Vec<u32>,
         /// Replaces the stored one.
         baseline: Baseline,
-        /// Why it is told.
+        /// Why the balancer is sent the member list.
         reason: TellReason,
     },
     /// Begins a run in which these entries wait for old requests.
@@ -151,7 +151,7 @@ pub enum BalancerChange {
 #[stored(variants = 7)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum TellReason {
-    /// It was never told.
+    /// The balancer has never been sent a member list.
     New,
     /// The members or their addresses have changed.
     Members,

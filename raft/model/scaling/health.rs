@@ -23,7 +23,7 @@ pub enum Verdict {
     Suspect,
     /// The machine serves, but the health check has never had a reading of it.
     Unconfirmed,
-    /// Nothing speaks against the host.
+    /// Nothing indicates a fault on the host.
     Healthy,
 }
 

@@ -19,15 +19,15 @@ const TREND_UNITS: f64 = 5.0;
 const NOISE_UNITS: f64 = 10.0;
 /// How much room is kept for the noise, in multiples of it.
 const HEADROOM: f64 = 1.1;
-/// Ordinary values are taken so often in a unit.
+/// Values that are not outliers update the estimates this many times per unit.
 const UPDATES_PER_UNIT: u32 = 24;
 /// An outlier is further from the level than this multiple of the noise, plus this share of the level.
 const OUTLIER_NOISES: f64 = 3.5;
 const OUTLIER_SHARE: f64 = 0.1;
-/// By so much the replicated clock may be behind the time of a sample that has just come.
+/// The replicated clock may be this far behind the time of a sample that has just arrived.
 const CLOCK_LAG: Duration = Duration::from_secs(2);
 
-/// A load, in nodes that it would keep at their target.
+/// A smoothed load. Its unit is the number of hosts that are needed to keep each host at the target.
 #[stored(fields = 5)]
 #[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Load {
@@ -44,7 +44,7 @@ pub struct Load {
 /// A value of a load.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct LoadReading {
-    /// In nodes that it would keep at their target.
+    /// The load, as the number of hosts that are needed to keep each host at the target.
     pub value: f64,
     /// Whether the true value may be higher.
     pub is_partial: bool,
@@ -60,7 +60,7 @@ impl Load {
         Load { at: now, level: value, trend: 0.0, noise: 0.0, outliers: None }
     }
 
-    /// The same after a further value.
+    /// Returns the load, updated with another reading.
     pub fn after(self, reading: LoadReading, now: Timestamp, policy: &ScalingPolicy) -> Load {
         let LoadReading { value, is_partial, is_saturated, sampled } = reading;
         let unit = policy.cooldown_in.min(UNIT_MAX);
@@ -98,7 +98,8 @@ impl Load {
         if !is_due {
             return smoothed;
         }
-        // One odd sample holds until the next one comes.
+        // A single high sample is read again until the next one arrives. Detect that case, so that it is not mistaken for a
+        // lasting shift.
         let is_single = is_above && sampled.is_some_and(|sampled| sampled <= since + CLOCK_LAG);
         if is_single && now.since(since) < UNIT_MAX && !policy.warm_up.is_zero() {
             Load { at: now, outliers, ..self }

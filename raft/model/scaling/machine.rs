@@ -1,4 +1,4 @@
-//! Machines: what stands behind the nodes that the control plane makes itself.
+//! Machines: the instances that the control plane creates itself for its hosts.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -113,7 +113,7 @@ pub enum MachineSource {
 }
 
 impl MachineSource {
-    /// The label that a peer must have to work with such machines. Peers give it themselves.
+    /// The label that a peer must have to work with such machines. Peers set this label on themselves.
     pub fn label(&self) -> &'static str {
         match self {
             MachineSource::Ec2(_) => Capabilities::EC2,

@@ -32,13 +32,13 @@ pub struct MachineFacts {
 }
 
 impl MachineFacts {
-    /// The longest time for which a load balancer of AWS lets connections end, and some more until it says so.
+    /// The longest connection draining time of an AWS load balancer, plus a margin until AWS reports that draining has ended.
     pub const DRAIN_MAX: Duration = Duration::from_secs(3600 + 120);
     /// The most registrations of a machine, and the most subnets in a report.
     pub const LIST_MAX: usize = 256;
 }
 
-/// One of the kinds and places of machines that a profile allows.
+/// One combination of instance type, subnet and market (spot or on-demand) that a profile allows.
 #[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct MachineChoice {

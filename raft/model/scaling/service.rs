@@ -7,10 +7,10 @@ use serde::{Deserialize, Serialize};
 use crate::target_groups::{TargetGroup, pointer_in_balancers};
 use crate::{Actor, DAY, KIB, Kind, References, Step, Target, Timestamp, ValidationErrors, stored};
 
-/// The balancers and the test of health, as a cluster or its scaling policy has them.
+/// The balancers and the health check, as defined by a cluster or its scaling policy.
 #[derive(Clone, Copy, PartialEq, Debug, Default)]
 pub struct Service<'a> {
-    /// They get the members of the cluster after each change.
+    /// The steps that send the cluster's members to its balancers after each change.
     pub balancers: &'a [Step],
     /// The members are registered in these. Only a cluster has them.
     pub target_groups: &'a [TargetGroup],
@@ -93,9 +93,9 @@ pub(crate) fn check_expression(pointer: &str, text: &str, errors: &mut Validatio
 #[stored(fields = 5)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Cordon {
-    /// Who that is.
+    /// The person who has cordoned the host.
     pub by: Actor,
-    /// When they did.
+    /// When the host was cordoned.
     pub since: Timestamp,
     /// When it ends by itself.
     pub until: Option<Timestamp>,
@@ -110,7 +110,8 @@ impl Cordon {
     pub const REASON_BYTES_MAX: usize = 256;
 }
 
-/// What the series behind an expression show of a node. That it is not among the results proves nothing by itself.
+/// Says whether the series that an expression reads have data for a host. This is needed because a host's absence from the
+/// results proves nothing by itself.
 #[stored(variants = 3)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Sign {
@@ -123,7 +124,7 @@ pub enum Sign {
 }
 
 impl Sign {
-    /// What two sources show together.
+    /// Combines the signs of two sources, and returns the weaker one.
     #[must_use]
     pub fn weaker(self, other: Sign) -> Sign {
         match (self, other) {

@@ -86,7 +86,7 @@ impl Withdrawals {
     pub const MACHINES_MAX: usize = 50;
 }
 
-/// The facts about the past that no read of AWS shows.
+/// Facts about the past that can't be read from AWS.
 #[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct GroupHistory {

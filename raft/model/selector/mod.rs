@@ -78,7 +78,7 @@ impl FromStr for LabelSelector {
             } else {
                 (part, LabelCondition::Present)
             };
-            // A mistake in a negation would choose everything.
+            // Reject malformed values, because a mistyped negation would select everything.
             let is_wrong = match &condition {
                 LabelCondition::Is(value) => value.starts_with(['=', '!']),
                 LabelCondition::IsNot(value) => value.is_empty() || value.starts_with(['=', '!']),

@@ -24,7 +24,7 @@ pub struct ProjectAction {
     /// The file with the Python packages that the script needs. Empty for none. `None` is the `requirements.txt` in `directory` or
     /// else in the root, if there is one.
     pub requirements: Option<String>,
-    /// The other settings. Their own script is an empty text.
+    /// The tool and its other settings. The script field in these settings is empty, because `path` names the script.
     pub tool: Tool,
 }
 

@@ -84,7 +84,7 @@ pub struct Action {
     pub peer_labels: BTreeSet<String>,
     /// The values that it asks for when it is run.
     pub parameters: Vec<Parameter>,
-    /// What only a step can say about its script.
+    /// The options for the script, which only a step can set.
     #[since(level::ROLLOUTS)]
     pub script: ScriptOptions,
 }
@@ -255,8 +255,8 @@ pub trait ActionContent {
         self.is_message()
     }
 
-    /// Whether it runs on its node without its peer, and leaves its result there. If its executor dies, another peer then follows
-    /// it to its end.
+    /// Whether the action keeps running on its host without its peer, and leaves its result there. If its executor dies, another
+    /// peer then monitors it until it ends.
     fn is_resumable(&self) -> bool {
         false
     }
@@ -399,7 +399,7 @@ impl ActionKind {
     }
 }
 
-/// Variables that start a script on its node, and that the script can't have for itself.
+/// rscaler uses these variables to start a script on its host, so an action can't set them.
 const OWN_VARIABLES: [&str; 3] = ["_s", "_i", "_f"];
 
 fn is_reserved(variable: &str) -> bool {

@@ -9,7 +9,7 @@ use crate::{Summary, ValidationErrors, Value, stored};
 #[stored(fields = 1)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct RebootAction {
-    /// Whether it spares a node that does not ask for a reboot.
+    /// Whether the action skips a host that does not report that it needs a reboot.
     pub only_if_required: bool,
 }
 
@@ -18,7 +18,8 @@ impl ActionContent for RebootAction {
         "reboot"
     }
 
-    /// The next attempt finds the old boot id in the task, and reboots only a node that still has it.
+    /// Running it twice is safe: the next attempt reads the old boot id from the task, and reboots the host only if it still has
+    /// that id.
     fn is_harmless_twice(&self) -> bool {
         true
     }

@@ -47,7 +47,7 @@ pub enum RemovePart {
 }
 
 impl RemoveNodeAction {
-    /// The protecting label of a node.
+    /// The label that protects a host from being chosen for removal.
     pub const PROTECTED: &str = "protected";
 }
 

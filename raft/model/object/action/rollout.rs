@@ -28,15 +28,15 @@ impl Action {
         }
     }
 
-    /// The spread with which a `fab` for each node is as careful as one for all: the nodes take turns, and the first failure
-    /// ends the step, unless the action says otherwise. `None` if its own will do.
+    /// Returns the spread that makes one `fab` per host as safe as one `fab` for all hosts: the hosts run one at a time, and the
+    /// first failure ends the step, unless the action says otherwise. Returns `None` if the action's own spread needs no change.
     pub fn careful_spread(&self) -> Option<Spread> {
         let fab = self.kind.fab();
         let mut spread = self.spread.clone();
         if !self.kind.is_fabric() || fab == Some(Fab::One) {
             return None;
         }
-        // Without a project or the field, nodes have always gone side by side, whatever became of the others.
+        // Without a project or the field `fab`, hosts have always run in parallel, regardless of failures on other hosts.
         let is_independent = fab.is_none() && self.kind.in_project().is_none();
         let counts_failures = spread.tolerates_failures() && !is_independent
             || fab.is_some() && spread.max_failures_percent == 0;
@@ -51,7 +51,7 @@ impl Action {
         (spread != self.spread).then_some(spread)
     }
 
-    /// A field that can't hold because one program serves all nodes, with what to do instead.
+    /// Returns a field that has no effect because one process serves all hosts, together with advice on what to do instead.
     pub fn idle_field(&self) -> Option<(&'static str, &'static str)> {
         self.idle_field_if(self.spread.batch > 0 && !self.kind.is_playbook())
     }
@@ -73,7 +73,7 @@ impl Action {
         }
     }
 
-    /// What becomes of the fields that 0.1.0 accepted for a playbook, and ignored.
+    /// Returns warnings about the fields that 0.1.0 accepted for a playbook but ignored.
     pub fn playbook_warnings(&self) -> Vec<String> {
         let serial = (self.kind.is_playbook() && self.spread.batch > 0).then(|| {
             "`batch` is the `serial` of each play that has none, so `run_once` tasks run once per batch, later hosts have no facts yet, and a batch that fails ends the playbook: to choose otherwise, write `serial` in the play, where 0 means all hosts".to_string()

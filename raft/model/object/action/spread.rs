@@ -66,7 +66,8 @@ impl Spread {
     /// Whether a step of `total` tasks gives up, after it has `released` some of them. `unbegun` are the failed ones that
     /// were cancelled before they began.
     pub fn gives_up(&self, failed: u32, unbegun: u32, released: u32, total: u32) -> bool {
-        // There is no point in checking the health of a node if the rollout goes on in any case.
+        // With a health check and no limit on failures, a failed host still stops the step. Otherwise the check would have no
+        // effect.
         let stops_at_unhealthy = self.health.is_some() && self.max_failures_percent == 100;
         released <= self.canary && failed > 0
             || stops_at_unhealthy && failed > unbegun

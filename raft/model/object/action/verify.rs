@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::ActionContent;
 use crate::{KIB, Summary, ValidationErrors, level, stored};
 
-/// How much longer than its time a condition is waited for, unless its step says otherwise.
+/// By default, a step waits this much longer than the time for which its condition must hold.
 const PATIENCE: Duration = Duration::from_secs(300);
 const HOLD_MAX: Duration = Duration::from_secs(12 * 3600);
 

@@ -2,7 +2,7 @@
 
 use std::sync::OnceLock;
 
-/// Made on first use. It follows from the other fields, so it is neither stored nor compared.
+/// A cached value that is compiled on first use. It is derived from the other fields, so it is neither stored nor compared.
 #[derive(Clone, Debug)]
 pub(super) struct Compiled<T>(OnceLock<T>);
 

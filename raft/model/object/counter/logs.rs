@@ -45,7 +45,7 @@ impl WatchedLog {
 fn for_regex(pattern: &str) -> Result<String, &'static str> {
     let mut translated = String::new();
     let mut rest = pattern;
-    // The start is like that of an alternative.
+    // Treat the start of the pattern like the position after a `|`.
     let mut previous = '|';
     while let Some(first) = rest.chars().next() {
         let length = match (previous, first) {
@@ -99,7 +99,8 @@ fn bracket_length(text: &str) -> Result<usize, &'static str> {
     }
 }
 
-/// What stands for a `[...]` in the check, because `regex` has operators in it that `grep` has not.
+/// Checks a `[...]`, and returns a placeholder to use for it. The original can't be used, because `regex` has operators inside
+/// brackets that `grep` does not have.
 fn check_ranges(bracket: &str) -> Result<&'static str, &'static str> {
     let inner = &bracket[1..bracket.len() - 1];
     let inner = inner.strip_prefix('^').unwrap_or(inner);

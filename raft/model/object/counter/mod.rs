@@ -71,8 +71,9 @@ impl Counter {
         self.covers(&node.cluster) && (needs_no_reading || self.is_read_on(node))
     }
 
-    /// Whether it would only call a node down that is watched in another way: this one has no SSH profile, and the counter reads all
-    /// hosts of all clusters, or looks for a service that only some have.
+    /// Whether the counter skips this host, because reading it would only report as down a host that is monitored in another way.
+    /// That applies if the host has no SSH profile, and the counter either reads all hosts of all clusters or looks for a service
+    /// that only some hosts have.
     pub fn passes_over(&self, node: &Node) -> bool {
         let is_named = self.clusters.iter().any(|selector| selector.name() == Some(&node.cluster));
         node.ssh_profile.is_none()
@@ -151,7 +152,7 @@ impl ObjectContent for Counter {
         KindInfo {
             names: &["counter", "counters"],
             level: FIRST,
-            // A script of 1 MiB and the names of 1000 clusters.
+            // This leaves room for a script of 1 MiB and the names of 1000 clusters.
             bytes_max: MIB + 128 * KIB,
             refers: true,
         }

@@ -96,7 +96,7 @@ fn check_names(
     }
 }
 
-/// How a counter of type `scrape` asks, and what it makes of the answer.
+/// Defines how a counter of type `scrape` sends its request, and how it interprets the response.
 #[stored(fields = 6)]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub struct ScrapeOptions {

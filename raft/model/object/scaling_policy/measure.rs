@@ -85,7 +85,8 @@ impl HostMeasure {
         }
     }
 
-    /// Its formula. A correction of that reaches all saved policies, and must leave it a share for [`is_share`].
+    /// Returns the measure's formula. A correction of the formula affects all saved policies, so [`is_share`] must still be true
+    /// for it.
     pub fn expression(self) -> &'static str {
         static FORMULAS: LazyLock<[String; HostMeasure::ALL.len()]> = LazyLock::new(|| {
             HostMeasure::ALL.map(|measure| {
@@ -125,7 +126,8 @@ impl MeasureSource {
         }
     }
 
-    /// What decisions and their history call it. Those are stored, so it must be the same in all releases.
+    /// Returns the name of the measure in decisions and their history. These are stored, so the name must be the same in all
+    /// releases.
     pub fn title(&self) -> Name {
         match self {
             MeasureSource::Counter { counter, .. } => counter.clone(),

@@ -42,7 +42,7 @@ pub struct ScalingPolicy {
     pub replace_unreachable: Option<Duration>,
     /// Whether it only records what it would do.
     pub dry_run: bool,
-    /// They get the members of the cluster after each change.
+    /// The steps that send the cluster's members to its balancers after each change.
     #[since(SCALING, old_form)]
     pub balancers: Vec<Step>,
     /// PromQL whose results are the nodes to replace.
@@ -129,7 +129,8 @@ impl ScalingRule {
         }
     }
 
-    /// The rule as peers of a feature level tell it from others. Older ones know what it measures only by its title.
+    /// Returns the rule as peers of this feature level see it when they compare rules. Older peers identify a measure only by its
+    /// title.
     #[must_use]
     pub fn as_seen_at(&self, level: u16) -> ScalingRule {
         let mut rule = self.clone();
@@ -206,7 +207,7 @@ impl ScalingPolicy {
         self.interval.unwrap_or(Duration::from_secs(15))
     }
 
-    /// The balancers and the test of health that it has in place of its cluster.
+    /// Returns the balancers and the health check that the policy defines in place of its cluster.
     pub fn service(&self) -> Service<'_> {
         Service {
             balancers: &self.balancers,

@@ -11,7 +11,7 @@ use super::{Aggregate, ClusterSelector, Conditions, JobCall, Kind, KindInfo, NoD
 use crate::level::{ALERTS, FIRST, JOBS};
 use crate::{DAY, KIB, Name, Notify, References, Step, ValidationErrors, old_forms, stored};
 
-/// Finds alerts, tells people of them, and runs steps.
+/// A trigger finds alerts, notifies people about them, and runs steps.
 #[stored(fields = 7, form = old_forms::ExtendedTrigger)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Trigger {
@@ -36,7 +36,7 @@ pub struct Trigger {
     /// When it starts no more runs.
     #[since(ALERTS, old_form)]
     pub give_up: Option<GiveUp>,
-    /// Whom it tells.
+    /// Defines whom the trigger notifies.
     pub notify: Notify,
 }
 
@@ -138,7 +138,7 @@ impl Trigger {
         !self.steps.is_empty() || self.job.is_some()
     }
 
-    /// Whether it runs something that is no evidence.
+    /// Whether the trigger runs a job, or a step that does not just collect evidence.
     pub fn has_repair(&self) -> bool {
         self.job.is_some() || self.steps.iter().any(|step| !step.options.is_evidence)
     }
