@@ -108,7 +108,7 @@ fn nodes_at(state: &State, address: &Address) -> Vec<Name> {
     let port = address.port.unwrap_or(USUAL_PORT);
     let at_port: Vec<&Name> = nodes.iter().copied().filter(|name| port_of(name) == Some(port)).collect();
     let nodes = if at_port.is_empty() && port == USUAL_PORT { nodes } else { at_port };
-    let has_user = |name: &Name| profile(name).is_some_and(|it| Some(&it.user) == address.user.as_ref());
+    let has_user = |name: &Name| profile(name).is_some_and(|profile| Some(&profile.user) == address.user.as_ref());
     let of_user: Vec<&Name> = nodes.iter().copied().filter(|name| has_user(name)).collect();
     let nodes = if of_user.is_empty() { nodes } else { of_user };
     nodes.into_iter().cloned().collect()

@@ -120,7 +120,7 @@ pub(super) fn ordered(dump: &str, earlier: Option<(&str, Duration)>) -> String {
             thread.load = thread.cpu_ms().map(share);
         }
     }
-    let rank = |it: &Thread<'_>| (it.is_busy(), it.state() == Some("BLOCKED"), it.load, it.text.len());
+    let rank = |thread: &Thread<'_>| (thread.is_busy(), thread.state() == Some("BLOCKED"), thread.load, thread.text.len());
     threads.sort_by_cached_key(|thread| Reverse(rank(thread)));
     let report = dump.find(DEADLOCK).map(|start| dump[start..].trim());
 

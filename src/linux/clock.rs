@@ -23,9 +23,9 @@ pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples<'_>) {
         samples.add(
             "timex_offset_seconds",
             &[],
-            field("offset").map(|it| it / if is_nano { 1e9 } else { 1e6 }),
+            field("offset").map(|offset| offset / if is_nano { 1e9 } else { 1e6 }),
         );
-        samples.add("timex_maxerror_seconds", &[], field("maxerror").map(|it| it / 1e6));
+        samples.add("timex_maxerror_seconds", &[], field("maxerror").map(|microseconds| microseconds / 1e6));
     } else if let Some(answer) = word("synchronized") {
         samples.add("timex_sync_status", &[], f64::from(answer == "yes"));
         samples.add("timex_maxerror_seconds", &[], (answer != "yes").then_some(ERROR_MAX_SECONDS));

@@ -29,7 +29,7 @@ impl CpuTimes {
         if self.0.len() != count {
             self.0 = times
                 .iter()
-                .map(|(labels, _)| stored(labels).filter(|it| it.is_finite()).unwrap_or(0.0))
+                .map(|(labels, _)| stored(labels).filter(|seconds| seconds.is_finite()).unwrap_or(0.0))
                 .collect();
         }
         let mut earlier = self.0.as_mut_slice();
@@ -61,7 +61,7 @@ mod tests {
         samples
             .iter()
             .filter(|(labels, _)| ["idle", "iowait"].contains(&labels.get("mode")))
-            .map(|it| it.1)
+            .map(|sample| sample.1)
             .collect()
     }
 

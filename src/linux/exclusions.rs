@@ -51,5 +51,5 @@ fn is_portable(pattern: &str) -> bool {
     pattern.starts_with(['/', '.', '('])
         && !pattern.ends_with('|')
         && pattern.chars().all(|c| c.is_ascii_alphanumeric() || "/_-.*+?|()".contains(c))
-        && !odd.iter().any(|it| pattern.contains(it))
+        && !odd.iter().any(|sequence| pattern.contains(sequence))
 }

@@ -199,7 +199,7 @@ fn an_invented_server_has_the_exporters_series_and_values() {
     for shell in Shell::all() {
         let mut ours = ours(shell.read(root.path(), &groups));
         ours.retain(|labels, _| {
-            !["node_time", "node_uname_info"].iter().any(|it| labels.name().starts_with(it))
+            !["node_time", "node_uname_info"].iter().any(|prefix| labels.name().starts_with(prefix))
         });
         assert_same_series(&shell, &ours, &theirs);
         for (labels, value) in ours {

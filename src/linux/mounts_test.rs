@@ -178,7 +178,7 @@ fn read_beside_dead_fuse(shell: &'static str) {
         assert!(values.contains_key("node_load1"));
         assert_eq!(values["node_textfile_scrape_error"], 1.0);
         assert!(trouble.contains("app.log does not answer"), "{trouble}");
-        assert_eq!([&file, &directory].map(|it| processes_with(&format!(".{it}"), 0)), [1, 1]);
+        assert_eq!([&file, &directory].map(|path| processes_with(&format!(".{path}"), 0)), [1, 1]);
     }
 }
 

@@ -60,7 +60,7 @@ impl Plan {
     }
 
     fn has(&self, group: &str) -> bool {
-        self.groups.iter().any(|it| it.name == group)
+        self.groups.iter().any(|chosen| chosen.name == group)
     }
 
     /// The script for a host of which nothing is known.

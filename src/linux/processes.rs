@@ -37,7 +37,7 @@ pub(crate) fn commands(programs: &[String]) -> String {
     let patterns =
         words(programs.iter().flat_map(|program| ["-e".to_string(), format!(" ({}) ", as_kept(program))]));
     // The `gzip` that compresses this output has the same parent.
-    let has_gzip = programs.iter().any(|it| it == "gzip");
+    let has_gzip = programs.iter().any(|program| program == "gzip");
     let but_own = if has_gzip { r#" | grep -v " (gzip) . $parent ""# } else { "" };
     format!(
         "read -r _ _ _ parent _ </proc/self/stat\n\
@@ -55,17 +55,17 @@ pub(crate) fn parse(output: &Output<'_>, programs: &[String], samples: &mut Samp
         );
     }
     let second_word =
-        |section, key| rows(output.text(section)).find(|(it, _)| *it == key)?.1.next().and_then(number);
+        |section, key| rows(output.text(section)).find(|(first_word, _)| *first_word == key)?.1.next().and_then(number);
     let page_bytes = second_word("page", "KernelPageSize:").unwrap_or(4.0) * 1024.0;
     let booted = second_word("proc/stat", "btime");
     let all: Vec<_> = output.text("named").lines().filter_map(Stat::parse).collect();
     for program in programs {
-        let own: Vec<_> = all.iter().filter(|it| it.name == as_kept(program) && !it.is_zombie).collect();
+        let own: Vec<_> = all.iter().filter(|process| process.name == as_kept(program) && !process.is_zombie).collect();
         // It may well run.
         if is_hidden && own.is_empty() {
             continue;
         }
-        let sum = |field: usize| own.iter().fold(0.0, |sum, it| sum + it.field(field));
+        let sum = |field: usize| own.iter().fold(0.0, |sum, process| sum + process.field(field));
         let mut add = |name: &str, label: (&str, &str), value: f64| {
             samples.add_series(Labels::new([(NAME, name), ("groupname", program), label]), value);
         };
@@ -73,16 +73,16 @@ pub(crate) fn parse(output: &Output<'_>, programs: &[String], samples: &mut Samp
         add("namedprocess_namegroup_num_threads", ("", ""), sum(Stat::THREADS));
         add("namedprocess_namegroup_memory_bytes", ("memtype", "resident"), sum(Stat::RESIDENT) * page_bytes);
         add("namedprocess_namegroup_memory_bytes", ("memtype", "virtual"), sum(Stat::VIRTUAL));
-        if let Some((booted, start)) = booted.zip(own.iter().map(|it| it.field(Stat::START)).reduce(f64::min))
+        if let Some((booted, start)) = booted.zip(own.iter().map(|process| process.field(Stat::START)).reduce(f64::min))
         {
             let started = (booted + start / TICKS_PER_SECOND).floor();
             add("namedprocess_namegroup_oldest_start_time_seconds", ("", ""), started);
         }
         MODES.into_iter().for_each(|mode| add(CPU, ("mode", mode), 0.0));
-        samples.processes.extend(own.iter().map(|it| Process {
+        samples.processes.extend(own.iter().map(|process| Process {
             program: program.clone(),
-            id: (it.pid, it.field(Stat::START) as u64),
-            seconds: [Stat::USER, Stat::SYSTEM].map(|field| it.field(field) / TICKS_PER_SECOND),
+            id: (process.pid, process.field(Stat::START) as u64),
+            seconds: [Stat::USER, Stat::SYSTEM].map(|field| process.field(field) / TICKS_PER_SECOND),
         }));
     }
 }
@@ -129,7 +129,7 @@ pub struct ProcessTimes {
 impl ProcessTimes {
     /// Sets the CPU times of a reading. They go on from `stored` if this has not seen the last one, and otherwise from zero.
     pub fn accumulate(&mut self, reading: &mut Reading, stored: impl Fn(&Labels) -> Option<f64>) {
-        let before = self.seen.replace(reading.processes.iter().map(|it| (it.id, it.seconds)).collect());
+        let before = self.seen.replace(reading.processes.iter().map(|process| (process.id, process.seconds)).collect());
         let of_programs = reading.samples.iter_mut().rev().skip(1);
         let of_programs = of_programs.take_while(|(labels, _)| labels.name().starts_with("namedprocess_"));
         for (labels, value) in of_programs.filter(|(labels, _)| labels.name() == CPU) {
@@ -138,8 +138,8 @@ impl ProcessTimes {
                 let earlier = before.as_ref()?.get(&process.id).map_or(0.0, |seconds| seconds[mode]);
                 Some((process.seconds[mode] - earlier).max(0.0))
             };
-            let own = reading.processes.iter().filter(|it| it.program == labels.get("groupname"));
-            let first = || stored(labels).filter(|it| it.is_finite()).unwrap_or_default();
+            let own = reading.processes.iter().filter(|process| process.program == labels.get("groupname"));
+            let first = || stored(labels).filter(|seconds| seconds.is_finite()).unwrap_or_default();
             let total = self.totals.entry(labels.clone()).or_insert_with(first);
             *total = ((*total + own.filter_map(gained).sum::<f64>()) * TICKS_PER_SECOND).round()
                 / TICKS_PER_SECOND;

@@ -226,8 +226,8 @@ fn devices_and_mounts_are_left_out_by_pattern_and_those_of_containers_as_a_kind(
             reading
                 .samples
                 .iter()
-                .filter(|(it, _)| it.name() == metric)
-                .map(|(it, _)| it.get(label))
+                .filter(|(labels, _)| labels.name() == metric)
+                .map(|(labels, _)| labels.get(label))
                 .collect()
         };
         assert_eq!(values("node_network_receive_bytes_total", "device"), ["eth0"]);

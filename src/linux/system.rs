@@ -122,7 +122,7 @@ fn memory_fields(output: &Output<'_>, samples: &mut Samples<'_>, main: bool) {
         if MAIN_MEMORY.contains(&key) == main {
             let rest = rest.trim_ascii();
             let (digits, unit, factor) =
-                rest.strip_suffix(" kB").map_or((rest, "", 1.0), |it| (it, "_bytes", 1024.0));
+                rest.strip_suffix(" kB").map_or((rest, "", 1.0), |digits| (digits, "_bytes", 1024.0));
             let mut name = ["memory_", key, unit].concat();
             if key.ends_with(')') {
                 name = name.replace('(', "_").replace(')', "");

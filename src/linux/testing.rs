@@ -132,12 +132,12 @@ impl<'a> Peer<'a> {
     }
 
     pub(crate) fn trouble(&self) -> &str {
-        self.last.as_ref().and_then(|it| it.trouble.as_deref()).unwrap_or_default()
+        self.last.as_ref().and_then(|reading| reading.trouble.as_deref()).unwrap_or_default()
     }
 
     /// Forgets all but the samples of the last reading.
     pub(crate) fn fail_over(&mut self) {
-        let stored = self.last.iter().flat_map(|it| it.samples.iter().chain(&it.positions));
+        let stored = self.last.iter().flat_map(|reading| reading.samples.iter().chain(&reading.positions));
         let stored = stored.filter(|(labels, _)| History::needs(labels.name()).is_some());
         let series = |(labels, value): &(rscaler_labels::Labels, f64)| StoredSeries {
             labels: labels.clone(),

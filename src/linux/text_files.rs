@@ -43,7 +43,7 @@ pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples<'_>) {
     }
     samples.add("textfile_scrape_error", &[], f64::from(first_trouble.is_some() || closed.is_some()));
     // Nobody has asked for the usual directories.
-    if let Some(directory) = closed.filter(|it| !DIRECTORIES.contains(it)) {
+    if let Some(directory) = closed.filter(|directory| !DIRECTORIES.contains(directory)) {
         samples.trouble(format!("text files are left out: the login may not read {}", quote(directory)));
     }
     first_trouble.into_iter().for_each(|trouble| samples.trouble(trouble));

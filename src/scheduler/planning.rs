@@ -148,7 +148,7 @@ async fn propose(handle: &Handle, commands: Vec<Command>) {
         // A plan needs no request id: `apply` refuses a repetition by its revision.
         match handle.submit_within(SUBMIT_TIMEOUT, None, Actor::Peer(handle.local()), command).await {
             Ok(Reply::Reports(accepted)) => {
-                let skipped = accepted.iter().filter(|it| !**it).count();
+                let skipped = accepted.iter().filter(|is_accepted| !**is_accepted).count();
                 debug!(changes = accepted.len(), skipped, "plan applied");
             }
             Ok(_) => {}

@@ -31,11 +31,11 @@ pub(super) async fn run(handle: Handle) {
     let mut planned: BTreeMap<Name, ((u64, u64), std::ops::Range<Timestamp>)> = BTreeMap::new();
     loop {
         let (windows, now) = handle.read(|state| {
-            let windows = state.objects_of(Kind::MaintenanceWindow).filter(|(_, it)| {
-                it.spec.get::<MaintenanceWindow>().is_some_and(|window| window.recurrence.is_some())
+            let windows = state.objects_of(Kind::MaintenanceWindow).filter(|(_, object)| {
+                object.spec.get::<MaintenanceWindow>().is_some_and(|window| window.recurrence.is_some())
             });
             let windows: BTreeMap<Name, Arc<Object>> =
-                windows.map(|(name, it)| (name.clone(), Arc::clone(it))).collect();
+                windows.map(|(name, object)| (name.clone(), Arc::clone(object))).collect();
             (windows, state.clock().wall)
         });
         planned.retain(|name, (_, time)| windows.contains_key(name) && time.contains(&now));

@@ -112,7 +112,7 @@ fn decode(body: &[u8], format: Format) -> Result<Cow<'_, str>, Error> {
     let mut text = String::with_capacity(body.len());
     for (line, number) in body.split_inclusive(|byte| *byte == b'\n').zip(1..) {
         let comment = line.trim_ascii_start().strip_prefix(b"#").map(<[u8]>::trim_ascii_start);
-        let is_plain = comment.is_some_and(|it| !it.starts_with(b"HELP") && !it.starts_with(b"TYPE"));
+        let is_plain = comment.is_some_and(|text| !text.starts_with(b"HELP") && !text.starts_with(b"TYPE"));
         match str::from_utf8(line) {
             Ok(line) => text.push_str(line),
             Err(_) if is_plain && format == Format::Text => text.push('\n'),

@@ -91,7 +91,7 @@ impl Mbeans<'_> {
             "" => (format!("java.lang:type={kind}"), format!("java.lang:type={kind}")),
             _ => (format!("java.lang:type={kind},*"), format!("java.lang:type={kind},name={name}")),
         };
-        let Some(selection) = self.request.selections.iter().position(|it| it.pattern == pattern) else {
+        let Some(selection) = self.request.selections.iter().position(|selection| selection.pattern == pattern) else {
             return;
         };
         let wanted = &self.request.selections[selection].attributes;
@@ -100,7 +100,7 @@ impl Mbeans<'_> {
     }
 
     fn milliseconds(&self, name: &str) -> Option<f64> {
-        let frequency = self.counters.number("sun.os.hrt.frequency").filter(|it| *it > 0.0)?;
+        let frequency = self.counters.number("sun.os.hrt.frequency").filter(|frequency| *frequency > 0.0)?;
         Some((self.counters.number(name)? * 1000.0 / frequency).floor())
     }
 
@@ -273,7 +273,7 @@ impl Mbeans<'_> {
             [("Metaspace", "metaspace"), ("Compressed Class Space", "compressedclassspace")]
         {
             let bytes =
-                |what: &str| self.counters.number(&format!("sun.gc.{counter}.{what}")).filter(|it| *it > 0.0);
+                |what: &str| self.counters.number(&format!("sun.gc.{counter}.{what}")).filter(|bytes| *bytes > 0.0);
             let attributes = [("Usage.used", bytes("used")), ("Usage.committed", bytes("capacity"))];
             self.add("MemoryPool", name, &attributes);
         }

@@ -180,7 +180,7 @@ impl Ran {
             }
         };
         let reason = self.printed.trim();
-        Err(Fault::new(kind, self.next_try.map_or_else(|| reason.to_string(), |it| it.before(reason))))
+        Err(Fault::new(kind, self.next_try.map_or_else(|| reason.to_string(), |next_try| next_try.before(reason))))
     }
 }
 

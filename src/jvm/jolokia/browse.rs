@@ -231,11 +231,11 @@ mod tests {
                     request["path"]
                 ]));
                 let names = request["attribute"].as_array();
-                names.map_or(json!(7), |names| names.iter().map(|it| (it.as_str().unwrap(), 7)).collect())
+                names.map_or(json!(7), |names| names.iter().map(|name| (name.as_str().unwrap(), 7)).collect())
             }
         };
         let jolokia = agent(move |_, requests| {
-            (200, requests.iter().map(|it| json!({"status": 200, "value": answer(it)})).collect())
+            (200, requests.iter().map(|request| json!({"status": 200, "value": answer(request)})).collect())
         })
         .await;
 

@@ -49,14 +49,14 @@ pub(super) fn form(declared: &str) -> Option<Form> {
 pub(super) fn shown_form(declared: &str) -> Option<Form> {
     if let Some(element) = declared.strip_prefix('[') {
         // An array of objects is `[Ljava.lang.String;`, and one of numbers `[J`.
-        let class = element.trim_start_matches('[').strip_prefix('L').map(|it| it.trim_end_matches(';'));
+        let class = element.trim_start_matches('[').strip_prefix('L').map(|class| class.trim_end_matches(';'));
         let is_open = class.is_none_or(|class| shown_form(class) == Some(Form::Open));
         return Some(if is_open { Form::Open } else { Form::Entries });
     }
     let collections = ["Map", "List", "Set", "Collection", "Properties", "Hashtable", "Vector"];
     form(declared).or(match declared.rsplit_once('.').unwrap_or(("", declared)) {
         ("", "char") | ("java.lang", "Character") | ("javax.management", "ObjectName") => Some(Form::Open),
-        ("java.util" | "java.util.concurrent", name) if collections.iter().any(|it| name.ends_with(it)) => {
+        ("java.util" | "java.util.concurrent", name) if collections.iter().any(|suffix| name.ends_with(suffix)) => {
             Some(Form::Entries)
         }
         ("java.math" | "java.time" | "java.util.concurrent.atomic", _)
@@ -79,7 +79,7 @@ fn is_of_open_data(text: &str) -> bool {
 fn value_of(text: &str) -> Value {
     serde_json::from_str(text)
         .ok()
-        .filter(|it: &Value| it.is_number() || it.is_boolean())
+        .filter(|parsed: &Value| parsed.is_number() || parsed.is_boolean())
         .unwrap_or_else(|| text.into())
 }
 
@@ -87,7 +87,7 @@ impl<'a> Part<'a> {
     /// The requests for these attributes of an MBean.
     pub(super) fn all(position: usize, mbean: &'a str, attributes: &[(String, Form)]) -> Vec<Part<'a>> {
         let of_form = |form: Form| {
-            let attributes = attributes.iter().filter(|(_, it)| *it == form).map(|(name, _)| name.clone());
+            let attributes = attributes.iter().filter(|(_, own_form)| *own_form == form).map(|(name, _)| name.clone());
             let part = Part { position, mbean, form, attributes: attributes.collect() };
             if form == Form::Atomic || part.attributes.is_empty() { part.each() } else { vec![part] }
         };

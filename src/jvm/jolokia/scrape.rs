@@ -46,10 +46,10 @@ impl Jolokia {
         let read =
             |mbean: &str, attributes: Value| json!({"type": "read", "mbean": mbean, "attribute": attributes});
         let mut requests: Vec<_> =
-            request.selections.iter().map(|it| read(&it.pattern, json!(it.attributes))).collect();
+            request.selections.iter().map(|selection| read(&selection.pattern, json!(selection.attributes))).collect();
         if request.finds_deadlocks {
             requests.extend(
-                ["findDeadlockedThreads", "findMonitorDeadlockedThreads"].map(|it| call(it, json!([]))),
+                ["findDeadlockedThreads", "findMonitorDeadlockedThreads"].map(|operation| call(operation, json!([]))),
             );
         }
         requests.extend(request.counts_states.then(|| read(THREADING, json!("AllThreadIds"))));

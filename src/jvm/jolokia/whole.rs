@@ -33,7 +33,7 @@ type Attributes = Vec<(String, Form)>;
 /// Without those that the JMX exporter leaves out for their size.
 fn attributes(mbean: &str, description: &Value) -> Attributes {
     let is_large =
-        |it: &str| mbean == "java.lang:type=Runtime" && (it == "SystemProperties" || it.ends_with("Path"));
+        |attribute: &str| mbean == "java.lang:type=Runtime" && (attribute == "SystemProperties" || attribute.ends_with("Path"));
     let all = description["attr"]
         .as_object()
         .into_iter()
@@ -49,7 +49,7 @@ impl Jolokia {
         deadline: Instant,
         out: &mut Gathered,
     ) -> Result<(), Fault> {
-        let patterns = request.excluded.iter().chain(request.selections.iter().map(|it| &it.pattern));
+        let patterns = request.excluded.iter().chain(request.selections.iter().map(|selection| &selection.pattern));
         let searches: Vec<_> = patterns.map(|pattern| json!({"type": "search", "mbean": pattern})).collect();
         let found = self.post_until(&searches, deadline).await?;
         let mut seen = BTreeSet::new();
@@ -57,7 +57,7 @@ impl Jolokia {
         for (position, answer) in found.iter().enumerate() {
             let matching = content(answer)?.as_array().into_iter().flatten().filter_map(Value::as_str);
             let new = matching
-                .filter(|it| !is_pattern(it) && !it.starts_with("jdk.management.jfr:") && seen.insert(*it));
+                .filter(|mbean| !is_pattern(mbean) && !mbean.starts_with("jdk.management.jfr:") && seen.insert(*mbean));
             names.extend(new.filter_map(|name| Some((position.checked_sub(request.excluded.len())?, name))));
         }
         if names.len() > MBEANS_MAX {
@@ -98,7 +98,7 @@ impl Jolokia {
         let mut known = self.described.lock();
         for (name, description) in unknown.into_iter().zip(descriptions) {
             // One that can't be described is asked again the next time.
-            let Some(description) = description.filter(|it| !it["attr"].is_null() || !it["class"].is_null())
+            let Some(description) = description.filter(|description| !description["attr"].is_null() || !description["class"].is_null())
             else {
                 continue;
             };

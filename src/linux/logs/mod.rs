@@ -51,7 +51,7 @@ impl Log {
 
     fn of(labels: &Labels) -> Log {
         let [name, file, unit, pattern] =
-            ["log", "file", "unit", "match"].map(|it| labels.get(it).to_string());
+            ["log", "file", "unit", "match"].map(|label| labels.get(label).to_string());
         Log { name, file, unit, pattern }
     }
 
@@ -99,20 +99,20 @@ impl Logs {
         let restore = |count: &StoredSeries| {
             let log = Log::of(&count.labels);
             let is_own =
-                |it: &&StoredSeries| log.labels().iter().all(|(name, value)| it.labels.get(name) == *value);
-            let parts: Vec<_> = stored.iter().filter(|it| it.is(POSITION)).filter(is_own).collect();
+                |series: &&StoredSeries| log.labels().iter().all(|(name, value)| series.labels.get(name) == *value);
+            let parts: Vec<_> = stored.iter().filter(|series| series.is(POSITION)).filter(is_own).collect();
             let part_at = |part: &str, at_ms: i64| {
-                let series = parts.iter().find(|it| it.labels.get("part") == part)?;
+                let series = parts.iter().find(|series| series.labels.get("part") == part)?;
                 series.samples.iter().find(|(at, _)| *at == at_ms).map(|(_, value)| *value as u64)
             };
             let whole = count.samples.iter().rev().find_map(|&(at_ms, matches)| {
                 Some((matches, log.parts().iter().map(|part| part_at(part, at_ms)).collect::<Option<_>>()?))
             });
-            let (matches, position) = whole.or(count.samples.last().map(|(_, it)| (*it, Vec::new())))?;
+            let (matches, position) = whole.or(count.samples.last().map(|(_, matches)| (*matches, Vec::new())))?;
             Some((log, Progress { matches, position, ..Progress::default() }))
         };
         Logs {
-            progress: stored.iter().filter(|it| it.is(MATCHES)).filter_map(restore).collect(),
+            progress: stored.iter().filter(|series| series.is(MATCHES)).filter_map(restore).collect(),
             readings: 0,
         }
     }
@@ -127,14 +127,14 @@ impl Logs {
         // The time may not be enough for all, so they take turns at being the first.
         for log in logs.iter().cycle().skip(self.readings % logs.len()).take(logs.len()) {
             let (options, pattern) =
-                log.pattern.strip_prefix("(?i)").map_or(("-cE", &*log.pattern), |it| ("-ciE", it));
+                log.pattern.strip_prefix("(?i)").map_or(("-cE", &*log.pattern), |rest| ("-ciE", rest));
             let progress = self.progress.get(log);
-            let position = progress.map_or(&[][..], |it| &it.position);
+            let position = progress.map_or(&[][..], |progress| &progress.position);
             let _ = write!(script, "log {} {options} {} && ", quoted(&log.name), quoted(pattern));
             if log.file.is_empty() {
                 let _ = writeln!(script, "log_journal {} '{}'", quoted(&log.unit), cursor(position));
             } else {
-                let stamp = progress.and_then(|it| it.stamp).map_or("-".to_string(), |it| it.to_string());
+                let stamp = progress.and_then(|progress| progress.stamp).map_or("-".to_string(), |stamp| stamp.to_string());
                 let position: String = position.iter().map(|part| format!(" {part}")).collect();
                 let _ = writeln!(script, "log_file {} {BYTES_AT_ONCE} {stamp}{position}", quoted(&log.file));
             }
@@ -191,7 +191,7 @@ impl Progress {
 
 /// A cursor is `s=ID;i=NUMBER;b=ID;m=NUMBER;t=NUMBER;x=HASH`, all hexadecimal. The journal finds an entry without the hash.
 fn parts_of_cursor(cursor: &str) -> Option<Vec<u64>> {
-    let field = |key: &str| cursor.split(';').find_map(|it| it.strip_prefix(key));
+    let field = |key: &str| cursor.split(';').find_map(|field| field.strip_prefix(key));
     let mut digits = Vec::new();
     for key in ["s=", "i=", "b=", "m=", "t="] {
         match field(key)? {
@@ -199,7 +199,7 @@ fn parts_of_cursor(cursor: &str) -> Option<Vec<u64>> {
             number => digits.push(number),
         }
     }
-    digits.into_iter().map(|it| u64::from_str_radix(it, 16).ok()).collect()
+    digits.into_iter().map(|hex| u64::from_str_radix(hex, 16).ok()).collect()
 }
 
 fn cursor(parts: &[u64]) -> String {

@@ -43,7 +43,7 @@ impl AbsentUnits {
             self.asked_ms = Some(now_ms);
         }
         self.names.retain(|name| {
-            shown.get(name.as_str()).is_none_or(|it| required.excuse(*it) == Some("not-found"))
+            shown.get(name.as_str()).is_none_or(|unit| required.excuse(*unit) == Some("not-found"))
         });
         for name in &self.names {
             samples.add(EXCUSED, &[("name", name), ("reason", "not-found")], 1.0);

@@ -24,7 +24,7 @@ impl<'a> Answer<'a> {
         let text = output.text("systemd");
         property(text, "Done").or_else(|| property(text, "ListError"))?;
         let complete = text.split("\n\n").filter(|block| property(block, "Error").is_none());
-        let shown = complete.filter_map(Unit::parse).map(|it| (it.name, it)).collect();
+        let shown = complete.filter_map(Unit::parse).map(|unit| (unit.name, unit)).collect();
         Some(Answer { text, shown })
     }
 

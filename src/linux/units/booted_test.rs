@@ -115,7 +115,7 @@ fn a_booted_systemd_tells_its_problems_its_cgroups_and_its_journal() {
     until("all problems", || {
         told.extend(peer.read("systemd_unit_problem").into_keys());
         readings += 1;
-        (readings > 15 && expected.iter().all(|it| told.contains(*it))).then_some(())
+        (readings > 15 && expected.iter().all(|problem| told.contains(*problem))).then_some(())
     });
     assert_eq!(Vec::from_iter(&told), expected);
     assert!(peer.read("cgroup_memory_bytes")[r#"{kind="unit", name="runs.service"}"#] > 0.0);

@@ -100,19 +100,19 @@ pub(crate) struct Units {
 impl Units {
     pub(crate) fn restored(stored: &[StoredSeries], now_ms: i64) -> Units {
         let problem = |series: &StoredSeries| {
-            let problem = Problem::ALL.into_iter().find(|it| it.label() == series.labels.get("problem"))?;
+            let problem = Problem::ALL.into_iter().find(|problem| problem.label() == series.labels.get("problem"))?;
             let holds = series.samples.last()?.1 == 1.0;
             let key = (series.labels.get("name").to_string(), problem);
             (holds || series.is_live).then_some((key, Finding { holds, at_ms: now_ms }))
         };
-        let problems = stored.iter().filter(|it| it.is(PROBLEM)).filter_map(problem).take(PROBLEMS_MAX);
-        let has_failed = |it: &&StoredSeries| {
-            it.is(STATE)
-                && it.labels.get("state") == "failed"
-                && it.samples.last().is_some_and(|last| last.1 == 1.0)
+        let problems = stored.iter().filter(|series| series.is(PROBLEM)).filter_map(problem).take(PROBLEMS_MAX);
+        let has_failed = |series: &&StoredSeries| {
+            series.is(STATE)
+                && series.labels.get("state") == "failed"
+                && series.samples.last().is_some_and(|last| last.1 == 1.0)
         };
-        let failure = |it: &StoredSeries| {
-            (it.labels.get("name").to_string(), (it.labels.get("type").to_string(), now_ms))
+        let failure = |series: &StoredSeries| {
+            (series.labels.get("name").to_string(), (series.labels.get("type").to_string(), now_ms))
         };
         let failures = stored.iter().filter(has_failed).map(failure).take(FAILURES_MAX);
         Units {
@@ -138,7 +138,7 @@ impl Units {
         };
         let mut asked: BTreeSet<&String> = self.due(now_ms).collect();
         asked.extend(self.problems.iter().filter(is_open).map(|((name, _), _)| name));
-        asked.extend(self.restarts.iter().filter(|(_, it)| it.is_waiting).map(|(name, _)| name));
+        asked.extend(self.restarts.iter().filter(|(_, restarts)| restarts.is_waiting).map(|(name, _)| name));
         // With a list, the script finds them itself.
         asked.extend(self.failed.iter().filter(|_| !stamp.is_empty()));
         asked.extend(self.absent.due(&options.logs, now_ms));
@@ -151,7 +151,7 @@ impl Units {
         }
         script.push('\n');
         // The first look at a service can't show a loop.
-        restarts::ask_journal(self.changed.iter().filter(|it| self.restarts.contains_key(*it)), script);
+        restarts::ask_journal(self.changed.iter().filter(|name| self.restarts.contains_key(*name)), script);
     }
 
     pub(crate) fn read(
@@ -196,8 +196,8 @@ impl Units {
         }
         // The names would make the script long.
         self.listed.take_if(|_| self.failed.len() > ASKED_MAX || !answer.is_whole());
-        self.restarts.retain(|_, it| it.is_current(now_ms));
-        self.problems.retain(|_, it| it.holds || now_ms - it.at_ms < LINGER_MS);
+        self.restarts.retain(|_, restarts| restarts.is_current(now_ms));
+        self.problems.retain(|_, problem| problem.holds || now_ms - problem.at_ms < LINGER_MS);
         self.failures.retain(|_, (_, at_ms)| now_ms - *at_ms < LINGER_MS);
         self.required.read(shown, &options.units, samples);
         if answer.is_whole() {
@@ -221,7 +221,7 @@ impl Units {
 
     fn take_list(&mut self, output: &Output<'_>) {
         let names = |state: &'static str| {
-            output.text("systemd/units").lines().filter_map(move |it| it.strip_prefix(state))
+            output.text("systemd/units").lines().filter_map(move |line| line.strip_prefix(state))
         };
         self.failed = names("failed ").map(str::to_string).collect();
         let inactive: BTreeSet<_> = names("inactive ").collect();
@@ -238,7 +238,7 @@ impl Units {
         let hash = |text: &str| BuildHasherDefault::<DefaultHasher>::default().hash_one(text);
         let before = std::mem::take(&mut self.processes);
         for (path, pid) in
-            output.text("systemd/processes").lines().filter_map(|it| it.split_once("/cgroup.procs:"))
+            output.text("systemd/processes").lines().filter_map(|line| line.split_once("/cgroup.procs:"))
         {
             self.processes.insert(hash(path), hash(pid));
             // One that was not there may have been between two runs.
@@ -270,7 +270,7 @@ impl Units {
             _ => None,
         });
         let expected = match unit.state {
-            "inactive" => unit.expected(|it| self.inactive.contains_key(it), |it| self.failed.contains(it)),
+            "inactive" => unit.expected(|name| self.inactive.contains_key(name), |name| self.failed.contains(name)),
             _ => Expected::No,
         };
         if let Some(due_ms) = self.inactive.get_mut(name).filter(|_| expected != Expected::No) {
@@ -289,7 +289,7 @@ impl Units {
     ) {
         let key = (name.to_string(), problem);
         let known = self.problems.get(&key);
-        let age_ms = known.filter(|it| it.holds).map(|it| now_ms - it.at_ms);
+        let age_ms = known.filter(|known| known.holds).map(|known| now_ms - known.at_ms);
         let has_room = known.is_some() || self.problems.len() < PROBLEMS_MAX;
         if let Some(holds) = verdict(age_ms).filter(|holds| has_room && (*holds || age_ms.is_some())) {
             self.problems.insert(key, Finding { holds, at_ms: now_ms });
@@ -303,7 +303,7 @@ impl Units {
         for ((name, problem), finding) in &self.problems {
             samples.add(PROBLEM, &[("name", name), ("problem", problem.label())], f64::from(finding.holds));
             let count = self.restarts.get(name).filter(|_| *problem == Problem::Restarting);
-            samples.add("systemd_service_restart_total", &[("name", name)], count.and_then(|it| it.count));
+            samples.add("systemd_service_restart_total", &[("name", name)], count.and_then(|restarts| restarts.count));
         }
         if self.problems.len() >= PROBLEMS_MAX {
             samples.trouble(format!("{PROBLEMS_MAX} units have problems, and further ones are not reported"));

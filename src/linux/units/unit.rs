@@ -126,7 +126,7 @@ impl<'a> Unit<'a> {
             return Expected::No;
         }
         let mut wanting =
-            ["WantedBy", "RequiredBy"].into_iter().flat_map(|it| self.get(it).split_whitespace());
+            ["WantedBy", "RequiredBy"].into_iter().flat_map(|property| self.get(property).split_whitespace());
         let is_wanted = property(self.text, "WantedBy").is_none() || wanting.any(|name| !is_inactive(name));
         let is_queued = !matches!(self.get("Job"), "" | "0");
         // A job that was enabled after the boot has not run either.

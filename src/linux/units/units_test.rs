@@ -99,7 +99,7 @@ impl Host {
         let usual = "LoadState=loaded Type=simple Restart=no Result=success UnitFileState=enabled \
                      WantedBy=multi-user.target ConditionResult=yes ExecMainStartTimestampMonotonic=1";
         let all = format!("Id={name} ActiveState={state} SubState={sub} {usual} {more}");
-        let properties: BTreeMap<_, _> = all.split(' ').filter_map(|it| it.split_once('=')).collect();
+        let properties: BTreeMap<_, _> = all.split(' ').filter_map(|property| property.split_once('=')).collect();
         let text: String = properties.iter().map(|(key, value)| format!("{key}={value}\n")).collect();
         write(self.path(), &format!("units/{name}"), text);
     }
@@ -107,7 +107,7 @@ impl Host {
 
 /// The names of the units that have a problem after this many readings.
 fn troubled(peer: &mut Peer<'_>, readings: usize) -> Vec<String> {
-    let last = (0..readings).map(|_| peer.read("systemd_unit_problem")).fold(BTreeMap::new(), |_, it| it);
+    let last = (0..readings).map(|_| peer.read("systemd_unit_problem")).fold(BTreeMap::new(), |_, latest| latest);
     let holding = last.into_iter().filter(|(_, value)| *value == 1.0);
     holding.map(|(labels, _)| labels.split('"').nth(1).unwrap().to_string()).collect()
 }
@@ -142,7 +142,7 @@ fn only_an_inactive_unit_that_is_meant_to_run_has_a_problem() {
         ["exited.service", "orphan-job.service", "orphan.service", "stopped.timer"]
     );
     let states = peer.read("systemd_unit_state");
-    assert!(states.len() == 5 && states.keys().all(|it| it.contains("db.service")), "{states:?}");
+    assert!(states.len() == 5 && states.keys().all(|series| series.contains("db.service")), "{states:?}");
 
     write(host.path(), "hangs", "");
     assert!(peer.read("systemd").is_empty() && peer.trouble().contains("did not answer"));

@@ -150,7 +150,7 @@ impl Cgroups {
     }
 
     fn shown(&self) -> impl Iterator<Item = (&String, &Cgroup)> {
-        self.all.iter().filter(|(_, it)| it.is_shown)
+        self.all.iter().filter(|(_, cgroup)| cgroup.is_shown)
     }
 
     /// `names` is the output of `names.sh`, if that has run. `elapsed` is the seconds since the last look.
@@ -158,7 +158,7 @@ impl Cgroups {
         let lines = text.lines().filter_map(Line::parse);
         let owned = lines.filter_map(|line| Some((Owner::of(line.path)?, line)));
         if let Some(names) = names {
-            let ids = owned.clone().filter_map(|it| if let Owner::Id(id) = it.0 { Some(id) } else { None });
+            let ids = owned.clone().filter_map(|pair| if let Owner::Id(id) = pair.0 { Some(id) } else { None });
             self.containers.learn(names, ids, now_ms);
         }
         let mut key = String::new();
@@ -175,12 +175,12 @@ impl Cgroups {
                 self.all.insert(key.clone(), Cgroup::default());
             }
             // Two users may have containers of the same name.
-            if let Some(cgroup) = self.all.get_mut(&key).filter(|it| it.looks == 0 || it.seen_ms != now_ms) {
+            if let Some(cgroup) = self.all.get_mut(&key).filter(|cgroup| cgroup.looks == 0 || cgroup.seen_ms != now_ms) {
                 cgroup.look(&line, elapsed, elapsed.is_none() || kind == CONTAINER, now_ms);
             }
         }
-        self.all.retain(|_, it| it.seen_ms == now_ms || it.is_shown && now_ms - it.seen_ms < LINGER_MS);
-        for gone in self.all.values_mut().filter(|it| it.seen_ms != now_ms) {
+        self.all.retain(|_, cgroup| cgroup.seen_ms == now_ms || cgroup.is_shown && now_ms - cgroup.seen_ms < LINGER_MS);
+        for gone in self.all.values_mut().filter(|cgroup| cgroup.seen_ms != now_ms) {
             gone.cores = 0.0;
             gone.bytes = Some(0.0);
             gone.measured = [0.0; 2];
@@ -193,11 +193,11 @@ impl Cgroups {
             |one: &Cgroup, other: &Cgroup| other.bytes.partial_cmp(&one.bytes).unwrap_or(Ordering::Equal);
         let mut ranked: Vec<_> = self.all.iter_mut().collect();
         ranked.sort_by(|(_, one), (_, other)| by_bytes(one, other));
-        for (_, leader) in ranked.iter_mut().take(LEADERS).filter(|it| it.1.bytes >= Some(LEADER_BYTES_MIN)) {
+        for (_, leader) in ranked.iter_mut().take(LEADERS).filter(|candidate| candidate.1.bytes >= Some(LEADER_BYTES_MIN)) {
             leader.led_ms = now_ms;
         }
         ranked.sort_by(|(_, one), (_, other)| other.cores.total_cmp(&one.cores));
-        for (_, leader) in ranked.iter_mut().take(LEADERS).filter(|it| it.1.cores >= LEADER_CORES_MIN) {
+        for (_, leader) in ranked.iter_mut().take(LEADERS).filter(|candidate| candidate.1.cores >= LEADER_CORES_MIN) {
             leader.led_ms = now_ms;
         }
         // The leaders come first, and those whose places can best be taken come last.
@@ -206,7 +206,7 @@ impl Cgroups {
                 if one.led_ms == now_ms { other.cores.total_cmp(&one.cores) } else { Ordering::Equal };
             other.led_ms.cmp(&one.led_ms).then(by_cores).then(by_bytes(one, other))
         });
-        let mut shown = ranked.iter().filter(|(_, it)| it.is_shown).count();
+        let mut shown = ranked.iter().filter(|(_, cgroup)| cgroup.is_shown).count();
         let mut replaced = 0;
         for at in 0..ranked.len() {
             let (key, cgroup) = &ranked[at];
@@ -219,7 +219,7 @@ impl Cgroups {
             }
             if shown < SHOWN_MAX {
                 shown += 1;
-            } else if let Some((_, last)) = ranked.iter_mut().rfind(|(_, it)| it.is_shown) {
+            } else if let Some((_, last)) = ranked.iter_mut().rfind(|(_, cgroup)| cgroup.is_shown) {
                 last.is_shown = false;
                 replaced += 1;
             }
@@ -229,7 +229,7 @@ impl Cgroups {
 
     /// Shell code that prints the CPU times of the cgroups that have series.
     pub(super) fn commands(&self, script: &mut String) {
-        let mut files = self.shown().filter_map(|(_, it)| match &it.source {
+        let mut files = self.shown().filter_map(|(_, cgroup)| match &cgroup.source {
             Source::File(file) => Some(file),
             _ => None,
         });
@@ -257,7 +257,7 @@ impl Cgroups {
     }
 
     pub(super) fn report(&mut self, now_ms: i64, samples: &mut Samples<'_>) {
-        for (key, cgroup) in self.all.iter_mut().filter(|(_, it)| it.is_shown) {
+        for (key, cgroup) in self.all.iter_mut().filter(|(_, cgroup)| cgroup.is_shown) {
             let (kind, name) = key.split_once('/').unwrap_or_default();
             let labels = [("kind", kind), ("name", name)];
             samples.add(CGROUP_CPU, &labels, cgroup.seconds_at(now_ms));

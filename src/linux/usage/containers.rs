@@ -24,7 +24,7 @@ impl Owner<'_> {
     pub(super) fn of(path: &str) -> Option<Owner<'_>> {
         let (parent, folder) = path.rsplit_once('/').unwrap_or(("", path));
         let stem = folder.strip_suffix(".scope").unwrap_or(folder);
-        let id = stem.rsplit('-').next().filter(|it| is_id(it));
+        let id = stem.rsplit('-').next().filter(|suffix| is_id(suffix));
         let is_unit = [".service", ".scope", ".slice"].iter().any(|suffix| folder.ends_with(suffix));
         match (id, folder.strip_prefix("lxc.payload.")) {
             (Some(_), _) if stem.contains("conmon-") => None,

@@ -66,7 +66,7 @@ struct Moment {
 
 impl Moment {
     fn of(output: &Output<'_>, at_ms: i64) -> Moment {
-        let row = |key| rows(output.text("proc/stat")).find(|(it, _)| *it == key).map(|(_, words)| words);
+        let row = |key| rows(output.text("proc/stat")).find(|(first_word, _)| *first_word == key).map(|(_, words)| words);
         let ticks = row("cpu").into_iter().flatten().take(3).filter_map(number).sum::<f64>();
         let booted = row("btime").and_then(|mut words| number(words.next()?)).unwrap_or_default();
         Moment { at_ms, booted, busy: ticks / TICKS_PER_SECOND }
@@ -133,18 +133,18 @@ impl Usage {
         self.skipped = 0;
         self.debt = (self.debt + LOOK_AT_MOST_EVERY).min(3 * LOOK_AT_MOST_EVERY);
         let before = self.look.take();
-        let Some(uptime) = text.strip_prefix("U ").and_then(|it| number(it.split([' ', '\n']).next()?))
+        let Some(uptime) = text.strip_prefix("U ").and_then(|rest| number(rest.split([' ', '\n']).next()?))
         else {
             return;
         };
         // The time of the boot wavers by a second.
-        let before = before.filter(|it| it.uptime < uptime && (it.moment.booted - moment.booted).abs() < 5.0);
-        let elapsed = before.as_ref().map(|it| uptime - it.uptime);
+        let before = before.filter(|before| before.uptime < uptime && (before.moment.booted - moment.booted).abs() < 5.0);
+        let elapsed = before.as_ref().map(|before| uptime - before.uptime);
         self.programs.look(text, elapsed, moment.at_ms);
         if has_cgroups {
             self.cgroups.look(text, names, elapsed, moment.at_ms);
         }
-        self.look = Some(Look { moment, uptime, cores: before.map(|it| moment.cores_since(it.moment)) });
+        self.look = Some(Look { moment, uptime, cores: before.map(|before| moment.cores_since(before.moment)) });
     }
 
     pub(crate) fn report_programs(&self, samples: &mut Samples<'_>) {

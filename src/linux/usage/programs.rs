@@ -46,7 +46,7 @@ impl Programs {
                     Err(_) => ticks,
                 };
                 let gained = elapsed.filter(|_| ticks > earlier);
-                cores.extend(gained.map(|it| (name, (ticks - earlier) as f64 / TICKS_PER_SECOND / it)));
+                cores.extend(gained.map(|seconds| (name, (ticks - earlier) as f64 / TICKS_PER_SECOND / seconds)));
             } else if let Some([size, name]) = line.strip_prefix("M ").and_then(columns) {
                 bytes.extend(number(size).map(|size| (name, size)));
             }

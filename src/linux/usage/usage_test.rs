@@ -52,7 +52,7 @@ fn programs_have_the_cpu_since_the_last_look_and_count_shared_memory_once() {
         process(root, 5, "kworker/0:1", 10, 0);
         let mut peer = Peer::new(&shell, root, Options::default());
         let first = peer.read("program_");
-        assert!(first.keys().all(|it| it.starts_with("memory")), "{}: {first:?}", shell.name);
+        assert!(first.keys().all(|series| series.starts_with("memory")), "{}: {first:?}", shell.name);
         assert_eq!(
             first[r#"memory_bytes{program="db"}"#] / first[r#"memory_bytes{program="a) R?(b"}"#],
             10.0
@@ -157,7 +157,7 @@ fn without_accounting_a_unit_has_the_times_of_its_processes_which_never_step_bac
         }
         seconds.extend(peer.read("cgroup_cpu").into_values().map(|value| (f64::from(reading * 15), value)));
     }
-    let cores = Vec::from_iter(seconds.windows(2).map(|it| (it[1].1 - it[0].1) / (it[1].0 - it[0].0)));
+    let cores = Vec::from_iter(seconds.windows(2).map(|pair| (pair[1].1 - pair[0].1) / (pair[1].0 - pair[0].0)));
     // The look after the worker has left can't tell what the others have used.
     assert_eq!(cores, [&[1.0; 8][..], &[0.0; 4], &[1.0; 10]].concat());
 }

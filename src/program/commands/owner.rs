@@ -68,7 +68,7 @@ pub(super) fn act_as_owner(dir: &Path, needs: &Needs) -> Result<Acting, Failure>
                 "running as root, because user {user} can't ({why}). That user gets the new files in {shown} at the end"
             );
             let roots_own =
-                entries(dir).filter(|path| path.metadata().is_ok_and(|it| it.uid() == 0)).collect();
+                entries(dir).filter(|path| path.metadata().is_ok_and(|metadata| metadata.uid() == 0)).collect();
             Acting {
                 note: Some(note),
                 _handover: Some(Handover { dir: dir.to_path_buf(), owner, roots_own }),
@@ -155,7 +155,7 @@ impl Owner {
         if has_failed {
             return Err(io::Error::last_os_error());
         }
-        let has_service_cache = Path::new(SERVICE_CACHE).metadata().is_ok_and(|it| it.uid() == self.user);
+        let has_service_cache = Path::new(SERVICE_CACHE).metadata().is_ok_and(|metadata| metadata.uid() == self.user);
         // SAFETY: the command has started no work, so no other thread reads the environment.
         unsafe {
             // These name root's directories. Without `HOME`, the user's own is looked up.

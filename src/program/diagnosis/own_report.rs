@@ -48,7 +48,7 @@ async fn unsteadiness(handle: &Handle, observer: &Observer) -> Option<DiagnosisF
     if !is_first(handle) {
         return None;
     }
-    let steadiness = Some(observer.judge().await).filter(|it| it.unsteady)?;
+    let steadiness = Some(observer.judge().await).filter(|steadiness| steadiness.unsteady)?;
     let cause = steadiness.causes.first()?;
     let message =
         format!("the control plane is unsteady: {}; likely cause: {}", steadiness.message, cause.message);
@@ -104,8 +104,8 @@ mod tests {
         }
         let trigger = Name::new("rscaler.peer-unwell").unwrap();
         let firing: Vec<String> = handle.read(|state| {
-            state.alerts_of(&trigger).filter(|it| it.phase.is_active()).map(|it| it.alert.summary()).collect()
+            state.alerts_of(&trigger).filter(|instance| instance.phase.is_active()).map(|instance| instance.alert.summary()).collect()
         });
-        assert!(firing.iter().any(|it| it.ends_with("own.crt expired on 2020-01-01")), "{firing:?}");
+        assert!(firing.iter().any(|summary| summary.ends_with("own.crt expired on 2020-01-01")), "{firing:?}");
     }
 }

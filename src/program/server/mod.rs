@@ -237,7 +237,7 @@ impl Running {
             Arc::clone(&metrics),
         );
         let majority =
-            MajorityWatch::new(handle.clone(), options.machine.as_ref().map(|it| it.data_dir.as_path()));
+            MajorityWatch::new(handle.clone(), options.machine.as_ref().map(|machine| machine.data_dir.as_path()));
         handle.answer_with(PeerAnswerer::new(
             handle.clone(),
             prompts.clone(),

@@ -63,7 +63,7 @@ pub(super) fn watch(
 /// The listed peers that have data. Asks nobody while all of them answer as members of this control plane.
 async fn probe(declaration: &Declaration, identity: &Identity, handle: &Handle) -> Vec<(String, Probed)> {
     let members = handle.members().await;
-    let answers = |addr: &str| members.iter().any(|it| it.answers && it.addr.eq_ignore_ascii_case(addr));
+    let answers = |addr: &str| members.iter().any(|member| member.answers && member.addr.eq_ignore_ascii_case(addr));
     let addrs: Vec<&str> = declaration.others().collect();
     if addrs.iter().all(|addr| answers(addr)) {
         return Vec::new();

@@ -20,7 +20,7 @@ pub(super) fn script(script: &str) -> String {
         return in_bash_or_sh(script, "-O xpg_echo ");
     }
     match script.split_once('\n') {
-        Some((first, rest)) if first.split([' ', '\t', '/']).any(|it| SHELLS.contains(&it)) => {
+        Some((first, rest)) if first.split([' ', '\t', '/']).any(|word| SHELLS.contains(&word)) => {
             format!("{first}\n{OPTIONS}{rest}")
         }
         _ => script.to_string(),

@@ -60,8 +60,8 @@ impl Refusals {
         let script = hash(script);
         let now = Instant::now();
         let nodes = self.0.lock();
-        let paused = nodes.get(node).into_iter().flatten().filter(|it| it.script == script && now < it.until);
-        let paused = paused.map(|it| (it.key.clone(), it.note.clone())).collect();
+        let paused = nodes.get(node).into_iter().flatten().filter(|refusal| refusal.script == script && now < refusal.until);
+        let paused = paused.map(|refusal| (refusal.key.clone(), refusal.note.clone())).collect();
         ScriptRun { refusals: self, node, script, paused }
     }
 
@@ -74,7 +74,7 @@ impl Refusals {
     pub fn forget_script(&self, node: &str, script: &str) {
         let script = hash(script);
         if let Some(known) = self.0.lock().get_mut(node) {
-            known.retain(|it| it.script != script);
+            known.retain(|refusal| refusal.script != script);
         }
     }
 }
@@ -103,20 +103,20 @@ impl ScriptRun<'_> {
         let now = Instant::now();
         let mut nodes = self.refusals.0.lock();
         let mut known = nodes.remove(self.node).unwrap_or_default();
-        known.retain(|it| match it.script == self.script {
-            true => !is_whole || printed.contains_key(&it.key),
-            false => now < it.until + PAUSE_MAX,
+        known.retain(|refusal| match refusal.script == self.script {
+            true => !is_whole || printed.contains_key(&refusal.key),
+            false => now < refusal.until + PAUSE_MAX,
         });
         for (key, note) in printed.into_iter().filter(|(key, _)| !self.paused.contains_key(key)) {
-            let earlier = known.iter().position(|it| it.script == self.script && it.key == key);
+            let earlier = known.iter().position(|refusal| refusal.script == self.script && refusal.key == key);
             let count = earlier.map_or(1, |at| known.swap_remove(at).count.saturating_add(1));
             let pause = pause_after(count);
             let next_try = NextTry(jiff::Timestamp::now().checked_add(pause).unwrap_or(jiff::Timestamp::MAX));
             known.push(Refusal { script: self.script, key, note, count, until: now + pause, next_try });
         }
         known.truncate(KEYS_PER_NODE_MAX);
-        let shown = known.iter().filter(|it| it.script == self.script && it.count > 1 && !it.note.is_empty());
-        let next_try = shown.map(|it| it.next_try).min();
+        let shown = known.iter().filter(|refusal| refusal.script == self.script && refusal.count > 1 && !refusal.note.is_empty());
+        let next_try = shown.map(|refusal| refusal.next_try).min();
         if !known.is_empty() {
             nodes.insert(self.node.to_string(), known);
         }

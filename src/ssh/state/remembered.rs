@@ -59,7 +59,7 @@ impl Remembered {
             return None;
         }
         let used = Piece { hash: self.hasher.hash_one(piece), last_use: self.scripts };
-        if let Some(index) = self.pieces.iter().position(|it| it.hash == used.hash) {
+        if let Some(index) = self.pieces.iter().position(|known| known.hash == used.hash) {
             self.pieces[index] = used;
             return Some(index);
         }
@@ -77,8 +77,8 @@ impl Remembered {
 
     /// `None` if the present script needs all pieces.
     fn least_recently_used(&self) -> Option<usize> {
-        let of_others = self.pieces.iter().enumerate().filter(|(_, it)| it.last_use < self.scripts);
-        of_others.min_by_key(|(_, it)| it.last_use).map(|(index, _)| index)
+        let of_others = self.pieces.iter().enumerate().filter(|(_, piece)| piece.last_use < self.scripts);
+        of_others.min_by_key(|(_, piece)| piece.last_use).map(|(index, _)| index)
     }
 }
 

@@ -37,15 +37,15 @@ fn is_in_diagnosis(trouble: &Trouble) -> bool {
 /// The list of troubles, without those that the peers have just told themselves.
 async fn check_troubles(client: &Client) -> Result<Vec<Finding>, Error> {
     let mut troubles = rscaler_cli::plane::troubles::read(client).await?;
-    troubles.retain(|it| !is_in_diagnosis(it));
-    let unwatched: Vec<Trouble> = troubles.extract_if(.., |it| it.cause == "unwatched").collect();
+    troubles.retain(|trouble| !is_in_diagnosis(trouble));
+    let unwatched: Vec<Trouble> = troubles.extract_if(.., |trouble| trouble.cause == "unwatched").collect();
     let clusters: Vec<String> =
-        unwatched.iter().filter_map(|it| Some(it.cluster.as_ref()?.to_string())).collect();
+        unwatched.iter().filter_map(|trouble| Some(trouble.cluster.as_ref()?.to_string())).collect();
     let message = format!("no trigger watches these clusters: {}", some_of(&clusters));
     troubles.extend(unwatched.into_iter().next().map(|first| Trouble { message, ..first }));
-    let is_of_reading = |it: &Trouble| it.check == "checks" && it.cluster.is_some();
+    let is_of_reading = |trouble: &Trouble| trouble.check == "checks" && trouble.cluster.is_some();
     let mut by_cause: BTreeMap<&str, Vec<&Trouble>> = BTreeMap::new();
-    for trouble in troubles.iter().filter(|it| is_of_reading(it)) {
+    for trouble in troubles.iter().filter(|trouble| is_of_reading(trouble)) {
         by_cause.entry(&trouble.cause).or_default().push(trouble);
     }
     let of_cause = |(cause, all): (&str, Vec<&Trouble>)| {
@@ -54,16 +54,16 @@ async fn check_troubles(client: &Client) -> Result<Vec<Finding>, Error> {
             format!("{} failing {how}, such as {}", all.len(), shortened(&all[0].message, REASON_CHARS_MAX));
         Finding::warning("checks", message, &all[0].advice)
     };
-    let finding = |it: &Trouble| Finding {
-        check: it.check.clone(),
-        status: it.status,
+    let finding = |trouble: &Trouble| Finding {
+        check: trouble.check.clone(),
+        status: trouble.status,
         peer: None,
-        message: it.message.clone(),
-        advice: Some(it.advice.clone()).filter(|advice| !advice.is_empty()),
+        message: trouble.message.clone(),
+        advice: Some(trouble.advice.clone()).filter(|advice| !advice.is_empty()),
     };
     let mut findings: Vec<Finding> = troubles
         .iter()
-        .filter(|it| !is_of_reading(it))
+        .filter(|trouble| !is_of_reading(trouble))
         .map(finding)
         .chain(by_cause.into_iter().map(of_cause))
         .collect();
@@ -72,7 +72,7 @@ async fn check_troubles(client: &Client) -> Result<Vec<Finding>, Error> {
         ("checks", "no reading of a counter fails"),
     ];
     for (check, message) in wells {
-        if findings.iter().all(|it| it.check != check) {
+        if findings.iter().all(|finding| finding.check != check) {
             findings.push(Finding::ok(check, message));
         }
     }
