@@ -120,7 +120,9 @@ pub(super) fn ordered(dump: &str, earlier: Option<(&str, Duration)>) -> String {
             thread.load = thread.cpu_ms().map(share);
         }
     }
-    let rank = |thread: &Thread<'_>| (thread.is_busy(), thread.state() == Some("BLOCKED"), thread.load, thread.text.len());
+    let rank = |thread: &Thread<'_>| {
+        (thread.is_busy(), thread.state() == Some("BLOCKED"), thread.load, thread.text.len())
+    };
     threads.sort_by_cached_key(|thread| Reverse(rank(thread)));
     let report = dump.find(DEADLOCK).map(|start| dump[start..].trim());
 
@@ -139,8 +141,12 @@ pub(super) fn ordered(dump: &str, earlier: Option<(&str, Duration)>) -> String {
     lines.extend(note.map(String::from));
 
     let summary = lines.join("\n");
-    let stacks = threads.iter().filter(|_| note.is_none()).map(|thread| thread.text);
-    Vec::from_iter([summary.as_str()].into_iter().chain(report).chain(stacks)).join("\n\n")
+    let mut sections = vec![summary.as_str()];
+    sections.extend(report);
+    if note.is_none() {
+        sections.extend(threads.iter().map(|thread| thread.text));
+    }
+    sections.join("\n\n")
 }
 
 /// How many threads are in each state.

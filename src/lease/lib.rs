@@ -155,8 +155,9 @@ impl Lease {
     /// The session under which this peer may act now. Check this right before each external effect: if a future did not run for
     /// some seconds, it finds out here that the lease is over, before any message can tell it.
     pub fn session(&self) -> Option<u64> {
-        let session = *self.session.borrow();
-        session.filter(|_| (self.clock)().nanos() < self.until_nanos.load(Ordering::SeqCst))
+        let session = (*self.session.borrow())?;
+        let is_valid = (self.clock)().nanos() < self.until_nanos.load(Ordering::SeqCst);
+        is_valid.then_some(session)
     }
 
     /// Whether this peer may act under `session` now.

@@ -57,7 +57,10 @@ mod tests {
         let stat = format!("cpu0 1 0 0 {a} {b}\ncpu1 1 0 0 {c} {d}");
         let output = format!("\n==> system <==\nLinux\n==> proc/stat <==\n{stat}\n==> statfs <==\n//end\n");
         let mut samples = crate::parse(output.as_bytes(), &[]).unwrap().samples;
-        times.hide_steps_back(&mut samples, |labels| stored.filter(|_| labels.get("mode") == "iowait"));
+        times.hide_steps_back(
+            &mut samples,
+            |labels| if labels.get("mode") == "iowait" { stored } else { None },
+        );
         samples
             .iter()
             .filter(|(labels, _)| ["idle", "iowait"].contains(&labels.get("mode")))

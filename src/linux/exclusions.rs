@@ -22,13 +22,12 @@ pub(crate) struct Exclusions {
 
 impl Exclusions {
     pub(crate) fn new(options: &Options) -> Exclusions {
-        let all = |given: &[String], of_containers: [&str; 2]| -> Vec<String> {
-            let more = of_containers.into_iter().filter(|_| options.excludes_containers);
-            given.iter().cloned().chain(more.map(String::from)).collect()
-        };
-        let compile = |all: &[String]| (!all.is_empty()).then(|| rscaler_labels::any_of(all).ok()).flatten();
-        let devices = all(&options.exclude_devices, CONTAINER_DEVICES);
-        let mounts = all(&options.exclude_mounts, CONTAINER_MOUNTS);
+        let mut devices = options.exclude_devices.clone();
+        let mut mounts = options.exclude_mounts.clone();
+        if options.excludes_containers {
+            devices.extend(CONTAINER_DEVICES.map(String::from));
+            mounts.extend(CONTAINER_MOUNTS.map(String::from));
+        }
         let compiled = compile(&mounts);
         let portable = mounts.iter().filter(|pattern| compiled.is_some() && is_portable(pattern));
         // In a line of `/proc/mounts`, a blank ends the mount point.
@@ -43,6 +42,14 @@ impl Exclusions {
     pub(crate) fn has_mount(&self, point: &str) -> bool {
         self.mounts.as_ref().is_some_and(|pattern| pattern.is_match(point))
     }
+}
+
+/// Returns one expression that matches any of the patterns, or `None` if there are none or one is invalid.
+fn compile(patterns: &[String]) -> Option<Regex> {
+    if patterns.is_empty() {
+        return None;
+    }
+    rscaler_labels::any_of(patterns).ok()
 }
 
 /// Whether every `grep -E` surely reads a pattern as we do.

@@ -160,7 +160,11 @@ mod tests {
     }
 
     fn readings_with_timer(mounts: &mut Mounts) -> u32 {
-        (0..100).take_while(|_| has_timer(mounts, 15_000, Some(""))).count() as u32
+        let mut readings = 0;
+        while readings < 100 && has_timer(mounts, 15_000, Some("")) {
+            readings += 1;
+        }
+        readings
     }
 
     #[test]

@@ -50,9 +50,10 @@ fn is_left_out(device: &str) -> bool {
 pub(crate) fn mdadm(output: &Output<'_>, samples: &mut Samples<'_>) {
     let mut lines = output.text("proc/mdstat").lines().peekable();
     while let Some(line) = lines.next() {
-        let Some((device, members)) = line.split_once(" : ").filter(|_| line.starts_with("md")) else {
+        if !line.starts_with("md") {
             continue;
-        };
+        }
+        let Some((device, members)) = line.split_once(" : ") else { continue };
         let details: Vec<_> = std::iter::from_fn(|| lines.next_if(|line| line.starts_with(' '))).collect();
         array(device.trim(), members, &details, samples);
     }

@@ -237,12 +237,17 @@ impl Config {
             grace: self.grace,
             ssh: self.ssh.clone(),
             java: rscaler_jvm::Options::new(&self.java),
-            python: rscaler_sandbox::python::find(&self.python)
-                .filter(|_| rscaler_sandbox::may_run_scripts(&self.data_dir, self.allow_unconfined)),
+            python: self.python_for_scripts(),
             demo: std::env::var_os(rscaler_demo::SOCKET_VARIABLE).map(PathBuf::from),
             machine: Some(crate::diagnosis::Machine::new(self).with_trend(disk).with_rivals(rivals)),
             ..crate::server::Options::new(api_url)
         }
+    }
+
+    /// Returns `None` if this peer has no Python, or may not run scripts.
+    fn python_for_scripts(&self) -> Option<rscaler_sandbox::python::Python> {
+        let python = rscaler_sandbox::python::find(&self.python)?;
+        rscaler_sandbox::may_run_scripts(&self.data_dir, self.allow_unconfined).then_some(python)
     }
 }
 

@@ -69,8 +69,11 @@ fn is_of_policies(notice: &Notice) -> bool {
 }
 
 fn schedules(state: &State) -> Vec<Schedule> {
+    if state.is_plane_paused() {
+        return Vec::new();
+    }
     let mut found = Vec::new();
-    for (_, object) in state.objects_of(Kind::ScalingPolicy).filter(|_| !state.is_plane_paused()) {
+    for (_, object) in state.objects_of(Kind::ScalingPolicy) {
         let Some(policy) = object.spec.get::<ScalingPolicy>() else { continue };
         let Some(row) = state.scaling(&policy.cluster) else { continue };
         for (position, rule) in (0..).zip(&policy.rules) {

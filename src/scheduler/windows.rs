@@ -41,11 +41,12 @@ pub(super) async fn run(handle: Handle) {
         planned.retain(|name, (_, time)| windows.contains_key(name) && time.contains(&now));
         for (name, object) in windows {
             let version = (object.meta.uid, object.meta.version);
-            let window =
-                object.spec.get().filter(|_| planned.get(&name).is_none_or(|(known, _)| *known != version));
-            let Some(Opening { from, to, until }) = window.map(|window| opening(window, now)) else {
+            let is_planned = planned.get(&name).is_some_and(|(known, _)| *known == version);
+            if is_planned {
                 continue;
-            };
+            }
+            let Some(window) = object.spec.get() else { continue };
+            let Opening { from, to, until } = opening(window, now);
             let is_known = handle.read(|state| state.opening_of(&name, &object)) == Some((from, to));
             let command = Command::PlanWindow { window: name.clone(), version, from, to };
             if !is_known && let Err(error) = handle.submit(Actor::System, command).await {

@@ -272,8 +272,10 @@ impl<'a> Parser<'a> {
         let start = self.at;
         let word = self.at.word();
         if self.is_text {
-            let ms = word.parse().ok().filter(|_| !word.starts_with(['+', '-']));
-            ms.map(Some).ok_or_else(|| start.expected("a timestamp in whole milliseconds"))
+            match word.parse() {
+                Ok(ms) if !word.starts_with(['+', '-']) => Ok(Some(ms)),
+                _ => Err(start.expected("a timestamp in whole milliseconds")),
+            }
         } else {
             let ms =
                 number::float(word).map(|seconds| seconds * 1000.0).filter(|ms| ms.abs() < i64::MAX as f64);

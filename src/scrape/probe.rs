@@ -123,7 +123,7 @@ pub async fn probe_port(
     };
     let trouble = match timeout(limit, attempt).await {
         Ok(result) => result.err(),
-        Err(_) if let Some(text) = text.filter(|_| is_connected) => Some(lacking(text)),
+        Err(_) if is_connected && let Some(text) = text => Some(lacking(text)),
         Err(_) => Some(format!("there was no connection to port {port} of {host} within {limit:?}")),
     };
     let mut samples = vec![

@@ -128,8 +128,9 @@ impl Target {
             let answer =
                 exchange(&address, stream, self.request(&address, purpose)?, purpose, &mut trail.status)
                     .await?;
-            let Some(location) = location(&answer).filter(|_| !purpose.accepts(answer.status())) else {
-                return Ok(answer);
+            let location = match location(&answer) {
+                Some(location) if !purpose.accepts(answer.status()) => location,
+                _ => return Ok(answer),
             };
             address = address
                 .join(&String::from_utf8_lossy(location.as_bytes()))
@@ -179,7 +180,9 @@ impl Target {
                 .header("x-prometheus-scrape-timeout-seconds", self.timeout.as_secs_f64().to_string()),
             Purpose::Probe(_) => request.header(header::ACCEPT, "*/*"),
         };
-        if let Some(headers) = request.headers_mut().filter(|_| to.has_origin_of(&self.address)) {
+        if to.has_origin_of(&self.address)
+            && let Some(headers) = request.headers_mut()
+        {
             headers.extend(self.headers.clone());
         }
         request.body(Empty::new()).map_err(|error| Error::Url(format!("the URL can't be requested: {error}")))
@@ -195,10 +198,8 @@ impl Trail {
 
 /// Where an answer redirects to.
 fn location<T>(answer: &Response<T>) -> Option<&HeaderValue> {
-    answer
-        .headers()
-        .get(header::LOCATION)
-        .filter(|_| matches!(answer.status().as_u16(), 301..=303 | 307 | 308))
+    let is_redirect = matches!(answer.status().as_u16(), 301..=303 | 307 | 308);
+    if is_redirect { answer.headers().get(header::LOCATION) } else { None }
 }
 
 impl Credentials {

@@ -86,7 +86,10 @@ fn key_exchanges(mut bytes: &[u8]) -> Option<&str> {
     };
     // The lengths of the packet and of its padding, the number of the message, and 16 random bytes.
     let (head, rest) = packet.split_first_chunk::<22>()?;
-    let (length, names) = rest.split_first_chunk::<4>().filter(|_| head[5] == KEXINIT)?;
+    if head[5] != KEXINIT {
+        return None;
+    }
+    let (length, names) = rest.split_first_chunk::<4>()?;
     str::from_utf8(names.get(..usize::try_from(u32::from_be_bytes(*length)).ok()?)?).ok()
 }
 

@@ -87,9 +87,13 @@ impl Secrets {
     /// Adds `bytes` to the stream. Returns everything that can be released, with masked secrets.
     pub fn clean(&mut self, held: &mut Held, bytes: &[u8]) -> Vec<u8> {
         // While bytes are held, continue with the same search. The state is not valid for another one.
-        let going_on = held.at.take().filter(|_| !held.bytes.is_empty());
-        let begun = || self.search().map(|search| (Arc::clone(search), search.start));
-        let Some((search, mut state)) = going_on.or_else(begun) else { return bytes.to_vec() };
+        let (search, mut state) = match held.at.take() {
+            Some(current) if !held.bytes.is_empty() => current,
+            _ => {
+                let Some(search) = self.search() else { return bytes.to_vec() };
+                (Arc::clone(search), search.start)
+            }
+        };
         let before = held.bytes.len();
         held.bytes.extend_from_slice(bytes);
         for (end, byte) in (before + 1..).zip(bytes) {

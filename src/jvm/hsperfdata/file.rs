@@ -68,7 +68,10 @@ impl<'a> Counters<'a> {
             if length == 0 && index + 1 == count {
                 break;
             }
-            let end = offset.checked_add(length).filter(|_| length >= ENTRY_HEAD_BYTES)?;
+            if length < ENTRY_HEAD_BYTES {
+                return None;
+            }
+            let end = offset.checked_add(length)?;
             counters.add(Part { bytes: file.bytes.get(offset..end)?, ..file })?;
             offset = end;
         }

@@ -31,10 +31,10 @@ impl Jolokia {
         let matched = names.len();
         names.retain(|name| *name > list.after.as_str());
         let mut mbeans = Vec::new();
-        let mut told = 0;
+        let mut listed = 0;
         let wanted = names.len().min(list.limit as usize);
         for some in names[..wanted].chunks(MBEANS_AT_ONCE) {
-            if told > 0 && began.elapsed() > limit / 2 {
+            if listed > 0 && began.elapsed() > limit / 2 {
                 break;
             }
             let described = self.descriptions(some, limit / 8).await?;
@@ -49,9 +49,10 @@ impl Jolokia {
             };
             let each = known.iter().enumerate();
             mbeans.extend(each.map(|(position, (name, info))| shown(position, name, info, values.as_ref())));
-            told += some.len();
+            listed += some.len();
         }
-        let next = names.get(told.wrapping_sub(1)).filter(|_| told < names.len());
+        let has_more = listed < names.len();
+        let next = if has_more { names[..listed].last() } else { None };
         Ok(json!({"matched": matched, "mbeans": mbeans, "next": next}))
     }
 

@@ -100,12 +100,14 @@ pub(crate) struct Units {
 impl Units {
     pub(crate) fn restored(stored: &[StoredSeries], now_ms: i64) -> Units {
         let problem = |series: &StoredSeries| {
-            let problem = Problem::ALL.into_iter().find(|problem| problem.label() == series.labels.get("problem"))?;
+            let problem =
+                Problem::ALL.into_iter().find(|problem| problem.label() == series.labels.get("problem"))?;
             let holds = series.samples.last()?.1 == 1.0;
             let key = (series.labels.get("name").to_string(), problem);
             (holds || series.is_live).then_some((key, Finding { holds, at_ms: now_ms }))
         };
-        let problems = stored.iter().filter(|series| series.is(PROBLEM)).filter_map(problem).take(PROBLEMS_MAX);
+        let problems =
+            stored.iter().filter(|series| series.is(PROBLEM)).filter_map(problem).take(PROBLEMS_MAX);
         let has_failed = |series: &&StoredSeries| {
             series.is(STATE)
                 && series.labels.get("state") == "failed"
@@ -139,8 +141,10 @@ impl Units {
         let mut asked: BTreeSet<&String> = self.due(now_ms).collect();
         asked.extend(self.problems.iter().filter(is_open).map(|((name, _), _)| name));
         asked.extend(self.restarts.iter().filter(|(_, restarts)| restarts.is_waiting).map(|(name, _)| name));
-        // With a list, the script finds them itself.
-        asked.extend(self.failed.iter().filter(|_| !stamp.is_empty()));
+        // Without a stamp, the script lists the units and finds the failed ones itself.
+        if !stamp.is_empty() {
+            asked.extend(&self.failed);
+        }
         asked.extend(self.absent.due(&options.logs, now_ms));
         let is_unbounded = |entry: &&String| entry.contains('*') && !self.has_few_members;
         let (patterns, names): (Vec<_>, Vec<_>) = options.units.iter().partition(is_unbounded);
@@ -195,7 +199,9 @@ impl Units {
             }
         }
         // The names would make the script long.
-        self.listed.take_if(|_| self.failed.len() > ASKED_MAX || !answer.is_whole());
+        if self.failed.len() > ASKED_MAX || !answer.is_whole() {
+            self.listed = None;
+        }
         self.restarts.retain(|_, restarts| restarts.is_current(now_ms));
         self.problems.retain(|_, problem| problem.holds || now_ms - problem.at_ms < LINGER_MS);
         self.failures.retain(|_, (_, at_ms)| now_ms - *at_ms < LINGER_MS);
@@ -270,10 +276,14 @@ impl Units {
             _ => None,
         });
         let expected = match unit.state {
-            "inactive" => unit.expected(|name| self.inactive.contains_key(name), |name| self.failed.contains(name)),
+            "inactive" => {
+                unit.expected(|name| self.inactive.contains_key(name), |name| self.failed.contains(name))
+            }
             _ => Expected::No,
         };
-        if let Some(due_ms) = self.inactive.get_mut(name).filter(|_| expected != Expected::No) {
+        if expected != Expected::No
+            && let Some(due_ms) = self.inactive.get_mut(name)
+        {
             *due_ms = now_ms + if expected == Expected::Yes { MINUTE_MS } else { 5 * MINUTE_MS };
         }
         self.update(name, Problem::Stopped, now_ms, |_| Some(expected == Expected::Yes));
@@ -302,8 +312,11 @@ impl Units {
         }
         for ((name, problem), finding) in &self.problems {
             samples.add(PROBLEM, &[("name", name), ("problem", problem.label())], f64::from(finding.holds));
-            let count = self.restarts.get(name).filter(|_| *problem == Problem::Restarting);
-            samples.add("systemd_service_restart_total", &[("name", name)], count.and_then(|restarts| restarts.count));
+            if *problem == Problem::Restarting
+                && let Some(restarts) = self.restarts.get(name)
+            {
+                samples.add("systemd_service_restart_total", &[("name", name)], restarts.count);
+            }
         }
         if self.problems.len() >= PROBLEMS_MAX {
             samples.trouble(format!("{PROBLEMS_MAX} units have problems, and further ones are not reported"));

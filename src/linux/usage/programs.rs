@@ -32,8 +32,8 @@ impl Programs {
     /// `elapsed` is the seconds since the last look. Without it, nothing can be said about CPU.
     pub(super) fn look(&mut self, text: &str, elapsed: Option<f64>, now_ms: i64) {
         let before = std::mem::take(&mut self.ticks);
-        // No process had a time if the login saw none.
-        let elapsed = elapsed.filter(|_| !before.is_empty());
+        // If the login saw no process last time, there are no earlier CPU times to compare with.
+        let elapsed = if before.is_empty() { None } else { elapsed };
         self.ticks.reserve(before.len());
         let mut cores = Vec::new();
         let mut bytes = Vec::new();
@@ -45,8 +45,11 @@ impl Programs {
                     Err(_) if before.len() < PROCESSES_MAX => 0,
                     Err(_) => ticks,
                 };
-                let gained = elapsed.filter(|_| ticks > earlier);
-                cores.extend(gained.map(|seconds| (name, (ticks - earlier) as f64 / TICKS_PER_SECOND / seconds)));
+                if ticks > earlier
+                    && let Some(seconds) = elapsed
+                {
+                    cores.push((name, (ticks - earlier) as f64 / TICKS_PER_SECOND / seconds));
+                }
             } else if let Some([size, name]) = line.strip_prefix("M ").and_then(columns) {
                 bytes.extend(number(size).map(|size| (name, size)));
             }

@@ -276,7 +276,9 @@ fn unreadable(path: &Path, error: &std::io::Error) -> Failure {
 }
 
 async fn open(path: &Path) -> Result<Box<dyn Read + Send>, Failure> {
-    if let Some(address) = path.to_str().and_then(|text| text.strip_prefix("s3://")).filter(|_| !path.exists()) {
+    if let Some(address) = path.to_str().and_then(|text| text.strip_prefix("s3://"))
+        && !path.exists()
+    {
         return rscaler_backups::download(address).await.map_err(|error| {
             Failure::Failed(format!(
                 "cannot read s3://{address}: {error:#}. Here, the bucket is reached by the variables AWS_ACCESS_KEY_ID, \

@@ -67,8 +67,9 @@ pub(super) fn act_as_owner(dir: &Path, needs: &Needs) -> Result<Acting, Failure>
             let note = format!(
                 "running as root, because user {user} can't ({why}). That user gets the new files in {shown} at the end"
             );
-            let roots_own =
-                entries(dir).filter(|path| path.metadata().is_ok_and(|metadata| metadata.uid() == 0)).collect();
+            let roots_own = entries(dir)
+                .filter(|path| path.metadata().is_ok_and(|metadata| metadata.uid() == 0))
+                .collect();
             Acting {
                 note: Some(note),
                 _handover: Some(Handover { dir: dir.to_path_buf(), owner, roots_own }),
@@ -83,13 +84,13 @@ pub(super) fn act_as_owner(dir: &Path, needs: &Needs) -> Result<Acting, Failure>
 /// Adds the remedy to the failure of a command, if the peer has a file of another user.
 pub(super) fn with_remedy(failure: Failure, dir: &Path) -> Failure {
     let user = geteuid().as_raw();
-    match foreign_file(dir, user).filter(|_| user != 0) {
-        Some(file) => failure.and(&format!(
+    match foreign_file(dir, user) {
+        Some(file) if user != 0 => failure.and(&format!(
             ". {} belongs to another user: if this one is to run the peer, run `sudo chown -R {user} {}`",
             file.display(),
             dir.display()
         )),
-        None => failure,
+        _ => failure,
     }
 }
 
@@ -155,7 +156,8 @@ impl Owner {
         if has_failed {
             return Err(io::Error::last_os_error());
         }
-        let has_service_cache = Path::new(SERVICE_CACHE).metadata().is_ok_and(|metadata| metadata.uid() == self.user);
+        let has_service_cache =
+            Path::new(SERVICE_CACHE).metadata().is_ok_and(|metadata| metadata.uid() == self.user);
         // SAFETY: the command has started no work, so no other thread reads the environment.
         unsafe {
             // These name root's directories. Without `HOME`, the user's own is looked up.

@@ -36,7 +36,10 @@ impl DiskTrend {
     /// How long the spare space lasts. `None` if it does not shrink steadily, or if it is too early to tell.
     pub(crate) fn time_left(&self) -> Option<Duration> {
         let mut readings: Vec<u64> = self.0.lock().iter().copied().collect();
-        let spare = *readings.last().filter(|_| readings.len() >= READINGS_MIN)?;
+        if readings.len() < READINGS_MIN {
+            return None;
+        }
+        let spare = *readings.last()?;
         let third = readings.len() / 3;
         let medians = readings.rchunks_exact_mut(third).map(|part| *part.select_nth_unstable(third / 2).1);
         let [newest, middle, oldest] = medians.collect::<Vec<_>>()[..] else { return None };

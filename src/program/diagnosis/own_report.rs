@@ -22,7 +22,7 @@ pub(crate) async fn report_own_machine(
 ) {
     loop {
         sleep(EVERY).await;
-        let of_list = handle.read(|state| machine.check_declared(state)).filter(|_| is_first(&handle));
+        let of_list = declared_peers_finding(&handle, &machine);
         let machine = machine.clone();
         let of_files = tokio::task::spawn_blocking(move || {
             let mut findings = storage::check(&machine.data_dir, &machine.trend);
@@ -39,7 +39,13 @@ pub(crate) async fn report_own_machine(
     }
 }
 
-/// What all peers know of, only the first that works reports. The leader may be another one each time.
+fn declared_peers_finding(handle: &Handle, machine: &Machine) -> Option<DiagnosisFinding> {
+    let finding = handle.read(|state| machine.check_declared(state))?;
+    is_first(handle).then_some(finding)
+}
+
+/// Whether this is the first peer with a session. Only that peer reports the problems that all peers know of. The leader is not
+/// used for this, because it may be another peer each time.
 fn is_first(handle: &Handle) -> bool {
     handle.read(|state| state.sessions().next().map(|(peer, _)| peer)) == Some(handle.local())
 }
@@ -104,8 +110,15 @@ mod tests {
         }
         let trigger = Name::new("rscaler.peer-unwell").unwrap();
         let firing: Vec<String> = handle.read(|state| {
-            state.alerts_of(&trigger).filter(|instance| instance.phase.is_active()).map(|instance| instance.alert.summary()).collect()
+            state
+                .alerts_of(&trigger)
+                .filter(|instance| instance.phase.is_active())
+                .map(|instance| instance.alert.summary())
+                .collect()
         });
-        assert!(firing.iter().any(|summary| summary.ends_with("own.crt expired on 2020-01-01")), "{firing:?}");
+        assert!(
+            firing.iter().any(|summary| summary.ends_with("own.crt expired on 2020-01-01")),
+            "{firing:?}"
+        );
     }
 }

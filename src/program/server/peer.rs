@@ -164,9 +164,10 @@ async fn name_restored_peer(peer: &mut Peer, wanted: &str) {
     let identity = peer.identity();
     let is_unnamed = identity.origin == Origin::Restore && identity.name == UNNAMED;
     let is_alone = peer.replica().read(|state| state.peers().count() == 1);
-    let Some(name) = Name::new(wanted).ok().filter(|_| is_unnamed && is_alone && wanted != UNNAMED) else {
+    if !is_unnamed || !is_alone || wanted == UNNAMED {
         return;
-    };
+    }
+    let Ok(name) = Name::new(wanted) else { return };
     if let Err(error) = peer.rename(name).await {
         warn!(%error, "this peer keeps the name {UNNAMED}");
     }

@@ -204,7 +204,9 @@ fn explain(peers: &Peers, disturbance: &Disturbance) -> (Cause, PeerId, i64) {
     let &Disturbance { kind, peer, from, to } = disturbance;
     let Some(own) = peers.get(&peer) else { return (Cause::Unknown, peer, 0) };
     // Only the peer itself records that its lease has expired, so it was there.
-    if let Some(cause) = own.absence(from).filter(|_| kind != Kind::LeaseExpired) {
+    if kind != Kind::LeaseExpired
+        && let Some(cause) = own.absence(from)
+    {
         return (cause, peer, 0);
     }
     let delays = peers.iter().flat_map(|(id, known)| {

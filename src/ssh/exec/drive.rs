@@ -162,7 +162,8 @@ impl Drive {
                     self.linger = Some(Linger::new(&self.inner, LINGER));
                 }
                 () = sleep_until(self.deadline) => {
-                    if let Some(more) = awake::catch_up(self.deadline).filter(|_| put_off != Some(self.deadline)) {
+                    let was_put_off = put_off == Some(self.deadline);
+                    if !was_put_off && let Some(more) = awake::catch_up(self.deadline) {
                         self.deadline = Instant::now() + more;
                         put_off = Some(self.deadline);
                     } else if let Some(result) = self.time_is_over(session) {
