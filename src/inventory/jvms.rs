@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use rscaler_handle::Handle;
+use rscaler_model::secrets::Keyring;
 use rscaler_model::{
     Capabilities, Credential, JvmProfile, JvmTransport, Kind, Name, Needs, Node, ServiceUrl, Spec, Value,
 };
@@ -59,6 +60,15 @@ struct Made {
     address: Arc<Address>,
 }
 
+impl Made {
+    fn has_login(&self, login: Option<&Login>) -> bool {
+        match (&self.login, login) {
+            (Some(cached), Some(current)) => Arc::ptr_eq(&cached.0, &current.0) && cached.1 == current.1,
+            (cached, current) => cached.is_none() && current.is_none(),
+        }
+    }
+}
+
 /// How to log in to a node, and the password for its sudo.
 type Login = (Arc<Endpoint>, Option<Secret>);
 
@@ -83,22 +93,36 @@ impl Parts {
         jvm: &Name,
         profile: &JvmProfile,
     ) -> Result<Parts, JvmError> {
-        let wrong = |error| JvmError::Value { profile: jvm.clone(), error };
-        let find = |field: &str, credential: &Option<Credential>| {
-            let path = Spec::credential_path(Kind::JvmProfile, jvm, field);
-            let found = credential.as_ref().map(|given| values::find_credential(state, path, given));
-            found.transpose().map_err(wrong)
-        };
         let trust_store = profile.trust_store.as_ref().map(|value| values::find(state, value));
         Ok(Parts {
             origin,
             hostname: hostname.to_string(),
             profile: profile.clone(),
-            password: find("password", &profile.password)?,
-            trust_store: trust_store.transpose().map_err(wrong)?,
-            trust_store_password: find("trust_store_password", &profile.trust_store_password)?,
+            password: find_password(state, jvm, "password", profile.password.as_ref())?,
+            trust_store: trust_store.transpose().map_err(|error| value_error(jvm, error))?,
+            trust_store_password: find_password(
+                state,
+                jvm,
+                "trust_store_password",
+                profile.trust_store_password.as_ref(),
+            )?,
         })
     }
+}
+
+fn find_password(
+    state: &State,
+    jvm: &Name,
+    field: &str,
+    credential: Option<&Credential>,
+) -> Result<Option<Found>, JvmError> {
+    let Some(credential) = credential else { return Ok(None) };
+    let path = Spec::credential_path(Kind::JvmProfile, jvm, field);
+    values::find_credential(state, path, credential).map(Some).map_err(|error| value_error(jvm, error))
+}
+
+fn value_error(jvm: &Name, error: ValueError) -> JvmError {
+    JvmError::Value { profile: jvm.clone(), error }
 }
 
 impl JvmTargets {
@@ -119,12 +143,16 @@ impl JvmTargets {
 
     /// Why a JVM can't be read, for people.
     pub fn reason(&self, fault: &Fault) -> String {
-        let java = || Needs::from([Capabilities::JMX.to_string()]);
-        if fault.kind == FaultKind::NoJava && !self.handle.read(|state| state.is_offered(&java())) {
+        if fault.kind == FaultKind::NoJava && !self.is_java_offered() {
             return "no peer has a Java runtime: install one at a peer (Debian: default-jre-headless), or use transport jolokia"
                 .to_string();
         }
         fault.text.clone()
+    }
+
+    fn is_java_offered(&self) -> bool {
+        let java = Needs::from([Capabilities::JMX.to_string()]);
+        self.handle.read(|state| state.is_offered(&java))
     }
 
     /// The current address of a JVM.
@@ -135,7 +163,7 @@ impl JvmTargets {
         let key = (node.clone(), jvm.clone());
         let parts =
             self.handle.read(|state| -> Result<Result<Parts, (JvmTransport, Arc<Address>)>, JvmError> {
-                let (origin, hostname, profile) = look(state, node, jvm)?;
+                let (origin, hostname, profile) = look_up(state, node, jvm)?;
                 if let Some(made) = self.made.lock().get(&key)
                     && made.origin == origin
                 {
@@ -153,11 +181,7 @@ impl JvmTargets {
         let parts = match parts {
             Ok(parts) => parts,
             Err((_, address)) => {
-                let same = |made: &Made| match (&made.login, &login) {
-                    (Some(made), Some(now)) => Arc::ptr_eq(&made.0, &now.0) && made.1 == now.1,
-                    (made, now) => made.is_none() && now.is_none(),
-                };
-                if self.made.lock().get(&key).is_some_and(same) {
+                if self.made.lock().get(&key).is_some_and(|made| made.has_login(login.as_ref())) {
                     return Ok(address);
                 }
                 // The login of the node has changed.
@@ -195,49 +219,61 @@ impl JvmTargets {
     fn make(&self, node: &Name, jvm: &Name, parts: Parts, login: Option<Login>) -> Result<Address, JvmError> {
         let Parts { hostname, profile, password, trust_store, trust_store_password, .. } = parts;
         let keyring = self.handle.keyring();
-        let value = |error| JvmError::Value { profile: jvm.clone(), error };
-        // Editors end a password file with a newline, which is not part of the password.
-        let text = |found: Option<Found>| -> Result<Option<String>, JvmError> {
-            let text = found.map(|found| found.text(&keyring)).transpose().map_err(value)?;
-            Ok(text.map(|text| text.trim_end_matches(['\r', '\n']).to_string()))
-        };
-        let password = text(password)?;
-        let trust_store_password = text(trust_store_password)?;
-        let trust_store = trust_store.map(|found| found.bytes(&keyring)).transpose().map_err(value)?;
+        let password = open_password(password, &keyring, jvm)?;
+        let trust_store_password = open_password(trust_store_password, &keyring, jvm)?;
+        let trust_store = trust_store
+            .map(|found| found.bytes(&keyring))
+            .transpose()
+            .map_err(|error| value_error(jvm, error))?;
         let trust_store =
             trust_store.map(|store| self.trust_stores.open(store, trust_store_password)).transpose();
         let trust_store = trust_store.map_err(|why| JvmError::TrustStore { profile: jvm.clone(), why })?;
         let credentials = profile.user.clone().zip(password.map(Secret::new));
         let server_name = server_name(&profile, &hostname);
-        let agent = |host: &str| match (&profile.url, profile.port) {
-            (Some(url), _) => ServiceUrl::parse(url, &hostname)
-                .map(|url| Agent { host: url.host, port: url.port, name: url.name })
-                .ok_or_else(|| JvmError::Url(jvm.clone())),
-            (None, port) => {
-                Ok(Agent { host: host.to_string(), port: port.unwrap_or(0), name: AGENT.to_string() })
-            }
-        };
-        let through = || match login {
-            Some((endpoint, sudo_password)) => {
-                Ok(Arc::new(SshHost { node: node.to_string(), endpoint, sudo_password }))
-            }
-            None => Err(TargetError::NoProfile(node.clone())),
-        };
         let route = match profile.transport {
-            JvmTransport::Rmi => Route::Rmi(agent(&hostname)?),
-            JvmTransport::RmiOverSsh => Route::RmiOverSsh(through()?, agent(LOOPBACK)?),
+            JvmTransport::Rmi => Route::Rmi(rmi_agent(jvm, &profile, &hostname, &hostname)?),
+            JvmTransport::RmiOverSsh => {
+                Route::RmiOverSsh(ssh_host(node, login)?, rmi_agent(jvm, &profile, &hostname, LOOPBACK)?)
+            }
             JvmTransport::Jolokia => Route::Jolokia(jolokia_url(&profile, &hostname)),
             JvmTransport::JolokiaOverSsh => {
                 let host = if profile.url.is_some() { &hostname } else { LOOPBACK };
-                Route::JolokiaOverSsh(through()?, jolokia_url(&profile, host))
+                Route::JolokiaOverSsh(ssh_host(node, login)?, jolokia_url(&profile, host))
             }
             JvmTransport::Hsperfdata => {
-                Route::Hsperfdata(through()?, profile.process.clone().unwrap_or_default())
+                Route::Hsperfdata(ssh_host(node, login)?, profile.process.clone().unwrap_or_default())
             }
         };
         let trust_store = trust_store.unwrap_or_default();
         Ok(Address { route, credentials, tls: profile.tls, trust_store, server_name })
     }
+}
+
+/// Removes the newline with which editors end a password file, because it is not part of the password.
+fn open_password(found: Option<Found>, keyring: &Keyring, jvm: &Name) -> Result<Option<String>, JvmError> {
+    let Some(found) = found else { return Ok(None) };
+    let text = found.text(keyring).map_err(|error| value_error(jvm, error))?;
+    Ok(Some(text.trim_end_matches(['\r', '\n']).to_string()))
+}
+
+/// The agent that the profile's URL names. If the profile has no URL, the agent is at `default_host`.
+fn rmi_agent(
+    jvm: &Name,
+    profile: &JvmProfile,
+    hostname: &str,
+    default_host: &str,
+) -> Result<Agent, JvmError> {
+    let Some(url) = &profile.url else {
+        let port = profile.port.unwrap_or(0);
+        return Ok(Agent { host: default_host.to_string(), port, name: AGENT.to_string() });
+    };
+    let url = ServiceUrl::parse(url, hostname).ok_or_else(|| JvmError::Url(jvm.clone()))?;
+    Ok(Agent { host: url.host, port: url.port, name: url.name })
+}
+
+fn ssh_host(node: &Name, login: Option<Login>) -> Result<Arc<SshHost>, TargetError> {
+    let (endpoint, sudo_password) = login.ok_or_else(|| TargetError::NoProfile(node.clone()))?;
+    Ok(Arc::new(SshHost { node: node.to_string(), endpoint, sudo_password }))
 }
 
 /// The host name for which the JVM's certificate must be valid. It comes from the profile and the node, never from
@@ -274,7 +310,7 @@ fn jolokia_url(profile: &JvmProfile, hostname: &str) -> String {
     }
 }
 
-fn look<'a>(
+fn look_up<'a>(
     state: &'a State,
     node: &Name,
     jvm: &Name,

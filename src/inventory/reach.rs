@@ -3,7 +3,7 @@
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
-use rscaler_model::{Kind, Name, Origin, StepPart, Task};
+use rscaler_model::{Kind, Name, Origin, SshProfile, StepPart, Task};
 use rscaler_state::State;
 
 use rscaler_gateway::{Address, NotFound};
@@ -99,19 +99,34 @@ fn nodes_at(state: &State, address: &Address) -> Vec<Name> {
     if let Some(name) = Name::new(&host.to_ascii_lowercase()).ok().filter(|name| state.node(name).is_some()) {
         return vec![name];
     }
-    let has_host =
-        |name: &Name| state.node(name).is_some_and(|node| plain(&node.hostname).eq_ignore_ascii_case(host));
-    let nodes: Vec<&Name> =
-        state.objects_of(Kind::Node).map(|(name, _)| name).filter(|name| has_host(name)).collect();
-    let profile = |name: &Name| state.ssh_profile(state.node(name)?.ssh_profile.as_ref()?);
-    let port_of = |name: &Name| state.node(name)?.port.or_else(|| Some(profile(name)?.port));
+    let nodes: Vec<&Name> = state
+        .objects_of(Kind::Node)
+        .map(|(name, _)| name)
+        .filter(|name| has_host(state, name, host))
+        .collect();
     let port = address.port.unwrap_or(USUAL_PORT);
-    let at_port: Vec<&Name> = nodes.iter().copied().filter(|name| port_of(name) == Some(port)).collect();
+    let at_port: Vec<&Name> =
+        nodes.iter().copied().filter(|name| port_of(state, name) == Some(port)).collect();
     let nodes = if at_port.is_empty() && port == USUAL_PORT { nodes } else { at_port };
-    let has_user = |name: &Name| profile(name).is_some_and(|profile| Some(&profile.user) == address.user.as_ref());
-    let of_user: Vec<&Name> = nodes.iter().copied().filter(|name| has_user(name)).collect();
+    let of_user: Vec<&Name> = nodes.iter().copied().filter(|name| has_user(state, name, address)).collect();
     let nodes = if of_user.is_empty() { nodes } else { of_user };
     nodes.into_iter().cloned().collect()
+}
+
+fn has_host(state: &State, node: &Name, host: &str) -> bool {
+    state.node(node).is_some_and(|node| plain(&node.hostname).eq_ignore_ascii_case(host))
+}
+
+fn port_of(state: &State, node: &Name) -> Option<u16> {
+    state.node(node)?.port.or_else(|| Some(ssh_profile_of(state, node)?.port))
+}
+
+fn has_user(state: &State, node: &Name, address: &Address) -> bool {
+    ssh_profile_of(state, node).is_some_and(|profile| Some(&profile.user) == address.user.as_ref())
+}
+
+fn ssh_profile_of<'a>(state: &'a State, node: &Name) -> Option<&'a SshProfile> {
+    state.ssh_profile(state.node(node)?.ssh_profile.as_ref()?)
 }
 
 /// Without the brackets of an IPv6 address, and without the dot of an absolute name.

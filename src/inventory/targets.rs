@@ -6,7 +6,9 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use rscaler_handle::Handle;
 use rscaler_model::secrets::Keyring;
-use rscaler_model::{Action, Credential, HostKeyPolicy, Kind, Name, Node, Spec, SshProfile, Task, Value};
+use rscaler_model::{
+    Action, Credential, HostKeyPolicy, Kind, Name, Needs, Node, PeerId, Spec, SshProfile, Task, Value,
+};
 use rscaler_state::State;
 
 use super::Reach;
@@ -171,13 +173,11 @@ impl Targets {
     pub fn unsuited(&self, node: &Name) -> Option<String> {
         self.handle.read(|state| {
             let labels = &state.node(node)?.peer_labels;
-            let suits = |peer| {
-                state.session(peer).is_some_and(|session| session.capabilities.count(labels) == labels.len())
-            };
-            if labels.is_empty() || suits(self.handle.local()) {
+            if labels.is_empty() || has_labels(state, self.handle.local(), labels) {
                 return None;
             }
-            let others = state.sessions().map(|(peer, _)| peer).filter(|peer| suits(*peer));
+            let others =
+                state.sessions().map(|(peer, _)| peer).filter(|peer| has_labels(state, *peer, labels));
             let others: Vec<_> = others.filter_map(|peer| Some(state.peer(peer)?.name.clone())).collect();
             let others = if others.is_empty() { "none is running".to_owned() } else { others.join(", ") };
             let labels = labels.iter().cloned().collect::<Vec<_>>().join(", ");
@@ -233,6 +233,11 @@ impl Targets {
             Some((profile, found)) => open(found, &self.handle.keyring(), &profile).map(Some),
         }
     }
+}
+
+/// Whether the peer has a session, and all of these labels.
+fn has_labels(state: &State, peer: PeerId, labels: &Needs) -> bool {
+    state.session(peer).is_some_and(|session| session.capabilities.count(labels) == labels.len())
 }
 
 fn profile_of<'s>(
@@ -312,18 +317,15 @@ fn open(found: Found, keyring: &Keyring, profile: &Name) -> Result<Secret, Targe
 
 fn parts(state: &State, hop: &Hop<'_>) -> Result<Parts, TargetError> {
     let Hop { login, profile, .. } = hop;
-    let get = |field: &str, credential: &Option<Credential>| {
-        credential.as_ref().map(|credential| find(state, &hop.name, field, credential)).transpose()
-    };
     let certificate = login.options.certificate.as_ref().map(|value| values::find(state, value)).transpose();
     Ok(Parts {
         host: hop.host.to_string(),
         port: hop.port,
         user: login.user.clone(),
         profile: hop.name.clone(),
-        key: get("key", &login.key)?,
-        passphrase: get("passphrase", &login.passphrase)?,
-        password: get("password", &login.password)?,
+        key: find_optional(state, &hop.name, "key", login.key.as_ref())?,
+        passphrase: find_optional(state, &hop.name, "passphrase", login.passphrase.as_ref())?,
+        password: find_optional(state, &hop.name, "password", login.password.as_ref())?,
         certificate: certificate.map_err(|error| TargetError::Value { profile: hop.name.clone(), error })?,
         host_authorities: profile.options.host_authorities.clone(),
         legacy_algorithms: profile.options.legacy_algorithms.clone(),
@@ -333,6 +335,15 @@ fn parts(state: &State, hop: &Hop<'_>) -> Result<Parts, TargetError> {
             HostKeyPolicy::Pinned(keys) => rscaler_ssh::HostKeyPolicy::Pinned(keys.clone()),
         },
     })
+}
+
+fn find_optional(
+    state: &State,
+    profile: &Name,
+    field: &str,
+    credential: Option<&Credential>,
+) -> Result<Option<Found>, TargetError> {
+    credential.map(|credential| find(state, profile, field, credential)).transpose()
 }
 
 /// Builds the node's endpoint. `parts` has the node first, then its jump hosts.
@@ -347,16 +358,14 @@ fn open_all(node: &Name, parts: Vec<Parts>, keyring: &Keyring) -> Result<Arc<End
 impl Parts {
     fn open(self, keyring: &Keyring, jump: Option<Arc<Endpoint>>) -> Result<Endpoint, TargetError> {
         let profile = self.profile;
-        let get = |found: Option<Found>| found.map(|found| open(found, keyring, &profile)).transpose();
+        let open_optional =
+            |found: Option<Found>| found.map(|found| open(found, keyring, &profile)).transpose();
         // Editors end a password file with a newline, which is not part of the password. A private key needs its last newline.
-        let line = |secret: Option<Secret>| {
-            secret.map(|secret| Secret::new(secret.expose().trim_end_matches(['\r', '\n'])))
-        };
         let auth = Auth {
-            key_pem: get(self.key)?,
-            passphrase: line(get(self.passphrase)?),
-            password: line(get(self.password)?),
-            certificate: get(self.certificate)?.map(|text| text.expose().to_owned()),
+            key_pem: open_optional(self.key)?,
+            passphrase: open_optional(self.passphrase)?.map(without_final_newlines),
+            password: open_optional(self.password)?.map(without_final_newlines),
+            certificate: open_optional(self.certificate)?.map(|text| text.expose().to_owned()),
         };
         Ok(Endpoint {
             host: self.host,
@@ -369,6 +378,10 @@ impl Parts {
             jump,
         })
     }
+}
+
+fn without_final_newlines(secret: Secret) -> Secret {
+    Secret::new(secret.expose().trim_end_matches(['\r', '\n']))
 }
 
 #[cfg(test)]

@@ -91,8 +91,10 @@ pub(super) fn origin<'a>(
     state: &State,
     objects: impl IntoIterator<Item = (Kind, &'a Name)>,
 ) -> Vec<(u64, u64)> {
-    let meta = |(kind, name)| state.object(kind, name).map(|object| (object.meta.uid, object.meta.version));
-    objects.into_iter().map(|object| meta(object).unwrap_or((u64::MAX, u64::MAX))).collect()
+    let found = objects.into_iter().map(|(kind, name)| state.object(kind, name));
+    found
+        .map(|object| object.map_or((u64::MAX, u64::MAX), |object| (object.meta.uid, object.meta.version)))
+        .collect()
 }
 
 /// The object that a credential refers to.

@@ -65,8 +65,8 @@ const TEXT_CHARS_MAX: usize = 4096;
 impl Fault {
     /// Creates an error. Control characters in the text are replaced.
     pub fn new(kind: FaultKind, text: impl AsRef<str>) -> Fault {
-        let safe = |c: char| if c.is_control() { ' ' } else { c };
-        Fault { kind, text: text.as_ref().chars().take(TEXT_CHARS_MAX).map(safe).collect() }
+        let chars = text.as_ref().chars().take(TEXT_CHARS_MAX);
+        Fault { kind, text: chars.map(|c| if c.is_control() { ' ' } else { c }).collect() }
     }
 
     /// Masks the secrets in the text and shortens it.

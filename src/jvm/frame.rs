@@ -65,16 +65,12 @@ impl Frame {
     /// Decodes a frame without its length. `None` if it is invalid.
     pub(super) fn decode(bytes: &[u8]) -> Option<Frame> {
         let (kind, rest) = bytes.split_first()?;
-        let number = |bytes: &[u8]| -> Option<(u64, Vec<u8>)> {
-            let (number, rest) = bytes.split_first_chunk::<8>()?;
-            Some((u64::from_le_bytes(*number), rest.to_vec()))
-        };
         Some(match *kind {
             DEFINE => {
-                let (target, spec) = number(rest)?;
+                let (target, spec) = split_number(rest)?;
                 Frame::Define { target, spec }
             }
-            FORGET => Frame::Forget { target: number(rest)?.0 },
+            FORGET => Frame::Forget { target: split_number(rest)?.0 },
             ASK => {
                 let (id, rest) = rest.split_first_chunk::<8>()?;
                 let (target, rest) = rest.split_first_chunk::<8>()?;
@@ -88,7 +84,7 @@ impl Frame {
             }
             READY => Frame::Ready { version: String::from_utf8_lossy(rest).into_owned() },
             ANSWER => {
-                let (id, answer) = number(rest)?;
+                let (id, answer) = split_number(rest)?;
                 Frame::Answer { id, answer }
             }
             _ => return None,
@@ -105,6 +101,12 @@ impl Frame {
         from.read_exact(&mut bytes)?;
         Frame::decode(&bytes).map(Some).ok_or_else(damaged)
     }
+}
+
+/// Returns the number in the first eight bytes, and the other bytes.
+fn split_number(bytes: &[u8]) -> Option<(u64, Vec<u8>)> {
+    let (number, rest) = bytes.split_first_chunk::<8>()?;
+    Some((u64::from_le_bytes(*number), rest.to_vec()))
 }
 
 /// Checks the length of a frame.

@@ -200,10 +200,9 @@ impl Jvms {
             tunnel: way.as_ref().map(|(port, way)| (*port, way.token())),
             connect_ms: u32::try_from(CONNECT_TIMEOUT.as_millis()).unwrap_or(u32::MAX),
         };
-        let target = || Arc::new(Target::new(spec.encode()));
-        let aside = target();
-        let bulk = target();
-        let target = target();
+        let aside = Arc::new(Target::new(spec.encode()));
+        let bulk = Arc::new(Target::new(spec.encode()));
+        let target = Arc::new(Target::new(spec.encode()));
         Line::Java { java: self.java.clone(), target, aside, bulk, _way: way.map(|(_, way)| way) }
     }
 

@@ -24,16 +24,15 @@ pub fn run(libjvm: &Path, port: u16) -> ExitCode {
 }
 
 fn serve(libjvm: &Path, port: u16) -> Result<(), String> {
-    let agent = |name: &str, value: &str| format!("-Dcom.sun.management.jmxremote.{name}={value}");
     let port = port.to_string();
     let options =
         ["-Xms8m", "-Xmx24m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData", "-Xrs"];
     let options = options.into_iter().map(str::to_string).chain([
-        agent("port", &port),
-        agent("rmi.port", &port),
-        agent("host", "127.0.0.1"),
-        agent("authenticate", "false"),
-        agent("ssl", "false"),
+        agent_option("port", &port),
+        agent_option("rmi.port", &port),
+        agent_option("host", "127.0.0.1"),
+        agent_option("authenticate", "false"),
+        agent_option("ssl", "false"),
         "-Djava.rmi.server.hostname=127.0.0.1".to_string(),
     ]);
     let vm = embed::start(libjvm, options)?;
@@ -50,4 +49,8 @@ fn serve(libjvm: &Path, port: u16) -> Result<(), String> {
         embed::call(env, shop, jni_str!("run"))
     })
     .map_err(|error| format!("the JVM ended: {error}"))
+}
+
+fn agent_option(name: &str, value: &str) -> String {
+    format!("-Dcom.sun.management.jmxremote.{name}={value}")
 }

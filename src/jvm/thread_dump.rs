@@ -83,14 +83,22 @@ impl<'a> Thread<'a> {
 
     /// Its first frame outside of Java's own classes, if it has one.
     fn place(&self) -> String {
-        let frames = || self.text.lines().filter_map(|line| line.trim_start().strip_prefix("at "));
-        let is_own =
-            |frame: &&str| !["java.", "jdk.", "sun."].iter().any(|package| frame.starts_with(package));
-        frames()
-            .find(is_own)
-            .or_else(|| frames().next())
-            .map_or_else(String::new, |frame| format!(" at {frame:.160}"))
+        let frame = self.frames().find(|frame| !is_jdk_frame(frame)).or_else(|| self.frames().next());
+        frame.map_or_else(String::new, |frame| format!(" at {frame:.160}"))
     }
+
+    fn frames(&self) -> impl Iterator<Item = &str> {
+        self.text.lines().filter_map(|line| line.trim_start().strip_prefix("at "))
+    }
+
+    /// Threads with a higher rank come first in the dump.
+    fn rank(&self) -> (bool, bool, Option<u32>, usize) {
+        (self.is_busy(), self.state() == Some("BLOCKED"), self.load, self.text.len())
+    }
+}
+
+fn is_jdk_frame(frame: &str) -> bool {
+    ["java.", "jdk.", "sun."].iter().any(|package| frame.starts_with(package))
 }
 
 /// Pairs of a deadlocked thread and the one that it waits for.
@@ -115,15 +123,10 @@ pub(super) fn ordered(dump: &str, earlier: Option<(&str, Duration)>) -> String {
         let used = HashMap::<_, _>::from_iter(used);
         for thread in &mut threads {
             let before = thread.field("tid=").and_then(|id| used.get(id)).unwrap_or(&0.0);
-            let share =
-                |now: f64| ((now - before) / 10.0 / age.as_secs_f64()).clamp(0.0, 100.0).round() as u32;
-            thread.load = thread.cpu_ms().map(share);
+            thread.load = thread.cpu_ms().map(|now| load_percent(now - before, age));
         }
     }
-    let rank = |thread: &Thread<'_>| {
-        (thread.is_busy(), thread.state() == Some("BLOCKED"), thread.load, thread.text.len())
-    };
-    threads.sort_by_cached_key(|thread| Reverse(rank(thread)));
+    threads.sort_by_cached_key(|thread| Reverse(thread.rank()));
     let report = dump.find(DEADLOCK).map(|start| dump[start..].trim());
 
     let mut lines = Vec::new();
@@ -147,6 +150,11 @@ pub(super) fn ordered(dump: &str, earlier: Option<(&str, Duration)>) -> String {
         sections.extend(threads.iter().map(|thread| thread.text));
     }
     sections.join("\n\n")
+}
+
+/// The percentage of one processor that `cpu_ms` of work within `elapsed` amounts to.
+fn load_percent(cpu_ms: f64, elapsed: Duration) -> u32 {
+    (cpu_ms / 10.0 / elapsed.as_secs_f64()).clamp(0.0, 100.0).round() as u32
 }
 
 /// How many threads are in each state.

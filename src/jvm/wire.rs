@@ -240,6 +240,29 @@ impl<'a> Reader<'a> {
         Some(answer)
     }
 
+    /// Reads the answer for a group that asks for `value_count` values of each MBean.
+    fn group(&mut self, value_count: usize) -> Option<GroupAnswer> {
+        let status = self.byte()?;
+        if status != 0 {
+            return Some(Err(self.fault(status)?));
+        }
+        let matched = self.number()?;
+        let instances = (0..self.number()?).map(|_| self.instance(value_count)).collect::<Option<_>>()?;
+        Some(Ok((matched, instances)))
+    }
+
+    fn instance(&mut self, value_count: usize) -> Option<Instance> {
+        let name = self.text()?;
+        let mut values = Vec::new();
+        for _ in 0..value_count {
+            values.push(match self.byte()? {
+                0 => Ok(self.double()?),
+                kind => Err(self.fault(kind)?),
+            });
+        }
+        Some((name, values))
+    }
+
     /// Reads an error whose kind was already read.
     fn fault(&mut self, kind: u8) -> Option<Fault> {
         let kind = match kind {
@@ -285,35 +308,7 @@ pub(super) fn scraped(answer: &[u8]) -> Result<Answer, Fault> {
 /// The values that `groups` asked for.
 pub(super) fn values(answer: &[u8], groups: &[Group]) -> Result<Vec<GroupAnswer>, Fault> {
     let mut reader = Reader(answer);
-    let mut read = || -> Option<Vec<GroupAnswer>> {
-        groups
-            .iter()
-            .map(|(_, wanted)| {
-                let status = reader.byte()?;
-                if status != 0 {
-                    return Some(Err(reader.fault(status)?));
-                }
-                let all = reader.number()?;
-                let instances = (0..reader.number()?)
-                    .map(|_| {
-                        let name = reader.text()?;
-                        let values = wanted
-                            .iter()
-                            .map(|_| {
-                                Some(match reader.byte()? {
-                                    0 => Ok(reader.double()?),
-                                    kind => Err(reader.fault(kind)?),
-                                })
-                            })
-                            .collect::<Option<Vec<_>>>()?;
-                        Some((name, values))
-                    })
-                    .collect::<Option<Vec<_>>>()?;
-                Some(Ok((all, instances)))
-            })
-            .collect()
-    };
-    read().ok_or_else(damaged)
+    groups.iter().map(|(_, wanted)| reader.group(wanted.len()).ok_or_else(damaged)).collect()
 }
 
 #[cfg(test)]

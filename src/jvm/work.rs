@@ -43,11 +43,7 @@ impl Work {
 
     /// Takes the first request whose target can be asked now. It counts as running until [`Work::end`].
     pub(super) fn begin(&mut self) -> Option<Job> {
-        let may_begin = |job: &Job| {
-            !self.busy.contains(&job.target)
-                && (self.late_running < LATE_MAX || !self.late.contains(&job.target))
-        };
-        let place = self.waiting.iter().position(may_begin)?;
+        let place = self.waiting.iter().position(|job| self.may_begin(job))?;
         let job = self.waiting.remove(place)?;
         let was_late = self.late.contains(&job.target);
         self.late_running += usize::from(was_late);
@@ -55,6 +51,10 @@ impl Work {
         let running = Running { target: job.target, deadline: job.deadline, closed: None, was_late };
         self.running.insert(job.id, running);
         Some(job)
+    }
+
+    fn may_begin(&self, job: &Job) -> bool {
+        !self.busy.contains(&job.target) && (self.late_running < LATE_MAX || !self.late.contains(&job.target))
     }
 
     pub(super) fn end(&mut self, job: &Job, now: Instant) {

@@ -20,11 +20,8 @@ impl CpuTimes {
         samples: &mut [(Labels, f64)],
         stored: impl Fn(&Labels) -> Option<f64>,
     ) {
-        let is_time = |labels: &Labels| {
-            matches!(labels.name(), "node_cpu_seconds_total" | "node_cpu_guest_seconds_total")
-        };
-        let first = samples.iter().position(|(labels, _)| is_time(labels)).unwrap_or(samples.len());
-        let count = samples[first..].iter().take_while(|(labels, _)| is_time(labels)).count();
+        let first = samples.iter().position(|(labels, _)| is_cpu_time(labels)).unwrap_or(samples.len());
+        let count = samples[first..].iter().take_while(|(labels, _)| is_cpu_time(labels)).count();
         let times = &mut samples[first..first + count];
         if self.0.len() != count {
             self.0 = times
@@ -44,6 +41,10 @@ impl CpuTimes {
             }
         }
     }
+}
+
+fn is_cpu_time(labels: &Labels) -> bool {
+    matches!(labels.name(), "node_cpu_seconds_total" | "node_cpu_guest_seconds_total")
 }
 
 #[cfg(test)]

@@ -43,7 +43,8 @@ impl Group {
 
 /// The default groups, and those that `collect` names.
 pub(crate) fn chosen(collect: &[impl AsRef<str>]) -> impl Iterator<Item = &'static Group> {
-    let is_named = |name: &str| collect.iter().any(|wanted| wanted.as_ref() == name || wanted.as_ref() == "all");
+    let is_named =
+        |name: &str| collect.iter().any(|wanted| wanted.as_ref() == name || wanted.as_ref() == "all");
     GROUPS.iter().filter(move |group| DEFAULT_GROUPS.contains(&group.name) || is_named(group.name))
 }
 

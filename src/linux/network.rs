@@ -67,36 +67,40 @@ pub(crate) fn netclass(output: &Output<'_>, samples: &mut Samples<'_>) {
 
 pub(crate) fn bonding(output: &Output<'_>, samples: &mut Samples<'_>) {
     let devices = output.folders("sys/class/net/");
-    let is_up =
-        |slave: &&str| devices.get(slave).is_some_and(|files| files.text("bonding_slave/mii_status") == "up");
     for (master, files) in &devices {
         if let Some(slaves) = files.0.get("bonding/slaves").map(|slaves| slaves.split_ascii_whitespace()) {
             samples.add("bonding_slaves", &[("master", master)], slaves.clone().count() as f64);
-            samples.add("bonding_active", &[("master", master)], slaves.filter(is_up).count() as f64);
+            let active = slaves
+                .filter_map(|slave| devices.get(slave))
+                .filter(|files| files.text("bonding_slave/mii_status") == "up");
+            samples.add("bonding_active", &[("master", master)], active.count() as f64);
         }
     }
 }
 
 pub(crate) fn netstat(output: &Output<'_>, samples: &mut Samples<'_>) {
-    let mut add = |protocol: &str, field: &str, word: &str| {
-        // The length limits the work for a line with many fields.
-        if protocol.len() < 32 && is_wanted(protocol, field) {
-            samples.add(&format!("netstat_{protocol}_{field}"), &[], number(word));
-        }
-    };
     for file in ["proc/net/netstat", "proc/net/snmp"] {
         // A line of names, then a line of values.
         let mut rows = rows(output.text(file));
         while let (Some((protocol, fields)), Some((_, words))) = (rows.next(), rows.next()) {
-            fields.zip(words).for_each(|(field, word)| add(protocol.trim_end_matches(':'), field, word));
+            for (field, word) in fields.zip(words) {
+                add_netstat(protocol.trim_end_matches(':'), field, word, samples);
+            }
         }
     }
     for (key, mut words) in rows(output.text("proc/net/snmp6")) {
         if let (Some((protocol, field)), Some(word)) =
             (key.find('6').map(|at| key.split_at(at + 1)), words.next())
         {
-            add(protocol, field, word);
+            add_netstat(protocol, field, word, samples);
         }
+    }
+}
+
+fn add_netstat(protocol: &str, field: &str, word: &str, samples: &mut Samples<'_>) {
+    // The length limits the work for a line with many fields.
+    if protocol.len() < 32 && is_wanted(protocol, field) {
+        samples.add(&format!("netstat_{protocol}_{field}"), &[], number(word));
     }
 }
 
@@ -149,13 +153,16 @@ pub(crate) fn softnet(output: &Output<'_>, samples: &mut Samples<'_>) {
         (11, "softnet_backlog_len"),
     ];
     for (row, line) in output.text("proc/net/softnet_stat").lines().enumerate() {
-        let column = |at| line.split(' ').nth(at).and_then(hexadecimal);
-        // Processors that are offline have no row, and only newer kernels say whose a row is.
-        let cpu = column(12).unwrap_or(row as f64).to_string();
+        // Processors that are offline have no row, and only newer kernels print the number of the processor.
+        let cpu = hex_column(line, 12).unwrap_or(row as f64).to_string();
         for (at, name) in columns {
-            samples.add(name, &[("cpu", &cpu)], column(at));
+            samples.add(name, &[("cpu", &cpu)], hex_column(line, at));
         }
     }
+}
+
+fn hex_column(line: &str, index: usize) -> Option<f64> {
+    line.split(' ').nth(index).and_then(hexadecimal)
 }
 
 pub(crate) fn conntrack(output: &Output<'_>, samples: &mut Samples<'_>) {

@@ -25,6 +25,14 @@ pub(crate) struct Process {
     seconds: [f64; 2],
 }
 
+impl Process {
+    /// The CPU time that the process has used in a mode since the reading `before`. For a new process, that is all of its time.
+    fn seconds_since(&self, before: &HashMap<(u64, u64), [f64; 2]>, mode: usize) -> f64 {
+        let earlier = before.get(&self.id).map_or(0.0, |seconds| seconds[mode]);
+        (self.seconds[mode] - earlier).max(0.0)
+    }
+}
+
 fn as_kept(program: &str) -> &str {
     &program[..program.floor_char_boundary(NAME_BYTES)]
 }
@@ -54,26 +62,29 @@ pub(crate) fn parse(output: &Output<'_>, programs: &[String], samples: &mut Samp
             "the login sees only its own processes: add it to the group of the option `gid=` of /proc, and run `rscaler test-connection HOST`".into(),
         );
     }
-    let second_word =
-        |section, key| rows(output.text(section)).find(|(first_word, _)| *first_word == key)?.1.next().and_then(number);
-    let page_bytes = second_word("page", "KernelPageSize:").unwrap_or(4.0) * 1024.0;
-    let booted = second_word("proc/stat", "btime");
+    let page_bytes = number_after(output.text("page"), "KernelPageSize:").unwrap_or(4.0) * 1024.0;
+    let booted = number_after(output.text("proc/stat"), "btime");
     let all: Vec<_> = output.text("named").lines().filter_map(Stat::parse).collect();
     for program in programs {
-        let own: Vec<_> = all.iter().filter(|process| process.name == as_kept(program) && !process.is_zombie).collect();
-        // It may well run.
+        let own: Vec<_> =
+            all.iter().filter(|process| process.name == as_kept(program) && !process.is_zombie).collect();
+        // The program may run as another user, so a count of 0 could be wrong.
         if is_hidden && own.is_empty() {
             continue;
         }
-        let sum = |field: usize| own.iter().fold(0.0, |sum, process| sum + process.field(field));
         let mut add = |name: &str, label: (&str, &str), value: f64| {
             samples.add_series(Labels::new([(NAME, name), ("groupname", program), label]), value);
         };
         add("namedprocess_namegroup_num_procs", ("", ""), own.len() as f64);
-        add("namedprocess_namegroup_num_threads", ("", ""), sum(Stat::THREADS));
-        add("namedprocess_namegroup_memory_bytes", ("memtype", "resident"), sum(Stat::RESIDENT) * page_bytes);
-        add("namedprocess_namegroup_memory_bytes", ("memtype", "virtual"), sum(Stat::VIRTUAL));
-        if let Some((booted, start)) = booted.zip(own.iter().map(|process| process.field(Stat::START)).reduce(f64::min))
+        add("namedprocess_namegroup_num_threads", ("", ""), sum_of(&own, Stat::THREADS));
+        add(
+            "namedprocess_namegroup_memory_bytes",
+            ("memtype", "resident"),
+            sum_of(&own, Stat::RESIDENT) * page_bytes,
+        );
+        add("namedprocess_namegroup_memory_bytes", ("memtype", "virtual"), sum_of(&own, Stat::VIRTUAL));
+        if let Some((booted, start)) =
+            booted.zip(own.iter().map(|process| process.field(Stat::START)).reduce(f64::min))
         {
             let started = (booted + start / TICKS_PER_SECOND).floor();
             add("namedprocess_namegroup_oldest_start_time_seconds", ("", ""), started);
@@ -85,6 +96,16 @@ pub(crate) fn parse(output: &Output<'_>, programs: &[String], samples: &mut Samp
             seconds: [Stat::USER, Stat::SYSTEM].map(|field| process.field(field) / TICKS_PER_SECOND),
         }));
     }
+}
+
+/// The number in the first row that begins with `key`.
+fn number_after(text: &str, key: &str) -> Option<f64> {
+    let (_, mut words) = rows(text).find(|(first_word, _)| *first_word == key)?;
+    words.next().and_then(number)
+}
+
+fn sum_of(processes: &[&Stat<'_>], field: usize) -> f64 {
+    processes.iter().fold(0.0, |sum, process| sum + process.field(field))
 }
 
 /// A line of `/proc/PID/stat`.
@@ -129,20 +150,21 @@ pub struct ProcessTimes {
 impl ProcessTimes {
     /// Sets the CPU times of a reading. They go on from `stored` if this has not seen the last one, and otherwise from zero.
     pub fn accumulate(&mut self, reading: &mut Reading, stored: impl Fn(&Labels) -> Option<f64>) {
-        let before = self.seen.replace(reading.processes.iter().map(|process| (process.id, process.seconds)).collect());
+        let before = self
+            .seen
+            .replace(reading.processes.iter().map(|process| (process.id, process.seconds)).collect());
         let of_programs = reading.samples.iter_mut().rev().skip(1);
         let of_programs = of_programs.take_while(|(labels, _)| labels.name().starts_with("namedprocess_"));
         for (labels, value) in of_programs.filter(|(labels, _)| labels.name() == CPU) {
             let mode = usize::from(labels.get("mode") == MODES[1]);
-            let gained = |process: &Process| {
-                let earlier = before.as_ref()?.get(&process.id).map_or(0.0, |seconds| seconds[mode]);
-                Some((process.seconds[mode] - earlier).max(0.0))
-            };
             let own = reading.processes.iter().filter(|process| process.program == labels.get("groupname"));
-            let first = || stored(labels).filter(|seconds| seconds.is_finite()).unwrap_or_default();
-            let total = self.totals.entry(labels.clone()).or_insert_with(first);
-            *total = ((*total + own.filter_map(gained).sum::<f64>()) * TICKS_PER_SECOND).round()
-                / TICKS_PER_SECOND;
+            let gained: f64 =
+                own.filter_map(|process| Some(process.seconds_since(before.as_ref()?, mode))).sum();
+            let total = self
+                .totals
+                .entry(labels.clone())
+                .or_insert_with(|| stored(labels).filter(|seconds| seconds.is_finite()).unwrap_or_default());
+            *total = ((*total + gained) * TICKS_PER_SECOND).round() / TICKS_PER_SECOND;
             *value = *total;
         }
     }

@@ -63,10 +63,6 @@ pub(crate) fn mdadm(output: &Output<'_>, samples: &mut Samples<'_>) {
 fn array(device: &str, members: &str, details: &[&str], samples: &mut Samples<'_>) {
     let Some((size, progress)) = details.split_first() else { return };
     let count = |mark| members.matches(mark).count() as f64;
-    let fraction = |text: &str, open, close| {
-        let (left, right) = text.split_once(open)?.1.split_once(close)?.0.split_once('/')?;
-        Some((number(left)?, number(right)?))
-    };
     let mut state = members.split(' ').next().unwrap_or_default();
     // Arrays without redundancy give no numbers of disks.
     let (required, active) = match fraction(size, '[', ']') {
@@ -93,4 +89,12 @@ fn array(device: &str, members: &str, details: &[&str], samples: &mut Samples<'_
     for known in ["active", "inactive", "recovering", "resync", "check"] {
         samples.add("md_state", &[device, ("state", known)], f64::from(known == state));
     }
+}
+
+/// Reads the two numbers of a text such as `[2/1]`.
+fn fraction(text: &str, open: char, close: char) -> Option<(f64, f64)> {
+    let (_, rest) = text.split_once(open)?;
+    let (inside, _) = rest.split_once(close)?;
+    let (left, right) = inside.split_once('/')?;
+    Some((number(left)?, number(right)?))
 }

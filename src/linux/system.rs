@@ -108,9 +108,18 @@ pub(crate) fn memory(output: &Output<'_>, samples: &mut Samples<'_>) {
 
 /// An estimate for kernels before 3.14, which make none: what is free, and the caches that can be dropped.
 fn available_memory(meminfo: &str) -> Option<f64> {
-    let field = |name| number(rows(meminfo).find(|(key, _)| key.strip_suffix(':') == Some(name))?.1.next()?);
-    let caches: f64 = ["Buffers", "Cached", "SReclaimable"].into_iter().filter_map(field).sum();
-    Some((field("MemFree")? + (caches - field("Shmem").unwrap_or(0.0)).max(0.0)) * 1024.0)
+    let caches: f64 = ["Buffers", "Cached", "SReclaimable"]
+        .into_iter()
+        .filter_map(|name| meminfo_field(meminfo, name))
+        .sum();
+    let free = meminfo_field(meminfo, "MemFree")?;
+    let shared = meminfo_field(meminfo, "Shmem").unwrap_or(0.0);
+    Some((free + (caches - shared).max(0.0)) * 1024.0)
+}
+
+fn meminfo_field(meminfo: &str, name: &str) -> Option<f64> {
+    let (_, mut words) = rows(meminfo).find(|(key, _)| key.strip_suffix(':') == Some(name))?;
+    number(words.next()?)
 }
 
 pub(crate) fn meminfo(output: &Output<'_>, samples: &mut Samples<'_>) {
@@ -189,11 +198,7 @@ pub(crate) fn os(output: &Output<'_>, samples: &mut Samples<'_>) {
     let files = ["etc/os-release", "usr/lib/os-release"].map(|file| output.text(file));
     let Some(text) = files.into_iter().find(|text| !text.is_empty()) else { return };
     let pairs: Vec<_> = text.lines().filter_map(|line| line.split_once('=')).collect();
-    let field = |label: &'static str| {
-        let pair = pairs.iter().rfind(|(key, _)| key.eq_ignore_ascii_case(label));
-        let value = pair.map_or("", |(_, value)| *value);
-        (label, value.trim().trim_matches(['"', '\'']))
-    };
+    let with_value = |label| (label, os_release_value(&pairs, label));
     let labels = [
         "build_id",
         "id",
@@ -208,7 +213,14 @@ pub(crate) fn os(output: &Output<'_>, samples: &mut Samples<'_>) {
         "version_codename",
         "version_id",
     ];
-    samples.add("os_info", &labels.map(field), 1.0);
-    let major_and_minor: Vec<_> = field("version_id").1.split('.').take(2).collect();
-    samples.add("os_version", &["id", "id_like", "name"].map(field), number(&major_and_minor.join(".")));
+    samples.add("os_info", &labels.map(with_value), 1.0);
+    let major_and_minor: Vec<_> = os_release_value(&pairs, "version_id").split('.').take(2).collect();
+    samples.add("os_version", &["id", "id_like", "name"].map(with_value), number(&major_and_minor.join(".")));
+}
+
+/// The value of the last assignment to `name`, without its quotes. It is empty if there is none.
+fn os_release_value<'a>(pairs: &[(&str, &'a str)], name: &str) -> &'a str {
+    let pair = pairs.iter().rfind(|(key, _)| key.eq_ignore_ascii_case(name));
+    let value = pair.map_or("", |(_, value)| *value);
+    value.trim().trim_matches(['"', '\''])
 }

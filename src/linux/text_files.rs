@@ -13,15 +13,18 @@ const DIRECTORIES: [&str; 2] =
 
 /// The line of the script that prints the files. Like all paths of the script, their patterns are relative.
 pub(crate) fn command(options: &Options) -> String {
-    let pattern = |directory: &str| format!(".{}/*.prom", quoted(directory.trim_end_matches('/')));
     match options.textfile_directory.as_deref() {
-        None => format!("text_files {}\n", DIRECTORIES.map(pattern).join(" ")),
+        None => format!("text_files {}\n", DIRECTORIES.map(files_pattern).join(" ")),
         Some(given) => format!(
             "if path_answers {}; then text_files {}; else section textfile/hangs; fi\n",
             quoted(given),
-            pattern(given)
+            files_pattern(given)
         ),
     }
+}
+
+fn files_pattern(directory: &str) -> String {
+    format!(".{}/*.prom", quoted(directory.trim_end_matches('/')))
 }
 
 pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples<'_>) {

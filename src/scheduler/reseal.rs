@@ -118,7 +118,8 @@ async fn reseal(handle: &Handle, objects: Vec<Holder>) {
 async fn anew(handle: &Handle, holder: &Holder) -> Result<Option<Resealed>, Error> {
     let Holder { kind, name, number } = holder;
     let found = handle.read(|state| {
-        let (_, object) = state.holders_of_sealed_values(*kind, name).find(|(holder_number, _)| holder_number == number)?;
+        let (_, object) =
+            state.holders_of_sealed_values(*kind, name).find(|(holder_number, _)| holder_number == number)?;
         has_old_key(state, name, object).then(|| (Arc::clone(object), state.keys().current))
     });
     let Some((object, in_use)) = found else { return Ok(None) };

@@ -43,31 +43,30 @@ impl Address {
 
     /// Its errors don't quote the URL, which may hold a secret.
     pub(crate) fn parse(url: &str) -> Result<Address, Error> {
-        let wrong = |why: &str| Error::Url(format!("the URL {why}"));
         if url.len() > URL_BYTES_MAX {
-            return Err(wrong(&format!("is longer than {URL_BYTES_MAX} bytes")));
+            return Err(invalid_url(&format!("is longer than {URL_BYTES_MAX} bytes")));
         }
         let uri: Uri = url.parse().map_err(|error| {
-            wrong(&format!("can't be read ({error}): write it like http://127.0.0.1:9100/metrics"))
+            invalid_url(&format!("can't be read ({error}): write it like http://127.0.0.1:9100/metrics"))
         })?;
         let (is_tls, default_port) = match uri.scheme_str() {
             Some("http") => (false, 80),
             Some("https") => (true, 443),
-            _ => return Err(wrong("must start with http:// or https://")),
+            _ => return Err(invalid_url("must start with http:// or https://")),
         };
         let authority = uri.authority().map_or("", |authority| authority.as_str());
         if authority.contains('@') {
-            return Err(wrong("must not hold a user or a password: give them as credentials"));
+            return Err(invalid_url("must not hold a user or a password: give them as credentials"));
         }
         let written = uri.host().unwrap_or_default();
         let host = written.trim_matches(['[', ']']).to_ascii_lowercase();
         if host.is_empty() {
-            return Err(wrong("has no host: write it like http://127.0.0.1:9100/metrics"));
+            return Err(invalid_url("has no host: write it like http://127.0.0.1:9100/metrics"));
         }
         let port = match uri.port_u16() {
             None if authority == written => default_port,
             Some(port @ 1..) => port,
-            _ => return Err(wrong("must have a port from 1 to 65535, or none")),
+            _ => return Err(invalid_url("must have a port from 1 to 65535, or none")),
         };
         let path =
             uri.query().map_or_else(|| uri.path().to_string(), |query| format!("{}?{query}", uri.path()));
@@ -96,6 +95,10 @@ impl Address {
     pub(crate) fn has_origin_of(&self, other: &Address) -> bool {
         (self.is_tls, &self.host, self.port) == (other.is_tls, &other.host, other.port)
     }
+}
+
+fn invalid_url(why: &str) -> Error {
+    Error::Url(format!("the URL {why}"))
 }
 
 /// Only host and port, because a path may hold a secret.

@@ -51,17 +51,20 @@ impl<'a> Families<'a> {
 
     /// Those of which a series is kept, ordered by name.
     pub(crate) fn into_metadata(self, format: Format) -> Vec<Metadata> {
-        let cut = |text: &'a str| &text[..text.floor_char_boundary(TEXT_BYTES_MAX)];
         let kept = self.0.into_iter().filter(|(_, family)| family.is_kept);
         let mut metadata: Vec<_> = kept
             .map(|(name, family)| Metadata {
                 metric: name.into_owned(),
                 kind: family.kind.unwrap_or("unknown").to_string(),
-                help: unescape(cut(family.help), format == Format::OpenMetrics),
-                unit: cut(family.unit).to_string(),
+                help: unescape(truncated(family.help), format == Format::OpenMetrics),
+                unit: truncated(family.unit).to_string(),
             })
             .collect();
         metadata.sort_unstable();
         metadata
     }
+}
+
+fn truncated(text: &str) -> &str {
+    &text[..text.floor_char_boundary(TEXT_BYTES_MAX)]
 }

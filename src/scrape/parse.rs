@@ -293,24 +293,22 @@ impl<'a> Parser<'a> {
             }
         }
         let metric = self.last.0.as_ref();
-        let fault = |what: String| {
-            format!("line {}: a series of {} has {what}", start.line_number(), excerpt(metric))
-        };
-        let too_large = |what| Error::TooLarge(fault(what) + ": drop that metric, or change the exporter");
         if self.labels.len() >= LABELS_MAX {
-            return Err(too_large(format!("more than {LABELS_MAX} labels")));
+            return Err(series_too_large(start, metric, &format!("more than {LABELS_MAX} labels")));
         }
         let own = self.labels.iter().map(|(name, value)| (name.as_ref(), value.as_ref()));
         let mut pairs: Vec<(&str, &str)> = [(NAME, metric)].into_iter().chain(own).collect();
         if pairs.iter().map(|(name, value)| name.len() + value.len()).sum::<usize>() > LABEL_BYTES_MAX {
-            return Err(too_large(format!("more than {LABEL_BYTES_MAX} bytes of labels")));
+            return Err(series_too_large(
+                start,
+                metric,
+                &format!("more than {LABEL_BYTES_MAX} bytes of labels"),
+            ));
         }
         pairs.sort_unstable_by_key(|(name, _)| *name);
         if let Some(twice) = pairs.windows(2).find(|pair| pair[0].0 == pair[1].0) {
-            return Err(Error::Parse(fault(format!(
-                "the label {} twice: expected it once",
-                excerpt(twice[0].0)
-            ))));
+            let what = format!("the label {} twice: expected it once", excerpt(twice[0].0));
+            return Err(Error::Parse(series_fault(start, metric, &what)));
         }
         let labels = Labels::new(pairs);
         if self.seen.insert(labels.clone()) {
@@ -327,4 +325,12 @@ impl<'a> Parser<'a> {
         }
         Ok(())
     }
+}
+
+fn series_too_large(start: Cursor<'_>, metric: &str, what: &str) -> Error {
+    Error::TooLarge(series_fault(start, metric, what) + ": drop that metric, or change the exporter")
+}
+
+fn series_fault(start: Cursor<'_>, metric: &str, what: &str) -> String {
+    format!("line {}: a series of {} has {what}", start.line_number(), excerpt(metric))
 }

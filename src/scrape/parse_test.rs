@@ -64,7 +64,8 @@ fn bounds_and_quantiles_get_one_spelling() {
             "# TYPE a histogram\na_bucket{labels}\n# TYPE b summary\nb{labels}\n# TYPE c gauge\nc{labels}"
         );
         let samples = parse(body.as_bytes(), Text, &|_| true, 3).unwrap().samples;
-        let found: Vec<_> = samples.iter().map(|(labels, ..)| (labels.get("le"), labels.get("quantile"))).collect();
+        let found: Vec<_> =
+            samples.iter().map(|(labels, ..)| (labels.get("le"), labels.get("quantile"))).collect();
         assert_eq!(found, [(expected, written), (written, expected), (written, written)]);
     }
 }
@@ -85,8 +86,11 @@ fn only_kept_series_have_metadata_and_count_against_limits() {
     );
     let scraped = parse(body.as_bytes(), OpenMetrics, &|name| name != "b", 2).unwrap();
     assert_eq!((scraped.samples.len(), scraped.scraped), (2, 3));
-    let found: Vec<_> =
-        scraped.metadata.iter().map(|family| [&*family.metric, &family.kind, &family.unit, &family.help]).collect();
+    let found: Vec<_> = scraped
+        .metadata
+        .iter()
+        .map(|family| [&*family.metric, &family.kind, &family.unit, &family.help])
+        .collect();
     assert_eq!(found, [["a_seconds", "counter", "seconds", "A \"b\"\n"], ["c.d", "unknown", "", ""]]);
 }
 
@@ -151,7 +155,9 @@ proptest! {
     ) {
         for (start, format) in (0..=words.len()).flat_map(|start| [(start, Text), (start, OpenMetrics)]) {
             match parse(&words[start..].concat(), format, &|_| true, 5) {
-                Ok(scraped) => prop_assert!(scraped.samples.iter().all(|sample| sample.0.borrowed().is_well_formed())),
+                Ok(scraped) => prop_assert!(
+                    scraped.samples.iter().all(|sample| sample.0.borrowed().is_well_formed())
+                ),
                 Err(error) => prop_assert!(error.to_string().len() < 400 && !error.to_string().contains(char::is_control)),
             }
         }

@@ -95,12 +95,9 @@ impl Target {
     /// # Errors
     /// The name or the value can't be sent.
     pub fn set_header(&mut self, name: &str, value: &str) -> Result<(), Error> {
-        let wrong = || {
-            Error::Url(format!("the header {} must be one line, without control characters", excerpt(name)))
-        };
-        let mut value = HeaderValue::try_from(value).map_err(|_| wrong())?;
+        let mut value = HeaderValue::try_from(value).map_err(|_| invalid_header(name))?;
         value.set_sensitive(true);
-        self.headers.insert(HeaderName::try_from(name).map_err(|_| wrong())?, value);
+        self.headers.insert(HeaderName::try_from(name).map_err(|_| invalid_header(name))?, value);
         Ok(())
     }
 
@@ -187,6 +184,10 @@ impl Target {
         }
         request.body(Empty::new()).map_err(|error| Error::Url(format!("the URL can't be requested: {error}")))
     }
+}
+
+fn invalid_header(name: &str) -> Error {
+    Error::Url(format!("the header {} must be one line, without control characters", excerpt(name)))
 }
 
 impl Trail {

@@ -471,7 +471,12 @@ async fn the_metrics_of_prometheus_itself_are_read() {
             .unwrap();
     let scraped = scrape(&target, &Direct).await.unwrap();
     assert!(scraped.samples.len() > 100 && scraped.samples.len() == scraped.scraped);
-    assert!(scraped.samples.iter().any(|sample| sample.0.to_string() == r#"go_gc_duration_seconds{quantile="1.0"}"#));
+    assert!(
+        scraped
+            .samples
+            .iter()
+            .any(|sample| sample.0.to_string() == r#"go_gc_duration_seconds{quantile="1.0"}"#)
+    );
     assert!(scraped.metadata.iter().any(|family| family.metric == "go_goroutines" && family.kind == "gauge"));
     assert_eq!(outcome(&target.probe(&Direct, &Expectation::default()).await), [1.0, 200.0, 0.0]);
     prometheus.kill().await.unwrap();

@@ -57,18 +57,19 @@ impl Tls {
     }
 
     pub(crate) fn config(&self) -> Result<Arc<ClientConfig>, Error> {
-        let make = || {
-            let made = match &self.trust {
-                Trust::System => rscaler_trust::named(None),
-                Trust::Authority(pem) => rscaler_trust::named(Some(pem)),
-                Trust::Anybody => rscaler_trust::anybody(),
-            };
-            let mut config = made.map_err(|error| Error::Tls(error.to_string()))?;
-            // A resumed session shows the certificate of an earlier day. And through SSH, many hosts have the name 127.0.0.1.
-            config.resumption = Resumption::disabled();
-            Ok(Arc::new(config))
+        self.config.get_or_init(|| self.build_config()).clone()
+    }
+
+    fn build_config(&self) -> Result<Arc<ClientConfig>, Error> {
+        let built = match &self.trust {
+            Trust::System => rscaler_trust::named(None),
+            Trust::Authority(pem) => rscaler_trust::named(Some(pem)),
+            Trust::Anybody => rscaler_trust::anybody(),
         };
-        self.config.get_or_init(make).clone()
+        let mut config = built.map_err(|error| Error::Tls(error.to_string()))?;
+        // A resumed session shows the certificate of an earlier day. And through SSH, many hosts have the name 127.0.0.1.
+        config.resumption = Resumption::disabled();
+        Ok(Arc::new(config))
     }
 
     /// The encrypted stream, and when the server's certificates end.

@@ -60,14 +60,8 @@ const LIST_CHARS_MAX: usize = 400;
 
 /// What to offer to `endpoint`. The kinds of the `known` host keys come first, so that a server with several keys shows one of them.
 pub(super) fn preferred(endpoint: &Endpoint, known: &[PublicKey]) -> Preferred {
-    let is_known = |algorithm: &Algorithm| {
-        known.iter().any(|key| match (key.algorithm(), algorithm) {
-            (Algorithm::Rsa { .. }, Algorithm::Rsa { .. }) => true,
-            (known, offered) => known == *offered,
-        })
-    };
     let mut keys = Preferred::DEFAULT.key.into_owned();
-    keys.sort_by_key(|algorithm| !is_known(algorithm));
+    keys.sort_by_key(|algorithm| !has_key_for(known, algorithm));
     let certificates = if endpoint.host_authorities.is_empty() { Vec::new() } else { keys.clone() };
     let groups = LEGACY_GROUPS.into_iter().filter(|name| endpoint.allows(name.as_ref()));
     let ciphers = LEGACY_CIPHERS.into_iter().filter(|name| endpoint.allows(name.as_ref()));
@@ -80,6 +74,14 @@ pub(super) fn preferred(endpoint: &Endpoint, known: &[PublicKey]) -> Preferred {
         // Without compression, a node can't send a small packet that becomes very large.
         compression: Cow::Borrowed(&[compression::NONE]),
     }
+}
+
+/// An RSA key serves all RSA algorithms, which differ only in their hash.
+fn has_key_for(keys: &[PublicKey], algorithm: &Algorithm) -> bool {
+    keys.iter().any(|key| match (key.algorithm(), algorithm) {
+        (Algorithm::Rsa { .. }, Algorithm::Rsa { .. }) => true,
+        (known, offered) => known == *offered,
+    })
 }
 
 /// The sizes to ask for in a group exchange. 3,072 bits are as strong as the preferred curves, and the bounds are OpenSSH's.

@@ -283,12 +283,12 @@ impl Dialer {
             return Ok(Vec::new());
         }
         let host = endpoint.path();
-        let unavailable = |detail| HostKeyError::RecordUnavailable { host: host.to_string(), detail };
-        match timeout(self.options.login_timeout, self.host_keys.recorded(&host)).await {
-            Ok(Ok(keys)) => Ok(keys),
-            Ok(Err(error)) => Err(unavailable(error.to_string()).into()),
-            Err(_) => Err(unavailable("no answer in time".into()).into()),
-        }
+        let detail = match timeout(self.options.login_timeout, self.host_keys.recorded(&host)).await {
+            Ok(Ok(keys)) => return Ok(keys),
+            Ok(Err(error)) => error.to_string(),
+            Err(_) => "no answer in time".into(),
+        };
+        Err(HostKeyError::RecordUnavailable { host: host.to_string(), detail }.into())
     }
 
     fn config(&self, endpoint: &Endpoint, recorded: &[String]) -> client::Config {
@@ -475,16 +475,14 @@ impl client::Handler for Client {
             }
             Verdict::RecordFirst => {}
         }
-        let unavailable =
-            |detail| HandlerError::HostKey(HostKeyError::RecordUnavailable { host: host.clone(), detail });
         let Some(text) = host_keys::record_form(&offered) else {
-            return Err(unavailable("the offered key can't be encoded".into()));
+            return Err(record_unavailable(&host, "the offered key can't be encoded".into()));
         };
         self.recorded = self
             .host_keys
             .record_first(&self.host, &text)
             .await
-            .map_err(|error| unavailable(error.to_string()))?;
+            .map_err(|error| record_unavailable(&host, error.to_string()))?;
         // Another peer may have recorded a different key at the same moment. From here on only the recorded key counts.
         match host_keys::judge(&host, &HostKeyPolicy::Strict, &self.recorded, &offered) {
             Verdict::Refuse(error) => Err(self.refused(error)),
@@ -509,4 +507,8 @@ impl client::Handler for Client {
         });
         Ok(())
     }
+}
+
+fn record_unavailable(host: &str, detail: String) -> HandlerError {
+    HandlerError::HostKey(HostKeyError::RecordUnavailable { host: host.to_string(), detail })
 }

@@ -53,7 +53,9 @@ fn first_cr_line(script: &str) -> Option<usize> {
     for (at, c) in text.char_indices() {
         if c == '\r' && scanner.quote.is_none() {
             // Elsewhere it may be an argument, as in `tr -d <CR>` and `sed s/<CR>//`.
-            let follows_word = scanner.before.is_some_and(|previous| previous.is_alphanumeric() || "'\")};".contains(previous));
+            let follows_word = scanner
+                .before
+                .is_some_and(|previous| previous.is_alphanumeric() || "'\")};".contains(previous));
             if at >= start && (scanner.is_comment || follows_word) {
                 return Some(start);
             }
@@ -80,7 +82,9 @@ impl Scanner {
             _ if self.is_comment => {}
             _ if self.is_escaped => self.is_escaped = false,
             ('\\', None | Some('"')) => self.is_escaped = true,
-            ('#', None) if self.before.is_none_or(|previous| " \t\r\n;&|(".contains(previous)) => self.is_comment = true,
+            ('#', None) if self.before.is_none_or(|previous| " \t\r\n;&|(".contains(previous)) => {
+                self.is_comment = true
+            }
             ('<', None) if self.before == Some('<') => self.has_here_document = true,
             ('\'' | '"', None) => self.quote = Some(c),
             (_, Some(open)) if c == open => self.quote = None,

@@ -41,11 +41,7 @@ pub(super) async fn log_in(
     key: Option<&UserKey>,
     ended: &Mutex<Option<String>>,
 ) -> Result<(), Error> {
-    let broken = |error: russh::Error| Error::Unreachable {
-        cause: ConnectFailure::Other,
-        host: endpoint.address(),
-        detail: format!("the connection broke during login: {error}"),
-    };
+    let broken = |error| connection_broke(endpoint, error);
     let mut tried = Vec::new();
     let mut accepted = MethodSet::empty();
     let mut hints = String::new();
@@ -130,6 +126,14 @@ pub(super) async fn log_in(
         user: endpoint.user.clone(),
         detail: format!("{tried}; the server accepts: {}{hints}", accepted.join(", ")),
     })
+}
+
+fn connection_broke(endpoint: &Endpoint, error: russh::Error) -> Error {
+    Error::Unreachable {
+        cause: ConnectFailure::Other,
+        host: endpoint.address(),
+        detail: format!("the connection broke during login: {error}"),
+    }
 }
 
 /// Answers every question of a keyboard-interactive login with the password. Limited, because a server could ask forever.

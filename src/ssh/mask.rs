@@ -145,8 +145,7 @@ impl Secrets {
 
     /// The same secrets without those that consist only of digits. A number in the output may be a value that must be read.
     pub fn but_digits(&self) -> Secrets {
-        let is_number = |line: &Vec<u8>| line.iter().all(u8::is_ascii_digit);
-        if !self.lines.iter().any(is_number) {
+        if !self.lines.iter().any(|line| is_number(line)) {
             return self.clone();
         }
         let lines = self.lines.iter().filter(|line| !is_number(line)).cloned().collect();
@@ -164,6 +163,10 @@ impl Secrets {
         }
         self.search.as_ref()
     }
+}
+
+fn is_number(line: &[u8]) -> bool {
+    line.iter().all(u8::is_ascii_digit)
 }
 
 /// A line as programs print it between quotes: as JSON, and in the single quotes of YAML, Python and the shell.

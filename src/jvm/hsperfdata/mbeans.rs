@@ -80,10 +80,10 @@ impl Collector {
 impl Mbeans<'_> {
     /// Adds `java.lang:type=KIND`, with the key `name` unless that is empty. A `.` in an attribute separates its part.
     fn add(&mut self, kind: &str, name: &str, attributes: &[(&str, Option<f64>)]) {
-        let value = |(path, number): &(&str, Option<f64>)| {
-            Some(value(path, (*number)?.to_string(), ValueKind::Number))
-        };
-        self.add_values(kind, name, attributes.iter().filter_map(value).collect());
+        let values = attributes
+            .iter()
+            .filter_map(|(path, number)| Some(value(path, (*number)?.to_string(), ValueKind::Number)));
+        self.add_values(kind, name, values.collect());
     }
 
     fn add_values(&mut self, kind: &str, name: &str, mut values: Vec<Value>) {
@@ -91,7 +91,9 @@ impl Mbeans<'_> {
             "" => (format!("java.lang:type={kind}"), format!("java.lang:type={kind}")),
             _ => (format!("java.lang:type={kind},*"), format!("java.lang:type={kind},name={name}")),
         };
-        let Some(selection) = self.request.selections.iter().position(|selection| selection.pattern == pattern) else {
+        let Some(selection) =
+            self.request.selections.iter().position(|selection| selection.pattern == pattern)
+        else {
             return;
         };
         let wanted = &self.request.selections[selection].attributes;
@@ -105,48 +107,63 @@ impl Mbeans<'_> {
     }
 
     fn runtime(&mut self, process: Process) {
-        let counters = self.counters;
-        let threads = |what: &str| counters.number(&format!("java.threads.{what}"));
-        let threading = [
-            ("ThreadCount", threads("live")),
-            ("DaemonThreadCount", threads("daemon")),
-            ("PeakThreadCount", threads("livePeak")),
-            ("TotalStartedThreadCount", threads("started")),
-        ];
-        self.add("Threading", "", &threading);
+        self.threading();
+        self.class_loading();
+        self.add("Compilation", "", &[("TotalCompilationTime", self.milliseconds("java.ci.totalTime"))]);
+        self.operating_system(process);
+        self.version_and_start_time();
+    }
 
-        // Classes from the shared archive are counted apart.
-        let classes = |own: &str, shared: &str| Some(counters.number(own)? + counters.number(shared)?);
-        let loaded = classes("java.cls.loadedClasses", "java.cls.sharedLoadedClasses");
-        let unloaded = classes("java.cls.unloadedClasses", "java.cls.sharedUnloadedClasses");
+    fn threading(&mut self) {
+        let attributes = [
+            ("ThreadCount", self.counters.number("java.threads.live")),
+            ("DaemonThreadCount", self.counters.number("java.threads.daemon")),
+            ("PeakThreadCount", self.counters.number("java.threads.livePeak")),
+            ("TotalStartedThreadCount", self.counters.number("java.threads.started")),
+        ];
+        self.add("Threading", "", &attributes);
+    }
+
+    fn class_loading(&mut self) {
+        // Classes from the shared archive have their own counters.
+        let loaded = self.sum("java.cls.loadedClasses", "java.cls.sharedLoadedClasses");
+        let unloaded = self.sum("java.cls.unloadedClasses", "java.cls.sharedUnloadedClasses");
         let current = loaded.zip(unloaded).map(|(loaded, unloaded)| loaded - unloaded);
-        let loading = [
+        let attributes = [
             ("LoadedClassCount", current),
             ("TotalLoadedClassCount", loaded),
             ("UnloadedClassCount", unloaded),
         ];
-        self.add("ClassLoading", "", &loading);
-        self.add("Compilation", "", &[("TotalCompilationTime", self.milliseconds("java.ci.totalTime"))]);
+        self.add("ClassLoading", "", &attributes);
+    }
 
-        let system = [
+    fn sum(&self, counter: &str, other_counter: &str) -> Option<f64> {
+        Some(self.counters.number(counter)? + self.counters.number(other_counter)?)
+    }
+
+    fn operating_system(&mut self, process: Process) {
+        let attributes = [
             ("ProcessCpuTime", process.cpu_ticks.map(|ticks| ticks * NANOSECONDS_PER_TICK)),
             ("CommittedVirtualMemorySize", process.virtual_bytes),
             ("OpenFileDescriptorCount", process.files),
             ("MaxFileDescriptorCount", process.files_max),
         ];
-        self.add("OperatingSystem", "", &system);
+        self.add("OperatingSystem", "", &attributes);
+    }
 
+    fn version_and_start_time(&mut self) {
         // Since Java 9 the JVM has the version of its runtime.
         let version = if self.java > 8 { "java.vm.version" } else { "java.version" };
-        let property = |(key, stored): (&str, &str)| {
-            let text = counters.text(&format!("java.property.{stored}"))?;
-            Some(value(&format!("SystemProperties.{key}"), text.to_string(), ValueKind::Text))
-        };
-        let properties =
-            [("java.runtime.version", version), ("java.vm.vendor", "java.vm.vendor")].map(property);
-        let started = counters.number("sun.rt.vmInitDoneTime");
-        let started = started.map(|time| value("StartTime", time.to_string(), ValueKind::Number));
-        self.add_values("Runtime", "", properties.into_iter().chain([started]).flatten().collect());
+        let mut values = Vec::new();
+        for (key, stored) in [("java.runtime.version", version), ("java.vm.vendor", "java.vm.vendor")] {
+            if let Some(text) = self.counters.text(&format!("java.property.{stored}")) {
+                values.push(value(&format!("SystemProperties.{key}"), text.to_string(), ValueKind::Text));
+            }
+        }
+        if let Some(started) = self.counters.number("sun.rt.vmInitDoneTime") {
+            values.push(value("StartTime", started.to_string(), ValueKind::Number));
+        }
+        self.add_values("Runtime", "", values);
     }
 
     fn collections(&mut self, collector: Collector) {
@@ -272,11 +289,15 @@ impl Mbeans<'_> {
         for (name, counter) in
             [("Metaspace", "metaspace"), ("Compressed Class Space", "compressedclassspace")]
         {
-            let bytes =
-                |what: &str| self.counters.number(&format!("sun.gc.{counter}.{what}")).filter(|bytes| *bytes > 0.0);
-            let attributes = [("Usage.used", bytes("used")), ("Usage.committed", bytes("capacity"))];
+            let used = self.positive(&format!("sun.gc.{counter}.used"));
+            let committed = self.positive(&format!("sun.gc.{counter}.capacity"));
+            let attributes = [("Usage.used", used), ("Usage.committed", committed)];
             self.add("MemoryPool", name, &attributes);
         }
+    }
+
+    fn positive(&self, counter: &str) -> Option<f64> {
+        self.counters.number(counter).filter(|number| *number > 0.0)
     }
 }
 

@@ -71,17 +71,11 @@ impl Hsperfdata {
         // No JVM has 0 of these, so the login was not allowed to count.
         let mut next = || facts.next().flatten().filter(|number| *number > 0).map(|number| number as f64);
         let process = Process { cpu_ticks: next(), virtual_bytes: next(), files: next(), files_max: next() };
-        let unreadable = |error: file::Error| {
-            Fault::new(
-                FaultKind::Unreachable,
-                format!("the hsperfdata file of process {pid} can't be read: {error}"),
-            )
-        };
         let bytes = BASE64_STANDARD
             .decode(encoded.replace('\n', ""))
-            .map_err(|_| unreadable(file::Error::Damaged))?;
-        let counters = Counters::parse(&bytes).map_err(unreadable)?;
-        mbeans::answer(&counters, process, request).ok_or_else(|| unreadable(file::Error::Starting))
+            .map_err(|_| unreadable(pid, file::Error::Damaged))?;
+        let counters = Counters::parse(&bytes).map_err(|error| unreadable(pid, error))?;
+        mbeans::answer(&counters, process, request).ok_or_else(|| unreadable(pid, file::Error::Starting))
     }
 
     /// The threads, as `jcmd` prints them.
@@ -153,6 +147,10 @@ impl Hsperfdata {
     }
 }
 
+fn unreadable(pid: u64, error: file::Error) -> Fault {
+    Fault::new(FaultKind::Unreachable, format!("the hsperfdata file of process {pid} can't be read: {error}"))
+}
+
 /// A script that has ended.
 struct Ran {
     end: CheckEnd,
@@ -180,7 +178,10 @@ impl Ran {
             }
         };
         let reason = self.printed.trim();
-        Err(Fault::new(kind, self.next_try.map_or_else(|| reason.to_string(), |next_try| next_try.before(reason))))
+        Err(Fault::new(
+            kind,
+            self.next_try.map_or_else(|| reason.to_string(), |next_try| next_try.before(reason)),
+        ))
     }
 }
 
@@ -225,13 +226,16 @@ fn script(process: &str, task: &str) -> String {
 
 /// A regular expression in which only `*` has a meaning.
 fn pattern(process: &str) -> String {
-    let of = |c: char| match c {
-        '*' => ".*".to_string(),
-        '\\' | '^' | '[' => format!("\\{c}"),
-        '.' | '$' | '+' | '?' | '|' | '(' | ')' | '{' | '}' => format!("[{c}]"),
-        _ => c.to_string(),
-    };
-    process.chars().map(of).collect()
+    let mut pattern = String::new();
+    for c in process.chars() {
+        match c {
+            '*' => pattern.push_str(".*"),
+            '\\' | '^' | '[' => pattern.extend(['\\', c]),
+            '.' | '$' | '+' | '?' | '|' | '(' | ')' | '{' | '}' => pattern.extend(['[', c, ']']),
+            _ => pattern.push(c),
+        }
+    }
+    pattern
 }
 
 #[cfg(test)]

@@ -71,11 +71,6 @@ impl Jolokia {
             }
             Err(fault) => return Err(fault),
         };
-        let description = |answer: Result<Value, Fault>| match answer {
-            Ok(info) => Some(info),
-            Err(fault) if fault.kind == FaultKind::Missing => None,
-            Err(fault) => Some(json!({"desc": format!("it can't be described: {fault}")})),
-        };
         Ok(answers.into_iter().map(description).collect())
     }
 
@@ -153,48 +148,30 @@ fn failed(part: &Part<'_>, fault: &Fault) -> Values {
     part.attributes.iter().map(|name| ((part.position, name.clone()), Err(fault.clone()))).collect()
 }
 
+/// Returns `None` if the MBean is gone. Any other fault becomes the text of the description.
+fn description(answer: Result<Value, Fault>) -> Option<Value> {
+    match answer {
+        Ok(info) => Some(info),
+        Err(fault) if fault.kind == FaultKind::Missing => None,
+        Err(fault) => Some(json!({"desc": format!("it can't be described: {fault}")})),
+    }
+}
+
 fn shown(position: usize, name: &str, info: &Value, values: Option<&Values>) -> Value {
-    let text = |value: &Value, field: &str| value[field].as_str().unwrap_or_default().to_string();
-    let attributes: Vec<Value> = info["attr"]
-        .as_object()
-        .into_iter()
-        .flatten()
-        .map(|(attribute, about)| {
-            let mut one = json!({
-                "name": attribute,
-                "type": text(about, "type"),
-                "description": text(about, "desc"),
-                "readable": true,
-                "writable": about["rw"].as_bool().unwrap_or(false),
-            });
-            match values.map(|values| values.get(&(position, attribute.clone()))) {
-                Some(Some(Ok(value))) => one["value"] = value.clone(),
-                Some(Some(Err(fault))) => one["error"] = json!(fault.text),
-                Some(None) if shown_form(&text(about, "type")).is_none() => one["error"] = json!(NOT_READ),
-                _ => {}
-            }
-            one
-        })
-        .collect();
-    let operations: Vec<Value> = info["op"]
-        .as_object()
-        .into_iter()
-        .flatten()
-        .flat_map(|(operation, about)| match about {
+    let mut attributes = Vec::new();
+    for (attribute, about) in info["attr"].as_object().into_iter().flatten() {
+        attributes.push(shown_attribute(position, attribute, about, values));
+    }
+    let mut operations = Vec::new();
+    for (operation, about) in info["op"].as_object().into_iter().flatten() {
+        match about {
             // An overloaded operation has one entry for each signature.
-            Value::Array(several) => several.iter().map(|one| (operation, one)).collect::<Vec<_>>(),
-            one => vec![(operation, one)],
-        })
-        .map(|(operation, about)| {
-            let arguments: Vec<Value> = about["args"]
-                .as_array()
-                .into_iter()
-                .flatten()
-                .map(|one| json!({"name": text(one, "name"), "type": text(one, "type")}))
-                .collect();
-            json!({"name": operation, "returns": text(about, "ret"), "description": text(about, "desc"), "arguments": arguments})
-        })
-        .collect();
+            Value::Array(signatures) => {
+                operations.extend(signatures.iter().map(|signature| shown_operation(operation, signature)))
+            }
+            signature => operations.push(shown_operation(operation, signature)),
+        }
+    }
     json!({
         "name": name,
         "domain": name.split(':').next().unwrap_or_default(),
@@ -203,6 +180,41 @@ fn shown(position: usize, name: &str, info: &Value, values: Option<&Values>) -> 
         "attributes": attributes,
         "operations": operations,
     })
+}
+
+fn shown_attribute(position: usize, name: &str, about: &Value, values: Option<&Values>) -> Value {
+    let mut attribute = json!({
+        "name": name,
+        "type": text(about, "type"),
+        "description": text(about, "desc"),
+        "readable": true,
+        "writable": about["rw"].as_bool().unwrap_or(false),
+    });
+    let Some(values) = values else { return attribute };
+    match values.get(&(position, name.to_string())) {
+        Some(Ok(value)) => attribute["value"] = value.clone(),
+        Some(Err(fault)) => attribute["error"] = json!(fault.text),
+        None if shown_form(text(about, "type")).is_none() => attribute["error"] = json!(NOT_READ),
+        None => {}
+    }
+    attribute
+}
+
+fn shown_operation(name: &str, signature: &Value) -> Value {
+    let mut arguments = Vec::new();
+    for argument in signature["args"].as_array().into_iter().flatten() {
+        arguments.push(json!({"name": text(argument, "name"), "type": text(argument, "type")}));
+    }
+    json!({
+        "name": name,
+        "returns": text(signature, "ret"),
+        "description": text(signature, "desc"),
+        "arguments": arguments,
+    })
+}
+
+fn text<'a>(object: &'a Value, field: &str) -> &'a str {
+    object[field].as_str().unwrap_or_default()
 }
 
 #[cfg(test)]

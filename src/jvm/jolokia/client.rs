@@ -59,17 +59,7 @@ impl Client {
         address: &Address,
         through: Option<(Pool, Arc<SshHost>)>,
     ) -> Result<Client, Fault> {
-        let invalid = |text: String| Fault::new(FaultKind::Invalid, text);
-        let tls = || {
-            let store = Some(address.trust_store.as_slice()).filter(|store| !store.is_empty());
-            let config =
-                rscaler_trust::named(store).map_err(|error| invalid(format!("the trust store: {error}")))?;
-            let name = ServerName::try_from(address.server_name.clone()).map_err(|_| {
-                invalid(format!("tls_server_name: `{}` is not a DNS name", address.server_name))
-            })?;
-            Ok((TlsConnector::from(Arc::new(config)), name))
-        };
-        let tls = address.tls.then(tls).transpose()?;
+        let tls = if address.tls { Some(tls_connector(address)?) } else { None };
         Ok(Client { url: url.clone(), tls, through, idle: Mutex::default() })
     }
 
@@ -171,4 +161,15 @@ impl Client {
         });
         Ok(Connection { sender, _driver: driver })
     }
+}
+
+fn tls_connector(address: &Address) -> Result<(TlsConnector, ServerName<'static>), Fault> {
+    let store = Some(address.trust_store.as_slice()).filter(|store| !store.is_empty());
+    let config = rscaler_trust::named(store)
+        .map_err(|error| Fault::new(FaultKind::Invalid, format!("the trust store: {error}")))?;
+    let Ok(name) = ServerName::try_from(address.server_name.clone()) else {
+        let message = format!("tls_server_name: `{}` is not a DNS name", address.server_name);
+        return Err(Fault::new(FaultKind::Invalid, message));
+    };
+    Ok((TlsConnector::from(Arc::new(config)), name))
 }

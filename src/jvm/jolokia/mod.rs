@@ -59,16 +59,17 @@ pub(super) struct Jolokia {
 
 /// Refuses an answer that would take many times its own size of memory once it is parsed. Marks within texts count, too.
 fn check_parts(body: &[u8]) -> Result<(), Fault> {
-    let too_many = |max: usize, what: &str| {
-        Err(Fault::new(FaultKind::TooLarge, format!("an answer has more than {max} {what}")))
-    };
     if memchr::memchr2_iter(b'{', b'[', body).count() > ANSWER_PARTS_MAX {
-        return too_many(ANSWER_PARTS_MAX, "objects and lists");
+        return Err(too_many(ANSWER_PARTS_MAX, "objects and lists"));
     }
     if memchr::memchr_iter(b',', body).count() > ANSWER_VALUES_MAX {
-        return too_many(ANSWER_VALUES_MAX, "values");
+        return Err(too_many(ANSWER_VALUES_MAX, "values"));
     }
     Ok(())
+}
+
+fn too_many(max: usize, what: &str) -> Fault {
+    Fault::new(FaultKind::TooLarge, format!("an answer has more than {max} {what}"))
 }
 
 impl Jolokia {
@@ -157,8 +158,10 @@ impl Jolokia {
             self.check_status(status)?;
             Ok::<_, Fault>((status, self.http.body(answering).await?))
         };
-        let late = |_| self.http.fault(FaultKind::TimedOut, "operation timed out");
-        let (status, body) = timeout(limit, exchange).await.map_err(late)??;
+        let Ok(exchanged) = timeout(limit, exchange).await else {
+            return Err(self.http.fault(FaultKind::TimedOut, "operation timed out"));
+        };
+        let (status, body) = exchanged?;
         check_parts(&body)?;
         self.answers(status, &body, requests.len())
     }
@@ -188,13 +191,13 @@ impl Jolokia {
     /// The answers to `count` requests in a body.
     fn answers(&self, status: StatusCode, body: &[u8], count: usize) -> Result<Vec<Value>, Fault> {
         let url = &self.url;
-        let threw = |text: String| Err(Fault::new(FaultKind::Threw, text));
         match serde_json::from_slice::<Value>(body) {
             Ok(one) if status == StatusCode::FORBIDDEN && refuses_origin(&fault(&one)) => Err(fault(&one)),
             _ if status == StatusCode::FORBIDDEN => Err(self.refused_login(status)),
             Ok(Value::Array(answers)) if answers.len() == count => Ok(answers),
             Ok(Value::Array(answers)) => {
-                threw(format!("{url} gave {} answers to {count} requests", answers.len()))
+                let message = format!("{url} gave {} answers to {count} requests", answers.len());
+                Err(Fault::new(FaultKind::Threw, message))
             }
             Ok(Value::Object(one)) if one.contains_key("error") => Err(fault(&Value::Object(one))),
             _ if !status.is_success() => {
@@ -205,7 +208,7 @@ impl Jolokia {
                 ))
             }
             Err(error) if body.starts_with(b"[") => {
-                threw(format!("the answer of {url} is not valid JSON: {error}"))
+                Err(Fault::new(FaultKind::Threw, format!("the answer of {url} is not valid JSON: {error}")))
             }
             _ => {
                 Err(Fault::new(FaultKind::Unreachable, format!("the server at {url} is not a Jolokia agent")))

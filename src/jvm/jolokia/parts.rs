@@ -49,14 +49,17 @@ pub(super) fn form(declared: &str) -> Option<Form> {
 pub(super) fn shown_form(declared: &str) -> Option<Form> {
     if let Some(element) = declared.strip_prefix('[') {
         // An array of objects is `[Ljava.lang.String;`, and one of numbers `[J`.
-        let class = element.trim_start_matches('[').strip_prefix('L').map(|class| class.trim_end_matches(';'));
+        let class =
+            element.trim_start_matches('[').strip_prefix('L').map(|class| class.trim_end_matches(';'));
         let is_open = class.is_none_or(|class| shown_form(class) == Some(Form::Open));
         return Some(if is_open { Form::Open } else { Form::Entries });
     }
     let collections = ["Map", "List", "Set", "Collection", "Properties", "Hashtable", "Vector"];
     form(declared).or(match declared.rsplit_once('.').unwrap_or(("", declared)) {
         ("", "char") | ("java.lang", "Character") | ("javax.management", "ObjectName") => Some(Form::Open),
-        ("java.util" | "java.util.concurrent", name) if collections.iter().any(|suffix| name.ends_with(suffix)) => {
+        ("java.util" | "java.util.concurrent", name)
+            if collections.iter().any(|suffix| name.ends_with(suffix)) =>
+        {
             Some(Form::Entries)
         }
         ("java.math" | "java.time" | "java.util.concurrent.atomic", _)
@@ -86,12 +89,18 @@ fn value_of(text: &str) -> Value {
 impl<'a> Part<'a> {
     /// The requests for these attributes of an MBean.
     pub(super) fn all(position: usize, mbean: &'a str, attributes: &[(String, Form)]) -> Vec<Part<'a>> {
-        let of_form = |form: Form| {
-            let attributes = attributes.iter().filter(|(_, own_form)| *own_form == form).map(|(name, _)| name.clone());
-            let part = Part { position, mbean, form, attributes: attributes.collect() };
-            if form == Form::Atomic || part.attributes.is_empty() { part.each() } else { vec![part] }
-        };
-        [Form::Open, Form::Undeclared, Form::Atomic, Form::Entries].into_iter().flat_map(of_form).collect()
+        let mut parts = Vec::new();
+        for form in [Form::Open, Form::Undeclared, Form::Atomic, Form::Entries] {
+            let of_form = attributes.iter().filter(|(_, own_form)| *own_form == form);
+            let part =
+                Part { position, mbean, form, attributes: of_form.map(|(name, _)| name.clone()).collect() };
+            if form == Form::Atomic || part.attributes.is_empty() {
+                parts.extend(part.each());
+            } else {
+                parts.push(part);
+            }
+        }
+        parts
     }
 
     pub(super) fn request(&self) -> Value {
@@ -123,8 +132,7 @@ impl<'a> Part<'a> {
                 let attributes: Vec<_> = open.into_iter().map(|(name, _)| name.clone()).collect();
                 let again =
                     (!attributes.is_empty()).then_some(Part { form: Form::Open, attributes, ..*self });
-                let parsed = |value: &Value| value.as_str().map_or_else(|| value.clone(), value_of);
-                (plain.into_iter().map(|(name, value)| (name.clone(), parsed(value))).collect(), again)
+                (plain.into_iter().map(|(name, value)| (name.clone(), parse_if_text(value))).collect(), again)
             }
         }
     }
@@ -132,4 +140,8 @@ impl<'a> Part<'a> {
     pub(super) fn each(&self) -> Vec<Self> {
         self.attributes.iter().map(|one| Part { attributes: vec![one.clone()], ..*self }).collect()
     }
+}
+
+fn parse_if_text(value: &Value) -> Value {
+    value.as_str().map_or_else(|| value.clone(), value_of)
 }

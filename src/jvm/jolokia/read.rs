@@ -88,17 +88,8 @@ impl Jolokia {
         deadline: Instant,
         time_min: Duration,
     ) -> Answers {
-        let alone = |at: usize| async move {
-            let had_time = Instant::now() + time_min <= deadline;
-            let result = match is_pattern(&groups[at].0) {
-                true => self.read_members(&groups[at], deadline).await.map(|answer| vec![(at, answer)]),
-                false => self.post_groups(groups, &[at], deadline).await,
-            };
-            (at, had_time, result)
-        };
-        let each: Vec<_> = some.iter().copied().map(alone).collect();
+        let each: Vec<_> = some.iter().map(|at| self.read_alone(groups, *at, deadline, time_min)).collect();
         let results: Vec<_> = stream::iter(each).buffer_unordered(POSTS_AT_ONCE).collect().await;
-        let is_late = |fault: &Fault| fault.kind == FaultKind::TimedOut;
         // If the whole JVM stands still, no attribute is to blame, and all must be read again as soon as it goes on.
         let blames =
             results.iter().any(|(_, had_time, result)| *had_time && result.as_ref().is_err_and(is_late))
@@ -124,6 +115,22 @@ impl Jolokia {
             }
         }
         answers
+    }
+
+    /// Reads one group. Returns its position, whether at least `time_min` was left when the read began, and the result.
+    async fn read_alone(
+        &self,
+        groups: &[Group],
+        at: usize,
+        deadline: Instant,
+        time_min: Duration,
+    ) -> (usize, bool, Result<Answers, Fault>) {
+        let had_time = Instant::now() + time_min <= deadline;
+        let result = match is_pattern(&groups[at].0) {
+            true => self.read_members(&groups[at], deadline).await.map(|answer| vec![(at, answer)]),
+            false => self.post_groups(groups, &[at], deadline).await,
+        };
+        (at, had_time, result)
     }
 
     /// Reads the MBeans of a pattern by their names. Boxed, because it is recursive.
@@ -198,6 +205,10 @@ impl Jolokia {
     }
 }
 
+fn is_late(fault: &Fault) -> bool {
+    fault.kind == FaultKind::TimedOut
+}
+
 fn no_match(pattern: &str) -> Fault {
     Fault::new(FaultKind::Missing, format!("no MBean matches `{pattern}`"))
 }
@@ -244,13 +255,20 @@ fn exact_requests((mbean, wanted): &Group, answer: &Value) -> Vec<(String, Value
 
 fn values((mbean, wanted): &Group, answer: &Value) -> GroupAnswer {
     let value = content(answer)?;
-    let picked = |values: &Value| wanted.iter().map(|one| pick(values, one)).collect::<Vec<_>>();
     if !is_pattern(mbean) {
-        return Ok((1, vec![(String::new(), picked(value))]));
+        return Ok((1, vec![(String::new(), pick_all(value, wanted))]));
     }
     let found = value.as_object().filter(|found| !found.is_empty()).ok_or_else(|| no_match(mbean))?;
-    let each = |(name, values): (&str, &Value)| -> Instance { (instance(mbean, name), picked(values)) };
-    Ok((u32::try_from(found.len()).unwrap_or(u32::MAX), mbeans(mbean, value).into_iter().map(each).collect()))
+    let count = u32::try_from(found.len()).unwrap_or(u32::MAX);
+    let mut instances: Vec<Instance> = Vec::new();
+    for (name, values) in mbeans(mbean, value) {
+        instances.push((instance(mbean, name), pick_all(values, wanted)));
+    }
+    Ok((count, instances))
+}
+
+fn pick_all(values: &Value, wanted: &[Wanted]) -> Vec<Result<f64, Fault>> {
+    wanted.iter().map(|attribute| pick(values, attribute)).collect()
 }
 
 #[cfg(test)]

@@ -43,13 +43,15 @@ impl Jolokia {
         deadline: Instant,
         out: &mut Gathered,
     ) -> Result<(), Fault> {
-        let read =
-            |mbean: &str, attributes: Value| json!({"type": "read", "mbean": mbean, "attribute": attributes});
-        let mut requests: Vec<_> =
-            request.selections.iter().map(|selection| read(&selection.pattern, json!(selection.attributes))).collect();
+        let mut requests: Vec<_> = request
+            .selections
+            .iter()
+            .map(|selection| read(&selection.pattern, json!(selection.attributes)))
+            .collect();
         if request.finds_deadlocks {
             requests.extend(
-                ["findDeadlockedThreads", "findMonitorDeadlockedThreads"].map(|operation| call(operation, json!([]))),
+                ["findDeadlockedThreads", "findMonitorDeadlockedThreads"]
+                    .map(|operation| call(operation, json!([]))),
             );
         }
         requests.extend(request.counts_states.then(|| read(THREADING, json!("AllThreadIds"))));
@@ -87,6 +89,10 @@ impl Jolokia {
         }
         Ok(states)
     }
+}
+
+fn read(mbean: &str, attributes: Value) -> Value {
+    json!({"type": "read", "mbean": mbean, "attribute": attributes})
 }
 
 fn call(operation: &str, arguments: Value) -> Value {

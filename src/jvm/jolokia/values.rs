@@ -8,7 +8,6 @@ use crate::wire::Wanted;
 
 /// The value of an attribute, or of a part of it, as a number.
 pub(super) fn pick(values: &Value, wanted: &Wanted) -> Result<f64, Fault> {
-    let missing = |text: String| Fault::new(FaultKind::Missing, text);
     let value = values
         .as_object()
         .map_or(Some(values), |values: &Map<String, Value>| values.get(&wanted.attribute))
@@ -19,6 +18,10 @@ pub(super) fn pick(values: &Value, wanted: &Wanted) -> Result<f64, Fault> {
     let (_, part) = follow(value, &wanted.key)
         .ok_or_else(|| missing(format!("`{}` has no key `{}`", wanted.attribute, wanted.key)))?;
     error_in(part).map_or_else(|| number(part), Err)
+}
+
+fn missing(message: String) -> Fault {
+    Fault::new(FaultKind::Missing, message)
 }
 
 /// The error that Jolokia has put in place of a value: a text before version 2.4.2, and since then an object.
@@ -79,7 +82,6 @@ fn follow<'v, 'k>(value: &'v Value, key: &'k str) -> Option<(Vec<&'k str>, &'v V
 
 /// The same as `Values.number` in Java.
 fn number(value: &Value) -> Result<f64, Fault> {
-    let not = |text: String| Err(Fault::new(FaultKind::NotANumber, text));
     match value {
         Value::Number(number) => Ok(number.as_f64().unwrap_or(f64::NAN)),
         Value::Bool(flag) => Ok(f64::from(u8::from(*flag))),
@@ -89,18 +91,22 @@ fn number(value: &Value) -> Result<f64, Fault> {
             // `parse` also takes `inf` and `nan`.
             text => match text.parse::<f64>() {
                 Ok(number) if number.is_finite() => Ok(number),
-                _ => not(format!("it is no number but text: \"{text}\"")),
+                _ => Err(not_a_number(format!("it is no number but text: \"{text}\""))),
             },
         },
-        Value::Null => not("it is null, NaN or infinite".to_string()),
+        Value::Null => Err(not_a_number("it is null, NaN or infinite")),
         // This is how Jolokia 1 shows a BigInteger.
         Value::Object(parts) if parts.len() == 1 && parts.contains_key("bigint") => number(&parts["bigint"]),
-        Value::Array(_) => not("it is no number but a list".to_string()),
+        Value::Array(_) => Err(not_a_number("it is no number but a list")),
         Value::Object(parts) => {
             let keys: Vec<&str> = parts.keys().take(20).map(String::as_str).collect();
-            not(format!("it is no number but has parts: name one of {}", keys.join(", ")))
+            Err(not_a_number(format!("it is no number but has parts: name one of {}", keys.join(", "))))
         }
     }
+}
+
+fn not_a_number(message: impl AsRef<str>) -> Fault {
+    Fault::new(FaultKind::NotANumber, message)
 }
 
 #[cfg(test)]

@@ -32,14 +32,16 @@ type Attributes = Vec<(String, Form)>;
 
 /// Without those that the JMX exporter leaves out for their size.
 fn attributes(mbean: &str, description: &Value) -> Attributes {
-    let is_large =
-        |attribute: &str| mbean == "java.lang:type=Runtime" && (attribute == "SystemProperties" || attribute.ends_with("Path"));
     let all = description["attr"]
         .as_object()
         .into_iter()
         .flatten()
-        .filter(|(name, _)| name.len() < 256 && !is_large(name));
+        .filter(|(name, _)| name.len() < 256 && !is_large(mbean, name));
     all.filter_map(|(name, about)| Some((name.clone(), form(about["type"].as_str()?)?))).take(1000).collect()
+}
+
+fn is_large(mbean: &str, attribute: &str) -> bool {
+    mbean == "java.lang:type=Runtime" && (attribute == "SystemProperties" || attribute.ends_with("Path"))
 }
 
 impl Jolokia {
@@ -49,15 +51,17 @@ impl Jolokia {
         deadline: Instant,
         out: &mut Gathered,
     ) -> Result<(), Fault> {
-        let patterns = request.excluded.iter().chain(request.selections.iter().map(|selection| &selection.pattern));
+        let patterns =
+            request.excluded.iter().chain(request.selections.iter().map(|selection| &selection.pattern));
         let searches: Vec<_> = patterns.map(|pattern| json!({"type": "search", "mbean": pattern})).collect();
         let found = self.post_until(&searches, deadline).await?;
         let mut seen = BTreeSet::new();
         let mut names = Vec::new();
         for (position, answer) in found.iter().enumerate() {
             let matching = content(answer)?.as_array().into_iter().flatten().filter_map(Value::as_str);
-            let new = matching
-                .filter(|mbean| !is_pattern(mbean) && !mbean.starts_with("jdk.management.jfr:") && seen.insert(*mbean));
+            let new = matching.filter(|mbean| {
+                !is_pattern(mbean) && !mbean.starts_with("jdk.management.jfr:") && seen.insert(*mbean)
+            });
             names.extend(new.filter_map(|name| Some((position.checked_sub(request.excluded.len())?, name))));
         }
         if names.len() > MBEANS_MAX {
@@ -98,7 +102,8 @@ impl Jolokia {
         let mut known = self.described.lock();
         for (name, description) in unknown.into_iter().zip(descriptions) {
             // One that can't be described is asked again the next time.
-            let Some(description) = description.filter(|description| !description["attr"].is_null() || !description["class"].is_null())
+            let Some(description) = description
+                .filter(|description| !description["attr"].is_null() || !description["class"].is_null())
             else {
                 continue;
             };
@@ -112,10 +117,15 @@ impl Jolokia {
 
     fn parts<'a>(&self, names: &[(usize, &'a str)]) -> Vec<Part<'a>> {
         let known = self.described.lock();
-        let of_mbean = |&(position, mbean): &(usize, &'a str)| {
-            Part::all(position, mbean, known.by_name.get(mbean).map_or(&[], |all| all.as_slice()))
-        };
-        names.iter().flat_map(of_mbean).collect()
+        let mut parts = Vec::new();
+        for &(position, mbean) in names {
+            parts.extend(Part::all(
+                position,
+                mbean,
+                known.by_name.get(mbean).map_or(&[], |all| all.as_slice()),
+            ));
+        }
+        parts
     }
 
     /// A POST that fails is tried in halves, and a request that fails one attribute at a time.

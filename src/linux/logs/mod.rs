@@ -55,6 +55,10 @@ impl Log {
         Log { name, file, unit, pattern }
     }
 
+    fn owns(&self, series: &StoredSeries) -> bool {
+        self.labels().iter().all(|(name, value)| series.labels.get(name) == *value)
+    }
+
     fn parts(&self) -> &'static [&'static str] {
         if self.file.is_empty() { CURSOR_PARTS } else { FILE_PARTS }
     }
@@ -96,25 +100,8 @@ struct Progress {
 
 impl Logs {
     pub(crate) fn restored(stored: &[StoredSeries]) -> Logs {
-        let restore = |count: &StoredSeries| {
-            let log = Log::of(&count.labels);
-            let is_own =
-                |series: &&StoredSeries| log.labels().iter().all(|(name, value)| series.labels.get(name) == *value);
-            let parts: Vec<_> = stored.iter().filter(|series| series.is(POSITION)).filter(is_own).collect();
-            let part_at = |part: &str, at_ms: i64| {
-                let series = parts.iter().find(|series| series.labels.get("part") == part)?;
-                series.samples.iter().find(|(at, _)| *at == at_ms).map(|(_, value)| *value as u64)
-            };
-            let whole = count.samples.iter().rev().find_map(|&(at_ms, matches)| {
-                Some((matches, log.parts().iter().map(|part| part_at(part, at_ms)).collect::<Option<_>>()?))
-            });
-            let (matches, position) = whole.or(count.samples.last().map(|(_, matches)| (*matches, Vec::new())))?;
-            Some((log, Progress { matches, position, ..Progress::default() }))
-        };
-        Logs {
-            progress: stored.iter().filter(|series| series.is(MATCHES)).filter_map(restore).collect(),
-            readings: 0,
-        }
+        let counts = stored.iter().filter(|series| series.is(MATCHES));
+        Logs { progress: counts.filter_map(|count| restore_progress(count, stored)).collect(), readings: 0 }
     }
 
     pub(crate) fn commands(&self, logs: &[Log], script: &mut String) {
@@ -134,7 +121,9 @@ impl Logs {
             if log.file.is_empty() {
                 let _ = writeln!(script, "log_journal {} '{}'", quoted(&log.unit), cursor(position));
             } else {
-                let stamp = progress.and_then(|progress| progress.stamp).map_or("-".to_string(), |stamp| stamp.to_string());
+                let stamp = progress
+                    .and_then(|progress| progress.stamp)
+                    .map_or("-".to_string(), |stamp| stamp.to_string());
                 let position: String = position.iter().map(|part| format!(" {part}")).collect();
                 let _ = writeln!(script, "log_file {} {BYTES_AT_ONCE} {stamp}{position}", quoted(&log.file));
             }
@@ -171,6 +160,31 @@ impl Logs {
     }
 }
 
+/// Restores the last count of a log that was stored together with a whole position. If there is none, it restores the last count
+/// without a position.
+fn restore_progress(count: &StoredSeries, stored: &[StoredSeries]) -> Option<(Log, Progress)> {
+    let log = Log::of(&count.labels);
+    let parts: Vec<_> = stored.iter().filter(|series| series.is(POSITION) && log.owns(series)).collect();
+    for &(at_ms, matches) in count.samples.iter().rev() {
+        if let Some(position) = position_at(&log, &parts, at_ms) {
+            return Some((log, Progress { matches, position, ..Progress::default() }));
+        }
+    }
+    let &(_, matches) = count.samples.last()?;
+    Some((log, Progress { matches, ..Progress::default() }))
+}
+
+/// The position that was stored at `at_ms`, or `None` if one of its parts is missing.
+fn position_at(log: &Log, parts: &[&StoredSeries], at_ms: i64) -> Option<Vec<u64>> {
+    let mut position = Vec::new();
+    for part in log.parts() {
+        let series = parts.iter().find(|series| series.labels.get("part") == *part)?;
+        let (_, value) = series.samples.iter().find(|(at, _)| *at == at_ms)?;
+        position.push(*value as u64);
+    }
+    Some(position)
+}
+
 impl Progress {
     /// Takes a line `read`. `None` for any other.
     fn advance(&mut self, log: &Log, line: &str) -> Option<()> {
@@ -191,10 +205,9 @@ impl Progress {
 
 /// A cursor is `s=ID;i=NUMBER;b=ID;m=NUMBER;t=NUMBER;x=HASH`, all hexadecimal. The journal finds an entry without the hash.
 fn parts_of_cursor(cursor: &str) -> Option<Vec<u64>> {
-    let field = |key: &str| cursor.split(';').find_map(|field| field.strip_prefix(key));
     let mut digits = Vec::new();
     for key in ["s=", "i=", "b=", "m=", "t="] {
-        match field(key)? {
+        match cursor.split(';').find_map(|field| field.strip_prefix(key))? {
             id if id.len() == 32 => digits.extend([id.get(..11)?, id.get(11..22)?, id.get(22..)?]),
             number => digits.push(number),
         }

@@ -99,24 +99,8 @@ pub(crate) struct Units {
 
 impl Units {
     pub(crate) fn restored(stored: &[StoredSeries], now_ms: i64) -> Units {
-        let problem = |series: &StoredSeries| {
-            let problem =
-                Problem::ALL.into_iter().find(|problem| problem.label() == series.labels.get("problem"))?;
-            let holds = series.samples.last()?.1 == 1.0;
-            let key = (series.labels.get("name").to_string(), problem);
-            (holds || series.is_live).then_some((key, Finding { holds, at_ms: now_ms }))
-        };
-        let problems =
-            stored.iter().filter(|series| series.is(PROBLEM)).filter_map(problem).take(PROBLEMS_MAX);
-        let has_failed = |series: &&StoredSeries| {
-            series.is(STATE)
-                && series.labels.get("state") == "failed"
-                && series.samples.last().is_some_and(|last| last.1 == 1.0)
-        };
-        let failure = |series: &StoredSeries| {
-            (series.labels.get("name").to_string(), (series.labels.get("type").to_string(), now_ms))
-        };
-        let failures = stored.iter().filter(has_failed).map(failure).take(FAILURES_MAX);
+        let problems = stored.iter().filter_map(|series| restore_problem(series, now_ms)).take(PROBLEMS_MAX);
+        let failures = stored.iter().filter_map(|series| restore_failure(series, now_ms)).take(FAILURES_MAX);
         Units {
             problems: problems.collect(),
             failures: failures.collect(),
@@ -135,27 +119,33 @@ impl Units {
     pub(crate) fn commands(&self, options: &Options, now_ms: i64, script: &mut String) {
         let listed = self.listed.as_ref().filter(|(_, at_ms)| (0..LIST_EVERY_MS).contains(&(now_ms - at_ms)));
         let stamp = listed.map_or("", |(stamp, _)| stamp);
-        let is_open = |((name, problem), finding): &(&(String, Problem), &Finding)| {
-            finding.holds && (*problem != Problem::Stopped || !self.inactive.contains_key(name))
-        };
         let mut asked: BTreeSet<&String> = self.due(now_ms).collect();
-        asked.extend(self.problems.iter().filter(is_open).map(|((name, _), _)| name));
+        asked.extend(self.units_with_open_problems());
         asked.extend(self.restarts.iter().filter(|(_, restarts)| restarts.is_waiting).map(|(name, _)| name));
         // Without a stamp, the script lists the units and finds the failed ones itself.
         if !stamp.is_empty() {
             asked.extend(&self.failed);
         }
         asked.extend(self.absent.due(&options.logs, now_ms));
-        let is_unbounded = |entry: &&String| entry.contains('*') && !self.has_few_members;
-        let (patterns, names): (Vec<_>, Vec<_>) = options.units.iter().partition(is_unbounded);
+
+        let (patterns, names): (Vec<_>, Vec<_>) =
+            options.units.iter().partition(|entry| entry.contains('*') && !self.has_few_members);
         script.extend([SCRIPT.as_str(), "systemd ", &quoted(stamp)]);
         for list in [names, patterns, Vec::from_iter(asked)] {
             let list: Vec<&str> = list.into_iter().map(String::as_str).collect();
             script.extend([" ", &quoted(&list.join(" "))]);
         }
         script.push('\n');
-        // The first look at a service can't show a loop.
+        // The first reading of a service can't show a restart loop, so only known services are looked up.
         restarts::ask_journal(self.changed.iter().filter(|name| self.restarts.contains_key(*name)), script);
+    }
+
+    /// Leaves out a stopped unit that is in `inactive`, because that map says when to ask about it.
+    fn units_with_open_problems(&self) -> impl Iterator<Item = &String> {
+        self.problems.iter().filter_map(|((name, problem), finding)| {
+            let is_scheduled = *problem == Problem::Stopped && self.inactive.contains_key(name);
+            (finding.holds && !is_scheduled).then_some(name)
+        })
     }
 
     pub(crate) fn read(
@@ -185,7 +175,8 @@ impl Units {
         }
         if output.section("systemd/units").is_some() {
             self.listed = answer.stamp().map(|stamp| (stamp.chars().take(64).collect(), now_ms));
-            self.take_list(output);
+            self.take_list(output.text("systemd/units"));
+            self.find_changed_services(output.text("systemd/processes"));
         } else if answer.is_whole() {
             self.failed.clear();
         }
@@ -225,12 +216,10 @@ impl Units {
         self.report(samples);
     }
 
-    fn take_list(&mut self, output: &Output<'_>) {
-        let names = |state: &'static str| {
-            output.text("systemd/units").lines().filter_map(move |line| line.strip_prefix(state))
-        };
-        self.failed = names("failed ").map(str::to_string).collect();
-        let inactive: BTreeSet<_> = names("inactive ").collect();
+    fn take_list(&mut self, list: &str) {
+        self.failed =
+            list.lines().filter_map(|line| line.strip_prefix("failed ")).map(str::to_string).collect();
+        let inactive: BTreeSet<_> = list.lines().filter_map(|line| line.strip_prefix("inactive ")).collect();
         // The first list may have thousands, which must not delay a unit that stops later.
         let first_due_ms = if self.inactive.is_empty() { i64::MIN + 1 } else { i64::MIN };
         self.inactive.retain(|name, _| inactive.contains(name.as_str()));
@@ -241,13 +230,14 @@ impl Units {
                 self.inactive.insert(name.to_string(), if is_watched { first_due_ms } else { i64::MAX });
             }
         }
-        let hash = |text: &str| BuildHasherDefault::<DefaultHasher>::default().hash_one(text);
+    }
+
+    /// Notes the services whose first process is not the same as in the last list.
+    fn find_changed_services(&mut self, processes: &str) {
         let before = std::mem::take(&mut self.processes);
-        for (path, pid) in
-            output.text("systemd/processes").lines().filter_map(|line| line.split_once("/cgroup.procs:"))
-        {
+        for (path, pid) in processes.lines().filter_map(|line| line.split_once("/cgroup.procs:")) {
             self.processes.insert(hash(path), hash(pid));
-            // One that was not there may have been between two runs.
+            // A service that was not in the last list counts too, because it may have been between two runs.
             if !before.is_empty()
                 && before.get(&hash(path)) != Some(&hash(pid))
                 && self.changed.len() < 4 * ASKED_MAX
@@ -322,6 +312,33 @@ impl Units {
             samples.trouble(format!("{PROBLEMS_MAX} units have problems, and further ones are not reported"));
         }
     }
+}
+
+fn restore_problem(series: &StoredSeries, now_ms: i64) -> Option<((String, Problem), Finding)> {
+    if !series.is(PROBLEM) {
+        return None;
+    }
+    let problem = Problem::ALL.into_iter().find(|problem| problem.label() == series.labels.get("problem"))?;
+    let holds = series.samples.last()?.1 == 1.0;
+    let key = (series.labels.get("name").to_string(), problem);
+    (holds || series.is_live).then_some((key, Finding { holds, at_ms: now_ms }))
+}
+
+/// Returns an entry for [`Units::failures`], if the series says that its unit has failed.
+fn restore_failure(series: &StoredSeries, now_ms: i64) -> Option<(String, (String, i64))> {
+    let has_failed = series.is(STATE)
+        && series.labels.get("state") == "failed"
+        && series.samples.last().is_some_and(|last| last.1 == 1.0);
+    if !has_failed {
+        return None;
+    }
+    let name = series.labels.get("name").to_string();
+    let unit_type = series.labels.get("type").to_string();
+    Some((name, (unit_type, now_ms)))
+}
+
+fn hash(text: &str) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::default().hash_one(text)
 }
 
 fn add_state(unit: Unit<'_>, required: &RequiredUnits, samples: &mut Samples<'_>) {

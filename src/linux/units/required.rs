@@ -30,7 +30,8 @@ fn short(name: &str) -> &str {
 impl RequiredUnits {
     pub(super) fn restored(stored: &[StoredSeries]) -> RequiredUnits {
         let mut units = RequiredUnits::default();
-        let mut oldest_first = Vec::from_iter(stored.iter().filter_map(|series| Some((*series.samples.last()?, series))));
+        let mut oldest_first =
+            Vec::from_iter(stored.iter().filter_map(|series| Some((*series.samples.last()?, series))));
         oldest_first.sort_by_key(|((at_ms, _), _)| *at_ms);
         for ((_, value), series) in oldest_first {
             let labels = &series.labels;

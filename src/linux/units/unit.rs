@@ -97,12 +97,16 @@ impl<'a> Unit<'a> {
 
     /// Such as Debian's `e2scrub_reap` and Ubuntu's `dmesg`, which don't say `Type=oneshot`.
     fn has_done_boot_job(self) -> bool {
-        let time = |name| self.number(name).unwrap_or_default();
         ["/lib/", "/usr/lib/"].iter().any(|folder| self.get("FragmentPath").starts_with(folder))
             && matches!(self.get("Type"), "simple" | "exec" | "idle")
             && ["Restart", "ExecMainCode", "ExecMainStatus"].map(|name| self.get(name)) == ["no", "1", "0"]
-            && time("ExecMainExitTimestampMonotonic") - time("ExecMainStartTimestampMonotonic")
-                < BOOT_JOB_MICROSECONDS
+            && self.run_microseconds() < BOOT_JOB_MICROSECONDS
+    }
+
+    fn run_microseconds(self) -> f64 {
+        let started = self.number("ExecMainStartTimestampMonotonic").unwrap_or_default();
+        let exited = self.number("ExecMainExitTimestampMonotonic").unwrap_or_default();
+        exited - started
     }
 
     pub(super) fn expected(

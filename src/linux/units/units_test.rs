@@ -99,7 +99,8 @@ impl Host {
         let usual = "LoadState=loaded Type=simple Restart=no Result=success UnitFileState=enabled \
                      WantedBy=multi-user.target ConditionResult=yes ExecMainStartTimestampMonotonic=1";
         let all = format!("Id={name} ActiveState={state} SubState={sub} {usual} {more}");
-        let properties: BTreeMap<_, _> = all.split(' ').filter_map(|property| property.split_once('=')).collect();
+        let properties: BTreeMap<_, _> =
+            all.split(' ').filter_map(|property| property.split_once('=')).collect();
         let text: String = properties.iter().map(|(key, value)| format!("{key}={value}\n")).collect();
         write(self.path(), &format!("units/{name}"), text);
     }
@@ -107,7 +108,8 @@ impl Host {
 
 /// The names of the units that have a problem after this many readings.
 fn troubled(peer: &mut Peer<'_>, readings: usize) -> Vec<String> {
-    let last = (0..readings).map(|_| peer.read("systemd_unit_problem")).fold(BTreeMap::new(), |_, latest| latest);
+    let last =
+        (0..readings).map(|_| peer.read("systemd_unit_problem")).fold(BTreeMap::new(), |_, latest| latest);
     let holding = last.into_iter().filter(|(_, value)| *value == 1.0);
     holding.map(|(labels, _)| labels.split('"').nth(1).unwrap().to_string()).collect()
 }

@@ -158,7 +158,8 @@ impl Cgroups {
         let lines = text.lines().filter_map(Line::parse);
         let owned = lines.filter_map(|line| Some((Owner::of(line.path)?, line)));
         if let Some(names) = names {
-            let ids = owned.clone().filter_map(|pair| if let Owner::Id(id) = pair.0 { Some(id) } else { None });
+            let ids =
+                owned.clone().filter_map(|pair| if let Owner::Id(id) = pair.0 { Some(id) } else { None });
             self.containers.learn(names, ids, now_ms);
         }
         let mut key = String::new();
@@ -175,11 +176,15 @@ impl Cgroups {
                 self.all.insert(key.clone(), Cgroup::default());
             }
             // Two users may have containers of the same name.
-            if let Some(cgroup) = self.all.get_mut(&key).filter(|cgroup| cgroup.looks == 0 || cgroup.seen_ms != now_ms) {
+            if let Some(cgroup) =
+                self.all.get_mut(&key).filter(|cgroup| cgroup.looks == 0 || cgroup.seen_ms != now_ms)
+            {
                 cgroup.look(&line, elapsed, elapsed.is_none() || kind == CONTAINER, now_ms);
             }
         }
-        self.all.retain(|_, cgroup| cgroup.seen_ms == now_ms || cgroup.is_shown && now_ms - cgroup.seen_ms < LINGER_MS);
+        self.all.retain(|_, cgroup| {
+            cgroup.seen_ms == now_ms || cgroup.is_shown && now_ms - cgroup.seen_ms < LINGER_MS
+        });
         for gone in self.all.values_mut().filter(|cgroup| cgroup.seen_ms != now_ms) {
             gone.cores = 0.0;
             gone.bytes = Some(0.0);
@@ -189,22 +194,24 @@ impl Cgroups {
     }
 
     fn choose(&mut self, is_first: bool, now_ms: i64) {
-        let by_bytes =
-            |one: &Cgroup, other: &Cgroup| other.bytes.partial_cmp(&one.bytes).unwrap_or(Ordering::Equal);
         let mut ranked: Vec<_> = self.all.iter_mut().collect();
-        ranked.sort_by(|(_, one), (_, other)| by_bytes(one, other));
-        for (_, leader) in ranked.iter_mut().take(LEADERS).filter(|candidate| candidate.1.bytes >= Some(LEADER_BYTES_MIN)) {
+        ranked.sort_by(|(_, one), (_, other)| most_bytes_first(one, other));
+        for (_, leader) in
+            ranked.iter_mut().take(LEADERS).filter(|(_, cgroup)| cgroup.bytes >= Some(LEADER_BYTES_MIN))
+        {
             leader.led_ms = now_ms;
         }
         ranked.sort_by(|(_, one), (_, other)| other.cores.total_cmp(&one.cores));
-        for (_, leader) in ranked.iter_mut().take(LEADERS).filter(|candidate| candidate.1.cores >= LEADER_CORES_MIN) {
+        for (_, leader) in
+            ranked.iter_mut().take(LEADERS).filter(|(_, cgroup)| cgroup.cores >= LEADER_CORES_MIN)
+        {
             leader.led_ms = now_ms;
         }
         // The leaders come first, and those whose places can best be taken come last.
         ranked.sort_by(|(_, one), (_, other)| {
             let by_cores =
                 if one.led_ms == now_ms { other.cores.total_cmp(&one.cores) } else { Ordering::Equal };
-            other.led_ms.cmp(&one.led_ms).then(by_cores).then(by_bytes(one, other))
+            other.led_ms.cmp(&one.led_ms).then(by_cores).then(most_bytes_first(one, other))
         });
         let mut shown = ranked.iter().filter(|(_, cgroup)| cgroup.is_shown).count();
         let mut replaced = 0;
@@ -264,4 +271,8 @@ impl Cgroups {
             samples.add(CGROUP_MEMORY, &labels, cgroup.bytes);
         }
     }
+}
+
+fn most_bytes_first(one: &Cgroup, other: &Cgroup) -> Ordering {
+    other.bytes.partial_cmp(&one.bytes).unwrap_or(Ordering::Equal)
 }

@@ -52,8 +52,11 @@ pub(super) struct ContainerNames {
 
 impl ContainerNames {
     pub(super) fn are_due(&self, now_ms: i64) -> bool {
-        let lacks_name = || self.names.iter().any(|(id, name)| id == name);
-        self.has_new || self.asked_ms.is_none_or(|at| now_ms - at >= ASK_AGAIN_MS && lacks_name())
+        self.has_new || self.asked_ms.is_none_or(|at| now_ms - at >= ASK_AGAIN_MS && self.lacks_a_name())
+    }
+
+    fn lacks_a_name(&self) -> bool {
+        self.names.iter().any(|(id, name)| id == name)
     }
 
     /// Takes the output of `names.sh`, and the ids of the containers that run.

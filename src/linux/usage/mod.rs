@@ -66,15 +66,21 @@ struct Moment {
 
 impl Moment {
     fn of(output: &Output<'_>, at_ms: i64) -> Moment {
-        let row = |key| rows(output.text("proc/stat")).find(|(first_word, _)| *first_word == key).map(|(_, words)| words);
-        let ticks = row("cpu").into_iter().flatten().take(3).filter_map(number).sum::<f64>();
-        let booted = row("btime").and_then(|mut words| number(words.next()?)).unwrap_or_default();
+        let stat = output.text("proc/stat");
+        let ticks = words_after(stat, "cpu").into_iter().flatten().take(3).filter_map(number).sum::<f64>();
+        let booted =
+            words_after(stat, "btime").and_then(|mut words| number(words.next()?)).unwrap_or_default();
         Moment { at_ms, booted, busy: ticks / TICKS_PER_SECOND }
     }
 
     fn cores_since(self, before: Moment) -> f64 {
         (self.busy - before.busy) * 1e3 / (self.at_ms - before.at_ms).max(1) as f64
     }
+}
+
+/// The other words of the first row that begins with `key`.
+fn words_after<'a>(text: &'a str, key: &str) -> Option<impl Iterator<Item = &'a str>> {
+    rows(text).find(|(first_word, _)| *first_word == key).map(|(_, words)| words)
 }
 
 impl Usage {
@@ -93,10 +99,11 @@ impl Usage {
     }
 
     fn is_due(&self, now_ms: i64) -> bool {
-        let is_old = |look: &Look| !(0..MINUTE_MS).contains(&(now_ms - look.moment.at_ms));
+        let is_old =
+            self.look.as_ref().is_some_and(|last| !(0..MINUTE_MS).contains(&(now_ms - last.moment.at_ms)));
         self.last_reading.is_none()
             || self.skipped + 1 >= LOOK_EVERY
-            || self.look.as_ref().is_some_and(is_old)
+            || is_old
             || self.is_outdated && self.debt < 2 * LOOK_AT_MOST_EVERY
     }
 
@@ -138,13 +145,15 @@ impl Usage {
             return;
         };
         // The time of the boot wavers by a second.
-        let before = before.filter(|before| before.uptime < uptime && (before.moment.booted - moment.booted).abs() < 5.0);
+        let before = before
+            .filter(|before| before.uptime < uptime && (before.moment.booted - moment.booted).abs() < 5.0);
         let elapsed = before.as_ref().map(|before| uptime - before.uptime);
         self.programs.look(text, elapsed, moment.at_ms);
         if has_cgroups {
             self.cgroups.look(text, names, elapsed, moment.at_ms);
         }
-        self.look = Some(Look { moment, uptime, cores: before.map(|before| moment.cores_since(before.moment)) });
+        self.look =
+            Some(Look { moment, uptime, cores: before.map(|before| moment.cores_since(before.moment)) });
     }
 
     pub(crate) fn report_programs(&self, samples: &mut Samples<'_>) {

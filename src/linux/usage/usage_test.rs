@@ -157,7 +157,8 @@ fn without_accounting_a_unit_has_the_times_of_its_processes_which_never_step_bac
         }
         seconds.extend(peer.read("cgroup_cpu").into_values().map(|value| (f64::from(reading * 15), value)));
     }
-    let cores = Vec::from_iter(seconds.windows(2).map(|pair| (pair[1].1 - pair[0].1) / (pair[1].0 - pair[0].0)));
+    let cores =
+        Vec::from_iter(seconds.windows(2).map(|pair| (pair[1].1 - pair[0].1) / (pair[1].0 - pair[0].0)));
     // The look after the worker has left can't tell what the others have used.
     assert_eq!(cores, [&[1.0; 8][..], &[0.0; 4], &[1.0; 10]].concat());
 }

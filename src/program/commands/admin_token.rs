@@ -1,6 +1,6 @@
 //! `admin-token`: gets an admin's access again, with nothing but access to a peer's data directory.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
@@ -25,10 +25,7 @@ pub(crate) struct AdminTokenArgs {
 
 pub(crate) async fn run(args: AdminTokenArgs) -> Done {
     let dir = &args.data_dir;
-    let denied = |error| {
-        Failure::Failed(format!("cannot use {}: {error}. Run this as root, on a peer", dir.display()))
-    };
-    dir.read_dir().map_err(denied)?;
+    dir.read_dir().map_err(|error| cannot_use(dir, error))?;
     if !is_taken(dir) {
         return Err(Failure::Usage(format!(
             "{} is not the data directory of a peer: give --data-dir",
@@ -36,7 +33,7 @@ pub(crate) async fn run(args: AdminTokenArgs) -> Done {
         )));
     }
     let _acting = owner::act_as_owner(dir, &Needs::default())?;
-    admin_token::request(dir).map_err(denied)?;
+    admin_token::request(dir).map_err(|error| cannot_use(dir, error))?;
     eprintln!("waiting for the peer to make the token");
     let request = dir.join(REQUEST_FILE);
     let granted = async {
@@ -54,4 +51,8 @@ pub(crate) async fn run(args: AdminTokenArgs) -> Done {
     let token = read_of_peer(dir, FILE).map_err(|error| Failure::Failed(format!("{error:#}")))?;
     eprintln!("use it as RSCALER_TOKEN, for example to set a password with `rscaler user password NAME`");
     output::say(token.trim())
+}
+
+fn cannot_use(dir: &Path, error: std::io::Error) -> Failure {
+    Failure::Failed(format!("cannot use {}: {error}. Run this as root, on a peer", dir.display()))
 }

@@ -134,9 +134,6 @@ async fn to_stdout(client: &Client, is_stale: bool) -> Done {
 }
 
 async fn to_file(client: &Client, args: &BackupArgs) -> Done {
-    let cannot = |path: &Path, error: std::io::Error| {
-        Failure::Failed(format!("cannot write {}: {error}", path.display()))
-    };
     if args.file.exists() {
         return Err(Failure::Failed(format!(
             "{} exists already: it is not overwritten",
@@ -154,12 +151,12 @@ async fn to_file(client: &Client, args: &BackupArgs) -> Done {
         .create_new(true)
         .mode(0o600)
         .open(&partial)
-        .map_err(|error| cannot(&partial, error))?;
+        .map_err(|error| unwritable(&partial, &error))?;
     let write = async {
         // The backup is good also on a file system without owners.
         let _ = owner::give_to_peer(&out, &partial);
         let bytes = write_backup(client, args.stale, &mut out).await?;
-        out.sync_all().map_err(|error| cannot(&partial, error))?;
+        out.sync_all().map_err(|error| unwritable(&partial, &error))?;
         peer::verify(open(&partial).await?).await.map_err(failed)?;
         Ok(bytes)
     };
@@ -169,9 +166,9 @@ async fn to_file(client: &Client, args: &BackupArgs) -> Done {
         _ = terminate.recv() => Err(Failure::Status(143)),
     };
     let kept = match written {
-        Ok(bytes) => {
-            durable::rename(&partial, &args.file).map(|()| bytes).map_err(|error| cannot(&args.file, error))
-        }
+        Ok(bytes) => durable::rename(&partial, &args.file)
+            .map(|()| bytes)
+            .map_err(|error| unwritable(&args.file, &error)),
         Err(failure) => Err(failure),
     };
     if kept.is_err() {
@@ -273,6 +270,10 @@ fn failed(error: peer::Error) -> Failure {
 
 fn unreadable(path: &Path, error: &std::io::Error) -> Failure {
     Failure::Failed(format!("cannot read {}: {error}", path.display()))
+}
+
+fn unwritable(path: &Path, error: &std::io::Error) -> Failure {
+    Failure::Failed(format!("cannot write {}: {error}", path.display()))
 }
 
 async fn open(path: &Path) -> Result<Box<dyn Read + Send>, Failure> {

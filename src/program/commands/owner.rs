@@ -185,10 +185,13 @@ struct Handover {
 impl Drop for Handover {
     fn drop(&mut self) {
         let paths: Vec<PathBuf> = entries(&self.dir).filter(|path| !self.roots_own.contains(path)).collect();
+        if paths.is_empty() {
+            return;
+        }
         let owner = format!("{}:{}", self.owner.user, self.owner.group);
-        // The program follows no link, also if the owner replaces a directory by one meanwhile.
-        let give = || Command::new("chown").args(["-hR", "--", &owner]).args(&paths).status();
-        if !paths.is_empty() && !give().is_ok_and(|status| status.success()) {
+        // `chown -hR` follows no link, even if the owner replaces a directory by a link while it runs.
+        let status = Command::new("chown").args(["-hR", "--", &owner]).args(&paths).status();
+        if !status.is_ok_and(|status| status.success()) {
             eprintln!("warning: root's files are left: run `sudo chown -R {owner} {}`", self.dir.display());
         }
     }

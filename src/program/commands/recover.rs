@@ -1,7 +1,7 @@
 //! `recover`: continues the control plane with one surviving peer after most peers are lost, or with what is left
 //! of a damaged log.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
@@ -32,9 +32,6 @@ pub(crate) struct RecoverArgs {
 }
 
 pub(crate) async fn recover(format: Format, args: RecoverArgs) -> Done {
-    let failed = |error: peer::Error| {
-        owner::with_remedy(Failure::Failed(format!("{:#}", anyhow::Error::from(error))), &args.data_dir)
-    };
     if !args.dry_run {
         check_can_ask(args.yes, "continue with this peer alone")?;
     }
@@ -42,7 +39,8 @@ pub(crate) async fn recover(format: Format, args: RecoverArgs) -> Done {
     if let Some(note) = &acting.note {
         eprintln!("{note}");
     }
-    let (survivor, damage) = peer::survey_with_damage(&args.data_dir).await.map_err(failed)?;
+    let (survivor, damage) =
+        peer::survey_with_damage(&args.data_dir).await.map_err(|error| failed(error, &args.data_dir))?;
     let mut found = describe(&survivor);
     if let Some(damage) = damage {
         found["damage"] = json!(describe_damage(damage));
@@ -88,9 +86,13 @@ pub(crate) async fn recover(format: Format, args: RecoverArgs) -> Done {
         );
     }
     confirm(args.yes, &format!("continue with peer {own} alone"))?;
-    peer::recover(&args.data_dir).await.map_err(failed)?;
+    peer::recover(&args.data_dir).await.map_err(|error| failed(error, &args.data_dir))?;
     eprintln!("done: start peer {own} as usual, and let other peers join with `rscaler peers token`");
     Ok(())
+}
+
+fn failed(error: peer::Error, data_dir: &Path) -> Failure {
+    owner::with_remedy(Failure::Failed(format!("{:#}", anyhow::Error::from(error))), data_dir)
 }
 
 fn describe_damage(damage: LogDamage) -> String {

@@ -69,9 +69,6 @@ fn refuse_lost_address(config: &Config) -> Done {
     }
     // The start reports a directory that can't be read.
     let neighbours = DataDir::open(&config.data_dir).and_then(|data| data.neighbours()).unwrap_or_default();
-    let is_local = |addr: &str| {
-        addr.parse::<SocketAddr>().map_or(addr.starts_with("localhost:"), |addr| addr.ip().is_loopback())
-    };
     match neighbours.iter().find(|neighbour| !is_local(&neighbour.addr)) {
         None => Ok(()),
         Some(remote) => Err(Failure::Usage(format!(
@@ -80,4 +77,8 @@ fn refuse_lost_address(config: &Config) -> Done {
             remote.addr, config.peer
         ))),
     }
+}
+
+fn is_local(addr: &str) -> bool {
+    addr.parse::<SocketAddr>().map_or(addr.starts_with("localhost:"), |addr| addr.ip().is_loopback())
 }

@@ -52,12 +52,17 @@ impl Peers {
     /// each start.
     pub(super) fn name(&self) -> String {
         let forms: [fn(&str) -> &str; 2] = [short_host, |addr| split(addr).0];
-        let is_unique = |form: &fn(&str) -> &str| {
-            self.addrs.iter().filter(|addr| form(addr) == form(&self.own)).count() == 1
-        };
-        let name = forms.into_iter().find(is_unique).map_or(self.own.as_str(), |form| form(&self.own));
+        let name = forms
+            .into_iter()
+            .find(|form| self.is_unique(*form))
+            .map_or(self.own.as_str(), |form| form(&self.own));
         let words = name.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
         words.collect::<Vec<_>>().join("-").chars().take(63).collect()
+    }
+
+    /// Whether this peer's address differs from all others when `form` has shortened them.
+    fn is_unique(&self, form: fn(&str) -> &str) -> bool {
+        self.addrs.iter().filter(|addr| form(addr) == form(&self.own)).count() == 1
     }
 }
 
@@ -98,12 +103,11 @@ pub(super) fn list(text: &str) -> Result<Vec<String>, String> {
 
 /// Finds this peer among `addrs`. DNS is asked last, because it may not know the names yet.
 pub(super) fn own_address(addrs: &[String], own: &Own<'_>) -> Result<String, String> {
-    let listed = |given: &str| addrs.iter().find(|addr| addr.eq_ignore_ascii_case(given)).cloned();
     if let Some(advertise) = own.advertise {
-        return listed(advertise)
+        return find_listed(addrs, advertise)
             .ok_or_else(|| format!("it must have this peer's `peer_advertise`, `{advertise}`"));
     }
-    if let Some(addr) = own.listen.and_then(listed) {
+    if let Some(addr) = own.listen.and_then(|listen| find_listed(addrs, listen)) {
         return Ok(addr);
     }
     let has_port = |addr: &&str| own.listen.is_none_or(|listen| split(listen).1 == split(addr).1);
@@ -121,6 +125,10 @@ pub(super) fn own_address(addrs: &[String], own: &Own<'_>) -> Result<String, Str
         [] => Err(format!("none of these addresses is this peer's: {advice}")),
         many => Err(format!("{} all lead to this machine: {advice}", many.join(", "))),
     }
+}
+
+fn find_listed(addrs: &[String], wanted: &str) -> Option<String> {
+    addrs.iter().find(|addr| addr.eq_ignore_ascii_case(wanted)).cloned()
 }
 
 /// Whether `addr` resolves to `listen_ip` or, without that, to any address of this machine.

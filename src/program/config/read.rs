@@ -174,9 +174,8 @@ impl Layers {
         let has_address = listen.is_some() || peer_advertise.is_some();
         let peer = listen.or_else(|| peers.as_ref().map(Peers::listen));
         let peer = peer.unwrap_or_else(|| "127.0.0.1:7701".to_string());
-        let given = |name: &str| self.values.get(name).map(|(text, _)| text.trim());
-        let contact = given("join").and_then(|text| host_port(text).ok());
-        let asks_for_bootstrap = given("bootstrap").and_then(parse_flag) == Some(true);
+        let contact = self.peek("join").and_then(|text| host_port(text).ok());
+        let asks_for_bootstrap = self.peek("bootstrap").and_then(parse_flag) == Some(true);
         let start = self.start(&data_dir, is_declared);
         let admin_token = self.first_admin("admin_token_file", &start, admin_token);
         let admin_password = self.first_admin("admin_password_file", &start, admin_password);
@@ -193,32 +192,14 @@ impl Layers {
             Ok(tasks @ 1..=10_000) => Ok(tasks),
             _ => Err(format!("`{text}` is not a number from 1 to 10000")),
         });
-        let labels = self.parse("labels", |text| {
-            let labels: Vec<String> = text.split(',').map(|label| label.trim().to_string()).collect();
-            match labels.iter().find(|label| !Capabilities::is_label(label)) {
-                Some(wrong) => Err(format!("`{wrong}` is not a label: use NAME=VALUE, such as `zone=eu-1`")),
-                None if labels.len() > 16 => Err("a peer has at most 16 labels".to_string()),
-                None => Ok(labels),
-            }
-        });
+        let labels = self.parse("labels", peer_labels);
         let grace = self.within("grace", second, second * 3600).unwrap_or(second * 30);
         let requests_per_second = self.parse("requests_per_second", |text| match text.parse() {
             Ok(requests @ 1..=10_000_000) => Ok(requests),
             _ => Err(format!("`{text}` is not a number from 1 to 10000000")),
         });
         let trusted_proxies = self.parse("trusted_proxies", str::parse).unwrap_or_default();
-        let mut ssh = rscaler_ssh::Options::default();
-        let times = [
-            ("ssh_connect_timeout", &mut ssh.connect_timeout, ms(100), second * 300),
-            ("ssh_login_timeout", &mut ssh.login_timeout, ms(100), second * 300),
-            ("ssh_keepalive", &mut ssh.keepalive_interval, second, second * 3600),
-            ("ssh_idle_close", &mut ssh.idle_close, second * 10, second * 86_400),
-        ];
-        for (name, time, min, max) in times {
-            if let Some(given) = self.within(name, min, max) {
-                *time = given;
-            }
-        }
+        let ssh = self.ssh_options();
         let java = self.parse("java_home", java).unwrap_or_default();
         let python = self.parse("python", python_choice).unwrap_or_default();
         let allow_unconfined = self.parse("allow_unconfined", boolean).unwrap_or(false);
@@ -259,6 +240,28 @@ impl Layers {
             allow_unconfined,
             script_limits,
         })
+    }
+
+    /// The text of a setting. Unlike `take`, this leaves the setting in place.
+    fn peek(&self, name: &str) -> Option<&str> {
+        self.values.get(name).map(|(text, _)| text.trim())
+    }
+
+    fn ssh_options(&mut self) -> rscaler_ssh::Options {
+        let second = Duration::from_secs(1);
+        let mut ssh = rscaler_ssh::Options::default();
+        let times = [
+            ("ssh_connect_timeout", &mut ssh.connect_timeout, Duration::from_millis(100), second * 300),
+            ("ssh_login_timeout", &mut ssh.login_timeout, Duration::from_millis(100), second * 300),
+            ("ssh_keepalive", &mut ssh.keepalive_interval, second, second * 3600),
+            ("ssh_idle_close", &mut ssh.idle_close, second * 10, second * 86_400),
+        ];
+        for (name, time, min, max) in times {
+            if let Some(given) = self.within(name, min, max) {
+                *time = given;
+            }
+        }
+        ssh
     }
 
     fn take(&mut self, name: &'static str) -> Option<(String, String)> {
@@ -476,14 +479,24 @@ fn read_file(path: &Path) -> std::io::Result<String> {
 
 /// The known setting whose name is most similar to `name`, if there is a similar one.
 fn nearest(name: &str) -> Option<&'static str> {
-    let same = |known: &str| {
-        let common = known.chars().filter(|c| name.contains(*c)).count();
-        known.starts_with(name)
-            || name.starts_with(known)
-            || known.replace('_', "") == name.replace(['-', '_'], "")
-            || (common * 10 >= known.len() * 9 && known.len().abs_diff(name.len()) <= 2)
-    };
-    SETTINGS.iter().map(|(known, _)| *known).find(|known| same(known))
+    SETTINGS.iter().map(|(known, _)| *known).find(|known| is_similar(known, name))
+}
+
+fn is_similar(known: &str, name: &str) -> bool {
+    let common = known.chars().filter(|c| name.contains(*c)).count();
+    known.starts_with(name)
+        || name.starts_with(known)
+        || known.replace('_', "") == name.replace(['-', '_'], "")
+        || (common * 10 >= known.len() * 9 && known.len().abs_diff(name.len()) <= 2)
+}
+
+fn peer_labels(text: &str) -> Result<Vec<String>, String> {
+    let labels: Vec<String> = text.split(',').map(|label| label.trim().to_string()).collect();
+    match labels.iter().find(|label| !Capabilities::is_label(label)) {
+        Some(wrong) => Err(format!("`{wrong}` is not a label: use NAME=VALUE, such as `zone=eu-1`")),
+        None if labels.len() > 16 => Err("a peer has at most 16 labels".to_string()),
+        None => Ok(labels),
+    }
 }
 
 fn boolean(text: &str) -> Result<bool, String> {
@@ -528,13 +541,16 @@ fn socket_addr(text: &str) -> Result<SocketAddr, String> {
 }
 
 pub(super) fn host_port(text: &str) -> Result<String, String> {
-    let wrong = || format!("`{text}` is not host:port, such as 10.0.0.1:7700");
-    let (host, port) = text.rsplit_once(':').ok_or_else(wrong)?;
-    let is_bare_v6 = host.contains(':') && !(host.starts_with('[') && host.ends_with(']'));
-    if host.is_empty() || is_bare_v6 || host.contains(char::is_whitespace) || port.parse::<u16>().is_err() {
-        return Err(wrong());
+    if !is_host_port(text) {
+        return Err(format!("`{text}` is not host:port, such as 10.0.0.1:7700"));
     }
     Ok(text.to_string())
+}
+
+fn is_host_port(text: &str) -> bool {
+    let Some((host, port)) = text.rsplit_once(':') else { return false };
+    let is_bare_v6 = host.contains(':') && !(host.starts_with('[') && host.ends_with(']'));
+    !host.is_empty() && !is_bare_v6 && !host.contains(char::is_whitespace) && port.parse::<u16>().is_ok()
 }
 
 fn url(text: &str) -> Result<String, String> {

@@ -19,9 +19,8 @@ impl Machine {
                  directories aside, and start them: they then join the one that you keep",
             ));
         }
-        let has_peer = |addr: &str| state.peers().any(|(_, peer)| peer.peer_addr.eq_ignore_ascii_case(addr));
         let missing: Vec<&str> =
-            self.declared.iter().map(String::as_str).filter(|addr| !has_peer(addr)).collect();
+            self.declared.iter().map(String::as_str).filter(|addr| !has_peer_at(state, addr)).collect();
         if missing.is_empty() {
             return None;
         }
@@ -32,4 +31,8 @@ impl Machine {
              another control plane: if this is the one to keep, stop that peer, move its data directory aside, and start it",
         ))
     }
+}
+
+fn has_peer_at(state: &State, addr: &str) -> bool {
+    state.peers().any(|(_, peer)| peer.peer_addr.eq_ignore_ascii_case(addr))
 }

@@ -1,7 +1,7 @@
 //! Foresees when the disk will be full, from how its spare space has changed since the peer started.
 
 use std::collections::VecDeque;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -59,18 +59,17 @@ impl DiskTrend {
 
     /// Takes the readings, and records an event each day while the disk will be full soon. Never returns; cancel safe.
     pub(crate) async fn watch(self, handle: Handle, data_dir: PathBuf) {
-        let mut told: Option<Instant> = None;
+        let mut warned_at: Option<Instant> = None;
         loop {
             let dir = data_dir.clone();
-            let read = move || anyhow::Ok(free_bytes(&dir)?.saturating_sub(enough_bytes(&dir)?));
-            if let Ok(Ok(spare_bytes)) = tokio::task::spawn_blocking(read).await {
+            if let Ok(Ok(spare_bytes)) = tokio::task::spawn_blocking(move || read_spare_bytes(&dir)).await {
                 self.add(spare_bytes);
             }
             let left = self.time_left();
             if let Some(left) = left.filter(|left| *left < NOTICE)
-                && told.is_none_or(|told| told.elapsed() >= DAY)
+                && warned_at.is_none_or(|warned_at| warned_at.elapsed() >= DAY)
             {
-                told = Some(Instant::now());
+                warned_at = Some(Instant::now());
                 warn!(
                     hours_left = left.as_secs() / 3600,
                     "the disk is filling up: enlarge it, or lower `keep_bytes`"
@@ -78,12 +77,16 @@ impl DiskTrend {
                 report(&handle, left).await;
             }
             // Well beyond the limit, so that the alert does not come and go.
-            if left.is_none_or(|left| left > NOTICE * 2) && told.take().is_some() {
+            if left.is_none_or(|left| left > NOTICE * 2) && warned_at.take().is_some() {
                 report(&handle, Duration::MAX).await;
             }
             sleep(EVERY).await;
         }
     }
+}
+
+fn read_spare_bytes(data_dir: &Path) -> anyhow::Result<u64> {
+    Ok(free_bytes(data_dir)?.saturating_sub(enough_bytes(data_dir)?))
 }
 
 async fn report(handle: &Handle, left: Duration) {

@@ -10,7 +10,7 @@ mod own_report;
 mod programs;
 mod storage;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use rscaler_model::Timestamp;
 use rscaler_server::server::{Certificate, server_config};
@@ -99,15 +99,7 @@ impl Machine {
 
 /// Whether the next start would succeed with the files as they are now.
 fn check_certificate_files(files: &TlsFiles) -> Finding {
-    let usable = || -> anyhow::Result<Certificate> {
-        let read = |path: &PathBuf| {
-            std::fs::read_to_string(path).map_err(|error| anyhow::anyhow!("{}: {error}", path.display()))
-        };
-        let certificate = Certificate { certificate_pem: read(&files.cert)?, key_pem: read(&files.key)? };
-        server_config(&certificate)?;
-        Ok(certificate)
-    };
-    match usable() {
+    match usable_certificate(files) {
         Ok(certificate) => check_expiry(&files.cert.display().to_string(), &certificate),
         Err(error) => Finding::failed(
             "certificates",
@@ -115,6 +107,16 @@ fn check_certificate_files(files: &TlsFiles) -> Finding {
             "give it a certificate with its key, both as PEM, and readable by the peer's user",
         ),
     }
+}
+
+fn usable_certificate(files: &TlsFiles) -> anyhow::Result<Certificate> {
+    let certificate = Certificate { certificate_pem: read_pem(&files.cert)?, key_pem: read_pem(&files.key)? };
+    server_config(&certificate)?;
+    Ok(certificate)
+}
+
+fn read_pem(path: &Path) -> anyhow::Result<String> {
+    std::fs::read_to_string(path).map_err(|error| anyhow::anyhow!("{}: {error}", path.display()))
 }
 
 /// Judges how long a certificate is still valid. `what` names it.

@@ -61,10 +61,6 @@ async fn try_python(python: &Python) -> Result<Finding, String> {
     const CHECK: &str = "python";
     let version = python.version().await?;
     let name = format!("Python {}.{}", version.0, version.1);
-    let has_ssh = || {
-        std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default())
-            .any(|dir| dir.join("ssh").is_file())
-    };
     Ok(if version < (3, 11) {
         let tools = if version < (3, 9) { "Fabric and Ansible" } else { "Ansible" };
         let advice = "install Python 3.11 or newer, and name it in the setting `python`";
@@ -72,7 +68,7 @@ async fn try_python(python: &Python) -> Result<Finding, String> {
     } else if !python.can_prepare_environments().await {
         let advice = "install its module `ensurepip` (Debian: `apt install python3-venv`)";
         Finding::warning(CHECK, format!("{name} can't install Fabric and Ansible"), advice)
-    } else if !has_ssh() {
+    } else if !has_ssh_client() {
         let advice = "install it (Debian: `apt install openssh-client`)";
         Finding::warning(CHECK, format!("{name} works, but Ansible also needs OpenSSH's client"), advice)
     } else {
@@ -80,19 +76,17 @@ async fn try_python(python: &Python) -> Result<Finding, String> {
     })
 }
 
+fn has_ssh_client() -> bool {
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    std::env::split_paths(&path).any(|dir| dir.join("ssh").is_file())
+}
+
 /// Also returns whether scripts may run. The first call starts processes and waits for them.
 pub(super) fn check_confinement(machine: &Machine) -> (Finding, bool) {
     const CHECK: &str = "confinement";
-    let unconfined = |why: &str, advice: &str| {
-        let effect = if machine.allow_unconfined {
-            "scripts run unconfined and can read this peer's keys"
-        } else {
-            "this peer takes no Fabric and Ansible tasks"
-        };
-        (Finding::warning(CHECK, format!("{effect}: {why}"), advice), machine.allow_unconfined)
-    };
     if rscaler_sandbox::is_exposed(&machine.data_dir) {
         return unconfined(
+            machine,
             "the data directory is among the system's files",
             "move it, for example to /var/lib/rscaler",
         );
@@ -105,7 +99,17 @@ pub(super) fn check_confinement(machine: &Machine) -> (Finding, bool) {
             (Finding::warning(CHECK, format!("scripts get Landlock, but no namespaces: {why}"), advice), true)
         }
         (Level::Partial, why) => {
-            unconfined(why, "use Linux 5.13 or newer, with `landlock` among its security modules")
+            unconfined(machine, why, "use Linux 5.13 or newer, with `landlock` among its security modules")
         }
     }
+}
+
+/// The warning that scripts can't be confined, and whether this peer runs them anyway.
+fn unconfined(machine: &Machine, why: &str, advice: &str) -> (Finding, bool) {
+    let effect = if machine.allow_unconfined {
+        "scripts run unconfined and can read this peer's keys"
+    } else {
+        "this peer takes no Fabric and Ansible tasks"
+    };
+    (Finding::warning("confinement", format!("{effect}: {why}"), advice), machine.allow_unconfined)
 }

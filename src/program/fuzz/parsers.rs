@@ -29,7 +29,8 @@ impl Storage for Fixture {
         _to_ms: i64,
         _series_max: usize,
     ) -> Result<Box<dyn SeriesSet + '_>, StorageError> {
-        let is_match = |labels: &&Labels| matchers.iter().all(|matcher| matcher.matches(labels.get(matcher.name())));
+        let is_match =
+            |labels: &&Labels| matchers.iter().all(|matcher| matcher.matches(labels.get(matcher.name())));
         Ok(Box::new(Fixture(self.0.iter().filter(is_match).cloned().collect())))
     }
 }

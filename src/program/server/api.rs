@@ -123,9 +123,10 @@ fn limits() -> Limits {
 /// Reads the configured certificate. Logs a warning if it expires soon.
 fn configured(files: &TlsFiles) -> anyhow::Result<Arc<rustls::ServerConfig>> {
     let certificate = certificates::read(&files.cert, &files.key)?;
-    let which = || format!("the API's certificate {} with key {}", files.cert.display(), files.key.display());
-    let tls = server_config(&certificate).with_context(which)?;
-    let ends = certificate.ends().with_context(which)?;
+    let describe_files =
+        || format!("the API's certificate {} with key {}", files.cert.display(), files.key.display());
+    let tls = server_config(&certificate).with_context(describe_files)?;
+    let ends = certificate.ends().with_context(describe_files)?;
     let days = ends.duration_since(jiff::Timestamp::now()).as_hours() / 24;
     if days < EXPIRY_DAYS_NEAR {
         let certificate = files.cert.display();
@@ -151,8 +152,8 @@ fn names_of(config: &Config, address: SocketAddr, url: &str) -> Names {
 pub(super) fn url_of(config: &Config, address: SocketAddr, secure: bool) -> String {
     let scheme = if secure { "https" } else { "http" };
     let peer = host_of(config.peer_advertise.as_deref().unwrap_or(&config.peer));
-    let everywhere = |host: &str| host.parse::<IpAddr>().is_ok_and(|host| host.is_unspecified());
-    if !address.ip().is_unspecified() || everywhere(&peer) {
+    let is_peer_unspecified = peer.parse::<IpAddr>().is_ok_and(|ip| ip.is_unspecified());
+    if !address.ip().is_unspecified() || is_peer_unspecified {
         return format!("{scheme}://{address}");
     }
     let host = if peer.contains(':') { format!("[{peer}]") } else { peer };
@@ -258,12 +259,12 @@ impl std::fmt::Debug for OwnMetrics {
 impl OwnMetrics {
     fn encode_backups(&self, encoder: &mut DescriptorEncoder<'_>) -> std::fmt::Result {
         let (age, plans, is_paused) = self.handle.read(|state| {
-            let age = |at| state.clock().wall.since(at);
+            let now = state.clock().wall;
             let plans = state.backup_plans().map(|(name, _)| {
                 let progress = state.backup_progress(name);
-                (name.to_string(), progress.last.map(|last| age(last.at)), progress.failure.is_some())
+                (name.to_string(), progress.last.map(|last| now.since(last.at)), progress.failure.is_some())
             });
-            (state.last_backup().map(age), plans.collect::<Vec<_>>(), state.is_plane_paused())
+            (state.last_backup().map(|at| now.since(at)), plans.collect::<Vec<_>>(), state.is_plane_paused())
         });
         let help = "Whether this control plane was restored paused, and has not been resumed.";
         encode(encoder, "paused", help, &ConstGauge::new(i64::from(is_paused)))?;

@@ -29,18 +29,15 @@ pub(super) fn is_missing(handle: &Handle) -> bool {
 pub(super) async fn create(handle: &Handle, config: &Config) -> anyhow::Result<()> {
     limit_samples(handle, &config.data_dir).await?;
     let name = Name::new(NAME)?;
-    let put = |spec: Spec, description: &str| Change::Put {
-        name: name.clone(),
-        spec,
-        labels: Default::default(),
-        description: description.to_string(),
-        expect: Expect::Absent,
-    };
     let mut changes = vec![match &config.admin_token {
         // It is on no peer's disk, so it does not end with a peer.
         Some(text) => {
             let token = Token::new(Role::Admin, handle.keyring().token_hash(text.expose()), None);
-            put(Spec::Token(Box::new(token)), "the first token, given when this control plane began")
+            put_new(
+                &name,
+                Spec::Token(Box::new(token)),
+                "the first token, given when this control plane began",
+            )
         }
         None => admin_token::first(handle, name.clone(), &config.data_dir)?,
     }];
@@ -49,13 +46,27 @@ pub(super) async fn create(handle: &Handle, config: &Config) -> anyhow::Result<(
         let hash = rscaler_server::hash_password(password.expose()).map_err(anyhow::Error::msg)?;
         let password = handle.keyring().seal_password(&name, &hash)?;
         let user = User { rights: Role::Admin.into(), password };
-        changes.push(put(Spec::User(Box::new(user)), "the first user, given when this control plane began"));
+        changes.push(put_new(
+            &name,
+            Spec::User(Box::new(user)),
+            "the first user, given when this control plane began",
+        ));
     }
     handle.submit(Actor::System, Command::Configure(changes)).await.context("cannot make the first admin")?;
     if config.admin_token.is_none() {
         eprintln!("the first admin token is in {}", config.data_dir.join(admin_token::FILE).display());
     }
     Ok(())
+}
+
+fn put_new(name: &Name, spec: Spec, description: &str) -> Change {
+    Change::Put {
+        name: name.clone(),
+        spec,
+        labels: Default::default(),
+        description: description.to_string(),
+        expect: Expect::Absent,
+    }
 }
 
 /// Waits until a control plane of `count` declared peers has an admin. The oldest peer creates it once all of them vote. So no

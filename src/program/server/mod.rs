@@ -236,8 +236,10 @@ impl Running {
             options.collectors,
             Arc::clone(&metrics),
         );
-        let majority =
-            MajorityWatch::new(handle.clone(), options.machine.as_ref().map(|machine| machine.data_dir.as_path()));
+        let majority = MajorityWatch::new(
+            handle.clone(),
+            options.machine.as_ref().map(|machine| machine.data_dir.as_path()),
+        );
         handle.answer_with(PeerAnswerer::new(
             handle.clone(),
             prompts.clone(),

@@ -106,11 +106,9 @@ impl PeerAnswerer {
 
 impl Inner {
     async fn mbeans(&self, question: JvmQuestion) -> Result<Mbeans, Fault> {
-        let invalid = |text: String| Fault::new(FaultKind::Invalid, text);
-        let name = |text: &str| Name::new(text).map_err(|error| invalid(error.to_string()));
-        let node = name(&question.node)?;
-        let jvm = name(&question.jvm)?;
-        let address = self.jvm_targets.address(&node, &jvm).map_err(|error| invalid(error.to_string()))?;
+        let node = Name::new(&question.node).map_err(invalid_question)?;
+        let jvm = Name::new(&question.jvm).map_err(invalid_question)?;
+        let address = self.jvm_targets.address(&node, &jvm).map_err(invalid_question)?;
         let list = MbeanList {
             pattern: question.pattern,
             limit: question.limit,
@@ -118,11 +116,15 @@ impl Inner {
             values: question.values,
         };
         let limit = Duration::from_millis(u64::from(question.limit_ms)).min(Duration::from_secs(60));
-        let told = self.jvms.browse((node.as_str(), jvm.as_str()), &address, &list, limit).await?;
-        let told: Told = serde_json::from_value(told)
+        let answer = self.jvms.browse((node.as_str(), jvm.as_str()), &address, &list, limit).await?;
+        let page: Told = serde_json::from_value(answer)
             .map_err(|error| Fault::new(FaultKind::Unavailable, format!("invalid answer: {error}")))?;
-        Ok(Mbeans { items: told.mbeans, matched: told.matched, next: told.next })
+        Ok(Mbeans { items: page.mbeans, matched: page.matched, next: page.next })
     }
+}
+
+fn invalid_question(error: impl ToString) -> Fault {
+    Fault::new(FaultKind::Invalid, error.to_string())
 }
 
 impl Inner {

@@ -63,7 +63,8 @@ pub(super) fn watch(
 /// The listed peers that have data. Asks nobody while all of them answer as members of this control plane.
 async fn probe(declaration: &Declaration, identity: &Identity, handle: &Handle) -> Vec<(String, Probed)> {
     let members = handle.members().await;
-    let answers = |addr: &str| members.iter().any(|member| member.answers && member.addr.eq_ignore_ascii_case(addr));
+    let answers =
+        |addr: &str| members.iter().any(|member| member.answers && member.addr.eq_ignore_ascii_case(addr));
     let addrs: Vec<&str> = declaration.others().collect();
     if addrs.iter().all(|addr| answers(addr)) {
         return Vec::new();
@@ -78,8 +79,7 @@ async fn probe(declaration: &Declaration, identity: &Identity, handle: &Handle) 
 
 /// Whether the control plane has nothing but its users and tokens. A state without peers has not received its data yet.
 fn is_unused(state: &State) -> bool {
-    let is_content = |kind: &Kind| !matches!(kind, Kind::Token | Kind::User);
-    let mut kinds = Kind::ALL.into_iter().filter(is_content);
+    let mut kinds = Kind::ALL.into_iter().filter(|kind| !matches!(kind, Kind::Token | Kind::User));
     state.peers().next().is_some()
         && kinds.all(|kind| state.objects_of(kind).next().is_none())
         && state.kept_names().next().is_none()

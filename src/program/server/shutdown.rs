@@ -165,9 +165,13 @@ fn running_tasks(handle: &Handle) -> Vec<RunningTask> {
     handle.read(|state| {
         let running = state.open_tasks().filter(|task| task.state == TaskState::Running);
         let here = running.filter(|task| task.executor.is_some_and(|executor| executor.peer == local));
-        let is_resumable =
-            |id| state.action_of(id).is_some_and(|action| action.kind.content().is_resumable());
-        here.map(|task| RunningTask { id: task.id, is_resumable: is_resumable(task.id) }).collect()
+        let mut tasks = Vec::new();
+        for task in here {
+            let is_resumable =
+                state.action_of(task.id).is_some_and(|action| action.kind.content().is_resumable());
+            tasks.push(RunningTask { id: task.id, is_resumable });
+        }
+        tasks
     })
 }
 
@@ -175,10 +179,7 @@ fn announce_wait(tasks: &[RunningTask], limit: Duration) {
     if tasks.is_empty() {
         return;
     }
-    let describe = |task: &RunningTask| {
-        format!("{} (then {})", task.id, if task.is_resumable { "handed over" } else { "ended" })
-    };
-    let tasks: Vec<String> = tasks.iter().map(describe).collect();
+    let tasks: Vec<String> = tasks.iter().map(describe_task).collect();
     let status = format!(
         "stopping: waiting up to {} s (setting `grace`) for tasks {}",
         limit.as_secs(),
@@ -186,6 +187,10 @@ fn announce_wait(tasks: &[RunningTask], limit: Duration) {
     );
     info!("{status}");
     systemd::status(&status);
+}
+
+fn describe_task(task: &RunningTask) -> String {
+    format!("{} (then {})", task.id, if task.is_resumable { "handed over" } else { "ended" })
 }
 
 /// Returns when so many voters are disconnected that nothing can be committed, and this lasts for [`ALONE_AFTER`].

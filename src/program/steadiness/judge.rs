@@ -160,8 +160,9 @@ fn disturbances(peers: &Peers, now: i64) -> Vec<Disturbance> {
     let mut planned = BTreeSet::new();
     let counted_from = losses_count_from(peers);
     for (peer, known) in peers {
-        let lost = |at: &i64| Disturbance { kind: Kind::SessionLost, peer: *peer, from: *at, to: *at };
-        all.extend(known.sessions_lost.iter().filter(|at| **at >= counted_from).map(lost));
+        for &at in known.sessions_lost.iter().filter(|at| **at >= counted_from) {
+            all.push(Disturbance { kind: Kind::SessionLost, peer: *peer, from: at, to: at });
+        }
         for &Incident { from, to, what } in known.incidents() {
             match what {
                 What::LeaseExpired => {

@@ -61,15 +61,12 @@ impl Kernel {
             self.find_threads();
         }
         self.readings = self.readings.wrapping_add(1);
-        let grown = |before: &mut i64, total: Option<i64>| {
-            total.map_or(0, |total| (total - std::mem::replace(before, total)).max(0))
-        };
         let throttled = self.cpu_stat.as_ref().and_then(|file| throttled_ms(&read(file)));
         Waits {
             cpu,
-            throttled: grown(&mut self.totals.throttled, throttled),
-            stolen: grown(&mut self.totals.stolen, stolen_ms(&read("/proc/stat"))),
-            memory: grown(&mut self.totals.memory, memory_ms(&read(&self.memory_pressure))),
+            throttled: advance(&mut self.totals.throttled, throttled),
+            stolen: advance(&mut self.totals.stolen, stolen_ms(&read("/proc/stat"))),
+            memory: advance(&mut self.totals.memory, memory_ms(&read(&self.memory_pressure))),
         }
     }
 
@@ -83,6 +80,12 @@ impl Kernel {
             }
         }
     }
+}
+
+/// Stores the new total of a counter, and returns by how much it has grown. If it could not be read, that is 0.
+fn advance(before: &mut i64, total: Option<i64>) -> i64 {
+    let Some(total) = total else { return 0 };
+    (total - std::mem::replace(before, total)).max(0)
 }
 
 fn read(file: impl AsRef<Path>) -> String {

@@ -110,11 +110,12 @@ impl Observer {
     async fn gather_records(&self, peers: &mut Peers) {
         // An older peer has no record. Only its session tells whether it is there.
         let members: Vec<(PeerId, String, bool)> = self.handle.read(|state| {
-            let is_excused = |id, level| level < level::STEADINESS && state.session(id).is_some();
-            state
-                .peers()
-                .map(|(id, peer)| (id, peer.name.clone(), is_excused(id, peer.feature_level)))
-                .collect()
+            let mut members = Vec::new();
+            for (id, peer) in state.peers() {
+                let is_excused = peer.feature_level < level::STEADINESS && state.session(id).is_some();
+                members.push((id, peer.name.clone(), is_excused));
+            }
+            members
         });
         let answers = join_all(members.iter().map(|(id, ..)| self.record_of(*id))).await;
         let mut before = std::mem::take(peers);

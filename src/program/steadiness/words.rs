@@ -80,18 +80,6 @@ impl Cause {
 
 /// The verdict for users, but without its time.
 pub(super) fn describe(verdict: &Verdict, peers: &Peers) -> Steadiness {
-    let number = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
-    let cause = |(cause, blame): &(Cause, Blame)| {
-        let names: Vec<String> =
-            blame.peers.iter().filter_map(|id| Some(peers.get(id)?.name.clone())).collect();
-        LikelyCause {
-            cause: cause.name().to_string(),
-            message: cause.message(&names, blame.ms),
-            peers: names,
-            explains: number(blame.explains),
-            advice: cause.advice().to_string(),
-        }
-    };
     let counts = [
         (verdict.elections, "unplanned election"),
         (verdict.leases_expired, "expired lease"),
@@ -109,14 +97,29 @@ pub(super) fn describe(verdict: &Verdict, peers: &Peers) -> Steadiness {
     };
     Steadiness {
         unsteady: verdict.is_unsteady,
-        elections: number(verdict.elections),
-        leases_expired: number(verdict.leases_expired),
-        sessions_lost: number(verdict.sessions_lost),
+        elections: saturating_u32(verdict.elections),
+        leases_expired: saturating_u32(verdict.leases_expired),
+        sessions_lost: saturating_u32(verdict.sessions_lost),
         message: format!("{counted} in the last hour"),
         last: None,
-        causes: verdict.causes.iter().map(cause).collect(),
+        causes: verdict.causes.iter().map(|(cause, blame)| likely_cause(*cause, blame, peers)).collect(),
         unanswered: peers.values().filter(|known| known.is_silent).map(|known| known.name.clone()).collect(),
     }
+}
+
+fn likely_cause(cause: Cause, blame: &Blame, peers: &Peers) -> LikelyCause {
+    let names: Vec<String> = blame.peers.iter().filter_map(|id| Some(peers.get(id)?.name.clone())).collect();
+    LikelyCause {
+        cause: cause.name().to_string(),
+        message: cause.message(&names, blame.ms),
+        peers: names,
+        explains: saturating_u32(blame.explains),
+        advice: cause.advice().to_string(),
+    }
+}
+
+fn saturating_u32(count: usize) -> u32 {
+    u32::try_from(count).unwrap_or(u32::MAX)
 }
 
 /// `a, b and c`.

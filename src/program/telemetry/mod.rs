@@ -85,15 +85,17 @@ pub(crate) fn with_level(filter: String) -> String {
 
 /// The warning about a word in a filter that is neither a level nor a known module.
 pub(crate) fn warning_of_unknown_level(filter: &str) -> Option<String> {
-    let is_unknown = |word: &&str| {
-        let is_bare =
-            !word.is_empty() && word.chars().all(|c| c.is_alphanumeric() || matches!(c, '_' | '-' | ' '));
-        is_bare && word.parse::<LevelFilter>().is_err() && !CRATES.iter().any(|known| word.starts_with(known))
-    };
-    let word = filter.split(',').map(str::trim).find(is_unknown)?;
+    let word = filter.split(',').map(str::trim).find(|word| is_unknown_level(word))?;
     Some(format!(
         "`{word}` is not a log level: use error, warn, info, debug or trace. If it is a module, write `{word}=trace`"
     ))
+}
+
+/// Whether a part of the filter is a bare word that is neither a level nor begins with the name of a known crate.
+fn is_unknown_level(word: &str) -> bool {
+    let is_bare =
+        !word.is_empty() && word.chars().all(|c| c.is_alphanumeric() || matches!(c, '_' | '-' | ' '));
+    is_bare && word.parse::<LevelFilter>().is_err() && !CRATES.iter().any(|known| word.starts_with(known))
 }
 
 /// Replaces the filter of the log.

@@ -41,11 +41,13 @@ impl Fence {
 }
 
 pub(super) fn validate_token(token: &str) -> Result<(), Error> {
-    let is_word = |word: &str| {
-        (1..=64).contains(&word.len())
-            && !word.starts_with('.')
-            && word.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte))
-    };
-    let is_good = token.split_once('/').is_some_and(|(place, name)| is_word(place) && is_word(name));
+    let is_good =
+        token.split_once('/').is_some_and(|(place, name)| is_token_part(place) && is_token_part(name));
     if is_good { Ok(()) } else { Err(Error::Invalid(format!("{token:?} can't be a token"))) }
+}
+
+fn is_token_part(part: &str) -> bool {
+    (1..=64).contains(&part.len())
+        && !part.starts_with('.')
+        && part.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte))
 }

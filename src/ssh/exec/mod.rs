@@ -121,16 +121,15 @@ impl Request {
 
     fn validate(&self) -> Result<(), Error> {
         let invalid = |text: String| Err(Error::Invalid(text));
-        let texts = || self.args.iter().chain(self.env.iter().map(|(_, value)| value));
         if self.script.len() > TEXT_BYTES_MAX {
             return invalid(format!("a script has at most {TEXT_BYTES_MAX} bytes"));
         }
-        if texts().map(String::len).sum::<usize>() > TEXT_BYTES_MAX {
+        if self.args_and_env_values().map(String::len).sum::<usize>() > TEXT_BYTES_MAX {
             return invalid(format!(
                 "arguments and environment have at most {TEXT_BYTES_MAX} bytes together"
             ));
         }
-        if self.script.contains('\0') || texts().any(|text| text.contains('\0')) {
+        if self.script.contains('\0') || self.args_and_env_values().any(|text| text.contains('\0')) {
             return invalid("script, arguments and environment can't hold a NUL byte".into());
         }
         if let Some((name, _)) = self.env.iter().find(|(name, _)| !quote::is_variable_name(name)) {
@@ -141,9 +140,7 @@ impl Request {
         {
             return invalid("the sudo password can't hold a newline or a NUL byte".into());
         }
-        let is_in_name = |byte: u8| byte.is_ascii_alphanumeric() || b"._-@".contains(&byte);
-        if let Some(user) = self.other_user().filter(|user| user.is_empty() || !user.bytes().all(is_in_name))
-        {
+        if let Some(user) = self.other_user().filter(|user| !is_user_name(user)) {
             return invalid(format!("{user:?} can't be the name of a user"));
         }
         if let Some(hold) = &self.hold {
@@ -154,6 +151,14 @@ impl Request {
             None => Ok(()),
         }
     }
+
+    fn args_and_env_values(&self) -> impl Iterator<Item = &String> {
+        self.args.iter().chain(self.env.iter().map(|(_, value)| value))
+    }
+}
+
+fn is_user_name(name: &str) -> bool {
+    !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-@".contains(&byte))
 }
 
 impl fmt::Debug for Request {
@@ -281,14 +286,12 @@ impl Running {
 
     /// Like [`Running::wait`], once all output is read.
     pub async fn end(&mut self) -> Result<Finished, Error> {
-        let gone = || Error::ConnectionLost {
-            host: self.address.clone(),
-            detail: "the peer is shutting down".into(),
-        };
-        match self.finished.take() {
-            Some(finished) => finished.await.unwrap_or_else(|_| Err(gone())),
-            None => Err(gone()),
+        if let Some(finished) = self.finished.take()
+            && let Ok(result) = finished.await
+        {
+            return result;
         }
+        Err(Error::ConnectionLost { host: self.address.clone(), detail: "the peer is shutting down".into() })
     }
 }
 

@@ -95,7 +95,6 @@ async fn attempt(connection: Connection, request: Request, password: Secret) -> 
         let what = "waiting for other uses of sudo on this host (nothing was started)";
         return Err(NotRoot::Failed(connection.inner.took_too_long(what, request.start_within)));
     };
-    let not_root = |error: Error| refusal_in(&error).map_or(NotRoot::Failed(error), NotRoot::Refused);
     let known =
         account.wrong_password.about(&password).or_else(|| connection.inner.sudo_verdict.about(&password));
     let sudo = Some(Sudo::root(Some(password)));
@@ -107,4 +106,8 @@ async fn attempt(connection: Connection, request: Request, password: Secret) -> 
         }
     }
     connection.prepare(Request { sudo, ..request }).await.map_err(not_root)
+}
+
+fn not_root(error: Error) -> NotRoot {
+    refusal_in(&error).map_or(NotRoot::Failed(error), NotRoot::Refused)
 }

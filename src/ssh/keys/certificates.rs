@@ -50,12 +50,16 @@ pub(crate) fn why_refused(certificate: &Certificate, user: &str, now: Timestamp)
 
 /// Reads the keys of authorities. The error says which one is wrong.
 pub(crate) fn read_authorities(texts: &[String]) -> Result<Vec<PublicKey>, String> {
-    let read = |(text, number): (&String, u32)| {
-        PublicKey::from_openssh(text.trim()).map_err(|_| {
-            format!("key {number} of `host_authorities` can't be read; copy it again from its .pub file")
-        })
-    };
-    texts.iter().zip(1..).map(read).collect()
+    let mut keys = Vec::new();
+    for (text, number) in texts.iter().zip(1_u32..) {
+        let Ok(key) = PublicKey::from_openssh(text.trim()) else {
+            return Err(format!(
+                "key {number} of `host_authorities` can't be read; copy it again from its .pub file"
+            ));
+        };
+        keys.push(key);
+    }
+    Ok(keys)
 }
 
 /// Checks that one of `authorities` vouches for the host of `endpoint`, as `@cert-authority` in a known_hosts file does.
@@ -91,22 +95,27 @@ pub(crate) fn check_host(
     // Without principals a certificate is valid for all hosts.
     let names = certificate.valid_principals();
     let host = endpoint.host.trim_end_matches('.');
-    let is_host = |name: &String| WildMatch::new_case_insensitive(name.trim_end_matches('.')).matches(host);
-    if !names.is_empty() && !names.iter().any(is_host) {
+    if !names.is_empty() && !names.iter().any(|name| principal_matches(name, host)) {
         return invalid(&format!("is for {}, not for {host}", principals(certificate)));
     }
     Ok(())
 }
 
+fn principal_matches(principal: &str, host: &str) -> bool {
+    WildMatch::new_case_insensitive(principal.trim_end_matches('.')).matches(host)
+}
+
 fn out_of_date(certificate: &Certificate, now: Timestamp) -> Option<String> {
-    let moment = |at: u64| {
-        i64::try_from(at).ok().and_then(|at| Timestamp::from_second(at).ok()).unwrap_or(Timestamp::MAX)
-    };
     if seconds(now) < certificate.valid_after() {
-        return Some(format!("is not valid before {}", moment(certificate.valid_after())));
+        return Some(format!("is not valid before {}", timestamp(certificate.valid_after())));
     }
     (seconds(now) >= certificate.valid_before())
-        .then(|| format!("expired at {}", moment(certificate.valid_before())))
+        .then(|| format!("expired at {}", timestamp(certificate.valid_before())))
+}
+
+fn timestamp(unix_seconds: u64) -> Timestamp {
+    let seconds = i64::try_from(unix_seconds).ok();
+    seconds.and_then(|seconds| Timestamp::from_second(seconds).ok()).unwrap_or(Timestamp::MAX)
 }
 
 fn seconds(at: Timestamp) -> u64 {

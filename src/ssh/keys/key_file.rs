@@ -119,9 +119,8 @@ fn what_else(text: &str) -> KeyError {
 }
 
 fn openssh(data: &[u8], passphrase: Result<&str, KeyError>) -> Result<PrivateKey, KeyError> {
-    // The public key is not encrypted, and comes early. The library can't read all private keys of these kinds.
-    let has = |kind: &[u8]| memchr::memmem::find(&data[..data.len().min(128)], kind).is_some();
-    if has(b"sk-ssh-ed25519@") || has(b"sk-ecdsa-sha2-") {
+    // This comes before parsing, because the library can't read all private keys of these kinds.
+    if is_security_key(data) {
         return Err(KeyError::SecurityKey);
     }
     let key = PrivateKey::from_bytes(data).map_err(|_| KeyError::Damaged)?;
@@ -140,6 +139,14 @@ fn openssh(data: &[u8], passphrase: Result<&str, KeyError>) -> Result<PrivateKey
     })
 }
 
+/// Finds the kind in the public key, which is near the start of the file and is not encrypted.
+fn is_security_key(data: &[u8]) -> bool {
+    let start = &data[..data.len().min(128)];
+    ["sk-ssh-ed25519@", "sk-ecdsa-sha2-"]
+        .iter()
+        .any(|kind| memchr::memmem::find(start, kind.as_bytes()).is_some())
+}
+
 /// Reads the DER of a PEM block that is not encrypted.
 fn plain(label: &str, der: &[u8]) -> Result<PrivateKey, KeyError> {
     let pem = format!("-----BEGIN {label}-----\n{}\n-----END {label}-----\n", STANDARD.encode(der));
@@ -150,15 +157,16 @@ fn plain(label: &str, der: &[u8]) -> Result<PrivateKey, KeyError> {
 }
 
 fn putty(text: &str, passphrase: Option<&str>) -> Result<PrivateKey, KeyError> {
-    let header = |name: &str| text.lines().find_map(|line| line.strip_prefix(name)).map(str::trim);
-    let is_encrypted = header("Encryption:").is_some_and(|cipher| cipher != "none");
+    let is_encrypted = putty_header(text, "Encryption:").is_some_and(|cipher| cipher != "none");
     if is_encrypted && passphrase.is_none() {
         return Err(KeyError::NoPassphrase);
     }
-    if header("Argon2-Memory:").and_then(|kib| kib.parse::<u64>().ok()) > Some(PUTTY_MEMORY_KIB_MAX) {
+    if putty_header(text, "Argon2-Memory:").and_then(|kib| kib.parse::<u64>().ok())
+        > Some(PUTTY_MEMORY_KIB_MAX)
+    {
         return Err(KeyError::TooCostly);
     }
-    let kind = header("PuTTY-User-Key-File-").and_then(|rest| rest.split_whitespace().nth(1));
+    let kind = putty_header(text, "PuTTY-User-Key-File-").and_then(|rest| rest.split_whitespace().nth(1));
     if kind.is_some_and(|kind| !Algorithm::new(kind).is_ok_and(|algorithm| is_supported(&algorithm))) {
         return Err(KeyError::Kind);
     }
@@ -169,6 +177,10 @@ fn putty(text: &str, passphrase: Option<&str>) -> Result<PrivateKey, KeyError> {
         }
         _ => KeyError::Damaged,
     })
+}
+
+fn putty_header<'a>(text: &'a str, name: &str) -> Option<&'a str> {
+    text.lines().find_map(|line| line.strip_prefix(name)).map(str::trim)
 }
 
 fn is_supported(algorithm: &Algorithm) -> bool {

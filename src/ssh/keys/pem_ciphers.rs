@@ -168,18 +168,20 @@ struct Der<'a>(&'a [u8]);
 impl<'a> Der<'a> {
     /// Takes the next element, and returns its content.
     fn element(&mut self) -> Result<Der<'a>, DecryptError> {
-        let split = |bytes: &'a [u8]| {
-            let [_tag, first, rest @ ..] = bytes else { return None };
-            if *first < 0x80 {
-                return rest.split_at_checked(usize::from(*first));
-            }
-            let (length, rest) = rest.split_at_checked(usize::from(first & 0x7f))?;
-            rest.split_at_checked(usize::try_from(number(length)?).ok()?)
-        };
-        let (content, rest) = split(self.0).ok_or(DecryptError::Damaged)?;
+        let (content, rest) = split_element(self.0).ok_or(DecryptError::Damaged)?;
         self.0 = rest;
         Ok(Der(content))
     }
+}
+
+/// Returns the content of the first DER element, and the bytes after that element.
+fn split_element(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
+    let [_tag, first, rest @ ..] = bytes else { return None };
+    if *first < 0x80 {
+        return rest.split_at_checked(usize::from(*first));
+    }
+    let (length, rest) = rest.split_at_checked(usize::from(first & 0x7f))?;
+    rest.split_at_checked(usize::try_from(number(length)?).ok()?)
 }
 
 fn number(big_endian: &[u8]) -> Option<u32> {

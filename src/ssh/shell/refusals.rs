@@ -60,7 +60,11 @@ impl Refusals {
         let script = hash(script);
         let now = Instant::now();
         let nodes = self.0.lock();
-        let paused = nodes.get(node).into_iter().flatten().filter(|refusal| refusal.script == script && now < refusal.until);
+        let paused = nodes
+            .get(node)
+            .into_iter()
+            .flatten()
+            .filter(|refusal| refusal.script == script && now < refusal.until);
         let paused = paused.map(|refusal| (refusal.key.clone(), refusal.note.clone())).collect();
         ScriptRun { refusals: self, node, script, paused }
     }
@@ -108,14 +112,17 @@ impl ScriptRun<'_> {
             false => now < refusal.until + PAUSE_MAX,
         });
         for (key, note) in printed.into_iter().filter(|(key, _)| !self.paused.contains_key(key)) {
-            let earlier = known.iter().position(|refusal| refusal.script == self.script && refusal.key == key);
+            let earlier =
+                known.iter().position(|refusal| refusal.script == self.script && refusal.key == key);
             let count = earlier.map_or(1, |at| known.swap_remove(at).count.saturating_add(1));
             let pause = pause_after(count);
             let next_try = NextTry(jiff::Timestamp::now().checked_add(pause).unwrap_or(jiff::Timestamp::MAX));
             known.push(Refusal { script: self.script, key, note, count, until: now + pause, next_try });
         }
         known.truncate(KEYS_PER_NODE_MAX);
-        let shown = known.iter().filter(|refusal| refusal.script == self.script && refusal.count > 1 && !refusal.note.is_empty());
+        let shown = known
+            .iter()
+            .filter(|refusal| refusal.script == self.script && refusal.count > 1 && !refusal.note.is_empty());
         let next_try = shown.map(|refusal| refusal.next_try).min();
         if !known.is_empty() {
             nodes.insert(self.node.to_string(), known);

@@ -143,19 +143,17 @@ async fn find(
 ) -> Result<(Vec<OwnedSemaphorePermit>, Way), Error> {
     let shells = &inner.shells;
     let deadline = Instant::now() + limit;
-    let busy = || {
-        let hung_login = inner.orphans.hung_logins.error();
-        hung_login
-            .unwrap_or_else(|| inner.took_too_long("waiting for a free shell (nothing was started)", limit))
-    };
     let mut permits = Vec::with_capacity(2);
     if shells.is_slow(script) {
-        let slow =
-            timeout_at(deadline, shells.slow_places.clone().acquire_owned()).await.map_err(|_| busy())?;
+        let slow = timeout_at(deadline, shells.slow_places.clone().acquire_owned())
+            .await
+            .map_err(|_| no_free_shell(inner, limit))?;
         permits.extend(slow.ok());
     }
     loop {
-        let place = timeout_at(deadline, shells.places.clone().acquire_owned()).await.map_err(|_| busy())?;
+        let place = timeout_at(deadline, shells.places.clone().acquire_owned())
+            .await
+            .map_err(|_| no_free_shell(inner, limit))?;
         let Ok(place) = place else { return Err(inner.lost()) };
         if shells.no_shell.lock().is_some() {
             permits.push(place);
@@ -193,6 +191,12 @@ async fn find(
             NewShell::OneLess => {}
         }
     }
+}
+
+/// The error of a check that has waited in vain for a shell. If logins hang, it names that as the cause.
+fn no_free_shell(inner: &Inner, limit: Duration) -> Error {
+    let hung_login = inner.orphans.hung_logins.error();
+    hung_login.unwrap_or_else(|| inner.took_too_long("waiting for a free shell (nothing was started)", limit))
 }
 
 /// The result of starting a new shell.

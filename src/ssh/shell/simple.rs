@@ -112,9 +112,8 @@ const SHELL_WORDS: &[&str] = &[
 pub(super) fn is_plain_command(script: &str) -> bool {
     let script = script.trim_matches([' ', '\t', '\n']);
     let name = script.split([' ', '\t']).next().unwrap_or_default();
-    let is_name = |c: char| c.is_ascii_alphanumeric() || "_-+./".contains(c);
     if !name.starts_with(|c: char| c.is_ascii_alphabetic() || c == '/')
-        || !name.chars().all(is_name)
+        || !name.chars().all(is_name_char)
         || SHELL_WORDS.contains(&name)
     {
         return false;
@@ -141,6 +140,10 @@ pub(super) fn is_plain_command(script: &str) -> bool {
         before = if is_quoted { '\'' } else { c };
     }
     !is_quoted && !"<>&".contains(before)
+}
+
+fn is_name_char(c: char) -> bool {
+    c.is_ascii_alphanumeric() || "_-+./".contains(c)
 }
 
 #[cfg(test)]

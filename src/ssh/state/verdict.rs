@@ -32,7 +32,9 @@ impl LastVerdict {
     /// Whether sudo has accepted or refused the login with this password. `None` if it has done neither.
     pub(crate) fn about(&self, password: &Secret) -> Option<Result<(), String>> {
         let verdict = self.0.lock();
-        let verdict = verdict.as_ref().filter(|verdict| verdict.password == *password && Instant::now() < verdict.until)?;
+        let verdict = verdict
+            .as_ref()
+            .filter(|verdict| verdict.password == *password && Instant::now() < verdict.until)?;
         Some(verdict.refusal.clone().map_or(Ok(()), Err))
     }
 

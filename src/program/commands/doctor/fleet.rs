@@ -38,45 +38,58 @@ fn is_in_diagnosis(trouble: &Trouble) -> bool {
 async fn check_troubles(client: &Client) -> Result<Vec<Finding>, Error> {
     let mut troubles = rscaler_cli::plane::troubles::read(client).await?;
     troubles.retain(|trouble| !is_in_diagnosis(trouble));
-    let unwatched: Vec<Trouble> = troubles.extract_if(.., |trouble| trouble.cause == "unwatched").collect();
-    let clusters: Vec<String> =
-        unwatched.iter().filter_map(|trouble| Some(trouble.cluster.as_ref()?.to_string())).collect();
-    let message = format!("no trigger watches these clusters: {}", some_of(&clusters));
-    troubles.extend(unwatched.into_iter().next().map(|first| Trouble { message, ..first }));
-    let is_of_reading = |trouble: &Trouble| trouble.check == "checks" && trouble.cluster.is_some();
-    let mut by_cause: BTreeMap<&str, Vec<&Trouble>> = BTreeMap::new();
-    for trouble in troubles.iter().filter(|trouble| is_of_reading(trouble)) {
-        by_cause.entry(&trouble.cause).or_default().push(trouble);
+    merge_unwatched(&mut troubles);
+    let mut findings = Vec::new();
+    let mut failed_readings: BTreeMap<&str, Vec<&Trouble>> = BTreeMap::new();
+    for trouble in &troubles {
+        let is_failed_reading = trouble.check == "checks" && trouble.cluster.is_some();
+        if is_failed_reading {
+            failed_readings.entry(&trouble.cause).or_default().push(trouble);
+        } else {
+            findings.push(finding_of(trouble));
+        }
     }
-    let of_cause = |(cause, all): (&str, Vec<&Trouble>)| {
-        let how = if cause == "cluster" { "for a cluster".to_string() } else { format!("({cause})") };
-        let message =
-            format!("{} failing {how}, such as {}", all.len(), shortened(&all[0].message, REASON_CHARS_MAX));
-        Finding::warning("checks", message, &all[0].advice)
-    };
-    let finding = |trouble: &Trouble| Finding {
-        check: trouble.check.clone(),
-        status: trouble.status,
-        peer: None,
-        message: trouble.message.clone(),
-        advice: Some(trouble.advice.clone()).filter(|advice| !advice.is_empty()),
-    };
-    let mut findings: Vec<Finding> = troubles
-        .iter()
-        .filter(|trouble| !is_of_reading(trouble))
-        .map(finding)
-        .chain(by_cause.into_iter().map(of_cause))
-        .collect();
-    let wells = [
+    for (cause, troubles) in failed_readings {
+        findings.push(summary_of_failed_readings(cause, &troubles));
+    }
+    let ok_messages = [
         ("triggers", "every monitored cluster has triggers, and their expressions work"),
         ("checks", "no reading of a counter fails"),
     ];
-    for (check, message) in wells {
+    for (check, message) in ok_messages {
         if findings.iter().all(|finding| finding.check != check) {
             findings.push(Finding::ok(check, message));
         }
     }
     Ok(findings)
+}
+
+/// Replaces the troubles of all clusters that no trigger watches by one that names these clusters.
+fn merge_unwatched(troubles: &mut Vec<Trouble>) {
+    let unwatched: Vec<Trouble> = troubles.extract_if(.., |trouble| trouble.cause == "unwatched").collect();
+    let clusters: Vec<String> =
+        unwatched.iter().filter_map(|trouble| Some(trouble.cluster.as_ref()?.to_string())).collect();
+    let message = format!("no trigger watches these clusters: {}", some_of(&clusters));
+    troubles.extend(unwatched.into_iter().next().map(|first| Trouble { message, ..first }));
+}
+
+fn finding_of(trouble: &Trouble) -> Finding {
+    Finding {
+        check: trouble.check.clone(),
+        status: trouble.status,
+        peer: None,
+        message: trouble.message.clone(),
+        advice: Some(trouble.advice.clone()).filter(|advice| !advice.is_empty()),
+    }
+}
+
+/// `troubles` must not be empty: the first one serves as the example.
+fn summary_of_failed_readings(cause: &str, troubles: &[&Trouble]) -> Finding {
+    let example = troubles[0];
+    let how = if cause == "cluster" { "for a cluster".to_string() } else { format!("({cause})") };
+    let reason = shortened(&example.message, REASON_CHARS_MAX);
+    let message = format!("{} failing {how}, such as {reason}", troubles.len());
+    Finding::warning("checks", message, &example.advice)
 }
 
 /// When the last backup was made. What is wrong with backups is among the troubles.
@@ -110,12 +123,14 @@ async fn check_need_for_java(client: &Client, abilities: Abilities) -> Result<Ve
     if abilities.java {
         return Ok(Vec::new());
     }
-    let is_rmi =
-        |profile: &serde_json::Value| profile["transport"] == "rmi" || profile["transport"] == "rmi-over-ssh";
-    let profiles = names(client, Kind::JvmProfile, is_rmi).await?;
+    let profiles = names(client, Kind::JvmProfile, uses_rmi).await?;
     let message = format!("no live peer has Java, which these JVM profiles need: {}", some_of(&profiles));
     let advice = "install it on a peer (Debian: `apt install default-jre-headless`), and restart that peer";
     Ok(Vec::from_iter((!profiles.is_empty()).then(|| Finding::failed("java", message, advice))))
+}
+
+fn uses_rmi(profile: &Value) -> bool {
+    profile["transport"] == "rmi" || profile["transport"] == "rmi-over-ssh"
 }
 
 async fn check_need_for_python(client: &Client, abilities: Abilities) -> Result<Vec<Finding>, Error> {

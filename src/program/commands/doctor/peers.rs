@@ -53,8 +53,7 @@ enum Readiness {
 pub(super) async fn check(at: &Where, client: &Client, mut all: Vec<Peer>) -> (Vec<Finding>, Abilities) {
     let mut of_apis = check_apis(at, &all).await;
     // A peer that has just frozen still counts as alive for a moment. The wait for its API is longer than that.
-    let alive = |peers: &[Peer]| peers.iter().map(|peer| peer.alive).collect::<Vec<_>>();
-    if let Some(now) = client.peers().await.ok().filter(|now| alive(now) != alive(&all)) {
+    if let Some(now) = client.peers().await.ok().filter(|now| liveness(now) != liveness(&all)) {
         of_apis = check_apis(at, &now).await;
         all = now;
     }
@@ -92,6 +91,10 @@ pub(super) async fn check(at: &Where, client: &Client, mut all: Vec<Peer>) -> (V
     findings.extend(check_versions(all, &builds, is_complete));
     let scripts = is_complete.then(|| answers.iter().flatten().any(|answer| answer.diagnosis.runs_scripts));
     (findings, Abilities { has_leader, java: running.iter().any(|peer| peer.jmx), scripts })
+}
+
+fn liveness(peers: &[Peer]) -> Vec<bool> {
+    peers.iter().map(|peer| peer.alive).collect()
 }
 
 async fn ask(client: &Client, peer: &Peer) -> Result<Answer, Error> {
@@ -197,21 +200,14 @@ async fn check_api(at: &Where, peer: &Peer, has_leader: bool) -> (Vec<Finding>, 
         return (vec![Finding::failed("peers", message, "correct its setting `api_url`")], Readiness::Silent);
     };
     let (ready, served) = tokio::join!(timeout(READY_TIMEOUT, client.ready()), served_certificate(&peer.api));
-    let out_of_reach = |why: String| {
-        let advice = "open its port in the firewall, or set `api_url` to the address that clients use";
-        peer.alive
-            .then(|| Finding::warning("peers", format!("its API can't be reached from here: {why}"), advice))
-    };
     let readiness = match ready {
         Ok(Ok(())) => Readiness::Ready,
         Ok(Err(Error::Problem(_))) => Readiness::Unready,
         _ => Readiness::Silent,
     };
-    let is_about_leader =
-        |problem: &rscaler_types::Problem| problem.errors.iter().all(|error| error.pointer == "/leader");
     let problem = match ready {
         Ok(Ok(())) => None,
-        // That is said once for all peers.
+        // The lack of a leader is reported once for all peers.
         Ok(Err(Error::Problem(problem))) if !has_leader && is_about_leader(&problem) => None,
         Ok(Err(Error::Problem(problem))) => {
             Some(Finding::failed("peers", problem.detail, "read its log: `journalctl -u rscaler`"))
@@ -221,8 +217,8 @@ async fn check_api(at: &Where, peer: &Peer, has_leader: bool) -> (Vec<Finding>, 
             error.to_string(),
             "give --ca the authority's certificate: `ca.crt` in a peer's data directory, unless you have set `api_cert`",
         )),
-        Ok(Err(error)) => out_of_reach(error.to_string()),
-        Err(_) => out_of_reach(format!("{} does not answer in time", peer.api)),
+        Ok(Err(error)) => out_of_reach(peer, &error.to_string()),
+        Err(_) => out_of_reach(peer, &format!("{} does not answer in time", peer.api)),
     };
     let certificate = match served {
         Some(certificate) => check_certificate(&certificate),
@@ -230,6 +226,19 @@ async fn check_api(at: &Where, peer: &Peer, has_leader: bool) -> (Vec<Finding>, 
         None => Finding::skipped("certificates", "not checked: its API does not answer"),
     };
     (problem.into_iter().chain([certificate]).collect(), readiness)
+}
+
+fn is_about_leader(problem: &rscaler_types::Problem) -> bool {
+    problem.errors.iter().all(|error| error.pointer == "/leader")
+}
+
+/// Warns that the peer's API can't be reached, unless the peer is not alive anyway.
+fn out_of_reach(peer: &Peer, why: &str) -> Option<Finding> {
+    if !peer.alive {
+        return None;
+    }
+    let advice = "open its port in the firewall, or set `api_url` to the address that clients use";
+    Some(Finding::warning("peers", format!("its API can't be reached from here: {why}"), advice))
 }
 
 fn check_certificate(certificate: &Certificate) -> Finding {
@@ -257,14 +266,10 @@ async fn served_certificate(api: &str) -> Option<Certificate> {
 
 fn check_clock(peer: &Peer, answer: Option<&Answer>) -> Finding {
     const CHECK: &str = "clocks";
-    let differs = |by: SignedDuration, from: &str| {
-        let side = if by.is_negative() { "behind" } else { "ahead of" };
-        format!("its clock is {} {side} {from}", age(by.as_secs().abs()))
-    };
     if let Some(ahead) = peer.clock_ahead_ms {
         return Finding::failed(
             CHECK,
-            differs(SignedDuration::from_millis(ahead), "the control plane's"),
+            describe_clock_offset(SignedDuration::from_millis(ahead), "the control plane's"),
             SET_CLOCK,
         );
     }
@@ -276,9 +281,14 @@ fn check_clock(peer: &Peer, answer: Option<&Answer>) -> Finding {
     let ahead = time.duration_since(time.clamp(*sent, *received.max(sent)));
     if ahead.abs() > CLOCK_TOLERANCE {
         let advice = "synchronise the clocks of both machines: `sudo timedatectl set-ntp true`";
-        return Finding::warning(CHECK, differs(ahead, "this machine's"), advice);
+        return Finding::warning(CHECK, describe_clock_offset(ahead, "this machine's"), advice);
     }
     Finding::ok(CHECK, "agrees with the control plane's and with this machine's")
+}
+
+fn describe_clock_offset(ahead: SignedDuration, other_clock: &str) -> String {
+    let side = if ahead.is_negative() { "behind" } else { "ahead of" };
+    format!("its clock is {} {side} {other_clock}", age(ahead.as_secs().abs()))
 }
 
 /// `builds` has the names of the live peers by version. If it is not `complete`, some versions lack their commit.

@@ -203,13 +203,7 @@ impl Installation {
     /// Writes a file that every user can read. One that exists keeps its owner and its mode.
     fn write(&self, file: &str, text: &str) -> anyhow::Result<()> {
         let path = self.path(file);
-        let write = || {
-            let is_new = !path.exists();
-            path.parent().map_or(Ok(()), rscaler_sandbox::python::create_readable)?;
-            fs::write(&path, text)?;
-            if is_new { fs::set_permissions(&path, Permissions::from_mode(0o644)) } else { Ok(()) }
-        };
-        write().with_context(|| format!("cannot write {}", path.display()))
+        write_readable(&path, text).with_context(|| format!("cannot write {}", path.display()))
     }
 
     /// Runs the peer with the settings in `text`. `first_start` is empty if it has data.
@@ -320,6 +314,19 @@ impl Installation {
     }
 }
 
+/// Writes a file, and makes it readable by all if it is new. An existing file keeps its permissions.
+fn write_readable(path: &Path, text: &str) -> io::Result<()> {
+    let is_new = !path.exists();
+    if let Some(parent) = path.parent() {
+        rscaler_sandbox::python::create_readable(parent)?;
+    }
+    fs::write(path, text)?;
+    if is_new {
+        fs::set_permissions(path, Permissions::from_mode(0o644))?;
+    }
+    Ok(())
+}
+
 fn parse(text: &str) -> Result<Config, Failure> {
     let mut layers = Layers::default();
     layers.add_yaml(text, SETTINGS_FILE);
@@ -329,11 +336,10 @@ fn parse(text: &str) -> Result<Config, Failure> {
 
 /// Fails while the start goes on. Then returns its result.
 async fn has_started() -> Result<Done, Failure> {
-    let property = async |name| service::property(name).await.map_err(Failure::Failed);
-    if !property("Job").await?.is_empty() {
-        return Err(Failure::Failed(property("StatusText").await?));
+    if !service_property("Job").await?.is_empty() {
+        return Err(Failure::Failed(service_property("StatusText").await?));
     }
-    Ok(match property("ActiveState").await?.as_str() {
+    Ok(match service_property("ActiveState").await?.as_str() {
         "active" => Ok(()),
         _ => {
             let log = service::last_log_lines().await.replace('\n', "\n  ");
@@ -342,6 +348,10 @@ async fn has_started() -> Result<Done, Failure> {
             )))
         }
     })
+}
+
+async fn service_property(name: &str) -> Result<String, Failure> {
+    service::property(name).await.map_err(Failure::Failed)
 }
 
 /// Repeats `look` until it succeeds, and says from time to time why it does not.
@@ -402,9 +412,10 @@ async fn furnish(client: &Client) -> Result<Furnished, Failure> {
     }
     // This comes before the plan, so that the key opens its first backup. Existing data may have a key, or peers that know none.
     let recovery_key = recovery_key::create(client, false).await;
-    let warn =
-        |failure: &Failure| eprintln!("no recovery key was made: {}", failure.message().unwrap_or_default());
-    let recovery_key = recovery_key.inspect_err(warn).ok();
+    if let Err(failure) = &recovery_key {
+        eprintln!("no recovery key was made: {}", failure.message().unwrap_or_default());
+    }
+    let recovery_key = recovery_key.ok();
     if client.list::<Value>(Kind::BackupPlan, None, 1).await?.is_empty() {
         client.create(Kind::BackupPlan, &json!({"name": "daily", "cron": "0 3 * * *"})).await?;
     }

@@ -23,8 +23,10 @@ pub(crate) async fn run(program: &str, arguments: &[&str]) -> Result<String, Str
 pub(super) async fn output(command: &mut Command) -> Result<String, String> {
     let ended = timeout(TIMEOUT, command.stdin(Stdio::null()).kill_on_drop(true).output()).await;
     let output = ended.map_err(|_| "it takes too long".to_string())?.map_err(|error| error.to_string())?;
-    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).trim().to_string();
-    if output.status.success() { Ok(text(&output.stdout)) } else { Err(text(&output.stderr)) }
+    let is_success = output.status.success();
+    let printed = if is_success { &output.stdout } else { &output.stderr };
+    let text = String::from_utf8_lossy(printed).trim().to_string();
+    if is_success { Ok(text) } else { Err(text) }
 }
 
 /// Runs a command of `systemctl` on the unit.

@@ -83,13 +83,15 @@ fn listening_on(ip: IpAddr) -> Settings {
 
 /// The address from which this machine reaches `target`. No packet is sent.
 pub(super) fn address_towards(target: impl ToSocketAddrs) -> std::io::Result<IpAddr> {
-    let from = |target: SocketAddr| {
-        let socket = UdpSocket::bind(if target.is_ipv4() { "0.0.0.0:0" } else { "[::]:0" })?;
-        socket.connect(target)?;
-        socket.local_addr().map(|address| address.ip())
-    };
-    let tried = target.to_socket_addrs()?.map(from).reduce(Result::or);
+    let tried = target.to_socket_addrs()?.map(source_address).reduce(Result::or);
     tried.unwrap_or_else(|| Err(std::io::Error::other("it has no address")))
+}
+
+/// Asks the kernel from which address it would send to `target`. No packet is sent.
+fn source_address(target: SocketAddr) -> std::io::Result<IpAddr> {
+    let socket = UdpSocket::bind(if target.is_ipv4() { "0.0.0.0:0" } else { "[::]:0" })?;
+    socket.connect(target)?;
+    Ok(socket.local_addr()?.ip())
 }
 
 /// The address of this machine on its default route.
@@ -104,14 +106,15 @@ pub(super) fn default_address() -> Result<IpAddr, Failure> {
 
 /// The gateway of the default route with the lowest metric, in the text of `/proc/net/route`.
 fn default_gateway(routes: &str) -> Option<Ipv4Addr> {
-    let parse = |line: &str| match line.split_whitespace().collect::<Vec<_>>()[..] {
-        [_, "00000000", gateway, _, _, _, metric, "00000000", ..] => {
-            let gateway = u32::from_str_radix(gateway, 16).ok().filter(|gateway| *gateway != 0)?;
-            Some((metric.parse::<u32>().ok()?, Ipv4Addr::from(gateway.to_ne_bytes())))
-        }
-        _ => None,
-    };
-    routes.lines().filter_map(parse).min().map(|(_, gateway)| gateway)
+    routes.lines().filter_map(default_route).min().map(|(_, gateway)| gateway)
+}
+
+/// The metric and the gateway in a line of `/proc/net/route`, if it is a default route with a gateway.
+fn default_route(line: &str) -> Option<(u32, Ipv4Addr)> {
+    let columns: Vec<_> = line.split_whitespace().collect();
+    let [_, "00000000", gateway, _, _, _, metric, "00000000", ..] = columns[..] else { return None };
+    let gateway = u32::from_str_radix(gateway, 16).ok().filter(|gateway| *gateway != 0)?;
+    Some((metric.parse().ok()?, Ipv4Addr::from(gateway.to_ne_bytes())))
 }
 
 #[cfg(test)]

@@ -31,10 +31,11 @@ pub(super) struct Names {
 }
 
 pub(super) fn read(cert: &Path, key: &Path) -> anyhow::Result<Certificate> {
-    let read = |path: &Path| {
-        std::fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))
-    };
-    Ok(Certificate { certificate_pem: read(cert)?, key_pem: read(key)? })
+    Ok(Certificate { certificate_pem: read_pem(cert)?, key_pem: read_pem(key)? })
+}
+
+fn read_pem(path: &Path) -> anyhow::Result<String> {
+    std::fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))
 }
 
 /// The certificate to show while the peer starts. Writes nothing, because the directory is not locked yet.
@@ -107,12 +108,11 @@ fn shown(
     names: &Names,
     stored: Option<&(Certificate, Issuer)>,
 ) -> anyhow::Result<Certificate> {
-    let issue = |key_pem| authority.issue(&names.all, key_pem);
     Ok(match stored {
-        None => issue(None)?,
-        Some((own, Issuer::Authority)) => issue(Some(&own.key_pem))?,
+        None => authority.issue(&names.all, None)?,
+        Some((own, Issuer::Authority)) => authority.issue(&names.all, Some(&own.key_pem))?,
         Some((own, Issuer::Itself)) => {
-            let issued = issue(Some(&own.key_pem))?;
+            let issued = authority.issue(&names.all, Some(&own.key_pem))?;
             let certificate_pem = format!("{}\n{}", own.certificate_pem, issued.certificate_pem);
             Certificate { certificate_pem, ..issued }
         }
