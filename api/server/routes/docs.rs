@@ -90,7 +90,7 @@ fn header_text(headers: &HeaderMap, name: header::HeaderName) -> &str {
     headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or("")
 }
 
-/// It is not compressed, because its links depend on the request.
+/// Returns the start page of the UI. It is not compressed, because its links depend on the request.
 fn start_page(headers: &HeaderMap) -> Option<rscaler_ui::Asset> {
     let mut page = rscaler_ui::asset(START_PAGE, "")?;
     page.content = rebased(str::from_utf8(&page.content).ok()?, headers).into_bytes().into();

@@ -72,7 +72,7 @@ impl Endpoint {
         Endpoint::with_boxed_handler(method, path, access, summary, handler)
     }
 
-    /// Not generic, so that it is compiled once and not for each endpoint.
+    /// This constructor is not generic, so that it is compiled once and not for each endpoint.
     fn with_boxed_handler(
         method: Method,
         path: &str,
@@ -216,12 +216,12 @@ impl Endpoint {
             .query("cursor", "The `next` of the previous page.")
     }
 
-    /// For clients that try again only after a status from 500 on.
+    /// Makes the endpoint answer "too many requests" with 503 instead of 429, for clients that retry only after a 5xx status.
     pub(crate) fn without_429(self) -> Endpoint {
         Endpoint { avoids_429: true, ..self }
     }
 
-    /// For the queries of Prometheus's API.
+    /// Marks the endpoint as a query of Prometheus's API: it only reads, even with POST, and has Prometheus's error format.
     pub(crate) fn of_prometheus(mut self) -> Endpoint {
         self.operation.parameters.iter_mut().for_each(|all| {
             all.retain(
@@ -243,7 +243,7 @@ impl Endpoint {
     }
 
     fn reference<T: ToSchema>(&mut self) -> RefOr<Schema> {
-        // They are built only for the description: the router would keep tens of megabytes of them.
+        // The schemas are built only when the OpenAPI description is generated. Otherwise the router would keep tens of megabytes of them.
         self.components.push(|| {
             let mut all = vec![(T::name().into_owned(), <T as PartialSchema>::schema())];
             T::schemas(&mut all);

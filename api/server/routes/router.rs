@@ -71,7 +71,7 @@ impl Router {
         let methods = [Method::GET, Method::POST, Method::PUT, Method::PATCH, Method::DELETE];
         let mut all = methods.map(|method| (method, matchit::Router::new()));
         for mut endpoint in endpoints {
-            // The descriptions take 3 MB, and are made again if a client asks for them.
+            // Drop the OpenAPI descriptions, which take 3 MB in total. They are built again if a client asks for them.
             endpoint.operation = Default::default();
             let paths = all.iter_mut().find(|(method, _)| *method == endpoint.method);
             let (_, paths) = paths.expect("endpoints have no other methods");

@@ -5,7 +5,7 @@ use std::path::Path;
 
 /// How much of a file is looked at.
 const START_BYTES: u64 = 16 << 10;
-/// What is below these directories is a part of something else.
+/// Files below these directories are parts of something larger, such as an Ansible role or a Puppet module.
 const PARTS: [&str; 7] =
     ["roles", "ansible_collections", "molecule", "modules", "site-modules", "site", "spec"];
 
@@ -35,7 +35,7 @@ pub(crate) fn tool_of(path: &Path, content: &mut dyn Read) -> io::Result<Option<
         "  import_playbook:",
         "- ansible.builtin.import_playbook:",
     ];
-    // An inventory has `hosts`, too, but is no list.
+    // An inventory also has `hosts`, but unlike a playbook it is not a YAML list.
     Ok((has_line_starting_with(&start, &["- "]) && has_line_starting_with(&start, &plays))
         .then_some("ansible"))
 }

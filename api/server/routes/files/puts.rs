@@ -82,7 +82,7 @@ impl Session {
             if self.is_over {
                 return None;
             }
-            // A larger group than a token may send at once would wait forever.
+            // Limit a batch to the burst size of the rate limit. A larger batch would wait forever.
             let together_max = FilePut::PUTS_MAX.min(self.ctx.limits().requests_burst as usize).max(1);
             let mut puts = Vec::new();
             let broken = loop {

@@ -64,7 +64,7 @@ async fn test_saved(request: Request) -> Answer {
     request.query()?.finish()?;
     let (name, node) = saved_node(&request)?;
     let mut tested = test(&request, &name, &node).await?;
-    // A connection that may still work is only given up for one that is known to work.
+    // Reconnect only if the test reached a shell, so that a connection that may still work is not replaced by a broken one.
     if tested.connection.steps.iter().any(|step| step.step == ConnectionStage::Shell && step.ok) {
         tested.connection.not_reconnected = reconnect(&request, &name).await;
     }
@@ -121,7 +121,8 @@ async fn test(request: &Request, name: &Name, node: &Node) -> Result<HostTest, P
     Ok(tested)
 }
 
-/// A peer of an older release can't test JVMs, and the result of the steps over SSH must not be lost for that.
+/// Tests the JVMs that the host lists. An error does not fail the request, because a peer of an older release can't test JVMs, and the
+/// result of the SSH steps must still be returned.
 async fn test_listed_jvms(request: &Request, name: &Name, node: &Node) -> Vec<JvmTest> {
     let profiles = request.ctx.handle().read(|state| {
         node.jvms.iter().filter_map(|jvm| Some((jvm.clone(), state.jvm_profile(jvm)?.clone()))).collect()
@@ -140,7 +141,7 @@ pub(crate) async fn test_jvms(
 ) -> Result<Vec<JvmTest>, Problem> {
     let needs = profiles.iter().flat_map(|(_, profile)| profile.transport.needs());
     let needs: Needs = needs.map(|need| (*need).to_string()).collect();
-    // If no peer has Java, any peer can say so.
+    // If no peer has Java, ask any peer; it then reports that Java is missing.
     let worker = request
         .ctx
         .handle()

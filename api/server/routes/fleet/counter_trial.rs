@@ -156,7 +156,7 @@ fn reads_jvms(counter: &rscaler_model::Counter) -> bool {
     matches!(counter.source, CounterSource::Jmx(_) | CounterSource::Jvm(_))
 }
 
-/// For the audit trail.
+/// Describes the trial reading for the audit trail.
 fn in_words(counter: &rscaler_model::Counter, cluster: &Name, node: Option<&Name>) -> String {
     let place = node.map_or_else(|| format!("for cluster `{cluster}`"), |node| format!("on host `{node}`"));
     let what = match &counter.source {

@@ -1,4 +1,5 @@
-//! How a cluster compares with the inventory or the tag that it follows, and a person's word on an inventory that has shrunk.
+//! Compares a cluster with the inventory or tag that it follows, and lets a person confirm the removal of hosts after an inventory has
+//! shrunk.
 
 use std::collections::BTreeSet;
 

@@ -16,7 +16,7 @@ use rscaler_types::{CheckFailure, List, NodeState, PluginAlert};
 
 /// Successful readings are reported at least this often.
 const REPORTED_WITHIN: Duration = Duration::from_secs(90);
-/// So many series of a counter tell when its readings have ended.
+/// How many series of a counter are examined to find out when its readings ended.
 const SERIES_LOOKED_AT: usize = 16;
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
@@ -83,7 +83,7 @@ pub(crate) fn host_status(state: &State, name: Name) -> Option<NodeState> {
         _ => "failing",
     };
     let answered = checks.iter().filter(|status| has_answered(status)).map(|status| status.last);
-    // A query has results also while the node is silent.
+    // Ignore counters that are read for the whole cluster, because they have results even while the host does not answer.
     let heard = state.counters_of(&node.cluster).filter(|(_, counter)| !counter.is_read_on_clusters());
     let samples = heard.filter_map(|(counter, _)| newest_sample(state, counter, &name));
     let mut last_contact = answered.chain(samples).max();

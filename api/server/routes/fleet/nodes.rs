@@ -208,7 +208,8 @@ fn newest_of_targets(state: &State, counter: &Name, node: &Name, is_sent: bool) 
         .max()
 }
 
-/// A scraper writes `up` and `scrape_*` also about a target that does not answer.
+/// Returns the time of the newest sample, if it shows that the target answered. A scraper also writes `up` and `scrape_*` for a target that
+/// does not answer, so of these only `up` with the value 1 counts.
 fn last_sign_of_life(state: &State, id: SeriesId) -> Option<Timestamp> {
     let (at, value) = state.series().latest(id)?;
     let metric = state.series().key(id)?.parts().metric();

@@ -167,7 +167,7 @@ fn check_ssh_profile_exists(state: &State, name: &Name) -> Result<(), Problem> {
 
 async fn changed(request: &Request, cluster: Name, command: Command) -> Answer {
     request.submit(0, command).await?;
-    // This peer may not have applied the change yet. If it can't catch up, the change is made all the same.
+    // Wait until this peer has applied the change. An error is ignored, because the change is already committed.
     let _ = request.ctx.handle().linearize().await;
     let _ = tokio::time::timeout(PLANNING_WAIT, planned(request.ctx.handle(), &cluster)).await;
     let found = request.ctx.handle().read(|state| report(state, &cluster));
@@ -215,7 +215,7 @@ fn report(state: &State, cluster: &Name) -> Option<ClusterScaling> {
     let observed = rscaler_observe::troubles::scaling::observe(state, cluster);
     let mut shown = size_and_rules(state, &observed)?;
     shown.warnings = scaling_notes::warnings(state, &observed);
-    // A reason that is a trouble is among the warnings.
+    // Skip reasons that need a person, because the warnings already include them.
     for reason in observed.service.reasons.iter().filter(|reason| !reason.kind.needs_person()) {
         shown.explanation += &format!(" {reason}");
     }
@@ -296,7 +296,8 @@ fn size_and_rules(state: &State, observed: &Cluster) -> Option<ClusterScaling> {
     let (verdict, inputs) = state.scaling_verdict(cluster)?;
     let clock = state.clock();
     let retry = clock.wall + row.not_before.since(clock.elapsed);
-    // A machine that has failed on its way may never have existed, and was no node of the cluster for people.
+    // Machines that failed before they ever served are not counted as leaving. They may never have existed, and users never saw them as
+    // hosts of the cluster.
     let leaving = size
         .leaving
         .saturating_sub(u32::try_from(scaling_notes::given_up(state, cluster).len()).unwrap_or(u32::MAX));

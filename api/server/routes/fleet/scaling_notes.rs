@@ -1,4 +1,4 @@
-//! Sentences about what the numbers of a cluster hide.
+//! Warnings and remarks about a cluster's scaling that its host counts do not show.
 
 use rscaler_model::{
     Arguments, Cause, MachineStage, MachineStep, Name, Run, RunState, RunStep, ScalingPolicy, ScalingRule,
@@ -38,7 +38,7 @@ pub(super) fn given_up(state: &State, cluster: &Name) -> Vec<Name> {
         .collect()
 }
 
-/// What may surprise a person, although it is as it should be.
+/// Returns remarks about behavior that is correct but may surprise a user.
 pub(super) fn remarks(state: &State, cluster: &Name) -> Vec<String> {
     let (Some((_, policy)), Some(row)) = (state.policy_of(cluster), state.scaling(cluster)) else {
         return Vec::new();

@@ -27,9 +27,9 @@ use rscaler_types::{Forecast, Problem, ScalingTest, Span, TestScaling, TestedSiz
 const SINCE_MAX: Duration = Duration::from_secs(366 * DAY.as_secs());
 /// How long the expressions of a policy may take altogether.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(50);
-/// The time between two looks.
+/// The time between two simulated evaluations of the policy.
 const STEP_MS: i64 = 10_000;
-/// So much is read at once.
+/// The length of the time range that is read at once: one day.
 const PART_MS: i64 = 8640 * STEP_MS;
 /// The most values of all rules: a year of three rules.
 const VALUES_MAX: usize = 10_000_000;
@@ -45,7 +45,7 @@ struct History {
     policy: ScalingPolicy,
     /// The number of its nodes now.
     present: u32,
-    /// These, and those that it had in the time of the test, as their series name them.
+    /// The present hosts and those that the cluster had during the replayed time, as their series name them.
     nodes: Vec<String>,
     decisions: Vec<ScalingDecision>,
     /// Before this time there are only rollups.
@@ -143,7 +143,7 @@ fn empty_track(state: &State, policy: &ScalingPolicy, rule: &ScalingRule) -> Tra
     Track { values: Vec::new(), interval, has_totals: is_average && !is_share(expression) }
 }
 
-/// Reads one part of the time.
+/// Reads the samples of one part of the replayed time range.
 struct Reader<'a> {
     request: &'a Request,
     turn: &'a Arc<FairPermit>,
@@ -390,7 +390,7 @@ fn calendars(policy: &ScalingPolicy) -> impl Iterator<Item = (usize, Calendar)> 
     })
 }
 
-/// The positions of the schedules that have had their time last, within the year before `at`.
+/// Returns the positions of the schedule rules that were due most recently, within the year before `at`.
 pub(super) fn last_schedules(policy: &ScalingPolicy, at: Timestamp) -> Vec<usize> {
     let last = calendars(policy)
         .filter_map(|(rule, calendar)| Some((calendar.latest(at - SINCE_MAX, at, 1).pop()?, rule)));

@@ -44,13 +44,13 @@ async fn uncordon(request: Request) -> Answer {
 
 async fn changed(request: &Request, node: Name, command: Command) -> Answer {
     request.submit(0, command).await?;
-    // This peer may not have applied the change yet. If it can't catch up, the change is made all the same.
+    // Wait until this peer has applied the change. An error is ignored, because the change is already committed.
     let _ = request.ctx.handle().linearize().await;
     let found = request.ctx.handle().read(|state| node_states::host_status(state, node.clone()));
     reply::ok(&found.ok_or_else(|| missing(Kind::Node, &node))?)
 }
 
-/// The field `for` of a request.
+/// Validates the duration in the field `for` of a request.
 pub(super) fn checked_length(Span(length): Span) -> Result<std::time::Duration, Problem> {
     if length.is_zero() || length > DAY * 366 {
         Err(Problem::field("/for", "it must be longer than zero, and at most 366d"))

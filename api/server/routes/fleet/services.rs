@@ -62,7 +62,7 @@ async fn list(request: Request) -> Answer {
     reply::page(items, limit, key)
 }
 
-/// A space sorts before each character of a name.
+/// Returns the sort key of a service. Its parts are separated by spaces, which sort before every character of a name.
 fn key(service: &ServiceStatus) -> String {
     let server = service.server.as_deref().unwrap_or_default();
     let counter = service.counter.as_ref().map_or("", Name::as_str);
@@ -205,7 +205,7 @@ impl Reading<'_> {
         let newest = newest_sample(state, self.counter, name).map_or(check.last, |at| at.max(check.last));
         let has_failed_since =
             state.checks_of(name).any(|(_, other)| other.failure.is_some() && other.last > newest);
-        // Another counter may have learnt it first.
+        // Another counter may have been the first to find that the host is unreachable.
         if has_failed_since && !is_by_jvm && state.has_unreachable_check(name) {
             return Some("its host does not answer".to_string());
         }

@@ -47,18 +47,19 @@ async fn change(mut request: Request) -> Answer {
     let present: &User = user.spec.get().ok_or_else(login_ended)?;
     if !verify_password(ctx, &name, password, Some(&present.password)).await? {
         ctx.login_failures().count(request.address, Some(&name));
-        // 401 would tell the client that its login has ended.
+        // Report a field error and not 401, because 401 would tell the client that its login has ended.
         return Err(Problem::field("/password", "this is not your present password"));
     }
     let changed =
         User { rights: present.rights.clone(), password: seal_password(ctx, &name, new_password).await? };
-    // Logins end because they have the mark of the old password. This one gets the new mark in the same step.
+    // A password change ends all logins that carry the mark of the old password. The caller's login gets the new mark in the same command,
+    // so it stays valid.
     let mark = password_mark(&changed);
     let mut login = Object::clone(&login);
     login.meta.labels.insert(PASSWORD_LABEL.to_string(), mark.clone());
     let user = Object { meta: user.meta.clone(), spec: Spec::User(Box::new(changed)) };
     let changes = vec![replace(&name, user), replace(&caller.token, login)];
-    // Not with the caller's `Idempotency-Key`: that would store a fast hash of the body, with both passwords.
+    // Submit without the caller's `Idempotency-Key`. With it, a fast hash of the body would be stored, and the body has both passwords.
     ctx.handle().submit(request.origin()?, Command::Configure(changes)).await?;
     ctx.wait_for(|state| {
         let stored: &User = state.spec(Kind::User, &name)?.get()?;

@@ -87,7 +87,8 @@ fn update_advice(kind: Kind, name: &Name, edits_to_replace: &[String]) -> String
     format!("run {update}, then {}", export_advice(kind, name))
 }
 
-/// With `version`, the file would be refused after the object's next change.
+/// Advises the user to export the object again without `version`. With that field, the file would be refused after the object's next
+/// change.
 fn export_advice(kind: Kind, name: &Name) -> String {
     format!(
         "replace the document in your file with the output of `rscaler get {kind} {name} -o yaml`, without its `version`"

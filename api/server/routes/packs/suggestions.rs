@@ -72,7 +72,7 @@ struct Suggester<'a> {
     cluster: &'a Name,
     /// Whether new counters are for all clusters, also later ones.
     covers_all: bool,
-    /// Whether new triggers can be.
+    /// Whether the caller is an admin, which allows new triggers to cover all clusters.
     is_admin: bool,
 }
 
@@ -302,7 +302,7 @@ pub(in crate::routes) fn suggest(
     cluster: &Name,
     packs: &[Pack],
 ) -> Vec<Suggestion> {
-    // Others' clusters must not begin to be read because somebody adds a host.
+    // New counters cover all clusters only if there is no other cluster. Adding a host must not start readings in other people's clusters.
     let is_alone = state.objects_of(Kind::Cluster).all(|(name, _)| name == cluster);
     Suggester {
         state,

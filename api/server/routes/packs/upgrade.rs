@@ -44,7 +44,7 @@ async fn update_all(handle: &Handle, refused: &mut BTreeSet<(Kind, Name)>) -> bo
     else {
         return false;
     };
-    // Each is an entry of its own, so that a refused one holds up no other.
+    // Submit each update as its own log entry, so that a refused update does not block the others.
     for (kind, name, change) in updates {
         match handle.submit(Actor::Peer(handle.local()), Command::Configure(vec![change])).await {
             Ok(_) => info!(%kind, %name, "updated from its pack"),

@@ -124,7 +124,7 @@ async fn download(request: Request) -> Answer {
     let is_stale = query.flag("stale")?;
     query.finish()?;
     let stream_permit = reserve(&request)?;
-    // A backup is needed most when the control plane is broken, so it does not depend on its event.
+    // Continue even if the event can't be recorded, because a backup is needed most when the control plane is broken.
     if !matches!(tokio::time::timeout(RECORDING_MAX, request.record(Activity::Backup)).await, Ok(Ok(()))) {
         tracing::warn!(caller = %request.caller()?.actor, "a backup is taken, which could not be recorded as an event");
     }

@@ -96,7 +96,8 @@ async fn problems(ctx: &Context) -> Result<(), Vec<(String, String)>> {
     answer
 }
 
-/// A rolling update stops the next peer as soon as this one is ready. The majority must survive that.
+/// Returns why this peer's vote is still pending, if it is. A rolling update stops the next peer as soon as this one is ready, and a
+/// majority must remain after that.
 async fn vote_problem(handle: &Handle) -> Option<String> {
     let local = handle.local();
     let role = handle.read(|state| state.peer(local).map(|peer| peer.role))?;

@@ -85,7 +85,8 @@ fn deletion_notice(minutes: u64, what: &str, setting: &str, value: &str) -> Stri
     format!("in {minutes} min, {what} will be deleted. To keep them, set {setting}={value} before that")
 }
 
-/// All lower limits begin together, so `now` must not be given without thinking of an earlier one.
+/// Refuses a patch that omits a setting whose lower limit is still pending. `now` applies all lower limits together, so it would also
+/// delete data for a limit that the caller has not mentioned.
 fn refuse_unnamed_deletions(state: &State, patch: &Value) -> Result<(), Problem> {
     let unnamed: Vec<&str> =
         coming_deletions(state).into_keys().filter(|name| patch.get(name).is_none()).collect();

@@ -12,7 +12,7 @@ const PARAMETERS_MAX: usize = 256;
 /// Times are kept within this many ms of the Unix epoch, so that sums of them can't overflow.
 const TIME_MAX_MS: f64 = 4e15;
 
-/// Those of the body come first.
+/// The parameters of a request as pairs of name and value. Those of the body come before those of the query string.
 pub(super) struct Form(Vec<(String, String)>);
 
 pub(super) fn invalid(key: &str, why: impl Display) -> Problem {

@@ -83,7 +83,7 @@ fn open_answer(answer: Answer, limit: usize) -> Result<String, Problem> {
                 labels(of, out);
                 *out += r#","values":"#;
                 let points = samples.times.iter().zip(&samples.values);
-                // The outer array finds out, too, if the answer is too large.
+                // The error can be ignored here, because the outer array also detects that the answer is too large.
                 let _ = array(points, usize::MAX, out, |(at, value), out| point(*at, *value, out));
                 out.push('}');
             })?;
@@ -164,7 +164,7 @@ fn point(at_ms: i64, value: f64, out: &mut String) {
     *out += "\"]";
 }
 
-/// In seconds.
+/// Writes a time in seconds.
 fn time(ms: i64, out: &mut String) {
     if ms < 0 {
         out.push('-');

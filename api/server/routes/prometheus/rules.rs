@@ -16,7 +16,7 @@ use crate::routes::endpoint::Answer;
 use crate::routes::reply;
 use crate::routes::triggers::alerts::{of_each_trigger, visible};
 
-/// Rules are in no file, but clients need one.
+/// The file name that is reported for all rules. Rules are not stored in files, but clients require this field.
 const FILE: &str = "rscaler";
 
 pub(super) async fn alerts(request: Request) -> Answer {
@@ -89,7 +89,8 @@ fn matches_all(matchers: &[Matcher], labels: &BTreeMap<String, String>) -> bool 
     matchers.iter().all(|matcher| matcher.matches(labels.get(matcher.name()).map_or("", String::as_str)))
 }
 
-/// An evaluation without news leaves no trace, so its time and duration are not known.
+/// Converts a rule to Prometheus's format. The time and duration of its last evaluation are unknown, because an evaluation that changes
+/// nothing is not recorded.
 fn show(
     request: &Request,
     kind: Kind,
@@ -144,7 +145,7 @@ fn alert(ActiveAlert { phase, alert, .. }: &ActiveAlert) -> Value {
     shown
 }
 
-/// `9.3e+01`
+/// Formats a number with a signed exponent of at least two digits, such as `9.3e+01`.
 fn with_exponent(value: f64) -> String {
     let text = format!("{value:e}");
     match text.split_once('e').and_then(|(digits, exponent)| Some((digits, exponent.parse::<i32>().ok()?))) {

@@ -71,7 +71,7 @@ async fn apply(mut request: Request) -> Answer {
     });
     let mut wanted = read.await.map_err(|error| Problem::internal(&error))??;
     if prune {
-        // Otherwise objects that this peer does not know yet would be missing from the comparison.
+        // Catch up with the leader first. Otherwise the comparison would miss objects that this peer does not know yet.
         request.ctx.handle().linearize().await.map_err(Problem::from)?;
     }
     let removed = RemovedHosts::take_from(&request, &mut wanted)?;

@@ -112,7 +112,8 @@ pub(crate) fn unreleased(state: &State, kind: Kind, name: &Name) -> Option<Strin
     ))
 }
 
-/// A document without the field `services` drops what `rscaler services` has written there.
+/// Warns if the new version of a cluster drops named servers. A document without the field `services` drops those that `rscaler services`
+/// has added.
 fn dropped_servers((before, after): (&Cluster, &Cluster)) -> Option<String> {
     let dropped =
         before.services.iter().filter(|old| !after.services.iter().any(|new| old.is_about_same(new)));
@@ -348,7 +349,7 @@ fn overridden(state: &State, before: &ScalingPolicy, after: &ScalingPolicy) -> O
     None
 }
 
-/// A test of health that sums over all hosts names none of them.
+/// Warns of a health check that aggregates over all hosts, because its result does not identify any host.
 fn hostless_test(spec: &Spec) -> Option<String> {
     let service = spec.get().map(Cluster::service).or_else(|| spec.get().map(ScalingPolicy::service))?;
     let inputs = Query::parse(service.unhealthy?).ok()?.inputs();
@@ -362,7 +363,7 @@ fn hostless_test(spec: &Spec) -> Option<String> {
     })
 }
 
-/// In these places, a condition that never holds would go unnoticed.
+/// Warns of a pattern in a label selector, in places where nobody would notice that the selector never matches.
 fn pattern_in_selector(spec: &Spec) -> Option<String> {
     let selectors: Vec<&LabelSelector> = match spec {
         Spec::MaintenanceWindow(window) => match &window.scope {

@@ -15,7 +15,7 @@ pub(super) struct Sealer<'a> {
     find_file: &'a dyn Fn(&Name) -> Option<File>,
     /// Whether a credential of the present object was kept.
     pub(super) keeps: bool,
-    /// About credentials that are empty, or were copied from a file.
+    /// Warnings about credentials that are empty or were copied from a file.
     pub(super) warnings: Vec<String>,
 }
 

@@ -1,4 +1,5 @@
-//! The hosts that come and go with an inventory or a tag belong to their cluster. They are in nobody's files.
+//! Handles hosts that a cluster adds and removes by following an inventory or a tag. They belong to the cluster, and are not listed in
+//! users' files.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +13,7 @@ fn is_followed(cluster: &Cluster, labels: &BTreeMap<String, String>) -> bool {
         || cluster.follow.is_some() && labels.contains_key(FollowedTag::INSTANCE)
 }
 
-/// Takes back the deletions of hosts that their cluster, as it will be, would only add again.
+/// Removes the deletions of followed hosts from `changes` if their cluster would add them again after the changes.
 pub(super) fn spare(state: &State, changes: &mut Vec<Change>) {
     let mut clusters: BTreeMap<&Name, &Cluster> = state
         .objects_of(Kind::Cluster)

@@ -94,7 +94,7 @@ impl<'a> MetricCheck<'a> {
                 clusters: vec![None],
             });
         };
-        // An edit of another field is no occasion to repeat a warning.
+        // Skip unchanged expressions, so that an edit of another field does not repeat their warnings.
         if let Some(earlier) = before.and_then(|spec| Reader::of(name, spec))
             && earlier.clusters == reader.clusters
         {
@@ -164,7 +164,7 @@ impl<'a> MetricCheck<'a> {
                     continue;
                 };
                 let successor = after.filter(|counter| reader.sees(counter));
-                // Most edits keep all metrics, and to parse each expression takes time.
+                // Skip the check if the source is unchanged. Most edits keep all metrics, and parsing every expression is slow.
                 if successor.is_some_and(|counter| counter.source == before.source) {
                     continue;
                 }

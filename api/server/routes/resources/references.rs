@@ -31,7 +31,7 @@ async fn list(request: Request) -> Answer {
     let name = query.value::<Name>("name")?;
     let limit = query.limit()?;
     let before = cursor::<usize>(&mut query)?.unwrap_or(0);
-    // A mistyped parameter is a better message than a missing one.
+    // Check for unknown parameters first, because an error that names a mistyped parameter helps more than one about a missing parameter.
     query.finish()?;
     let Some(used) = kind.zip(name) else {
         return Err(Problem::malformed(

@@ -1,5 +1,5 @@
-//! An old export has hosts that scaling or an inventory has removed since. Applied again, they would be members without a machine.
-//! A document with `version: 0` is no export: it asks for a new host, as `rscaler create` does.
+//! Skips the documents of hosts that scaling or an inventory has removed since they were exported. Applying them would create hosts without
+//! a machine. A document with `version: 0` is not an export: it asks for a new host, as `rscaler create` does.
 
 use rscaler_access::VIEW;
 use rscaler_access::caller::Caller;

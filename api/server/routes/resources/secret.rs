@@ -47,7 +47,7 @@ pub(super) fn prepare(
     {
         return Ok(Prepared { spec: Spec::Secret(present.clone()), keeps: true, token: None, warnings });
     }
-    // Most likely a variable was not set, and the value could not be got back.
+    // Refuse to replace a secret with an empty value. Most likely a variable was not set, and the old value could not be recovered.
     if value.is_empty() && present.is_some() {
         return Err(Problem::field(
             "/value",

@@ -104,7 +104,7 @@ fn seen(state: &State, caller: &Caller, selector: &NodeSelector) -> Vec<Name> {
 async fn checked(request: &Request, selector: NodeSelector) -> Result<NodeSelector, Problem> {
     let mut errors = ValidationErrors::default();
     selector.check("", &mut errors);
-    // A list that has lost its hosts must not choose the rest of the fleet.
+    // Require a name, a cluster or a label. Otherwise a host list that is empty by mistake would select the rest of the fleet.
     let chooses =
         selector.included().next().is_some() || selector.cluster.is_some() || !selector.labels.0.is_empty();
     errors.require(
@@ -206,7 +206,8 @@ async fn on_nodes(mut request: Request) -> Answer {
         let selector = checked(&request, selector).await?;
         let caller = request.caller()?;
         let nodes = request.referred(|state| select_nodes(state, caller, &selector)).await?;
-        // Otherwise the selector could choose other nodes than those for which the rights are checked.
+        // Use a fixed list of hosts unless the caller may operate all that the selector can match. Otherwise it could later select hosts
+        // for which the rights were not checked.
         let is_open = request.ctx.handle().read(|state| caller.operates_all(state, &selector));
         let target =
             if is_open { Target::Selected(Box::new(selector)) } else { Target::These(nodes.clone()) };
@@ -268,7 +269,7 @@ async fn start(request: &Request, mut body: RunRequest, scope: Scope, target: Ta
             return Err(Problem::field("/with", "this goes with `action`; give a command `env`"));
         }
         What::Named(name) => {
-            // This peer must know that a parameter is secret, even if another one has changed that a moment ago.
+            // Catch up with the leader first, because a parameter may have just been made secret through another peer.
             let _ = request.ctx.handle().linearize().await;
             let parameters = request.ctx.handle().read(|state| {
                 let action = state.spec(Kind::Action, name)?.get()?;

@@ -83,7 +83,7 @@ fn work_of(state: &State, run: &Run, kinds: &mut BTreeMap<PlanId, Option<PlanId>
         steps.push((&step.action, unnamed, &step.target));
     }
     match &run.job {
-        // A job is often fixed by an edit of its steps.
+        // Identify a job by its name and not by its steps, because a failed job is often fixed by editing its steps.
         Some(job) => json!([run.scope, job.name, job.choices.hosts]),
         None => json!([run.scope, steps]),
     }

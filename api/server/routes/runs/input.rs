@@ -33,7 +33,7 @@ async fn answer(mut request: Request) -> Answer {
     let id: TaskId = request.id(0, "task")?;
     request.query()?.finish()?;
     let input: Input = request.json().await?;
-    // The question may have been asked just now.
+    // Catch up with the leader first, because this peer may not have applied the task's question yet.
     request.ctx.handle().linearize().await?;
     let task = request.ctx.handle().read(|state| state.task(id).map(Arc::clone));
     let task = task.ok_or_else(|| Problem::not_found("task", id))?;

@@ -132,7 +132,7 @@ async fn read_start(request: &mut Request) -> Result<StartJob, Problem> {
     let job = act::existing(request, Kind::Job).await?;
     let body: JobRequest = request.json_or_default().await?;
     let choices = body.choices();
-    // This peer must know that a parameter is secret, even if another one has changed that a moment ago.
+    // Catch up with the leader first, because a parameter may have just been made secret through another peer.
     let _ = request.ctx.handle().linearize().await;
     let caller = request.caller()?;
     request
@@ -156,7 +156,7 @@ pub(super) fn prepare(
 ) -> Result<rscaler_model::Arguments, Problem> {
     let parameters = request.ctx.handle().read(|state| {
         let job = state.job(name)?;
-        // Once a value is sealed, nobody can check it against the patterns of the actions.
+        // Check the values against the parameters of the actions now, because that is impossible after they are encrypted.
         let actions = job.steps.iter().filter_map(|step| Some((step, state.action_of_step(step)?)));
         let reached = actions.flat_map(|(step, action)| {
             let parameters = state.parameters_of(action).into_iter();

@@ -207,7 +207,7 @@ impl Reader {
         let last = chunks.last().map_or(from, |(seq, _)| seq + 1);
         self.next = if read_all { last.max(task.output.next) } else { last };
         let has_gap = self.next - from > chunks.len() as u64;
-        // Not for every viewer, and with a route of its own.
+        // Leave out terminal recordings. Not every viewer may see them, and they have their own route.
         chunks.retain(|(_, chunk)| chunk.stream != rscaler_model::Stream::Recording);
         let output = Output {
             task: self.task.0,

@@ -56,7 +56,7 @@ pub(crate) fn with_any_numbers(condition: &str) -> String {
     measures::with_numbers(&measures::in_condition(condition), |_| Some("1".to_string())).unwrap_or_default()
 }
 
-/// A mistyped metric would otherwise show only when a changed host fails its `verify`.
+/// Warns of unknown metrics in `verify` steps. Otherwise a typo would be noticed only when a host that was already changed fails the step.
 pub(super) async fn unknown_metrics(handle: &Handle, steps: &[StepPreview]) -> Vec<String> {
     let conditions = Vec::from_iter((1..).zip(steps).filter_map(|(number, preview)| {
         let ActionKind::Verify(verify) = &preview.action.kind else { return None };

@@ -160,7 +160,7 @@ fn job_of<'a>(state: &'a State, run: &Run) -> Option<&'a Name> {
     state.job_of(run.id).map(|job| &job.name)
 }
 
-/// By the name alone, or as the API shows it.
+/// Whether `wanted` is the actor's name, either alone or in the form that the API shows.
 fn is_called(actor: &Actor, wanted: &str) -> bool {
     let name = match actor {
         Actor::User(name) | Actor::Token(name) => name.as_str(),

@@ -340,7 +340,7 @@ async fn read(
         Some(Span(step)) => Some(i64::try_from(step.as_millis()).unwrap_or(i64::MAX)),
     };
     let place = Arc::new(ctx.queries().acquire(&request.caller()?.actor).await?);
-    // Only after the wait, because a name may go to a node of others meanwhile.
+    // Look up the hosts only after the wait, because a name may meanwhile pass to a host that the caller may not see.
     let since = Timestamp(from.saturating_sub(step.unwrap_or(0)).saturating_sub(AFTER_LEAVING_MS));
     let (nodes, unit) = ctx.handle().read(|state| find(state, since))?;
     let selector = Selector { nodes: Some(nodes), instance, ..selector };

@@ -207,7 +207,7 @@ fn check(state: &State, samples: &[PushedSample<'_>]) -> Result<(), Vec<FieldErr
 struct Places<'s, 'a> {
     state: &'s State,
     counters: HashMap<&'a str, &'s Counter, RandomState>,
-    /// With its cluster.
+    /// The last owner that was checked, and its cluster.
     owner: Option<((Kind, &'a str), Name)>,
 }
 

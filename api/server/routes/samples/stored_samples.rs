@@ -91,7 +91,7 @@ async fn former_nodes(request: Request) -> Answer {
 
 async fn usage(request: Request) -> Answer {
     request.query()?.finish()?;
-    // It looks at all blocks, so it waits for its turn like a query.
+    // Measuring reads all blocks, so it shares the concurrency limit of queries.
     let place = request.ctx.queries().acquire(&request.caller()?.actor).await?;
     let handle = request.ctx.handle().clone();
     let measured = blocking::spawn(move || {

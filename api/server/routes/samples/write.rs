@@ -67,12 +67,12 @@ pub(super) async fn write(
     let is_backlog =
         sender == Sender::Agent && handle.read(|state| versioned::is_backlog(state, oldest, now));
     if is_backlog {
-        // Late samples are cheap only if those of a series come together.
+        // Group the rows by series, because late samples are cheap to store only if those of a series arrive together.
         let mut seen = HashMap::with_capacity_and_hasher(keys.len(), RandomState::default());
         let first: Vec<_> = keys.iter().enumerate().map(|(at, key)| *seen.entry(key).or_insert(at)).collect();
         rows.sort_by_key(|row| (first[row.series], row.at));
     } else if sender != Sender::Json {
-        // Otherwise a later command, or a later sample of a series, could come too late.
+        // Sort by time. Otherwise a later command, or a later sample of a series, could be refused as too late.
         rows.sort_by_key(|row| row.at);
     }
     let mut rows = rows.as_slice();
@@ -126,7 +126,7 @@ struct Writer<'a> {
     latest: i64,
 }
 
-/// One command.
+/// The samples for one command, and what was found while preparing them.
 struct Prepared {
     batch: SampleBatch,
     /// The rows that it has.

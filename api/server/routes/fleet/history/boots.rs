@@ -13,12 +13,12 @@ use crate::request::Request;
 use crate::routes::prometheus::querier_for;
 
 const TIMEOUT: Duration = Duration::from_secs(10);
-/// Each kernel that the host has had is a series.
+/// The maximum number of series that are read for one metric. Each kernel that the host has had is a separate series.
 const SERIES_MAX: usize = 1000;
 /// Only the newest so many reboots, and changes of kernel, are looked for.
 const CHANGES_MAX: usize = 500;
 const RELEASE_CHARS_MAX: usize = 64;
-/// The boot time wavers while the host's clock is adjusted.
+/// The tolerance for changes of the boot time, which drifts while the host's clock is adjusted.
 const WAVERING_SECONDS: f64 = 5.0;
 /// A sample has the time at which its reading was due, so it may be a little older than what it says.
 const READING_MS: i64 = 30_000;
@@ -35,7 +35,8 @@ struct Point {
     value: f64,
 }
 
-/// Those within `times`, and perhaps others. Only samples that the caller may see are read.
+/// Returns the host's reboots and kernel changes within `times`, and perhaps some outside it. Only samples that the caller may see are
+/// read.
 pub(crate) async fn read(
     request: &Request,
     host: &Name,
@@ -48,7 +49,8 @@ pub(crate) async fn read(
     let (querier, _cancel) = querier_for(request, deadline)?;
     let created =
         request.ctx.handle().read(|state| state.object(Kind::Node, host).map(|object| object.meta.created));
-    // A change shows only beside the sample before it, and a reboot only in a sample after it.
+    // Read a margin on both sides, because a change is found by comparing with the sample before it, and a reboot shows only in a later
+    // sample.
     let margin = DAY.as_millis() as i64;
     let times_ms =
         times.start.0.saturating_sub(margin).max(0)..times.end.0.min(request.ctx.now().0).max(0) + margin;

@@ -29,12 +29,12 @@ const AT_ONCE: Duration = Duration::from_secs(1);
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Position {
     pub(super) at: Timestamp,
-    /// Tells apart what has happened in the same millisecond.
+    /// Orders entries that have the same millisecond.
     serial: u64,
 }
 
 impl Position {
-    /// Nothing of that time comes before it.
+    /// Returns the first position at this time: no entry with the same time sorts before it.
     pub(crate) fn first_at(at: Timestamp) -> Position {
         Position { at, serial: 0 }
     }
@@ -59,7 +59,7 @@ enum Source<'a> {
     Event(&'a Event),
     Mute(Mute<'a>),
     Run(ReachedRun<'a>),
-    /// The start of a release of the host's cluster, somewhere else.
+    /// A release of the host's cluster started on other hosts.
     Elsewhere(ReachedRun<'a>, Absence),
     /// What an incident has kept of a run that was deleted.
     DeletedRun(&'a HostRun),
@@ -180,7 +180,7 @@ impl<'a> History<'a> {
             .any(|source| matches!(source, Source::Elsewhere(_, Absence::Never)) && source.run() == Some(run))
     }
 
-    /// Adds those of the runs that the state no longer has.
+    /// Adds the recorded runs that have since been deleted from the state.
     pub(crate) fn add_deleted_runs(&mut self, runs: &'a [HostRun]) {
         let state = self.state;
         self.add(runs.iter().filter(|record| state.run(record.run).is_none()).map(Source::DeletedRun));
@@ -268,7 +268,7 @@ impl<'a> History<'a> {
             }
             Source::DeletedRun(run) => {
                 let mut change = change_of(HostRun::clone(run), Content::Deleted(run.run));
-                // The incident has kept the run before its end.
+                // The incident recorded the run while it was still running, so its final state is unknown.
                 change.state.take_if(|state| *state == RunState::Running);
                 Some(Occurrence { change, run: Some(run.run), task: None })
             }

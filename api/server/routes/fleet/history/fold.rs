@@ -24,15 +24,15 @@ pub(super) enum ChangeKind {
 /// What tells apart changes that have the same title.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Content {
-    /// The title says all.
+    /// The title alone identifies the change.
     Title,
-    /// Of the plans and values of a run.
+    /// A hash of the plans and values of a run.
     Fingerprint([u8; 32]),
-    /// Nobody knows any more what this run did, so it repeats no other.
+    /// The run was deleted and its content is unknown, so it is never folded with another run.
     Deleted(RunId),
 }
 
-/// Where a release of a host's cluster was, if not on that host.
+/// Says whether a release of the host's cluster has not reached the host yet, or has left it out.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Absence {
     NotYet,
@@ -40,7 +40,7 @@ pub(crate) enum Absence {
 }
 
 impl Absence {
-    /// Follows the text of the release.
+    /// Returns the remark that is appended to the text of the release.
     pub(crate) fn remark(self) -> &'static str {
         match self {
             Absence::NotYet => "; not yet on this host",
@@ -49,7 +49,7 @@ impl Absence {
     }
 }
 
-/// All that repeats have in common.
+/// The fields that must be equal for two occurrences to be folded into one entry.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Change {
     pub(super) kind: ChangeKind,

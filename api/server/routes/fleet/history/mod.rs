@@ -60,7 +60,8 @@ async fn list(request: Request) -> Answer {
     reply::ok(&List { items: page.changes, next: page.next.map(|cursor| cursor.to_string()) })
 }
 
-/// Each entry has its own rights besides, because the name may have belonged to somebody else's host.
+/// Whether the caller may see the history of this host name. Each entry is also checked separately, because the name may have belonged to
+/// somebody else's host.
 fn may_see(state: &State, caller: &Caller, host: &Name) -> bool {
     caller.sees_node(state, host)
         || state.former_nodes_named(host).any(|former| caller.has_for_former(state, VIEW, former))

@@ -12,13 +12,13 @@ use rscaler_model::{
 use rscaler_state::State;
 use rscaler_types::Time;
 
-/// The `from` of a mute that is to begin at once may be so much later, because the clock of its client may be fast.
+/// A mute counts as immediate if its `from` is at most this long after the edit, because the client's clock may be fast.
 const CLOCK_MARGIN: Duration = Duration::from_secs(120);
 
 /// A host as it was at the time of an edit, or a cluster.
 pub(super) struct Subject<'a> {
     pub(super) cluster: &'a Name,
-    /// With its labels.
+    /// The name and the labels of the host. It is `None` if the subject is a cluster.
     pub(super) host: Option<(&'a Name, &'a BTreeMap<String, String>)>,
 }
 

@@ -1,4 +1,4 @@
-//! Files and units that a counter names and no host has. They raise no alert, so a slip would look like a quiet service.
+//! Finds files and units that a counter names but no host has. They raise no alert, so a typo would look like a service without problems.
 
 use std::collections::BTreeSet;
 

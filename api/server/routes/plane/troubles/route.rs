@@ -1,4 +1,4 @@
-//! The list, as far as the caller may see it.
+//! Serves the list of troubles, limited to those that the caller may see.
 
 use rscaler_access::caller::Caller;
 use rscaler_access::{Access, VIEW};

@@ -84,7 +84,8 @@ fn in_new_cluster(state: &State, name: &Name, node: &Node) -> Option<String> {
     })
 }
 
-/// Nothing has kept people from deleting what a release needs while it was gone.
+/// Warns if a release of a restored job needs an object that no longer exists. While the job was deleted, nothing prevented the deletion of
+/// such objects.
 fn incomplete_release(state: &State, job: &Name, returning: &BTreeSet<(Kind, &Name)>) -> Option<String> {
     let mut needs = state.shelved_releases(job).flat_map(|(_, release)| release.needs());
     let (kind, name) = needs

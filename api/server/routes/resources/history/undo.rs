@@ -40,7 +40,7 @@ struct Reversed {
 pub(super) async fn undo(mut request: Request) -> Answer {
     request.query()?.finish()?;
     let asked: Undo = request.json().await?;
-    // Otherwise the last change may not be the one that the caller means.
+    // Catch up with the leader first. Otherwise the last change that this peer knows may not be the one that the caller means.
     request.ctx.handle().linearize().await.map_err(Problem::from)?;
     let reversals = match (asked.change.map(EventId), &asked.kind, &asked.name) {
         (Some(change), None, None) if asked.version.is_none() => {
@@ -246,7 +246,8 @@ fn reverse(state: &State, kind: Kind, name: &Name, event: &Arc<Event>) -> Result
     }
 }
 
-/// Equal fields count too, so that changes can be undone one after the other, the newest first.
+/// Whether the present object matches an earlier version. Equal fields also count as a match, so that several changes can be undone in
+/// turn, newest first.
 fn is_same(present: &Object, earlier: &Object) -> bool {
     let now = &present.meta;
     let then = &earlier.meta;

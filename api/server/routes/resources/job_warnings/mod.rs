@@ -108,7 +108,7 @@ impl<'a> Future<'a> {
         })
     }
 
-    /// The step would fail only after a host has changed.
+    /// Warns of an unknown parameter in a `verify` step. Without the warning, the step would fail only after a host has been changed.
     fn unknown_parameter(&self, job: &'a Job, position: usize, action: &Action) -> Option<String> {
         let ActionKind::Verify(verify) = &action.kind else { return None };
         let earlier = job.steps[..position].iter().filter(|step| !step.options.has_secret_result);

@@ -36,7 +36,7 @@ impl Examiner {
     }
 
     pub(super) async fn answer(&self, question: &Question) -> Option<Finding> {
-        // Answers from the cache never wait, and a request may have many questions.
+        // Yield to other tasks, because a request may have many questions and answers from the cache never yield.
         tokio::task::yield_now().await;
         let script = question.script.text();
         if Instant::now() < self.deadline

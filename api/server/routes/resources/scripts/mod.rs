@@ -55,7 +55,8 @@ pub(crate) async fn standing_advice(handle: &Handle) -> Vec<(Kind, Name, Finding
     advice
 }
 
-/// Whether a hazard is named for as long as it lasts. With these, a script silently does something else than under 0.2.0.
+/// Whether a hazard is reported for as long as it exists, even if the object is unchanged. With these hazards, a script silently behaves
+/// differently than in 0.2.0.
 fn is_standing(hazard: Hazard) -> bool {
     matches!(hazard, Hazard::SharedParameter | Hazard::MissingResult)
 }

@@ -179,7 +179,8 @@ async fn plan_promotion(mut request: Request) -> Answer {
     reply::ok(&plan)
 }
 
-/// The cluster in the path. Afterwards this peer knows the newest release, so it can't go back too far.
+/// Returns the cluster in the path after catching up with the leader. This peer then knows the newest release, so a rollback can't go back
+/// too far.
 async fn current_cluster(request: &Request) -> Result<Name, Problem> {
     request.query()?.finish()?;
     request.ctx.handle().linearize().await?;

@@ -77,7 +77,7 @@ async fn terminal(request: Request) -> Answer {
     let visitor = visitor(&request, None).await?;
     let stream_permit = reserve(&request)?;
     let nodes = request.ctx.hooks().nodes.clone();
-    // Connects only afterwards, because browsers don't tell pages why a WebSocket was refused.
+    // Connect to the host only after the upgrade, because browsers don't tell a page why a WebSocket was refused.
     let mut response = stream_permit.upgrade("websocket", move |stream, end| async move {
         web::serve(stream, nodes.connect(visitor), size, end).await;
     });

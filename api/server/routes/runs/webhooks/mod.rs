@@ -72,7 +72,7 @@ async fn deliver(mut request: Request) -> Answer {
     }
     let Some(last) = answer.runs.last().copied() else { return reply::ok(&answer) };
     request.ctx.wait_for(|state| state.run(rscaler_model::RunId(last)).map(drop)).await;
-    // Few senders show the headers of an answer.
+    // Also log the warnings, because few senders show the headers of a response.
     for warning in &warnings {
         tracing::warn!(job = %name, run = last, %warning, "a webhook has started a run with a warning");
     }
@@ -120,7 +120,7 @@ async fn authenticate(request: &Request, name: &Name, body: &[u8]) -> Result<Job
     if let Some(job) = job_with_secret(request, name, body) {
         return Ok(job);
     }
-    // Counted first, so that guesses are slow, and can't cause any number of requests to the leader.
+    // Apply the rate limit before asking the leader, so that guessing is slow and can't flood the leader with requests.
     ctx.limiter().check_wrong_token(request.address)?;
     ctx.handle().linearize().await?;
     job_with_secret(request, name, body).ok_or_else(|| {
@@ -148,7 +148,7 @@ async fn start(
 ) -> Result<Reply, Problem> {
     let Wanted { with, choices, delivery } = wanted;
     let handle = request.ctx.handle();
-    // What would be refused or start nothing is kept out of the log.
+    // Check the start locally first, so that a repeated or refused request adds no entry to the replicated log.
     if let Some(run) = handle.read(|state| state.run_of_delivery(job, &delivery)) {
         return Ok(Reply::Repeated(run));
     }

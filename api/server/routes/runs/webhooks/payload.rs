@@ -107,7 +107,7 @@ impl Payload {
             (_, false) => alert["status"] == "firing",
         };
         let alerts: Vec<&Value> = alerts.filter(is_news).collect();
-        // So `alerts.0` is not one that is resolved.
+        // Keep only the chosen alerts in the body, so that `alerts.0` does not refer to a resolved alert.
         let mut body = self.body.clone();
         body["alerts"] = alerts.iter().copied().cloned().collect();
         let select = |alerts: &[&Value], alert| {
@@ -253,7 +253,7 @@ impl Fields<'_> {
             }
             None | Some(Value::Null) => Ok(None),
             Some(Value::String(text)) => Ok(Some(text.clone())),
-            // The version 1.10 has become 1.1 by now.
+            // Refuse fractions, because parsing the JSON has already changed them: the version 1.10 has become 1.1.
             Some(Value::Number(number)) if number.is_f64() => Err(Problem::field(
                 "",
                 format!("`{path}` is a number with a fraction: send it in quotes, so that it stays as it is"),

@@ -15,7 +15,7 @@ use rscaler_types::Problem;
 /// The labels that tell where a series comes from: `cluster`, `instance`, `job`, `node` and `host`.
 pub(super) type Origin<T> = [T; 5];
 
-/// A request in our words.
+/// A decoded remote-write request.
 #[derive(Debug)]
 pub(super) struct Sent {
     pub(super) metrics: Vec<String>,

@@ -34,7 +34,7 @@ const AHEAD: &str = "samples are more than 5 minutes ahead of the control plane'
 struct Home {
     /// The node and its cluster.
     node: Option<(Name, Name)>,
-    /// Of the node.
+    /// The hostname of the host in `node`.
     hostname: String,
     target: String,
     /// The labels `node` and `cluster` as they were sent, under other names, if they differ from those of the node.
@@ -109,11 +109,11 @@ impl Placed<'_> {
 /// The counters of type `remote-write`, and what the state says about one request.
 pub(super) struct Takers {
     counters: Vec<(Name, Arc<Counter>)>,
-    /// For each counter.
+    /// The forwarding route of each counter, if it has one.
     routes: Vec<Option<Arc<Route>>>,
     /// For each metric, the counters that keep it.
     keepers: Vec<Vec<usize>>,
-    /// For each origin.
+    /// For each origin, where its series are stored, or why they can't be.
     homes: Vec<Result<Home, &'static str>>,
     /// For each counter with `metric_relabel_configs`: what they make of the request, and the homes of that.
     relabelled: Vec<Option<(Relabelled, Vec<Result<Home, &'static str>>)>>,

@@ -105,7 +105,7 @@ async fn receive(mut request: Request) -> Answer {
     let decode = move || wire::decompress(&body).and_then(|plain| decode::decode(&plain));
     let decoded = blocking::spawn(move || (decode(), turn).0);
     let sent = decoded.await.map_err(|error| Problem::internal(&error))??;
-    // Snappy makes a body of equal samples a hundred times smaller than they are here.
+    // Reserve memory for the decoded request, which can be a hundred times larger than the compressed body.
     request.reserve(sent.bytes())?;
     let Tally { total, harmless, unwanted, contested } = store(&request, &sent).await?;
     let caller = request.caller()?;
@@ -180,7 +180,7 @@ async fn store(request: &Request, sent: &Sent) -> Result<Tally, Problem> {
     tally.harmless += written.repeated;
     if let Some(takers) = &takers {
         takers.describe(request, sent, written.commands).await?;
-        // This comes last: after an error the agent repeats its request, and the stores would get it twice.
+        // Forward last. After an error the agent repeats its request, and the external stores would get the samples twice.
         takers.forward(&caller.actor.to_string(), now_ms, &placed).await;
     }
     Ok(tally)

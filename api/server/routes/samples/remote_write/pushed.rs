@@ -18,9 +18,9 @@ use rscaler_access::caller::Caller;
 
 /// The counters of type `push`, and what the state says about one request.
 pub(super) struct Pushed {
-    /// For each metric.
+    /// For each metric of the request, the counter that stores it, if there is one.
     counters: Vec<Option<(Name, Arc<Counter>)>>,
-    /// For each origin, with its cluster.
+    /// For each origin of the request, its host and that host's cluster, or why its series are left out.
     nodes: Vec<Found<Name>>,
     /// The series that are stored, by their indexes, each with its part of `instances`.
     placed: Vec<(usize, Range<usize>)>,
@@ -160,7 +160,7 @@ pub(super) fn write_instance<'a>(
         ("job", job),
         ("instance", if node.is_empty() { "" } else { instance }),
     ]);
-    // It tells several exporters of one job on a host apart.
+    // Add the port as a label, because it distinguishes several exporters of one job on the same host.
     labels.extend(
         host(origin)
             .1

@@ -53,7 +53,7 @@ const KINDS: [&str; 8] =
 /// What a request has beside its series.
 #[derive(Debug, Default)]
 pub(super) struct Rest {
-    /// Those of all series.
+    /// The samples of all series.
     pub(super) samples: Vec<Sample>,
     pub(super) metadata: Vec<MetricMetadata>,
 }
