@@ -18,7 +18,7 @@ impl Caller {
     /// Refuses a run with a step that the caller may not start.
     pub fn may_start(&self, state: &State, start: &StartRun) -> Result<(), Problem> {
         if self.has(OPERATE) {
-            // An admin has vouched for stored actions, but not for those that come with the request.
+            // Check only inline actions. An admin has approved the stored ones by saving them.
             return start.steps.iter().try_for_each(|step| match &step.what {
                 What::Inline(action) => self.may_use(state, OPERATE, action),
                 What::Named(_) => Ok(()),
@@ -45,7 +45,7 @@ impl Caller {
         Ok(())
     }
 
-    /// A new run acts on the nodes that have the old names today.
+    /// Refuses to repeat a run that the caller may not start now. The new run acts on the hosts that have the old names today.
     pub fn may_repeat(&self, state: &State, run: &Run) -> Result<(), Problem> {
         if self.has(OPERATE) {
             return Ok(());
@@ -63,7 +63,8 @@ impl Caller {
             &places::of_run(state, run, PRESENT),
             " for all hosts that the new run would act on",
         )?;
-        // If an admin has set up steps for these nodes, they get the secrets again and again anyway.
+        // Secrets need no check for runs that were started automatically: an admin has set those steps up, and these hosts get the secrets
+        // at each run anyway.
         let is_by_hand = matches!(run.cause, Cause::Person(_) | Cause::ExecuteSchedule { .. });
         let is_granted = state.job_of(run.id).is_some_and(|job| {
             self.is_granted(state, &job.name) || jobs::may_repeat_in_cluster(self, state, &job.name, run)
@@ -98,7 +99,8 @@ impl Caller {
         schedule.job.as_ref().map_or(Ok(()), |call| self.may_pass(state, &call.with))
     }
 
-    /// The same for a job, unless a grant names it: an admin has then vouched for its steps.
+    /// Refuses to run a job whose steps get secrets that the caller has no right to. A grant that names the job allows it, because an admin
+    /// has then approved its steps.
     pub fn may_run_job(&self, state: &State, name: &Name) -> Result<(), Problem> {
         let Some(job) = state.job(name) else { return Ok(()) };
         if self.has(OPERATE) || self.is_granted(state, name) {
@@ -131,7 +133,8 @@ impl Caller {
         self.has_at(OPERATE, &cluster.unwrap_or_default().selected(&selector.labels))
     }
 
-    /// A script can print the secrets that it gets, and a request can send them anywhere.
+    /// Refuses a caller who lacks the right `secrets` for this secret. The right is needed because a script can print the secrets that it
+    /// gets, and a request can send them anywhere.
     pub fn may_give(&self, state: &State, secret: &Name) -> Result<(), Problem> {
         if self.has_for(state, Right::Secrets, &ResourceRef::Object(Kind::Secret, secret.clone())) {
             return Ok(());
@@ -161,8 +164,8 @@ impl Caller {
             .try_for_each(|((kind, name), _)| self.may_log_in_with(state, role, kind, name))
     }
 
-    /// Checks a reference to a secret or a profile. With a profile, a node could lead to any host that accepts it, or to one
-    /// that catches its password.
+    /// Checks that the caller may use a secret or a profile. Otherwise the caller could point a host at any machine that accepts the
+    /// profile, or at one that captures its password.
     pub(super) fn may_log_in_with(
         &self,
         state: &State,

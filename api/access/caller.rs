@@ -27,7 +27,7 @@ pub const PASSWORD_LABEL: &str = "rscaler/password";
 /// The sender of a request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Caller {
-    /// Who it is in events.
+    /// The identity under which events record the caller.
     pub actor: Actor,
     /// Its own grants and those of its groups.
     pub grants: Arc<[Grant]>,

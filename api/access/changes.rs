@@ -25,7 +25,7 @@ pub fn right_to_change(kind: Kind) -> Access {
 fn right(kind: Kind) -> Right {
     match kind {
         Kind::Secret => Right::Secrets,
-        // Those who are woken by a trigger must be able to mute it.
+        // Operators may change maintenance windows, because the people who get an alert must be able to mute it.
         Kind::MaintenanceWindow => OPERATE,
         _ => ADMINISTER,
     }
@@ -59,7 +59,8 @@ fn can_attract(
 }
 
 impl Caller {
-    /// Checks the object as it is now. This comes before a document is compared with it, which would tell whether a password is right.
+    /// Checks that the caller may change the stored object. Call this before comparing a document with the object, because the comparison
+    /// would reveal whether a password is right.
     pub fn may_touch(&self, state: &State, kind: Kind, name: &Name) -> Result<(), Problem> {
         if right_to_change(kind) == Access::ADMIN {
             return self.need(ADMINISTER);
@@ -92,7 +93,8 @@ impl Caller {
                 Kind::Node => {
                     self.may_attract(state, name, before.map(|object| &object.meta), &after.meta)?
                 }
-                // Secrets, profiles and old runs may still name a cluster that was deleted.
+                // Only an admin of the whole control plane may create a cluster, because secrets, profiles and old runs may still name a
+                // deleted cluster of that name.
                 Kind::Cluster if before.is_none() => self.need(ADMINISTER)?,
                 Kind::Cluster => {
                     self.may_follow(before, after)?;
@@ -141,14 +143,15 @@ impl Caller {
     fn may_refer(&self, state: &State, before: Option<&Spec>, spec: &Spec) -> Result<(), Problem> {
         for ((kind, name), pointer) in spec.references() {
             match kind {
-                // Somebody else's entry for a server must not block each edit of its cluster.
+                // Skip the check for a secret in an unchanged `services` entry, so that somebody else's entry does not block every edit of
+                // the cluster.
                 Kind::Secret if pointer.starts_with("/services/") && goes_as_before(&name, before, spec) => {}
                 Kind::Action => self.may_use_stored(state, &name)?,
                 Kind::Job => {
                     self.may_use_steps(state, ADMINISTER, state.job(&name).map_or(&[], |job| &job.steps))?
                 }
                 Kind::Trigger => self.need_to_see(state, &ResourceRef::Object(kind, name))?,
-                // The labels of a node must not open somebody else's cluster to it.
+                // Require the right for the cluster itself, so that a host's labels can't be used to add it to somebody else's cluster.
                 Kind::Cluster if matches!(spec, Spec::Node(_)) => {
                     let place = places::of_cluster(state, name.as_str());
                     self.need_at(ADMINISTER, &[place], &format!(" for cluster `{name}`"))?;
@@ -159,7 +162,7 @@ impl Caller {
         Ok(())
     }
 
-    /// Some counters reach beyond the clusters that they cover.
+    /// Checks counters that reach beyond the clusters that they cover, such as a query with `scope: all`.
     fn may_reach(&self, spec: &Spec) -> Result<(), Problem> {
         let why = match spec.get::<Counter>().map(|counter| &counter.source) {
             Some(CounterSource::Query(query)) if query.scope == QueryScope::All => {
@@ -173,7 +176,7 @@ impl Caller {
         Err(self.lacks(ADMINISTER, &format!(" for the whole control plane, because {why}")))
     }
 
-    /// An inventory is set like a machine profile: by an admin of everything. Others may keep it as it is, or end it.
+    /// Only an admin of the whole control plane may set a cluster's inventory, as with a machine profile. Others may keep or remove it.
     fn may_follow(&self, before: Option<&Arc<Object>>, after: &Object) -> Result<(), Problem> {
         let before = before.and_then(|object| object.spec.get::<Cluster>()?.inventory.as_ref());
         let after = after.spec.get::<Cluster>().and_then(|cluster| cluster.inventory.as_ref());
@@ -251,7 +254,8 @@ impl Caller {
         Ok(())
     }
 
-    /// Steps that choose nodes of all clusters by label or name would bring their secrets to a node that begins to fit.
+    /// Checks a change that makes a host match steps which select hosts of all clusters by label or name. Those steps would send their
+    /// secrets to the host.
     fn may_attract(
         &self,
         state: &State,
@@ -301,7 +305,8 @@ impl Caller {
         Ok(())
     }
 
-    /// A secret result belongs to no cluster, and later steps bring it to their nodes.
+    /// Requires the global right `secrets` if an earlier step has a secret result. Such a result belongs to no cluster, and later steps
+    /// send it to their hosts.
     fn may_get_results(&self, earlier: &[Step]) -> Result<(), Problem> {
         let has_secret = earlier.iter().any(|step| step.options.has_secret_result);
         if !has_secret || self.has(Right::Secrets) {

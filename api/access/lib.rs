@@ -48,7 +48,7 @@ fn not_found(about: &ResourceRef) -> Problem {
 pub enum Access {
     /// Anybody, without a token.
     Public,
-    /// Callers that have this right there.
+    /// Callers that have this right in the place that `On` names.
     Needs(Right, On),
 }
 
@@ -59,7 +59,7 @@ pub enum On {
     Everything,
     /// Somewhere. The handler checks the rest, and leaves out what the caller may not see.
     Anywhere,
-    /// Somewhere, but not only for jobs. For what all clusters share.
+    /// The right must hold in at least one place, and not only for jobs. This is for objects that all clusters share.
     Shared,
     /// Somewhere, and the caller must see the object of this kind that the path names first.
     Seen(Kind),
@@ -119,10 +119,10 @@ impl On {
     }
 }
 
-/// What a request needs, and a stream for as long as it is open.
+/// The caller and the right that a request needs. A stream needs the right for as long as it is open.
 #[derive(Clone)]
 pub struct Permit {
-    /// Who asks.
+    /// The sender of the request.
     pub caller: Caller,
     /// The right that the route needs.
     pub right: Right,
@@ -192,7 +192,7 @@ impl Caller {
         self.has(right) || !places.is_empty() && places.iter().all(|place| self.has_at(right, place))
     }
 
-    /// The same caller without its grants for jobs. Who may only start a job must not approve its steps.
+    /// The same caller without its grants for jobs. A caller who may only start a job must not approve its steps.
     pub fn without_jobs(&self) -> Caller {
         let grants = self.grants.iter().filter(|grant| grant.jobs.is_empty()).cloned().collect();
         Caller { grants, ..self.clone() }
@@ -236,7 +236,7 @@ impl Caller {
                 state.nodes_of(cluster).any(|node| self.sees_node(state, node))
             }
             ResourceRef::Object(Kind::Job, job) => !jobs::granted_clusters(self, state, job).is_empty(),
-            // Its alerts on the caller's nodes would make no sense without it.
+            // A caller who sees one of a trigger's clusters sees the trigger, because its alerts would make no sense without it.
             ResourceRef::Object(Kind::Trigger, name) => {
                 state.trigger(name).is_some_and(|trigger| self.sees_any_cluster_of(state, trigger))
             }
@@ -276,7 +276,7 @@ impl Caller {
     pub fn has_for_alert(&self, state: &State, right: Right, trigger: &Name, alert: &Alert) -> bool {
         let has_for =
             |kind, name: &Name| self.has_for(state, right, &ResourceRef::Object(kind, name.clone()));
-        // The node may have moved since.
+        // Use the alert's host only if it is still in the alert's cluster, because it may have moved since.
         let node = alert
             .node
             .as_ref()

@@ -1,4 +1,5 @@
-//! Where things are, as far as grants are concerned. A right for something must hold in all of its places.
+//! Finds the places (clusters, labels and jobs) of a resource, which grants are matched against. A right to a resource must hold in all of
+//! its places.
 
 use rscaler_model::{
     Action, ClusterSelector, JobCall, Kind, LabelCondition, MaintenanceWindow, Name, Object, Place, Run,
@@ -9,7 +10,7 @@ use rscaler_types::ResourceRef;
 
 /// The label that gives a secret or a profile to a cluster.
 const CLUSTER_LABEL: &str = "cluster";
-/// Stands for the nodes as they are now: it is later than the creation of each.
+/// A time after the creation of every host. Pass it to look at the hosts as they are now.
 pub(crate) const PRESENT: Timestamp = Timestamp(i64::MAX);
 
 /// Whether objects of this kind belong to clusters. Those of other kinds are shared by all.
@@ -30,7 +31,7 @@ pub(crate) fn is_of_clusters(kind: Kind) -> bool {
     }
 }
 
-/// `None` if it does not exist.
+/// Returns the places of a resource, or `None` if it does not exist.
 pub(crate) fn of<'a>(state: &'a State, about: &'a ResourceRef) -> Option<Vec<Place<'a>>> {
     match about {
         ResourceRef::Object(kind, name) => Some(of_object(state, name, state.object(*kind, name)?)),
@@ -59,7 +60,7 @@ fn of_node<'a>(state: &'a State, name: &'a Name, at: Timestamp) -> Option<Place<
     of_object(state, name, object).pop()
 }
 
-/// The object need not be stored yet.
+/// Returns the places of an object, which need not be stored yet.
 pub(crate) fn of_object<'a>(state: &'a State, name: &'a Name, object: &'a Object) -> Vec<Place<'a>> {
     let cluster = |name: &'a Name| of_cluster(state, name.as_str());
     let labels = &object.meta.labels;

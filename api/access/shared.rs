@@ -1,5 +1,5 @@
-//! What all clusters share, such as actions, files and settings. Any grant shows it, except one for jobs: such a token often lives
-//! in another company's CI, so it shows only what its jobs use.
+//! Decides who sees the objects that all clusters share, such as actions, files and settings. Any grant shows them, except a grant for
+//! jobs. Such a token is often kept in another company's CI, so it shows only the objects that its jobs use.
 
 use std::collections::BTreeSet;
 

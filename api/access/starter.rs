@@ -7,12 +7,12 @@ use super::caller;
 use super::places;
 use rscaler_types::ResourceRef;
 
-/// Whether the sender of a request may by now run commands on `node`. The control plane itself may everywhere.
+/// Whether the sender of a request may currently run commands on `node`. The control plane itself may run them on any host.
 pub fn may_operate(state: &State, origin: &Origin, node: &Name) -> bool {
     may_operate_in(state, origin, node, None)
 }
 
-/// The same within a run, for which a grant for its job counts, too.
+/// Like `may_operate`, but within a run, where a grant for the run's job also counts.
 pub fn may_operate_in(state: &State, origin: &Origin, node: &Name, run: Option<RunId>) -> bool {
     if !origin.actor.is_client() {
         return true;
@@ -22,7 +22,7 @@ pub fn may_operate_in(state: &State, origin: &Origin, node: &Name, run: Option<R
     if let Some(run) = run {
         places = places::in_job_of(state, run, places);
     }
-    // A run goes on after its person has logged out.
+    // Check the user's rights and not the login's token, because a run continues after the user has logged out.
     let token = match &origin.actor {
         Actor::User(name) => {
             let user = state.spec(Kind::User, name).and_then(|spec| spec.get::<User>());

@@ -43,14 +43,14 @@ pub(crate) fn accept_basic(headers: &mut HeaderMap) {
 /// What the password of basic authentication can be on a route.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum BasicPassword {
-    /// It is never a token.
+    /// The password is always meant for a proxy, and is never a token.
     OfProxy,
     /// The clients of the route may send their token in this way.
     TokenOrOfProxy,
 }
 
-/// Decides whom basic authentication is meant for. Beside a session cookie, it is a proxy's and is removed, unless the route
-/// takes a token in this way and the password is one.
+/// Decides whether basic authentication is meant for rscaler or for a proxy. If the request also has a session cookie, it is treated as the
+/// proxy's and removed, unless the route accepts a token as the password and the password is one.
 pub(crate) fn resolve_basic(ctx: &Context, headers: &mut HeaderMap, password: BasicPassword) {
     if !has_only_basic(headers) {
         return;
@@ -159,7 +159,7 @@ pub(crate) async fn authenticate(
     address: IpAddr,
 ) -> Result<Caller, Problem> {
     let caller = identify(ctx, method, headers, address).await.inspect_err(|problem| {
-        // A browser whose session has ended is no attempt to get in, even if it sends a proxy's password.
+        // Don't count a browser with an expired session as a failed login, even if it sends a proxy's password.
         let offers_token = headers.contains_key(AUTHORIZATION) && !has_only_basic(headers);
         if problem.status == 403 || problem.status == 401 && offers_token {
             ctx.login_failures().count(address, None);

@@ -246,7 +246,7 @@ impl Context {
         &self.inner.parsing
     }
 
-    /// Whether the log may say now what is wrong with the samples of this sender. That is so once a minute.
+    /// Whether a warning about this sender's samples may be logged now. One is allowed each minute.
     pub(crate) fn may_warn_of_agent(&self, sender: String) -> bool {
         let warnings = &self.inner.warnings_of_agents;
         warnings.check_key(&sender).inspect(|()| warnings.retain_recent()).is_ok()

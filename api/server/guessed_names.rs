@@ -1,4 +1,4 @@
-//! The full name, such as `web01.example.org`, that each node has been taken for. A node has only one.
+//! Remembers the fully qualified name, such as `web01.example.org`, that was matched to each host. A host has only one.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 use rscaler_model::Name;
 
-/// How long a peer goes by its own memory of a name that is not used.
+/// How long a peer remembers a name after its last use.
 const REMEMBERED_FOR: Duration = Duration::from_secs(600);
 
 /// Each name with the time of its last use.

@@ -5,14 +5,14 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
-/// A loss counts for this long, which is less than the `for` of its trigger: a single one sends no message.
+/// A loss is reported for this long. That is less than the `for` of its trigger, so a single loss sends no notification.
 const COUNTS_MIN: Duration = Duration::from_secs(150);
-/// Repeated losses count for twice the time between them, up to this.
+/// Repeated losses are reported for twice the time between them, but at most for this long.
 const COUNTS_MAX: Duration = Duration::from_secs(3600);
-/// A sender that has had a sample stored within this time is known to be heard.
+/// If a sender had a sample stored within this time, its unwanted requests do not count as losses.
 const HEARD_FOR: Duration = Duration::from_secs(600);
 
-/// By sender. Only authenticated clients are here, so their number is bounded.
+/// The losses of each sender. Only authenticated clients are recorded, so their number is bounded.
 #[derive(Default)]
 pub(crate) struct LostSamples(Mutex<BTreeMap<String, Sender>>);
 
@@ -43,7 +43,7 @@ impl LostSamples {
         self.0.lock().entry(sender).or_default().lose(why, false);
     }
 
-    /// For a request of which no counter wants anything. That is usual for a sender of which other requests are stored.
+    /// Records a request of which no counter wants any sample. It counts as a loss only if nothing from this sender was stored recently.
     pub(crate) fn note_unwanted(&self, sender: String, why: &str) {
         let mut all = self.0.lock();
         let own = all.entry(sender).or_default();

@@ -37,7 +37,7 @@ pub(crate) enum Error {
     /// The provider can't be reached, or does not follow the protocol.
     #[error("{0}")]
     Unusable(String),
-    /// It does not vouch for this login.
+    /// The provider did not confirm this login.
     #[error("{0}")]
     Refused(String),
 }
@@ -78,7 +78,7 @@ impl Attempt<'_> {
         sha256(&[state.as_bytes()]) == sha256(&[self.derived("state").as_bytes()])
     }
 
-    /// Exchanges the code for the provider's signed word on who has logged in.
+    /// Exchanges the authorization code for a signed ID token, and returns the person who has logged in.
     pub(crate) async fn person(&self, secret: Option<String>, code: String) -> Result<Person, Error> {
         let (http, description) = self.discover().await?;
         let offers_groups = description
@@ -116,7 +116,7 @@ impl Attempt<'_> {
         };
         let IdentityProvider { user_claim, groups_claim, .. } = self.provider;
         let tells_groups = claims.trusted(groups_claim).is_some() || claims.is_elsewhere(groups_claim);
-        // Many providers keep their tokens short, and tell the rest only if they are asked.
+        // Ask the `userinfo` endpoint for missing claims, because many providers leave them out of the ID token.
         if (!tells_groups || claims.trusted(user_claim).is_none())
             && let Ok(request) = client.user_info(tokens.access_token().clone(), Some(subject))
         {
@@ -125,7 +125,7 @@ impl Attempt<'_> {
             match more.map(serde_json::to_value) {
                 Ok(Ok(Value::Object(more))) => claims.complete(more),
                 Ok(_) => {}
-                // The rights are known, and `sub` names the person.
+                // Continue without `userinfo`: the ID token has the groups, and its `sub` claim can name the person.
                 Err(error) if tells_groups => {
                     tracing::warn!(issuer = %self.provider.issuer, error = %causes(&error), "userinfo failed");
                 }
@@ -142,7 +142,7 @@ impl Attempt<'_> {
         let tls = rscaler_trust::named(self.provider.ca.as_deref().map(str::as_bytes));
         let client = reqwest::Client::builder()
             .tls_backend_preconfigured(tls.map_err(|error| unusable(&error))?)
-            // A redirect would take the client's secret elsewhere.
+            // Don't follow redirects, because they could send the client secret to another server.
             .redirect(reqwest::redirect::Policy::none())
             .timeout(TIMEOUT);
         let http = Http(client.build().map_err(|error| unusable(&error))?);
@@ -170,7 +170,7 @@ struct OtherClaims(Map<String, Value>);
 
 impl AdditionalClaims for OtherClaims {}
 
-/// All claims of a token. They count only once it is verified.
+/// Decodes all claims of a token without verifying it. They must not be trusted until the token is verified.
 fn payload(token: &str) -> Option<Map<String, Value>> {
     serde_json::from_slice(&URL_SAFE_NO_PAD.decode(token.split('.').nth(1)?).ok()?).ok()
 }

@@ -1,4 +1,4 @@
-//! What a reverse proxy says about a request: whose it is, and under which path the proxy offers this API.
+//! Reads the headers of a reverse proxy: the client's address, and the path under which the proxy offers this API.
 
 use std::net::{IpAddr, SocketAddr};
 use std::str::FromStr;
@@ -46,7 +46,7 @@ impl TrustedProxies {
         self.0.iter().any(|network| network.contains(&address.to_canonical()))
     }
 
-    /// The last hop that is no trusted proxy. What the header says before that may be the client's invention.
+    /// Returns the client's address: the last hop that is not a trusted proxy. Earlier hops in the header may be forged by the client.
     pub(crate) fn client_address(&self, connected: SocketAddr, headers: &HeaderMap) -> SocketAddr {
         let lines = headers.get_all(FORWARDED_FOR).into_iter().rev();
         let hops = lines.flat_map(|line| line.as_bytes().rsplit(|byte| *byte == b','));
@@ -74,7 +74,8 @@ pub(crate) fn base_path(headers: &HeaderMap) -> &str {
     checked_base_path(headers).unwrap_or_default()
 }
 
-/// The path is written into pages and cookies, so it may have no character that means something there.
+/// Returns the base path, or an error if it is invalid. The path is written into pages and cookies, so it must not have characters with a
+/// special meaning there.
 pub(crate) fn checked_base_path(headers: &HeaderMap) -> Result<&str, Problem> {
     let Some(value) = headers.get(FORWARDED_PREFIX) else { return Ok("") };
     if headers.get_all(FORWARDED_PREFIX).iter().any(|other| other != value) {

@@ -52,7 +52,7 @@ impl Puts {
             !std::mem::replace(&mut queue.under_way, true)
         };
         if begin {
-            // In a task of its own, because others wait for it, too, and this request may be dropped at any time.
+            // Commit in a separate task, because other requests also wait for the batch and this request may be dropped at any time.
             tokio::spawn(commit(Arc::clone(self), handle.clone()));
         }
         let lost = EngineError::Unknown("this peer is stopping".to_string());

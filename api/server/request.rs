@@ -306,7 +306,7 @@ impl Request {
         self.bytes_of_anybody(bytes_max).await
     }
 
-    /// The same also without a token, for a body whose signature authenticates it.
+    /// Like `bytes`, but without the lower limit for requests that have no token. This is for bodies that a signature authenticates.
     pub(crate) async fn bytes_of_anybody(&mut self, bytes_max: usize) -> Result<Bytes, Problem> {
         if self.declared_bytes().is_some_and(|bytes| bytes > bytes_max as u64) {
             return Err(body_too_large(bytes_max));

@@ -7,11 +7,11 @@ use rscaler_handle::Handle;
 use rscaler_series::{DiskUse, StoreStatus};
 use rscaler_types::SampleUsage;
 
-/// With more series than this, a census is used again. To take one for each scrape would cost a sixth of what storing them costs.
+/// With more series than this, an earlier census is reused. Taking one for each scrape would cost a sixth as much as storing the samples.
 const MANY_SERIES: usize = 50_000;
 const CENSUS_AGE_MAX: Duration = Duration::from_secs(300);
 
-/// The sizes that only a look at each series can tell. They change slowly.
+/// The sizes that can only be measured by visiting every series. They change slowly.
 #[derive(Clone)]
 pub(crate) struct Census {
     taken: Instant,
@@ -20,7 +20,7 @@ pub(crate) struct Census {
 }
 
 impl Census {
-    /// The `last` one if the store, whose status is `now`, has hardly changed since. Otherwise a new one.
+    /// Returns the `last` census if the store, whose status is `now`, has hardly changed since. Otherwise takes a new one.
     pub(crate) fn recent(last: &Mutex<Option<Census>>, handle: &Handle, now: &StoreStatus) -> Census {
         let known = last.lock().clone().filter(|census| census.is_reusable(now));
         known.unwrap_or_else(|| {

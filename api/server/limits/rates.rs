@@ -1,4 +1,4 @@
-//! How often a token or an address may ask.
+//! Rate limits for the requests of each token and each client address.
 
 use std::net::IpAddr;
 use std::num::NonZeroU32;

@@ -41,7 +41,7 @@ pub(crate) struct Person {
 pub(super) struct Claims(pub(super) Map<String, Value>);
 
 impl Claims {
-    /// Adds the claims that are missing. The word that something is verified does not pass to another value.
+    /// Adds the missing claims from `more`. A flag such as `email_verified` is kept only with the value that it came with.
     pub(super) fn complete(&mut self, mut more: Map<String, Value>) {
         for (name, verified) in VERIFIED_BY {
             if self.0.get(name) != more.get(name) {
@@ -52,7 +52,8 @@ impl Claims {
         self.0 = more;
     }
 
-    /// A claim, unless it is an address that is not verified. With that, people could take the name and the role of a colleague.
+    /// Returns a claim, unless it is an unverified email address or phone number. With such a claim, people could take the name and the
+    /// role of a colleague.
     pub(super) fn trusted(&self, name: &str) -> Option<&Value> {
         let is_trusted = VERIFIED_BY.iter().all(|(claim, verified)| *claim != name || self.is_true(verified));
         if is_trusted { find(&self.0, name) } else { None }

@@ -107,7 +107,8 @@ enum Body {
 }
 
 impl StreamPermit {
-    /// What holds the permit, and why it must be given up: the caller has lost its rights, or the peer stops.
+    /// Splits the permit into the guards that keep the stream counted, and a future that returns why the stream must end: the caller has
+    /// lost its rights, or the peer stops.
     fn split(self) -> ((Held, Level), BoxFuture<'static, Problem>) {
         let StreamPermit { held, ended, closing, level } = self;
         let end = async move {

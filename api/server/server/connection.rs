@@ -172,9 +172,9 @@ fn too_many_connections() -> Response {
     response
 }
 
-/// Adds the sub-path of the proxy, if that has not named it.
+/// Adds the header `X-Forwarded-Prefix` if a proxy with a sub-path has not sent it.
 fn name_base_path(ctx: &Context, request: &mut Request<Incoming>) {
-    // Whether a peer is alive must not depend on the lock of its state.
+    // Skip `/healthz`, because the liveness check must not wait for the lock of the state.
     if request.headers().contains_key(proxy::FORWARDED_PREFIX) || request.uri().path() == "/healthz" {
         return;
     }

@@ -1,4 +1,4 @@
-//! Runs what a request has upgraded its connection to.
+//! Runs the handler of an upgraded connection, such as a WebSocket.
 
 use std::sync::Arc;
 
@@ -10,8 +10,8 @@ use warp::reply::Response;
 use super::idle::{Busy, Presence};
 use crate::upgrade::{Upgrade, Work};
 
-/// What follows the HTTP part of a connection. The connection itself runs it, so it still counts, and it is waited for when the
-/// peer stops.
+/// The work that follows the HTTP part of an upgraded connection. The connection's own task runs it, so it still counts towards the
+/// connection limits, and a stopping peer waits for it.
 #[derive(Clone, Default)]
 pub(super) struct PendingUpgrade(Arc<Mutex<Option<(OnUpgrade, Work, Busy)>>>);
 

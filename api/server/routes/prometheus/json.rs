@@ -34,7 +34,7 @@ pub(super) fn graph(mut graph: Graph, limit: usize) -> Result<String, Problem> {
     }
     out += r#","extremes":"#;
     array(graph.extremes.iter(), usize::MAX, &mut out, |of_series, out| {
-        // The outer array finds out, too, if the answer is too large.
+        // The error can be ignored here, because the outer array also detects that the answer is too large.
         let _ = array(of_series.iter(), usize::MAX, out, |extremes, out| {
             out.push('[');
             time(extremes.time_ms, out);

@@ -157,7 +157,7 @@ fn merge(entries: &mut Vec<NamedServer>, new: &NamedServer, listed: &[ServiceSta
     let new = new.clone();
     let replaced = old.server.filter(|server| Some(server) != new.server.as_ref());
     let is_plain_http = new.server.as_deref().is_some_and(|server| server.starts_with("http://"));
-    // A server's reason advises one option at a time, so the others stay.
+    // Keep the options that the request does not give, because a server's failure message suggests only one option at a time.
     entries[position] = NamedServer {
         user: new.user.or(old.user),
         password: new.password.or(old.password),

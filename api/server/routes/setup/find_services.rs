@@ -79,7 +79,7 @@ impl Search<'_> {
                 found.failure = trial.failure;
                 break;
             };
-            // The databases come first in the list.
+            // The database packs come first in the list, so `has_tls` is known by the time the certificates pack is checked.
             has_tls |= output.stdout.lines().any(|line| line == HAS_TLS);
             if !trial.absent || (has_tls && pack.name == CERTIFICATES) {
                 let stored =

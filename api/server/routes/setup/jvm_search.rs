@@ -24,7 +24,7 @@ pub(super) struct Jvm {
 /// What has started a JVM.
 #[derive(PartialEq, Debug)]
 enum Origin {
-    /// A lasting service of the system, which is there for this JVM.
+    /// A long-running system service that exists to run this JVM.
     Service,
     /// A timer, a oneshot unit or cron. Such a JVM is meant to end.
     Job,
@@ -53,7 +53,7 @@ impl Agent {
         let direct = json!({"transport": protocol, "port": port});
         match host.as_str() {
             "localhost" | "127.0.0.1" => vec![json!({"transport": over_ssh, "port": port})],
-            // The host may forbid forwarding.
+            // Also offer a direct connection, because the host may forbid SSH port forwarding.
             "*" | "0.0.0.0" => vec![json!({"transport": over_ssh, "port": port}), direct],
             // A profile with its address is of no use for other hosts, but it also works behind a jump host.
             _ => vec![direct, json!({"transport": over_ssh, "url": url})],
@@ -168,7 +168,7 @@ fn is_like(text: &str, pattern: &str) -> bool {
     middle.split('*').try_fold(inner, |left, part| Some(left.split_once(part)?.1)).is_some()
 }
 
-/// `shop-*.jar` for `shop-1.2.jar`, so that the profile outlasts an upgrade.
+/// Replaces the version in a file name with `*`, so that a profile still matches after an upgrade: `shop-1.2.jar` becomes `shop-*.jar`.
 fn any_version(main: &str) -> Option<String> {
     let (stem, ending) = main.rsplit_once('.').filter(|(_, ending)| ["jar", "war"].contains(ending))?;
     let mut marks = stem.match_indices(['-', '_']).map(|(at, _)| at + 1);

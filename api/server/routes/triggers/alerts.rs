@@ -1,4 +1,4 @@
-//! What is wrong now, and the windows that recur.
+//! Lists the current alerts and the recurring maintenance windows.
 
 use rscaler_access::caller::Caller;
 use rscaler_access::{Access, VIEW};
@@ -101,7 +101,7 @@ async fn list(request: Request) -> Answer {
         if looked_at < part.len() || part.is_empty() {
             break;
         }
-        // Each part ranks all alerts, so a filter that few pass takes ever larger ones.
+        // Double the size of the next part, because each part has to sort all alerts again and a filter may match only a few.
         part = part.end..part.end + (2 * part.len()).min(PART_MAX);
     }
     let next = items.get(limit).map(|(position, _)| position.to_string());

@@ -34,7 +34,7 @@ pub(super) struct Computed {
 }
 
 impl ComputedPast {
-    /// Blocks.
+    /// Computes the series that the counter would have stored. This function blocks.
     pub(super) fn series(
         &self,
         handle: &Handle,

@@ -1,4 +1,4 @@
-//! Messages that don't get through.
+//! Lists the problems with delivering notifications.
 
 use rscaler_model::Kind;
 

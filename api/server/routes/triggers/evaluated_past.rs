@@ -10,7 +10,7 @@ use rscaler_types::Problem;
 
 use crate::routes::prometheus::{TIMEOUT_MAX, problem};
 
-/// The steps of one query.
+/// The maximum number of steps in one query.
 const STEPS_MAX: i64 = 10_500;
 /// The most queries in fine steps. They cover 15 days with an interval of 10 s.
 const FINE_QUERIES_MAX: usize = 13;
@@ -58,7 +58,7 @@ pub(super) fn evaluate_past(
         query.range(storage, from + (end - from) % step_ms, end, step_ms, options)
     };
     let raw_since = storage.raw_since_ms();
-    // The rest of the time is for the coarse steps.
+    // Give the fine queries an earlier deadline, so that time remains for the coarse query.
     let deadline = options.deadline.map(|deadline| deadline - TIMEOUT_MAX * 2 / 3);
     let hasty = Options { deadline, ..options.clone() };
     // The newest first.
@@ -67,7 +67,7 @@ pub(super) fn evaluate_past(
     let mut end = to.0;
     while coarse_ms > fine_ms && answers.len() < FINE_QUERIES_MAX && end >= begin.0.max(raw_since) {
         let from = (end - (STEPS_MAX - 1) * fine_ms).max(begin.0).max(raw_since);
-        // If the fault is not in the number of steps, the coarse query reports it.
+        // Stop at an error. If the number of steps did not cause it, the coarse query fails too and reports it.
         let Ok(answer) = evaluate(from, end, fine_ms, &hasty) else { break };
         points += points_of(&answer);
         if points > FINE_POINTS_MAX {

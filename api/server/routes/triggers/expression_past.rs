@@ -58,7 +58,7 @@ pub(super) async fn test(
         }
         all.sort_by_key(|(position, firing)| (firing.at, *position));
         let truncated = all.len() > FIRINGS_MAX;
-        // The newest say what fires now.
+        // Keep the newest firings, because they show what is firing now.
         all.drain(..all.len().saturating_sub(FIRINGS_MAX));
         let first_ms = past.series.iter().filter_map(|(_, samples)| samples.times.first().copied()).min();
         let evaluated = Evaluated {

@@ -193,7 +193,7 @@ impl TriggerRows {
         let holds = firing_holds(state, name, &report);
         let notified = state.acknowledgement(name).is_some() && (sees_all || report.phase.is_active());
         let acknowledged = versioned::acknowledgement_for(state, caller, name).map(Into::into);
-        // The reason may quote the series of others.
+        // Hide the reason from callers with limited rights, because it may quote series that they may not see.
         let problem = problem_of(state, name)
             .map(|why| if sees_all { why } else { "its expression may miss alerts".to_string() });
         let is_per_series = state.trigger(name).is_some_and(|trigger| trigger.per == Per::Series);

@@ -135,7 +135,7 @@ impl Past {
         let former = state.former_nodes_of(&conditions.cluster, begin);
         let former = former.filter(|former| caller.has_for_former(state, VIEW, former)).map(|former| {
             let place = former.place();
-            // It is not known any more what should have been measured on it, only what was.
+            // For a former host it is no longer known which counters should have been read, so use those that have stored series.
             let lacks = |counter: &&Name| state.series().of_counter_on(counter.as_str(), &place).is_empty();
             let unmeasured = counters.keys().filter(lacks).cloned().collect();
             Stay {

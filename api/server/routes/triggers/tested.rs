@@ -87,7 +87,7 @@ impl Tested {
     }
 }
 
-/// The first changes are those of the counters.
+/// Validates the changes as if they were saved. The first `counters` changes are those of counters.
 fn check(request: &Request, changes: &[Change], counters: usize) -> Result<(), Problem> {
     let Err(rejection) = request.ctx.handle().read(|state| state.preview(changes)) else { return Ok(()) };
     if rejection.fields.is_empty() {

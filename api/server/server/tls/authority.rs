@@ -46,7 +46,8 @@ impl Authority {
     /// [`Error::Name`], [`Error::Making`].
     pub fn issue(&self, names: &[String], key_pem: Option<&str>) -> Result<Certificate, Error> {
         let key = key_pem.map_or_else(KeyPair::generate, KeyPair::from_pem)?;
-        // Browsers refuse two different certificates with one number.
+        // Derive the serial number from the key and the names, because browsers refuse two different certificates with the same serial
+        // number.
         let serial = sha256(&[key.der_bytes(), names.join(" ").as_bytes()]);
         let mut params = server_params(PEER_NAME, names)?;
         params.serial_number = Some(SerialNumber::from_slice(&serial[..16]));
@@ -59,7 +60,7 @@ impl Authority {
     }
 }
 
-/// A key of ECDSA P-256. ring can't compute one from a seed, and browsers don't accept Ed25519, for which it can.
+/// An ECDSA P-256 key from the `p256` crate. ring can derive only Ed25519 keys from a seed, and browsers don't accept those.
 struct Key {
     private: p256::ecdsa::SigningKey,
     public: Vec<u8>,

@@ -1,4 +1,4 @@
-//! Incidents: the list, the story of one, and what people do with it.
+//! Lists incidents, shows one with its timeline, and lets people acknowledge or close it.
 
 mod search;
 mod timeline;
@@ -185,7 +185,8 @@ fn calm_since(stored: &Stored, firing: &[ActiveAlert]) -> Option<Timestamp> {
     passing?.into_iter().max()
 }
 
-/// Imported rules may share their `alertname`, and then differ in their severity.
+/// Returns the label selector for an incident's alerts. It may include the severity, because imported rules can share their `alertname` and
+/// differ only in that.
 fn selector(Stored { trigger, alert, .. }: &Stored) -> LabelSelector {
     let is = |value: &str| LabelCondition::Is(value.to_string());
     let mut conditions = vec![(ALERT_NAME, is(alert.label(ALERT_NAME)))];
@@ -222,7 +223,7 @@ fn conditions_of_check(alert: &rscaler_model::Alert) -> Vec<(String, LabelCondit
             conditions.extend(exact.0);
             continue;
         }
-        // A selector can't spell every URL, such as one with a comma.
+        // Fall back to a pattern, because a selector can't express every URL exactly, such as one with a comma.
         let plain = value.chars().map(|letter| if letter.is_ascii_alphanumeric() { letter } else { '.' });
         let pattern: String = plain.take(VALUE_BYTES_MAX).collect();
         let rest = if pattern.len() == VALUE_BYTES_MAX { ".*" } else { "" };

@@ -135,7 +135,7 @@ pub(super) async fn count(request: Request) -> Answer {
         .collect();
     triggers.sort_by_key(|summary| Reverse((summary.incidents, summary.seconds)));
     let kept_since = request.ctx.handle().read(incidents_kept_since);
-    // The two clocks differ a little, and `-90d` is within what is kept.
+    // Allow a minute of difference between the two clocks, so that `-90d` is not reported as reaching beyond what is kept.
     let is_cut = search.from.is_some_and(|from| kept_since.since(from).as_secs() > 60);
     reply::ok(&IncidentSummary { triggers, kept_since: is_cut.then(|| kept_since.into()) })
 }

@@ -99,7 +99,7 @@ fn changes_in(history: &History<'_>, incident: &Incident) -> Vec<IncidentEntry> 
 }
 
 fn entry_of(change: HostChange) -> IncidentEntry {
-    // Earlier releases have listed what people ran, as edits.
+    // Show runs that people started as edits, because earlier releases of rscaler listed them that way.
     let author = change.by.as_deref().and_then(|by| by.split('/').next());
     let is_by_person = matches!(author, Some("user" | "token" | "oidc"));
     let kind = if change.kind == "run" && is_by_person { "edit" } else { &change.kind };
@@ -238,7 +238,8 @@ fn has_not_started(state: &State, incident: &Incident, run: Option<&Run>) -> boo
     place.is_some_and(|(run, host)| host_history::has_not_started_on(state, run, host))
 }
 
-/// A message may name the hosts of others, and a repair may have run on them.
+/// Whether the caller may read the output of a timeline entry. A message may name hosts that the caller may not see, and a repair may have
+/// run on them.
 fn may_read_output(
     state: &State,
     caller: &Caller,

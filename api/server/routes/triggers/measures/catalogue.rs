@@ -10,7 +10,7 @@ use rscaler_promql::Error;
 use rscaler_promql::outline::{self, Measure, Shape, YES_OR_NO};
 use serde_json::Value;
 
-/// Stands for any window in a known formula. No real one is this long.
+/// A placeholder that matches any range in a known formula. No real range is this long.
 const ANY_WINDOW: &str = "99y";
 const TITLE_CHARS_MAX: usize = 100;
 

@@ -82,7 +82,8 @@ impl IncidentCriterion {
         for name in LABELS_OF_TRIGGERS.into_iter().chain(self.added_labels.iter().map(String::as_str)) {
             labels.remove(name);
         }
-        // An incident moves with its host, but earlier samples keep their cluster.
+        // Don't select by cluster if there is a host. An incident moves with its host to another cluster, but earlier samples keep the old
+        // cluster label.
         if labels.contains_key("node") {
             labels.remove("cluster");
         }
