@@ -19,19 +19,20 @@ use rscaler_util::backoff;
 /// The pause before a run is repeated with the same list. It doubles each time.
 const PAUSE: Duration = Duration::from_secs(5);
 const RETRY_PAUSE_MAX: Duration = Duration::from_secs(120);
-/// Another program may keep overwriting the list, and each correction reloads the balancer.
+/// The longest pause between corrections of a list. Another program may keep overwriting it, and each correction reloads the balancer.
 const CORRECTION_PAUSE_MAX: Duration = Duration::from_secs(900);
 /// A reading counts only if it began this long after the last run, because the peers' clocks differ a little.
 const READING_MARGIN: Duration = Duration::from_secs(2);
-/// Linux derives the boot time from its clock, so the value moves when the clock is adjusted.
+/// A boot time that changes by at most this much is not a reboot. Linux derives it from the clock, so it moves when the clock is
+/// adjusted.
 const BOOT_TOLERANCE_MS: u64 = 5000;
-/// More waiting runs would use up the host's SSH sessions, and so delay the next list.
+/// The most concurrent drain runs of one balancer. More would use up the host's SSH sessions, and so delay the next list.
 const DRAIN_RUNS_MAX: usize = 2;
 
 /// Returns nothing if each balancer has the members, or is busy.
 pub fn plan(cluster: &Cluster) -> Option<PlannedChange> {
     let observed = &cluster.balancers;
-    // A run of the earlier release could overwrite a newer list.
+    // Plan nothing while a run of the earlier rscaler version is open, because it could overwrite a newer list.
     if observed.entries.is_empty()
         || observed.handover == Some(Handover::Running)
         || are_hosts_unknown(cluster)
@@ -63,12 +64,13 @@ pub fn plan(cluster: &Cluster) -> Option<PlannedChange> {
         return None;
     }
     let changes = BalancerChanges { cluster: cluster.name.clone(), version: observed.version, changes };
-    // `apply` sends the members of its own time, which the guard must have seen.
+    // `apply` sends the members that the cluster has at that time. The premise ensures that these are the ones that the guard has
+    // checked.
     let premises = vec![Premise::Cluster(cluster.name.clone(), cluster.fingerprint)];
     Some(PlannedChange { premises, operation: Operation::Balancers(changes) })
 }
 
-/// A balancer may serve before rscaler knows the cluster's hosts, or which machines they are.
+/// Whether rscaler does not yet know the cluster's hosts, or which machines they are. A balancer may already serve, so it keeps its list.
 fn are_hosts_unknown(cluster: &Cluster) -> bool {
     let observed = &cluster.balancers;
     let has_none = !cluster.hosts.iter().any(Host::is_set_up)
@@ -93,7 +95,7 @@ impl Balancer<'_> {
 
     /// The entries that can wait for old requests in a second run.
     fn phased(&self) -> Vec<u32> {
-        // The second run would lack the results of the first.
+        // There is no second run if an entry produces a result, because that run would lack the results of the first.
         if self.entries.values().any(|entry| entry.action.result.is_some()) {
             return Vec::new();
         }
@@ -287,7 +289,8 @@ fn readings_match(balancer: &Balancer<'_>, record: &BalancerRecord) -> Option<bo
     (has_reading && are_all_fresh).then_some(true)
 }
 
-/// An action that names its servers in its own way never matches, so it is corrected only once.
+/// Whether to resend the list to a balancer that reports another one. If it has never matched, it is corrected only once, because its
+/// action may name the servers differently.
 fn is_correction_due(cluster: &Cluster, record: &BalancerRecord) -> bool {
     let Baseline { has_matched, corrections, .. } = record.baseline;
     let pause = backoff::pause(corrections, PAUSE, CORRECTION_PAUSE_MAX);

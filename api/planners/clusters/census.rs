@@ -68,8 +68,8 @@ impl<'a> Census<'a> {
         missing.max(usize::from(self.wants_trial() && self.staying() == 0))
     }
 
-    /// If hosts keep failing because the load needs more than the cluster may have, one more machine would cure them, be
-    /// removed as surplus, and be launched again.
+    /// Whether to launch one extra machine during a shared fault. There is no such trial if hosts keep failing because the load needs
+    /// more than the cluster may have: the extra machine would cure them, be removed as surplus, and be launched again.
     fn wants_trial(&self) -> bool {
         let failed = self.select(|host| self.has_shared_fault(host));
         let is_peak = self.policy.demand.is_some_and(|demand| demand as usize > self.desired);

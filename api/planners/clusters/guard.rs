@@ -22,7 +22,7 @@ use crate::troubles::Hosts;
 
 /// A host that the guard has kept stays for another `unhealthy_for`, and at least this long.
 const PATIENCE_MIN: Duration = Duration::from_secs(10);
-/// Each recall multiplies that time, because each attempt to do without the host costs requests.
+/// That time is multiplied by this factor whenever the host has to return to the list, because each failed removal loses requests.
 const PATIENCE_FACTOR: u32 = 4;
 /// An overloaded host gets `unhealthy_for` to work off its backlog, and at least this long.
 const REST_MIN: Duration = Duration::from_secs(20);
@@ -37,7 +37,7 @@ enum Tier {
     Serving,
 }
 
-/// The hosts before any of them leaves or returns.
+/// Counts of the hosts, taken before the guard removes or returns any of them.
 #[derive(Default)]
 struct Count {
     /// The hosts that may be working.
@@ -68,7 +68,7 @@ pub(super) fn decide(cluster: &Cluster, all: &mut [Judgement<'_>]) {
     }
 }
 
-/// Where a host would be without the guard.
+/// Returns the rule that would apply to a host if the guard did not intervene.
 fn first_rule(cluster: &Cluster, judged: &Judgement<'_>) -> Rule {
     let host = judged.host;
     let is_in_service =
@@ -98,7 +98,8 @@ fn first_rule(cluster: &Cluster, judged: &Judgement<'_>) -> Rule {
     }
 }
 
-/// A drain or a report of the provider takes a host out of the members before the guard has seen it.
+/// Whether the host was in the list before this round. `is_member` is not enough, because a drain or a report of the provider clears it
+/// before the guard has seen the change.
 fn was_listed(judged: &Judgement<'_>) -> bool {
     let host = judged.host;
     host.is_member || host.is_attached || host.is_still_listed && judged.memory.out_since.is_none()
@@ -124,7 +125,7 @@ fn count(cluster: &Cluster, all: &[Judgement<'_>]) -> Count {
     count
 }
 
-/// A host that a job waits to drain still takes its share of the requests.
+/// Whether the guard counts this host. A host that a job waits to drain is counted, because it still takes its share of the requests.
 fn is_counted(judged: &Judgement<'_>) -> bool {
     match judged.rule {
         Rule::Drained => judged.host.health.notes.is_needed,
@@ -132,19 +133,20 @@ fn is_counted(judged: &Judgement<'_>) -> bool {
     }
 }
 
-/// At least half of the hosts serve.
+/// Handles a host while at least half of the hosts serve: a failing host may leave the list, in some cases after a wait.
 fn release(cluster: &Cluster, judged: &mut Judgement<'_>) {
     if was_listed(judged) {
         if judged.rule.is_up_to_guard() && must_wait(cluster, judged) {
             judged.rule = Rule::LeavesLater;
         }
     } else if judged.rule == Rule::InService || has_rested(cluster, judged.memory) {
-        // The others have carried its load.
+        // Reset the count of forced returns, because the other hosts have carried this host's load.
         judged.memory.recalls = 0;
     }
 }
 
-/// Fewer than half of the hosts serve.
+/// Handles the case that fewer than half of the hosts serve: failing hosts stay in the list or return to it, unless they are known to be
+/// broken or leave on trial.
 fn hold(cluster: &Cluster, all: &mut [Judgement<'_>], count: &Count) {
     let has_recall = all.iter().any(|judged| is_recalled(cluster, judged, count));
     // A restored cluster sends no list yet, so a trial would show nothing.
@@ -200,7 +202,8 @@ fn is_recalled(cluster: &Cluster, judged: &Judgement<'_>, count: &Count) -> bool
     may_be_working && count.last_failure > out_since
 }
 
-/// A host that the guard has kept leaves only after it has been spare for some time. Each recall makes that time longer.
+/// Whether a host that the guard has kept must stay listed. It leaves only after it has not been needed for some time, and each forced
+/// return makes that time longer.
 fn must_wait(cluster: &Cluster, judged: &mut Judgement<'_>) -> bool {
     let memory = &mut judged.memory;
     let base = unhealthy_for(cluster).max(PATIENCE_MIN);
@@ -247,7 +250,7 @@ fn fall_back(cluster: &Cluster, all: &mut [Judgement<'_>]) {
         all.iter().any(|judged| judged.rule == Rule::InService && judged.host.readings.is_silent);
     let offer = |judged: &Judgement<'_>| match judged.rule {
         Rule::Cordoned | Rule::Stopped | Rule::Outdated => None,
-        // Lost SSH says nothing against the application of a host in service.
+        // Don't fall back to a failing host while a host in service has only lost SSH, because that host's application may still work.
         Rule::Failing | Rule::OnTrial if may_be_cut_off => None,
         Rule::Drained if is_alone || !was_listed(judged) => None,
         // A job that repairs stranded hosts must not send requests to those that it has not reached.

@@ -99,7 +99,8 @@ pub(super) fn judge(cluster: &Cluster) -> Vec<Judgement<'_>> {
 pub(super) fn plan(cluster: &Cluster, all: &[Judgement<'_>]) -> Vec<ClusterChange> {
     let changed = all.iter().map(|judged| changes(cluster, judged)).filter(|changes| !changes.is_empty());
     let mut planned = Vec::from_iter(changed.take(HOSTS_MAX).flatten());
-    // The trial machines have failed like all others, which says nothing about the next launch.
+    // Clear the launch failures if a host recovers after all hosts have failed. The trial machines had the same fault, so their failure
+    // says nothing about the next launch.
     let has_failed_launches = cluster.policy.as_ref().is_some_and(|policy| policy.scaling.failures > 0);
     if has_failed_launches && all.iter().any(recovers) && do_all_fail(cluster) {
         planned.push(ClusterChange::NoteLaunch(None));
@@ -111,7 +112,7 @@ fn recovers(judged: &Judgement<'_>) -> bool {
     judged.host.health.failing_since.is_some() && judged.health.failing_since.is_none()
 }
 
-/// What is found while a person or a job works on a host says nothing about its health.
+/// Whether a host's readings count towards its health. They don't while a person or a job works on the host.
 pub(super) fn is_judged(host: &Host) -> bool {
     host.is_set_up() && !host.orders.is_cordoned && !host.orders.is_worked_on
 }
@@ -140,7 +141,7 @@ pub(super) fn has_never_passed(cluster: &Cluster, host: &Host, memory: Memory) -
 }
 
 pub(super) fn is_read(host: &Host) -> bool {
-    // A host without a failing reading needs no sign.
+    // Only some hosts have a `sign`. Any other host counts as read unless it is silent.
     host.readings.sign.map_or(!host.readings.is_silent, |sign| sign.measured().is_some())
 }
 
@@ -149,13 +150,15 @@ fn is_silent(host: &Host) -> bool {
     host.readings.is_silent && !host.readings.application_answers && !is_read(host)
 }
 
-/// If none of several hosts answers, it is probably the control plane that is cut off.
+/// Whether a host's silence can be blamed on that host: some host answers, or there is only one. If none of several hosts answers, it is
+/// probably the control plane that is cut off.
 fn has_witness(cluster: &Cluster) -> bool {
     let hosts = cluster.hosts.iter().filter(|host| host.is_set_up() && !host.orders.is_cordoned);
     hosts.count() == 1 || cluster.hosts.iter().any(|host| host.readings.is_reached)
 }
 
-/// The time of a silence runs only while another host answers. So after a cut, each host gets the whole time to answer again.
+/// Records since when a host has not answered. The time runs only while another host answers, so after a network partition each host gets
+/// the full time to answer again.
 fn note_silence(cluster: &Cluster, judged: &mut Judgement<'_>, has_witness: bool) {
     let host = judged.host;
     let is_unreachable = host.machine.as_ref().is_some_and(|machine| machine.unreachable.is_some());
@@ -228,13 +231,14 @@ fn apply_check(cluster: &Cluster, check: &HealthCheck, judged: &mut Judgement<'_
     }
 }
 
-/// An evaluation from before a host's set-up or return is about another machine of that name, or about another version.
+/// Whether the evaluation at `at` applies to this host. One from before the host's set-up or return is about another machine of that
+/// name, or about another version.
 fn covers(host: &Host, at: Timestamp) -> bool {
     let is_early = matches!(host.health.doubt, Some((Doubt::New | Doubt::Returning, since)) if at <= since);
     !is_early && host.machine.as_ref().is_none_or(|machine| machine.since < at)
 }
 
-/// `None` if nothing says that the host should have a series.
+/// Returns the result of the health check for a host, or `None` if nothing indicates that the host should have a series.
 fn result(
     cluster: &Cluster,
     check: &HealthCheck,
@@ -318,7 +322,8 @@ fn is_found_but_locked(host: &Host) -> bool {
         && !host.readings.is_silent
 }
 
-/// A host that fails only under traffic passes as soon as it is out, so a pass alone does not bring it back again.
+/// Whether a host that has failed repeatedly must still stay out. A passed check is not enough, because a host that fails only under
+/// traffic passes as soon as it is out.
 fn backs_off(cluster: &Cluster, check: &HealthCheck, memory: Memory) -> bool {
     let pause = backoff::pause(memory.relapses(), (check.unhealthy_for * 2).max(BACK_OFF_MIN), WAIT_MAX);
     memory.relapses() > 0 && memory.out_since.is_some_and(|since| cluster.now.since(since) < pause)

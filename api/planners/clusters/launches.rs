@@ -21,7 +21,7 @@ pub(super) fn revise(census: &Census<'_>) -> Vec<ClusterChange> {
     let worst =
         census.select(|host| host.is_capacity && is_replaceable(host)).iter().map(|host| host.verdict).min();
     for host in census.select(|host| host.mark() == Some(ReplaceReason::Surplus) && !host.is_leaving()) {
-        // Without the mark, the cluster shrinks by its worst machine.
+        // Unmark the machine if the cluster needs it or has a worse one. The cluster then shrinks by its worst machine instead.
         let is_better = host.is_member && worst.is_some_and(|worst| worst < host.verdict);
         if !host.progress.is_cancelled && (missing > 0 || is_better) {
             missing = missing.saturating_sub(1);
@@ -48,7 +48,8 @@ pub(super) fn revise(census: &Census<'_>) -> Vec<ClusterChange> {
     changes
 }
 
-/// A leaving host is not judged, so only its last readings tell whether it has failed since.
+/// Whether the last readings or the machine's state show a fault. A leaving host gets no health verdict, so only these show a new
+/// failure.
 fn shows_fault(host: &Host) -> bool {
     host.readings.is_named
         || matches!(host.readings.sign, Some(Sign::Stopped(_)))
@@ -95,7 +96,7 @@ fn launch_reason(census: &Census<'_>) -> String {
     }
 }
 
-/// If the cluster lacks a machine and its pool has none: the failed machine that goes back to the pool, one at a time.
+/// Returns the failed machine that goes back to the pool, if the cluster lacks a machine and the pool is empty. Only one goes at a time.
 fn host_to_recycle<'a>(census: &Census<'a>, missing: usize) -> Option<&'a Host> {
     let pool = census.policy.full_pool?;
     let waiting = census.count(|host| host.stage() < MachineStage::Started && !host.progress.has_pool_host);

@@ -115,7 +115,8 @@ pub(super) fn dismiss(host: &Host, event: FactType) -> Vec<ClusterChange> {
     changes
 }
 
-/// If a host counts again, the machine that stood in for it leaves, and not the one that the policy would choose.
+/// Notes which hosts have a temporary replacement. If such a host counts as capacity again, the newest other machine leaves, and not the
+/// one that the policy would choose.
 pub(super) fn of_stand_ins(census: &Census<'_>) -> Vec<ClusterChange> {
     let changed = census.select(|host| {
         if host.health.notes.has_stand_in {
@@ -172,14 +173,14 @@ pub(super) fn of_renewal(census: &Census<'_>) -> Vec<ClusterChange> {
     old.into_iter().flat_map(|host| replace(host, ReplaceReason::Renewed)).collect()
 }
 
-/// Lets machines that may serve nothing take the places of healthy ones in the present batch.
+/// Swaps healthy machines in the current renewal batch for machines without a health reading, which may not be serving at all.
 fn renew_first(census: &Census<'_>, unreadable: &[&Host]) -> Vec<ClusterChange> {
     let healthy = census.select(|host| {
         host.is_set_up() && host.mark() == Some(ReplaceReason::Renewed) && host.verdict == Verdict::Healthy
     });
     let mut changes = Vec::new();
     for (stays, leaves) in healthy.into_iter().zip(unreadable).take(HOSTS_MAX) {
-        // Otherwise its return would dismiss the successor.
+        // Clear `has_stand_in`. Otherwise `of_stand_ins` would dismiss the successor when this host counts as capacity again.
         let mut health = stays.health;
         health.notes.has_stand_in = false;
         changes.push(ClusterChange::SetHealth(stays.name.clone(), health));

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::frozen::old_form;
 
-/// A host that has worked for a while has the default, which takes no bytes.
+/// The recent health history of a host. A host that has worked for a while has the default value, which is stored as zero bytes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Memory {
     /// Since when the balancers should not have the host.
@@ -20,7 +20,7 @@ pub(super) struct Memory {
     pub(super) recovered_at: Option<Timestamp>,
     /// Since when the host does not answer although other hosts do.
     pub(super) silent_since: Option<Timestamp>,
-    /// Since when the guard could do without a host that it keeps.
+    /// Since when the guard has not needed this host, although it still keeps it listed.
     pub(super) spare_since: Option<Timestamp>,
     /// Whether the guard has had to keep the host during its present fault.
     pub(super) is_held: bool,
@@ -38,7 +38,7 @@ impl Memory {
         }
     }
 
-    /// The record that replaces `before`.
+    /// Encodes the record that replaces `before`, and keeps any fields that a later version has appended to it.
     pub(super) fn encode(self, before: &[u8]) -> Vec<u8> {
         let known = rscaler_codec::decode_first::<Memory>(before).ok();
         let later_fields =

@@ -41,7 +41,7 @@ impl Rule {
         )
     }
 
-    /// Whether the host has served, and only its health speaks against it.
+    /// Whether the host has served, and would be out only because of its health. The guard may keep such a host listed.
     pub(super) fn is_up_to_guard(self) -> bool {
         matches!(self, Rule::Failing | Rule::Silent | Rule::Relapsed)
     }

@@ -28,7 +28,7 @@ pub enum ReasonKind {
     Untried,
     /// The health check has no reading of a host that has worked.
     Unreadable,
-    /// That holds for most members, so the site may be down.
+    /// The health check has no reading of most members, so the site may be down.
     MostUnreadable,
     Relapsed,
     ReplacementDeferred,

@@ -11,11 +11,11 @@ use rscaler_util::backoff;
 use super::guard;
 use super::health::{Judgement, is_judged};
 
-/// The pause before a host tries again. It doubles each time, but less far if the host did not answer.
+/// The pause before an installation is retried. It doubles each time, up to a limit that is lower if the host did not answer.
 const PAUSE: Duration = Duration::from_secs(5);
 const PAUSE_MAX: Duration = Duration::from_secs(900);
 const UNREACHABLE_PAUSE_MAX: Duration = Duration::from_secs(120);
-/// A correction of a host's clock also moves its boot time.
+/// A boot time that changes by at most this much is not a reboot, because a correction of the host's clock also moves it.
 const BOOT_DRIFT_SECONDS_MAX: u64 = 30;
 
 pub(super) fn plan(cluster: &Cluster, judged: &[Judgement<'_>]) -> Vec<ClusterChange> {
@@ -70,7 +70,7 @@ pub(super) fn plan(cluster: &Cluster, judged: &[Judgement<'_>]) -> Vec<ClusterCh
     changes
 }
 
-/// Tells a rotation of SSH keys from a rebuild.
+/// Decides, for each host with new SSH keys, whether the keys were rotated or the machine was rebuilt.
 fn identify_machines(cluster: &Cluster) -> Vec<ClusterChange> {
     // A rotation with a reboot looks like a rebuild, and must not take a whole cluster out of service.
     // A cordoned or silent host may stay outdated for days, so no host waits for it.
@@ -94,7 +94,7 @@ fn identify_machines(cluster: &Cluster) -> Vec<ClusterChange> {
     changes
 }
 
-/// `None` leaves the host as it is, with unconfirmed releases.
+/// Whether a host with new SSH keys was rebuilt. `None` if that is not known; the host then stays as it is, with unconfirmed releases.
 fn is_rebuilt(host: &RekeyedHost) -> Option<bool> {
     let Some(before) = host.before else {
         // An open SSH connection outlasts a rotation, but no rebuild. The new keys may also have been trusted in advance.
@@ -132,7 +132,7 @@ fn must_wait(cluster: &Cluster, host: &Host, lag: &LaggingHost) -> bool {
 
 fn after_failure(cluster: &Cluster, host: &Host, lag: &LaggingHost, failure: FailedInstall) -> ClusterChange {
     let pause = if failure.serves_until_retry {
-        // Each further try costs a drain.
+        // Use the longest pause, because each further attempt drains the host again.
         PAUSE_MAX
     } else {
         backoff::pause(

@@ -33,7 +33,7 @@ pub(super) fn plan(census: &Census<'_>, reasons: &mut Vec<Reason>) -> Vec<Cluste
             }
             changes.push(ClusterChange::Remove(host.name.clone(), why.to_string()));
         }
-        // Each group has counted on the hosts of the others.
+        // Remove only one group in a round, because each group was chosen on the assumption that the hosts of the others stay.
         if !changes.is_empty() {
             break;
         }
@@ -87,7 +87,8 @@ impl Tally {
         Tally(counts)
     }
 
-    /// A host that has just begun to fail may be overloaded, so a host whose reading fails is not as good.
+    /// Counts the hosts whose verdict is at least as good as that of `host`. If `host` has just begun to fail, it may only be overloaded,
+    /// so other suspect hosts don't count.
     fn as_good_as(&self, host: &Host) -> usize {
         let may_be_overloaded =
             host.verdict == Verdict::Suspect && is_read(host) && host.health.notes.last_check.is_some();
@@ -180,7 +181,7 @@ struct Successors {
     serving: Tally,
     /// Those of `serving` that pass the health check after their warm-up.
     proven: Tally,
-    /// Each failed machine waits for one successor, and not for those of all the others.
+    /// The failed machines. They are counted so that each waits for one successor, and not for the successors of all the others.
     failed: Tally,
     /// The serving hosts whose reading fails, except for the successors. Nothing replaces them, so a wait for them may never end.
     unreadable: usize,
@@ -207,7 +208,8 @@ impl Successors {
     }
 
     fn count_for(&self, census: &Census<'_>, host: &Host) -> usize {
-        // The tallies include them for a host that is no better. A surplus machine has no successor.
+        // Add the unreadable hosts only if this host is better than they are; otherwise the tallies already include them. They are not
+        // added for a surplus machine, which has no successor.
         let is_better = host.verdict > Verdict::Suspect && host.mark() != Some(ReplaceReason::Surplus);
         let unreadable = if is_better { self.unreadable } else { 0 };
         let ready = match host.mark() {
@@ -218,7 +220,7 @@ impl Successors {
             _ if host.verdict == Verdict::Dead || census.has_never_worked(host) && !host.is_member => {
                 census.capacity
             }
-            // The successor may share the fault.
+            // Count only successors that have passed the health check, because they may have the same fault.
             Some(ReplaceReason::Unhealthy | ReplaceReason::Requested) if !is_retiring(host) => {
                 self.proven.as_good_as(host) + unreadable
             }
@@ -234,7 +236,7 @@ impl Successors {
     }
 }
 
-/// A machine keeps its first mark, so one that fails during a renewal gets none for its fault.
+/// Whether a machine has failed. The verdict is checked too, because a machine that is already marked for renewal gets no fault mark.
 fn has_failed(host: &Host) -> bool {
     has_fault_mark(host) || host.verdict.is_broken()
 }

@@ -36,7 +36,8 @@ fn has_changing_host(cluster: &Cluster) -> bool {
     cluster.hosts.iter().any(|host| host.orders.is_in_batch || host.mark().is_some() || !host.is_set_up())
 }
 
-/// A size that rules have chosen is no order: they measure only the hosts of the backup, which may get few requests or none.
+/// Whether a renewal or a required change of size is outstanding. A size that the rules have chosen does not count: they measure only the
+/// hosts of the backup, which may get few requests or none.
 fn has_open_order(census: &Census<'_>) -> bool {
     let policy = census.policy;
     let is_measured = policy.scaling.decisions.back().is_some_and(|last| !last.inputs.is_empty());

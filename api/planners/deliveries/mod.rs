@@ -1,4 +1,4 @@
-//! Closes the difference between what is true and what a receiver has accepted.
+//! Plans which messages to send, retry or withdraw, so that each receiver learns the current state of its alerts.
 //!
 //! `apply` composes each message and starts its first run, so a working receiver never waits for this planner.
 //!
@@ -94,7 +94,7 @@ fn probe_pause(outage: Outage) -> Duration {
     (outage.since_first_failure / 10).clamp(PROBE_PAUSE_MIN, PROBE_PAUSE_MAX)
 }
 
-/// The default pauses grow to 20 minutes. So one message after the other is tried early, to notice the receiver's return.
+/// During an outage, retries one paused message early to detect the receiver's return, because the default pauses grow to 20 minutes.
 fn probe(receiver: &Receiver) -> Option<DeliveryChange> {
     let outage = receiver.outage?;
     if receiver.has_own_retry || receiver.is_busy || outage.since_last_failure < probe_pause(outage) {
@@ -121,7 +121,8 @@ fn is_worth_retrying(receiver: &Receiver, queue: &[QueuedMessage], message: &Que
         || queue.iter().any(|message| message.content == Content::Firing && message.age < since_failure)
 }
 
-/// A working receiver gets all that there is room for. A failing one gets one thread at a time, each in its turn.
+/// Chooses the threads to send. A working receiver gets as many as its queue has room for; a failing one gets one at a time, oldest
+/// first.
 fn to_send<'a>(receiver: &Receiver, mut due: Vec<&'a UnsentThread>) -> Vec<&'a UnsentThread> {
     let queued = receiver.queues.iter().flatten().map(|message| message.age);
     let requested = receiver.unsent.iter().filter(|thread| thread.is_requested).map(|thread| thread.age);
@@ -134,7 +135,7 @@ fn to_send<'a>(receiver: &Receiver, mut due: Vec<&'a UnsentThread>) -> Vec<&'a U
     };
     let quiet_for = ages.into_iter().fold(outage.since_last_failure, Duration::min);
     if receiver.is_busy || room == 0 || quiet_for < probe_pause(outage) {
-        // Any other attempt shows just as well when the receiver works again.
+        // Send nothing more. An attempt that is running or recent already tests whether the receiver works again.
         return Vec::new();
     }
     due.into_iter().max_by_key(|thread| thread.age).into_iter().collect()

@@ -10,7 +10,8 @@ use super::{Call, Departed, Host, Observed, Source};
 /// The most addresses that are remembered. This leaves room for the withdrawals in [`Withdrawals::BYTES_MAX`].
 const ADDRESSES_MAX: usize = 1500;
 
-/// A machine's own row has its addresses, and its removal deregisters them.
+/// Records the registered addresses of hosts, so that they can be deregistered after a host is deleted. Machines are skipped: their own
+/// rows have their addresses, and their removal deregisters them.
 pub(super) fn remember_addresses(hosts: &[Host], observed: &Observed, withdrawals: &mut Withdrawals) {
     let mut count: usize = withdrawals.addresses.values().map(BTreeSet::len).sum();
     for host in hosts.iter().filter(|host| !host.is_machine) {
@@ -27,11 +28,12 @@ pub(super) fn remember_addresses(hosts: &[Host], observed: &Observed, withdrawal
     }
 }
 
-/// An instance that lives stays as it is: a person may have cordoned its host in order to retire it.
+/// Plans the calls for the instances of deleted hosts. An instance that still exists is left as it is, because a person may have cordoned
+/// its host in order to retire it.
 pub(super) fn clean_up(observed: &Observed, sizes: &mut Sizes, withdrawals: &mut Withdrawals) -> Vec<Call> {
     let listings = observed.instances.values().flat_map(|instance| &instance.listings);
     let in_use: BTreeSet<_> = listings.map(|listing| &listing.registration).collect();
-    // An instance whose address could not be read may have got one of the old ones.
+    // Keep the old addresses while a read fails, because the unread instance may have been given one of them.
     let has_unread_host = observed
         .instances
         .values()

@@ -259,7 +259,7 @@ impl<'a> Planner<'a> {
         if matches!(instance.lifecycle, Lifecycle::Pending | Lifecycle::Unknown) {
             return without_calls(Attachment::Changing(None));
         }
-        // The cordon or the drain is over, and only the host's health would keep the group small.
+        // End the standby: the cordon or the drain is over, and a host that is only unhealthy must not keep its group small.
         if host.want == Want::Unhealthy
             && instance.lifecycle == Lifecycle::Standby
             && self.own_standby(host).is_some()
@@ -286,8 +286,8 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// The instance stays in service in its group, and in the group's other load balancers. So it is not `Detached`, which would let
-    /// a job work on it without a standby.
+    /// Deregisters an unhealthy instance. It stays in service in its group, and in the group's other load balancers. So it is not
+    /// `Detached`, which would let a job work on it without a standby.
     fn leave_for_health(&mut self, host: &Host, instance: &Instance, group: &str) -> HostPlan {
         let history = &mut self.withdrawals.history;
         if instance.is_healed_by_group
@@ -348,7 +348,8 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// A machine's own row has the load balancers of its profile.
+    /// Records the targets in the cluster's load balancers, so that they can be registered again. Those of a profile are already in the
+    /// machine's own row.
     fn remember_targets(&mut self, host: &Host, instance: &Instance) {
         for listing in instance.listings_from(Source::Cluster) {
             for port in listing.registered_ports() {
@@ -380,7 +381,8 @@ fn deregistered_by_others(balancer: &Balancer) -> String {
     )
 }
 
-/// A group drains only the targets that are instances. A machine's removal does this itself.
+/// Deregisters a host's IP address targets, because an Auto Scaling group drains only instance targets. Machines are skipped, because
+/// their removal deregisters them.
 fn deregister_addresses(host: &Host, instance: &Instance) -> Vec<Call> {
     let mut calls = Vec::new();
     for listing in instance.listings.iter().filter(|listing| !host.is_machine && listing.is_address_of(host))
@@ -391,7 +393,8 @@ fn deregister_addresses(host: &Host, instance: &Instance) -> Vec<Call> {
     calls
 }
 
-/// A machine is in no group and has each load balancer's own port, so its change can begin without a read.
+/// Returns the stored registrations of a machine that no read has covered. A machine is in no group and uses each load balancer's own
+/// port, so its change can begin without a read.
 fn unread_registrations(host: &Host, instance: &Instance) -> impl Iterator<Item = Registration> {
     let stored: &[Membership] = if host.is_machine { &host.memberships } else { &[] };
     stored

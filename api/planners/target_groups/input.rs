@@ -30,7 +30,7 @@ impl Observed {
 pub enum Departed {
     InStandby,
     Alive,
-    /// With those of its addresses that are still registered.
+    /// The instance is terminated. The list has those of its addresses that are still registered.
     Terminated(Vec<(Registration, Option<u16>)>),
 }
 
@@ -136,7 +136,7 @@ pub struct Group {
     pub min: u32,
     pub desired: u32,
     pub max: u32,
-    /// What its tag says about moved limits.
+    /// The size limits that rscaler has changed temporarily, as recorded in the group's tag.
     pub moved: MovedLimits,
 }
 

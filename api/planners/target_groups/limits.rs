@@ -9,7 +9,8 @@ use super::{Call, Group, Host, Instance, Lifecycle, Listing, MovedLimits, Observ
 
 /// The sizes that the groups have after the calls that are planned so far.
 pub(super) struct Sizes {
-    /// Their desired capacity leaves out `returning`. A minimum that relied on a call which then fails would launch instances.
+    /// The groups by name. Their desired capacity excludes `returning`, because a minimum that relied on a call which then fails would
+    /// launch instances.
     groups: BTreeMap<String, Option<Group>>,
     /// The capacity that is about to leave standby, by group.
     returning: BTreeMap<String, u32>,
@@ -20,7 +21,7 @@ impl Sizes {
         Sizes { groups: observed.groups.clone(), returning: BTreeMap::new() }
     }
 
-    /// The minimum falls only as far as the desired capacity, so the group can't scale in while the minimum is lowered.
+    /// Plans the calls that put an instance in standby. The minimum is lowered only to the desired capacity, so the group can't scale in.
     pub(super) fn enter_standby(
         &mut self,
         name: &str,
@@ -128,7 +129,8 @@ impl Sizes {
     }
 }
 
-/// Only a drain borrows capacity, and so does the wait for a healthy reading after it. A cordon may be meant to shrink the group.
+/// Records how much desired capacity rscaler must give back to the group. It is owed only for a drain, and for the wait for a healthy
+/// reading after it. A cordon may be meant to shrink the group.
 pub(super) fn note_owed_capacity(host: &Host, instance: &Instance, withdrawals: &mut Withdrawals) {
     let Some(withdrawal) = withdrawals.instances.get_mut(&host.instance) else { return };
     match (instance.lifecycle, host.want) {
@@ -176,14 +178,15 @@ pub(super) fn tags(withdrawals: &Withdrawals, observed: &Observed) -> Vec<Call> 
     calls
 }
 
-/// A restored control plane does not know the standbys that began after its backup.
+/// Whether AWS reports a host of the group in standby. A restored control plane has no record of standbys that began after its backup.
 fn has_standby(group: &str, observed: &Observed) -> bool {
     observed
         .members_of(group)
         .any(|(_, instance)| matches!(instance.lifecycle, Lifecycle::EnteringStandby | Lifecycle::Standby))
 }
 
-/// A group that has to shrink chooses an instance without regard to its target's health.
+/// Whether all active hosts of the group are healthy targets. Only then may it shrink, because it chooses an instance without regard to
+/// its target's health.
 fn has_only_healthy_targets(group: &str, observed: &Observed) -> bool {
     observed
         .members_of(group)

@@ -50,7 +50,7 @@ pub enum Call {
         instance: String,
         minimum: Option<u32>,
     },
-    /// Without a moved limit, the tag is deleted.
+    /// Writes the temporarily changed size limits to the group's tag, or deletes the tag if there are none.
     Tag {
         group: String,
         moved: MovedLimits,

@@ -16,7 +16,8 @@ impl Transition {
         Transition::new(name, instance, at, Want::Serving)
     }
 
-    /// The cluster's planner or a person has decided that it can be spared, so it leaves as for a cordon.
+    /// Creates the transition for a removal. The machine leaves as for a cordon, because the cluster's planner or a person has already
+    /// decided that it is not needed.
     pub fn leaving(name: &Name, instance: &str, at: &[Registration]) -> Transition {
         Transition::new(name, instance, at, Want::Cordoned)
     }

@@ -131,7 +131,8 @@ fn has_known_cause(alert: &Alert) -> bool {
     alert.annotations.get(REASON).is_none_or(|reason| Cause::REASONS.contains(&reason.as_str()))
 }
 
-/// `None` if the trouble is about something that was created during this round. The next round raises its alert.
+/// Returns the preconditions for raising the trouble's alert. `None` if the trouble is about something that was created during this
+/// round; the next round then raises the alert.
 fn premises_of(trouble: &Trouble, baseline: &Baseline) -> Option<Vec<Premise>> {
     let mut premises = Vec::new();
     for key in objects_of(trouble) {

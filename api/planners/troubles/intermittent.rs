@@ -13,7 +13,7 @@ use rscaler_model::{Phase, Timestamp};
 
 use super::alerts::StoredAlert;
 
-/// If the next reading takes longer, people should not wait for it, and one good reading counts.
+/// If readings are further apart than this, one good reading ends the alert, so that people don't wait long for the recovery.
 const NEXT_READING_MAX: Duration = Duration::from_secs(180);
 /// The time in which a result reaches the planner.
 const REPORT_DELAY: Duration = Duration::from_secs(5);

@@ -1,4 +1,4 @@
-//! What the inputs of an expression prove about its alerts.
+//! Infers from the inputs of an expression whether its alerts report a failing check or a probe.
 
 use rscaler_labels::NAME;
 use rscaler_model::{Counter, CounterSource, Name, Parse, Signal};
@@ -6,9 +6,9 @@ use rscaler_promql::{Input, Inputs, Need};
 
 /// The metrics in which a peer stores whether a reading has worked.
 const STATUS_METRICS: [&str; 3] = ["up", "probe_success", "rscaler_check_failure"];
-/// This metric only chooses counters.
+/// Expressions use this metric only to select counters, so it is ignored as an input.
 const COUNTER_INFO: &str = "rscaler_counter_info";
-/// An expression that looks further back may still fire for an earlier outage.
+/// An input that looks further back than this does not show the current status, because it may still match an earlier outage.
 const REACH_MS_MAX: i64 = 900_000;
 
 /// The signal of all alerts of an expression. `counter` looks up a stored counter.

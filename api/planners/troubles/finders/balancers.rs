@@ -8,7 +8,7 @@ use rscaler_model::balancers::{BalancerId, BalancerRecord};
 
 use crate::troubles::Cause;
 
-/// A reload takes a second or two.
+/// A run that is open for this long counts as lagging. A normal reload takes a second or two.
 const LAG_MIN: Duration = Duration::from_secs(10);
 
 pub struct Balancer {
@@ -26,7 +26,7 @@ impl Balancer {
         self.record.run.is_some() && self.age >= LAG_MIN && !self.fails()
     }
 
-    /// A single correction needs no person.
+    /// Whether the list had to be corrected more than once. A single correction needs no person.
     fn keeps_differing(&self) -> bool {
         self.record.baseline.corrections > 1
     }

@@ -14,7 +14,8 @@ use crate::troubles::{Cause, Trouble};
 pub const DAYS_LEFT: &str = "probe_ssl_days_left";
 /// A certificate is reported this many days before it expires. Automatic renewals happen earlier.
 const CERTIFICATE_DAYS_MIN: f64 = 14.0;
-/// A shorter outage of a host may be one lost connection, or its own alert may not have begun yet.
+/// A firing alert keeps its severity during a host outage that is shorter than this. The outage may be one lost connection, or the host's
+/// own alert may not have begun yet.
 const BRIEF_OUTAGE: Duration = Duration::from_secs(60);
 /// The exit code of a Nagios plugin for CRITICAL.
 const PLUGIN_CRITICAL: i32 = 2;
@@ -48,7 +49,7 @@ pub struct HostReading {
     pub is_set_up: bool,
     /// Whether this reading gets no answer from a cordoned host, or from a cordoned jump host on the way.
     pub is_cordoned: bool,
-    /// Those that have failed in the last reading that gave samples.
+    /// The servers that failed in the last reading that gave samples.
     pub servers: Vec<FailingServer>,
 }
 
@@ -88,7 +89,7 @@ pub struct Reported {
 /// The last certificate that a probe has seen.
 pub struct Certificate {
     pub source: Source,
-    /// Those that its series is stored with.
+    /// The labels of the certificate's stored series.
     pub labels: BTreeMap<String, String>,
     pub days_left: f64,
     pub has_probe_failed: bool,

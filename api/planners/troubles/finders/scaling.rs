@@ -167,7 +167,7 @@ pub fn find(cluster: &Cluster) -> Vec<Trouble> {
     if let Some(policy) = &cluster.policy {
         causes.extend(cluster.machines.iter().find_map(overdue_wait));
         causes.extend(of_policy(cluster, policy));
-        // Another fault is the likely cause, and has its own alert.
+        // Report a stalled removal only if no other fault has an alert, because that fault would be the likely cause.
         if causes.iter().all(|cause| cause.trigger().is_none()) {
             causes.extend(stalled_removal(cluster, policy));
         }
