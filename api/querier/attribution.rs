@@ -25,7 +25,8 @@ use crate::{AT_ONCE, Querier, bounds, scope};
 
 /// The longest chain of rules that is followed. What lies beyond counts as foreign.
 const DEPTH_MAX: usize = 64;
-/// The most evaluations of another rule that are repeated. With more, a foreign series among its inputs decides.
+/// The most evaluations of another rule that are repeated. If more are needed, any foreign series among its inputs makes the result
+/// foreign.
 const STEPS_MAX: i64 = 1000;
 
 /// The node and the cluster of a result.
@@ -51,7 +52,7 @@ struct Lead {
     part: Part,
 }
 
-/// What a series is to the host that it names.
+/// Whether a series may be attributed to the host that it names.
 enum Source {
     Entitled,
     Foreign,
@@ -73,7 +74,7 @@ struct Tracer<'a> {
     claims: &'a [Claim],
     /// The counters of the rules that are being traced, outermost first.
     path: Vec<Arc<str>>,
-    /// The rules that read their own results, which would confirm themselves.
+    /// The rules that read their own results. Their evaluations are not repeated, because the results would confirm themselves.
     circular: BTreeSet<Arc<str>>,
     /// Whether a series of such a rule is foreign to a claim. It is traced only once.
     verdicts: BTreeMap<(usize, SeriesId), bool>,
@@ -268,7 +269,7 @@ impl Tracer<'_> {
         from_ms: i64,
         to_ms: i64,
     ) -> Result<Vec<Lead>, StorageError> {
-        /// Their labels take memory.
+        /// The most leads of one selector. This limits the memory that their labels take.
         const LEADS_MAX: usize = 1 << 20;
         if !["node", "instance"].iter().any(|label| input.is_tied_by(label) || is_replaced(inputs, label)) {
             return Ok(Vec::new());
@@ -285,7 +286,8 @@ impl Tracer<'_> {
                     .into_iter()
                     .filter(|host| parts_of(host).any(|part| part == claim.node.as_str())),
             );
-            // No expression makes a name of an address, and hosts of several clusters may share one.
+            // Match the host's address only if the expression does not set `node` itself. No expression turns an address into a name, and
+            // hosts of several clusters may share an address.
             if !made.contains("node") {
                 names.insert(claim.hostname.as_str());
             }
@@ -324,7 +326,8 @@ impl Tracer<'_> {
         Ok(leads)
     }
 
-    /// `None` if the series or the host is gone. The rule has `read` these clusters.
+    /// Classifies a series that names a host. `read` has the clusters that the rule reads. Returns `None` if the series or the host is
+    /// gone.
     fn judge(
         &mut self,
         state: &State,
@@ -358,7 +361,8 @@ impl Tracer<'_> {
                 None => Source::Computed(Arc::clone(&key.counter)),
             });
         }
-        // To move a host takes an admin of both clusters. A removed host of the same name is foreign.
+        // A series from before the host was moved is accepted, because a move needs an admin of both clusters. A series of a removed host
+        // with the same name is foreign.
         let created = state.object(Kind::Node, &claim.node)?.meta.created;
         let has_moved = state
             .former_node(&key.node)

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use rscaler_labels::{MatchOp, Matcher};
 
-/// The same matchers, of which those of `le` and `quantile` take a whole number with and without `.0`.
+/// Returns the matchers, with those for `le` and `quantile` widened to match a whole number both with and without `.0`.
 pub(crate) fn in_both_spellings(matchers: &[Matcher]) -> Cow<'_, [Matcher]> {
     if matchers.iter().any(is_of_bound) {
         matchers.iter().map(|matcher| widened(matcher).unwrap_or_else(|| matcher.clone())).collect()

@@ -46,7 +46,7 @@ pub(crate) type ValueVisitor<'a> =
 impl Querier {
     pub(crate) fn candidates(&self, matchers: &[Matcher]) -> Result<Candidates, StorageError> {
         let mut candidates = Candidates::default();
-        // The index has no series by what they lack, and the cluster of a node is not in it.
+        // Skip the matchers that the index can't answer: it does not list series by a missing label, and does not know a host's cluster.
         let usable = matchers
             .iter()
             .filter(|matcher| !matcher.matches("") && !["cluster", PLACE].contains(&matcher.name()));
@@ -59,7 +59,7 @@ impl Querier {
             let values: usize = self.step(|state| {
                 labels.iter().flatten().map(|label| state.series().postings().count_of_values(label)).sum()
             })?;
-            // Otherwise it is quicker to try the pattern on the series.
+            // Use the index only if the label has fewer values than there are candidates. Otherwise it is quicker to test each series.
             if values < candidates.count() {
                 candidates.narrow(self.lists_of_pattern(matcher, labels.into_iter().flatten())?);
             }
@@ -67,7 +67,7 @@ impl Querier {
         Ok(candidates)
     }
 
-    /// Each series is in the list of its metric.
+    /// Returns the posting lists of all metrics, which together contain every series.
     pub(crate) fn lists_of_all_series(&self) -> Result<Vec<PostingList>, StorageError> {
         self.lists_where(NAME, "", |_| ControlFlow::Continue(true))
     }
@@ -123,7 +123,7 @@ impl Querier {
         from: &str,
         visit: ValueVisitor<'_>,
     ) -> Result<(), StorageError> {
-        // Many visits end with one of the first values.
+        // Start with a small batch, because many callers stop at one of the first values.
         let mut after = None::<Arc<str>>;
         let mut wanted = 4;
         loop {

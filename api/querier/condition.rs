@@ -72,7 +72,8 @@ fn evaluate(
         handle.read(|state| Some(state.node(node)?.cluster.clone())).ok_or("the host was removed")?;
     let querier = querier_of(handle, node);
     let query = Query::parse(expression).map_err(|error| error.to_string())?;
-    // Asked first, so that a reading that comes during the evaluation is not counted without being judged.
+    // Check how fresh the readings are before the evaluation, so that a reading that arrives meanwhile is not counted without being
+    // evaluated.
     let question = Question {
         cluster: &cluster,
         at,
@@ -91,7 +92,7 @@ pub fn missing_metric(handle: &Handle, expression: &str, node: &Name, at: Timest
     let querier = querier_of(handle, node);
     let needed =
         Query::parse(expression).ok()?.inputs().selectors.into_iter().filter(|input| !input.is_alternative);
-    // Other labels may well change with a release.
+    // Look only at metric names, because a release may change the other labels.
     let mut names = needed
         .flat_map(|input| input.matchers)
         .filter(|matcher| matcher.name() == NAME && matcher.exact().is_some());

@@ -15,9 +15,9 @@ pub struct Evaluated {
     pub expr: String,
     /// The labels that its rule sets on each result.
     pub rule_labels: BTreeSet<String>,
-    /// Whether the values of its results count. An alert only has to be there.
+    /// Whether the values of the results are compared, as for a recording rule. For an alert, only the presence of a result matters.
     pub is_recorded: bool,
-    /// Only their hosts are considered.
+    /// The clusters that the expression reads. A result can be attributed only to their hosts.
     pub clusters: Vec<ClusterSelector>,
     /// No evaluation has looked at an earlier time.
     pub from_ms: i64,
@@ -59,7 +59,7 @@ impl Evaluated {
         labels.filter(|name| name != NAME && !self.rule_labels.contains(name))
     }
 
-    /// An evaluation that fails has no results, and so confirms nothing.
+    /// Repeats the evaluations without the `hidden` series. A failed evaluation returns no results, and so confirms nothing.
     pub(crate) fn repeat(&self, querier: &Querier, query: &Query, hidden: &BTreeSet<SeriesId>) -> Results {
         let start_ms = self.to_ms - self.steps() * self.step_ms;
         let storage = Without { querier, hidden };

@@ -1,4 +1,4 @@
-//! Tells a result that has ended from one that was not measured, by the series that it was computed from.
+//! Decides whether a result has really ended or was only not measured, by looking at the series that it was computed from.
 
 use std::collections::{BTreeSet, HashMap};
 use std::ops::ControlFlow;
@@ -13,7 +13,7 @@ use crate::read::{Part, Selected};
 use crate::select::Selection;
 use crate::{LOOKBACK_MS, Querier, bounds, reading_parts};
 
-/// Through so many recording rules a result is followed back.
+/// The most nested recording rules through which a result is traced back.
 const RULES_DEEP_MAX: usize = 4;
 /// A series has a gap if this many of its intervals have no sample.
 const GAP_INTERVALS: i64 = 3;
@@ -65,8 +65,9 @@ fn is_inherited(label: &str, input: &Input, made: &BTreeSet<String>) -> bool {
 }
 
 impl Querier {
-    /// For each result, a series behind it, if any, that lacks the samples that would show its end at the time `at_ms`. A gap that has ended
-    /// within `lag_ms` before may not have reached the result yet.
+    /// For each vanished result, returns an input series that lacks the samples needed to prove that the result has ended at `at_ms`, if
+    /// there is one. A gap that ended less than `lag_ms` earlier still counts, because the new samples may not have reached the result
+    /// yet.
     ///
     /// # Errors
     /// The store fails, or the time is up.
@@ -164,7 +165,7 @@ impl Querier {
         )?;
         let mut counters = BTreeSet::new();
         let mut samples = Samples::default();
-        // A gap at the start of a range shows only beside the samples before it.
+        // Read twice the range if it must be complete, because a gap at its start can be detected only from the samples before it.
         let from_ms = end_ms
             - lag_ms
             - if matches!(input.need, Need::Whole(_) | Need::Unbroken(_)) { 2 * reach_ms } else { reach_ms };
@@ -209,7 +210,7 @@ struct Facts {
     last_ms: i64,
     /// See [`State::is_unmeasured`].
     may_be_unmeasured: bool,
-    /// Then even a current sample is from before the trouble.
+    /// Whether the series' target is down. If so, even a current sample dates from before the outage.
     is_target_down: bool,
 }
 
@@ -260,7 +261,7 @@ impl Window<'_> {
             return false;
         }
         let spacing_ms = real.windows(2).map(|pair| pair[1] - pair[0]).min().unwrap_or_default();
-        // A long range would never be whole if any gap counted.
+        // Tolerate gaps of up to a tenth of the range. Otherwise a long range would never count as complete.
         let tolerated_ms = (self.end_ms - self.start_ms) / 10;
         let gap_ms = (GAP_INTERVALS * spacing_ms.max(self.facts.interval_ms)).max(tolerated_ms);
         let last_end = times.iter().zip(values).rfind(|(_, value)| is_stale(**value)).map(|(at, _)| *at);

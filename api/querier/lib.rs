@@ -1,4 +1,4 @@
-//! Gives PromQL the series of the replicated state, as far as the one who asks may see them.
+//! Gives PromQL the series of the replicated state that the caller is allowed to see.
 //!
 //! A series with labels has those that came with it. Any other has its counter as the name of the metric, and the labels `jvm` and
 //! `instance`. Both get `node` and `cluster` from where they were measured.
@@ -153,7 +153,7 @@ impl Querier {
         self.unmatched.get().map(String::as_str)
     }
 
-    /// The options with which a query gives up when this does.
+    /// Returns query options with this querier's deadline and cancellation flag.
     pub fn options(&self) -> rscaler_promql::Options {
         rscaler_promql::Options {
             deadline: Some(self.deadline),

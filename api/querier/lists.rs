@@ -34,7 +34,7 @@ impl List<'_> {
     }
 }
 
-/// The labels of the index in whose lists the series with this label are. All series of one list have the same value for it.
+/// Returns the index labels under which the series with this label are listed. All series of one posting list have the same value for it.
 fn indexed_as(label: &str) -> impl Iterator<Item = &str> {
     [label].into_iter().chain(["node", "cluster"].contains(&label).then_some(PLACE))
 }
@@ -63,7 +63,8 @@ impl Querier {
             None if candidates.count() == usize::MAX => self.label_names()?,
             None => Vec::new(),
         };
-        // A choice of lists can't be intersected, so the search for a series might go through all that have a value.
+        // Look up each value directly only if the candidates need no union of lists. A union can't be intersected, so the search for one
+        // series might scan all series with that value.
         let is_direct = candidates.any.is_none() && !labels.is_empty();
         if !is_direct || self.count_values(&labels[0])?.saturating_mul(LOOKUP_COST) > candidates.count() {
             return selection

@@ -22,7 +22,7 @@ pub(crate) const METRIC: &str = "rscaler_planned_reboot";
 /// The offered trigger that reports a reboot for ten minutes.
 const TRIGGER: &str = "reboot";
 const RECENT: Duration = Duration::from_secs(20 * 60);
-/// A script that calls `reboot` ends before its host has booted.
+/// How long after the end of a rebooting script a boot still counts as planned. The script ends before its host has booted.
 const BOOT_TIME_MAX: Duration = Duration::from_secs(300);
 /// The most events, runs, and tasks of a step that are searched.
 const SEARCHED_MAX: usize = 20_000;
@@ -68,7 +68,7 @@ fn recent_boots(state: &State, hosts: &[Name]) -> BTreeMap<Name, Timestamp> {
     boots
 }
 
-/// By the control plane's clock, because the host's may be wrong after a boot.
+/// Returns the host's boot time on the control plane's clock, because the host's clock may be wrong after a boot.
 fn boot_time(state: &State, counter: &Name, host: &Name) -> Option<Timestamp> {
     let (at_ms, time) = last_value(state, counter, host, "node_time_seconds")?;
     let (_, booted) = last_value(state, counter, host, "node_boot_time_seconds")?;

@@ -37,12 +37,12 @@ pub fn read<'a>(
             signs.extend((!found.is_empty()).then_some((purpose, found)));
             values
         });
-        // `ALERTS` has series only while something fires.
+        // Don't report `ALERTS` as unmatched, because it has series only while something fires.
         let metric = querier
             .unmatched()
             .filter(|metric| *metric != "ALERTS" && measured.as_ref().is_ok_and(BTreeMap::is_empty));
         let metric = match metric {
-            // A healthy service has no series with the labels of an error.
+            // Report only a metric that is missing altogether, because a healthy service has no series with the labels of an error.
             Some(_) if purpose == Purpose::Unhealthy => {
                 Query::parse(expression).ok().and_then(|query| querier.unknown_metric(&query.inputs(), at))
             }
@@ -91,7 +91,7 @@ fn measure_with_signs(
         let sampled = before.sampled.map(|at| (None, Sign::Measured(at)));
         return Ok((values, silent.map(|(node, sign)| (Some(node), sign)).chain(sampled).collect()));
     }
-    // A reading may have come, or failed, during the evaluation.
+    // Check the readings again and keep the weaker result, because a reading may have arrived or failed during the evaluation.
     let after = querier.signs(&inputs, &question).map_err(|error| error.to_string())?.of_nodes;
     let both = before
         .of_nodes
@@ -134,7 +134,7 @@ fn measure(
                     );
                 }
                 Some(node) if !is_rule => drop(values.entry(node).or_default()),
-                // A division by zero has measured nothing.
+                // Skip values that are not finite, such as the result of a division by zero.
                 Some(node) if value.is_finite() => values.entry(node).or_default().push(*value),
                 _ => {}
             }

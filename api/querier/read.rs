@@ -34,7 +34,7 @@ pub(crate) struct Selected<'a> {
     /// The widest rollups that are as good as samples.
     rollup_ms: i64,
     labels: Vec<Labels>,
-    /// The first stored series that has each of the labels.
+    /// For each entry of `labels`, the first stored series with those labels.
     parts: Vec<Part>,
     /// The other stored series with the same labels, by index. They come from a new node with an old name, or from another counter.
     more_parts: HashMap<usize, Vec<Part>, RandomState>,
@@ -147,7 +147,7 @@ impl SeriesSet for Selected<'_> {
             all.append(&mut points(out));
             all_rollups.append(&mut out.rollups);
         }
-        // At the same time, a value counts more than the end of another series.
+        // If two points have the same timestamp, keep the value and drop the stale marker of the other series.
         all.sort_by_key(|(time, value)| (*time, is_stale(*value)));
         all.dedup_by_key(|(time, _)| *time);
         out.rollups = rollups::interleave(all_rollups, &mut all);

@@ -78,7 +78,8 @@ impl EndedSeries<'_> {
         }
     }
 
-    /// Groups that the counter does not collect have no result.
+    /// Whether at least one of these collector groups has run, and all that ran have succeeded. Groups that the counter does not collect
+    /// are ignored.
     fn have_succeeded(&self, groups: &[&str]) -> bool {
         let results: Vec<f64> = groups
             .iter()
@@ -87,14 +88,15 @@ impl EndedSeries<'_> {
         !results.is_empty() && results.iter().all(|success| *success == 1.0)
     }
 
-    /// A file system that hangs is still reported, with an error.
+    /// Whether the series' file system was read or is unmounted. One that hangs is still reported, with an error.
     fn was_mount_read(&self) -> bool {
         let (_, labels) = read_set(self.key.label_set().unwrap_or_default());
         let error = self.sibling_id(DEVICE_ERROR, &mut Vec::from_iter(labels.iter()));
         error.is_some_and(|id| self.live_value(id) != Some(1.0))
     }
 
-    /// A series does not name its file, but a file that became invalid has ended its own series at the same time.
+    /// Whether the text file of this series was read. A series does not name its file, so this checks that no file's own series ended at
+    /// the same time, which happens when a file becomes invalid.
     fn was_text_file_read(&self) -> bool {
         if self.sibling("node_textfile_scrape_error", &mut []) == Some(0.0) {
             return true;
@@ -117,7 +119,8 @@ impl EndedSeries<'_> {
         self.store.id(KeyRef::labelled(self.key.counter, self.key.node, self.key.target()?, &set))
     }
 
-    /// A large reading is stored in several entries, so a value from before the end shows nothing.
+    /// Returns the current value of a series, unless it is older than `ended_ms`. A large reading is stored in several entries, so an
+    /// older value may still be from the previous reading.
     fn live_value(&self, id: SeriesId) -> Option<f64> {
         self.store.live_at(id)?;
         let (at_ms, value) = self.store.latest(id)?;

@@ -60,7 +60,7 @@ pub(crate) fn locate(
     (None, own.filter(|cluster| covers(cluster)))
 }
 
-/// The nodes that a result may mean. Prometheus's users write `by (instance)`, so that counts, too.
+/// The hosts that a result may refer to. Without a label `node`, `instance` is used, because Prometheus users write `by (instance)`.
 pub(crate) fn nodes_named(state: &State, labels: &Labels) -> BTreeSet<Name> {
     if !labels.get("node").is_empty() {
         return Name::new(labels.get("node")).into_iter().collect();
@@ -76,7 +76,8 @@ pub(crate) fn host_of_instance(instance: &str) -> &str {
     with_port.map_or(instance, |(host, _)| host).trim_matches(['[', ']'])
 }
 
-/// The labels that only repeat the place are left out. The others become the instance: the value of one, or all as a selector.
+/// Builds the key of the series that stores a result. Labels that only repeat the place are left out. If one label remains, its value
+/// becomes the instance; several are written as a selector.
 pub fn key(place: Arc<str>, cluster: &Name, labels: &Labels) -> Key {
     let is_of_node = cluster_of_place(&place).is_none();
     let jvm = if is_of_node { Name::new(labels.get("jvm")).ok() } else { None };

@@ -64,7 +64,7 @@ fn convert(stored: &rscaler_series::Rollup, edges: Option<Edges>, width_ms: i64)
     Rollup { first_ms, last_ms, first, last, min, max, sum, count, increase, has_ended, is_estimated: false }
 }
 
-/// A period may have several rollups. If their times are estimates, they overlap.
+/// Appends a rollup, and shifts estimated times to avoid an overlap. They overlap if a period has several rollups.
 #[inline]
 fn append(rollups: &mut Vec<Rollup>, mut next: Rollup) {
     if next.is_estimated

@@ -49,7 +49,7 @@ pub(crate) fn of_counter(state: &State, counter: &str) -> Vec<ClusterSelector> {
             .clusters()
             .map(|cluster| cluster.cloned().map_or(ClusterSelector::All, ClusterSelector::Named))
             .collect(),
-        // It was deleted long ago. The history of a renamed rule must go on counting.
+        // The counter or trigger was deleted long ago. Its series get all clusters, so that the history of a renamed rule still counts.
         _ => vec![ClusterSelector::All],
     }
 }

@@ -43,7 +43,7 @@ impl<'a> Found<'a> {
         Part { id: self.id, ended_ms: self.ended_ms, longer_ms: self.longer_ms }
     }
 
-    /// In no order.
+    /// Returns all labels of the series, in no particular order.
     pub(crate) fn labels(&self) -> impl Iterator<Item = (&'a str, &'a str)> + use<'a> {
         self.key.labels().chain(self.of_owner.into_iter().filter(|(_, value)| !value.is_empty()))
     }
@@ -106,7 +106,8 @@ fn clusters_of_rule<'a>(state: &'a State, counter: &str) -> Option<&'a [ClusterS
 
 pub(crate) type Visitor<'v> = &'v mut dyn FnMut(Found<'_>) -> Result<ControlFlow<()>, StorageError>;
 
-/// The search for the series of one selector. Its maps hold a key or a text for each address, so that none is used again.
+/// The search for the series of one selector. Its caches use memory addresses as keys, and keep the allocations alive so that no address
+/// is reused.
 pub(crate) struct Selection<'a> {
     querier: &'a Querier,
     pub(crate) matchers: &'a [Matcher],
@@ -165,7 +166,7 @@ impl<'a> Selection<'a> {
         self.visit(self.querier.candidates(self.matchers)?, visit)
     }
 
-    /// The same, with the candidates for the matchers.
+    /// Like `visit_all`, but uses the given candidates for the matchers.
     pub(crate) fn visit(&mut self, candidates: Candidates, visit: Visitor<'_>) -> Result<(), StorageError> {
         let Candidates { any, mut all } = candidates;
         let any = match any {
@@ -181,14 +182,14 @@ impl<'a> Selection<'a> {
         Ok(())
     }
 
-    /// The same for the series that are in `list` and in all `others`.
+    /// Visits the matching series that are in `list` and in all `others`.
     pub(crate) fn visit_list(
         &mut self,
         list: PostingList,
         others: &[PostingList],
         visit: Visitor<'_>,
     ) -> Result<ControlFlow<()>, StorageError> {
-        // Many visits end with the first series.
+        // Start with a small batch, because many callers stop at the first series.
         let mut next = Some(SeriesId(0));
         let mut steps = 1;
         let querier = self.querier;
@@ -229,7 +230,8 @@ impl<'a> Selection<'a> {
         is_wanted.then(|| Candidate { id, ended_ms: place.ended_ms(state, id), key: Arc::clone(key), place })
     }
 
-    /// Only a series without an owner has stored labels `node` and `cluster`. What they name may have been created or moved since.
+    /// Whether the stored label `node` or `cluster` of a series names something outside its scope. Only a series without an owner has
+    /// these labels. The check is made at query time, because the host or cluster may have been created or moved since.
     fn is_out_of_scope(&mut self, state: &State, key: &SeriesKey) -> bool {
         if !self.querier.checks_scopes || key.parts().owner() != Stored::None {
             return false;

@@ -1,4 +1,4 @@
-//! Whether the nodes of a cluster were measured for an expression, and when. See [`Sign`].
+//! Finds out whether and when the hosts of a cluster were measured for an expression. See [`Sign`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
@@ -18,7 +18,7 @@ use crate::{LOOKBACK_MS, Querier, bounds};
 const REMEMBERED: Duration = DAY;
 /// After so many intervals a sample is no longer current, and a source that fails has stopped.
 const INTERVALS: u32 = 3;
-/// Through so many recording rules the samples are followed back.
+/// The most nested recording rules through which samples are traced back.
 const RULES_DEEP_MAX: usize = 4;
 /// How many series of one reading are looked at. They are written together.
 const SERIES_MAX: usize = 256;
@@ -90,7 +90,8 @@ impl Querier {
         depth: usize,
     ) -> Result<Signs, StorageError> {
         let mut signs = Signs::default();
-        // Alerts end only on evidence themselves, and have series only while they fire.
+        // Ignore `ALERTS`: it has series only while an alert fires, and alerts already make their own check for missing samples before
+        // they end.
         let selectors: Vec<_> = inputs
             .selectors
             .iter()
@@ -153,7 +154,8 @@ impl Querier {
                 }
             }
             signs.sampled = signs.sampled.max(oldest);
-            // A series may exist only while there is work.
+            // For hosts that lack the series, use the result of the counter's last reading, because a series may exist only while there
+            // is work.
             let own = sources.keys().filter(|(node, ..)| node.is_some()).map(|(_, counter, _)| counter);
             for counter in own.collect::<BTreeSet<_>>() {
                 for node in &lacking {
@@ -252,7 +254,8 @@ fn sign_of_reading(state: &State, counter: &Name, node: &Name, at: Timestamp) ->
     }
 }
 
-/// No node has any metric of the expression, so any counter of an application could be its source. These must all agree.
+/// Decides whether a host was measured if no host has any metric of the expression. Unless the expression names a counter, any counter
+/// that reads an application could be the source, so all of them must agree.
 fn sign_without_series(state: &State, inputs: &Inputs, node: &Name, at: Timestamp) -> Option<Sign> {
     let host = state.node(node)?;
     let mut signs = Vec::new();
@@ -283,7 +286,7 @@ fn sign_without_series(state: &State, inputs: &Inputs, node: &Name, at: Timestam
     signs.into_iter().reduce(Sign::weaker)
 }
 
-/// A reading from just before the end of a step must not look like one from after it.
+/// Moves the time of a measurement back by `LOG_LAG`, so that a reading from just before the end of a step does not appear to follow it.
 fn on_clock_of_log(sign: Sign) -> Sign {
     sign.measured().map_or(sign, |at| Sign::Measured(at - LOG_LAG))
 }
@@ -336,7 +339,7 @@ fn last_reading(state: &State, counter: &Name, place: &str, at: Timestamp) -> Op
     Some(seen_by(at, Timestamp(last), state.counter(counter)?.interval))
 }
 
-/// An evaluation does not see a sample from after its own time, but the one before.
+/// Estimates the time of the newest sample that an evaluation at `at` sees. If `sampled` is later than `at`, it sees the sample before.
 fn seen_by(at: Timestamp, sampled: Timestamp, interval: Duration) -> Timestamp {
     if sampled > at { at - interval * 2 } else { sampled }
 }

@@ -17,7 +17,7 @@ const COUNTER_INFO: &str = "rscaler_counter_info";
 const LOG_INFO: &str = "rscaler_log_info";
 const FAILURES_MAX: usize = 20_000;
 const SPACING_MS: i64 = 60_000;
-/// Before this many samples, one rollup stands for all.
+/// The most samples that are generated for a series. One rollup stands for all earlier ones.
 const SAMPLES_MAX: i64 = 1440;
 
 impl Querier {

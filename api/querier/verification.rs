@@ -12,7 +12,7 @@ use crate::condition::{self, Finding};
 /// The reason to wait until there are readings from after the step's start.
 pub const NO_READING: &str = "the host has had no new reading";
 
-/// How far a verification is.
+/// The progress of a verification.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Status {
     /// The time of `for` has not begun, for this reason.

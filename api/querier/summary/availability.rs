@@ -80,7 +80,7 @@ struct Times {
 impl Times {
     fn of(host: &Host, stretches: &[Stretch], windows: &Maintenance, period: &Range<i64>) -> Times {
         let measured: Periods = stretches.iter().map(|stretch| stretch.time.clone()).collect();
-        // If counters disagree, the host has answered one of them.
+        // If counters disagree, the host counts as up, because it has answered one of them.
         let up: Periods =
             stretches.iter().filter(|stretch| stretch.is_up).map(|stretch| stretch.time.clone()).collect();
         let mut existed = Vec::new();
@@ -150,8 +150,8 @@ impl Readings {
         Ok(Readings { up, signs_of_life, intervals_ms, linux_counters, time, now_ms })
     }
 
-    /// The `linux` counters decide, as they do for the trigger `host-down`. Before their first reading, any other `up` does, or else
-    /// any sample of an agent. The text says so.
+    /// Returns when a host was up or down, according to its `linux` counters, like the trigger `host-down`. Before their first reading,
+    /// it uses any other `up` series, or else any sample of an agent. The returned text names such a fallback.
     fn of(
         &self,
         reader: &mut Reader<'_>,

@@ -39,7 +39,7 @@ pub(super) fn number(number: f64, text: String) -> SummaryCell {
     SummaryCell { number: Some(number), text, note: None }
 }
 
-/// For a column of numbers.
+/// The cell for a number that is not known, with the reason as its note.
 pub(super) fn unknown(why: impl Into<String>) -> SummaryCell {
     SummaryCell { note: Some(why.into()), ..text("unknown") }
 }
@@ -59,7 +59,7 @@ pub(super) fn duration_text(seconds: i64) -> String {
     if parts.is_empty() { "0".to_string() } else { parts.join(" ") }
 }
 
-/// It is rounded down, so that no downtime is rounded away.
+/// The cell for a percentage. It is rounded down, so that no downtime is rounded away.
 pub(super) fn share(part_ms: i64, whole_ms: i64) -> SummaryCell {
     let thousandths = i128::from(part_ms) * 100_000 / i128::from(whole_ms);
     let percent = thousandths as f64 / 1000.0;

@@ -23,7 +23,8 @@ pub(super) const METHOD: &str = "Days until full go by how the fullest moment of
     that has lasted for 12 hours. A resize, and a cleanup or a large copy that does not recur, are left out. A first cleanup of a week's \
     growth counts as a weekly one. A disk that lasts for more than a year is not filling.";
 
-/// A file system refuses writes while it still has some blocks. From here on, the table shows 100 %.
+/// A disk counts as full from this percentage, which the table shows as 100 %. A file system refuses writes before its last block is
+/// used.
 const FULL_PERCENT: f64 = 99.5;
 const HORIZON_DAYS: f64 = 365.0;
 /// The most other disks that a note names.

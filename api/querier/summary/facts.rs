@@ -1,4 +1,4 @@
-//! What a host is, by its last reading, however old that is.
+//! Fills the columns about a host's system and updates from its last reading, however old that is.
 
 use std::collections::BTreeSet;
 

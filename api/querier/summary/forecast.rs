@@ -17,7 +17,7 @@ const WEEK: usize = 7;
 const JUMP: f64 = 3.0;
 /// A weekly rotation frees the growth of at most so many days. It is more than seven, because days differ.
 const ROTATED_DAYS_MAX: f64 = 10.0;
-/// A disk that has only just begun to fill shows in parts of a day.
+/// Days are also divided into slices of this length, to detect a disk that has only just begun to fill.
 const SLICE_MS: i64 = 4 * HOUR_MS;
 const SLICES_PER_DAY: usize = (DAY_MS / SLICE_MS) as usize;
 
@@ -39,7 +39,8 @@ impl Days {
         Days { now_ms, lows: [f64::NAN; _], slice_lows: [f64::NAN; _], last: None, first_ms: now_ms }
     }
 
-    /// The minimum of a rollup must be among the samples. A mount point has several series if its device was renamed.
+    /// Adds the samples of a series, which must include the minimum of each rollup. A mount point has several series if its device was
+    /// renamed.
     pub(super) fn add(&mut self, Samples { times, values, .. }: &Samples) {
         let mut end = times.len();
         while end > 0 {
@@ -158,7 +159,7 @@ pub(super) fn forecast(free: &Days, size: Option<&Days>) -> (Forecast, Option<Do
     }
     let Some(mean) = mean(losses.iter().take(WEEK)) else { return UNKNOWN };
     let mut pace = mean.max(new_pace(&losses));
-    // Half a day says too little about a time that is further away.
+    // Use the pace of the last half day only if it fills the disk within a week. It is too unreliable for a longer forecast.
     if free.sudden_pace() * WEEK as f64 > free_now {
         pace = pace.max(free.sudden_pace());
     }
@@ -215,7 +216,8 @@ fn recurs(jump: f64, losses: &[Option<f64>]) -> bool {
     losses.iter().flatten().filter(|other| **other / jump >= 0.5).count() > 1
 }
 
-/// Space that was gained shows only in the next day's low. It has also cut short the loss of the day on which it came.
+/// Removes a day's change from `losses`. For a gain it also removes the day before: gained space shows only in the next day's low, and
+/// has also reduced the loss of the day on which it came.
 fn leave_out(losses: &mut [Option<f64>], day: usize) {
     if losses[day].take().is_some_and(|loss| loss < 0.0)
         && let Some(day_before) = losses.get_mut(day + 1)

@@ -17,7 +17,8 @@ pub(super) struct LastReading<'a> {
 }
 
 impl<'a> LastReading<'a> {
-    /// A new kernel begins a new series, at the time at which a marker ends the old one.
+    /// Finds the series that were written last. At equal times a value wins over a stale marker, because a new kernel, for example,
+    /// begins a new series at the time at which a marker ends the old one.
     pub(super) fn of(querier: &Querier, series: Vec<&'a Series>) -> Result<Option<Self>, StorageError> {
         let latest: Vec<(&Series, (i64, f64))> = querier.step(|state| {
             series

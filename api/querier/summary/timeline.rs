@@ -12,7 +12,7 @@ use super::{HOUR_MS, MINUTE_MS};
 
 /// So many readings may be missing before the time counts as unmeasured.
 const MISSING_MAX: i64 = 2;
-/// Readings that are further apart than this are no rhythm, unless their counter has such an interval.
+/// A longer gap between readings is not taken as their interval, unless their counter has such an interval.
 const STEP_MS_MAX: i64 = 15 * MINUTE_MS;
 /// Vague pieces that are closer than this are read again together, because they are probably in the same block.
 const NEAR_MS: i64 = 6 * HOUR_MS;
@@ -142,7 +142,7 @@ pub(super) fn stretches(pieces: &[Piece], interval_ms: i64, now_ms: i64) -> Vec<
         let before = at.checked_sub(1).map(|before| &pieces[before]);
         line.add_piece(piece, step_ms(before, piece, pieces.get(at + 1), interval_ms));
     }
-    // The next reading is on its way.
+    // Extend the last stretch to now, unless the next reading is overdue.
     line.reach(now_ms, 0);
     line.stretches
 }
@@ -151,7 +151,7 @@ pub(super) fn stretches(pieces: &[Piece], interval_ms: i64, now_ms: i64) -> Vec<
 fn step_ms(before: Option<&Piece>, piece: &Piece, after: Option<&Piece>, interval_ms: i64) -> i64 {
     let step = match piece.step_ms() {
         Some(own) if piece.is_even || piece.ups == 0 => Some(own),
-        // Its mean is too long if it has a gap.
+        // Limit the mean step to that of the neighbours, because a gap in the piece makes the mean too long.
         Some(own) => {
             let neighbours =
                 before.into_iter().chain(after).filter(|neighbour| neighbour.ups == neighbour.count);
@@ -168,7 +168,7 @@ fn step_ms(before: Option<&Piece>, piece: &Piece, after: Option<&Piece>, interva
 #[derive(Default)]
 struct Line {
     stretches: Vec<Stretch>,
-    /// Of the last stretch.
+    /// The time between readings in the last stretch.
     step_ms: i64,
 }
 
