@@ -22,7 +22,7 @@ pub struct Agenda {
 }
 
 impl Agenda {
-    /// Looks only at the checks that have trouble.
+    /// Collects the routes for a peer. It reads only the troubled checks, and not all checks of all hosts.
     pub fn of(state: &State, peer: PeerId) -> Agenda {
         let mut routes: BTreeSet<Route> =
             opinions::of_peer(state, peer).map(|(route, _)| route.clone()).collect();
@@ -50,7 +50,7 @@ impl Agenda {
         }
     }
 
-    /// The status is unknown to a peer that is not allowed to try the route.
+    /// Returns what this peer knows about a route. The status is `Unknown` if the peer is not allowed to try the route.
     pub fn view(&self, state: &State, route: &Route, reads_site: ReadsSite<'_>) -> View {
         let witnesses = opinions::witnesses(state, route);
         let is_reader = match &route.counter {

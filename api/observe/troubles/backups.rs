@@ -4,7 +4,7 @@ use rscaler_model::Kind;
 use rscaler_planners::troubles::finders::backups::{BackupPlan, Backups, RecoveryKey};
 use rscaler_state::State;
 
-/// The plans are in the order of their names.
+/// Collects the state of backups and their keys. The plans are sorted by name.
 pub fn observe(state: &State) -> Backups {
     let mut plans = Vec::new();
     for (name, object) in state.objects_of(Kind::BackupPlan) {

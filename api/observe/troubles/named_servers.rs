@@ -25,7 +25,7 @@ fn obstacle(state: &State, cluster: &Name, entry: &NamedServer) -> Option<Unfoll
     {
         return Some(Unfollowed::Script((*old).clone()));
     }
-    // What nothing reads is ignored already.
+    // An entry that ignores a server needs no counter or host: a server that nothing reads is already ignored.
     if entry.is_ignored {
         return None;
     }

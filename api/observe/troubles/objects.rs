@@ -50,7 +50,7 @@ pub fn restore_wait(state: &State, cluster: &Name) -> Option<Cause> {
     })
 }
 
-/// A schedule waits for the oldest open run of its job, or else for its own last run.
+/// Returns the schedule with the open run that blocks it, if any: the oldest open run of its job, or else its own last run.
 fn busy_schedule(state: &State, name: &Name, schedule: &Schedule) -> Option<BusySchedule> {
     let progress = state.schedule_progress(name)?;
     let job = schedule.job.as_ref().map(|call| &call.name);

@@ -16,7 +16,7 @@ use rscaler_state::{State, servers};
 
 /// The most failing readings of hosts that are copied.
 const FAILING_MAX: usize = 5000;
-/// The most among which they are chosen.
+/// The most failing readings that are scanned to choose those that are copied.
 const SCANNED_MAX: usize = 50_000;
 
 pub(super) fn observe(handle: &Handle) -> Readings {
@@ -145,7 +145,8 @@ fn has_http_status(state: &State, host: &Name, counter: &Name) -> bool {
     })
 }
 
-/// Not for JVMs: `jvm-down` tells of each, and their check fails only if they all do.
+/// Returns the servers that failed in the last reading. JVMs are left out: `jvm-down` reports each of them, and their check fails only if
+/// all of them fail.
 fn failing_servers(state: &State, host: &Name, name: &Name, counter: &Counter) -> Vec<FailingServer> {
     if !matches!(counter.source, CounterSource::Ssh(_)) || !counter.is_labelled() {
         return Vec::new();

@@ -135,7 +135,7 @@ fn service(state: &State, cluster: &Name) -> Service {
             }
         }
         for (&purpose, metric) in &readings.unmatched {
-            // A health check has signs even if its metric is mistyped.
+            // Ignore the `signs` of a health check, because it has some even if its metric is mistyped.
             let is_measured =
                 purpose != rscaler_model::Purpose::Unhealthy && readings.signs.contains_key(&purpose);
             service.unmatched_expressions.push(UnmatchedExpression {
