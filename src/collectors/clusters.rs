@@ -49,7 +49,7 @@ struct Scheduled {
     job: Arc<Job>,
     cadence: Cadence,
     due_ms: i64,
-    /// Whether that is a first reading, before its turn.
+    /// Whether the next reading is a first reading that runs ahead of the regular schedule.
     is_early: bool,
     last: Option<AbortHandle>,
 }
@@ -240,7 +240,8 @@ async fn read_and_store(reader: &Reader, metrics: &Metrics, job: &Arc<Job>, clus
         (results.with_endings(handle, job, cluster, tick), trouble)
     };
     spans::log_end(begun.elapsed(), measured.len(), trouble.as_deref());
-    // Triggers have forgotten what a changed counter measured before, and must not learn it again.
+    // Drop the result if the counter changed during the reading. Triggers have discarded its earlier values and must not get them
+    // again.
     if !handle.read(|state| job.is_current(state)) {
         return;
     }
@@ -255,7 +256,7 @@ async fn read_and_store(reader: &Reader, metrics: &Metrics, job: &Arc<Job>, clus
     if handle.read(|state| is_news(state, &job.counter, cluster, failure.is_some())) {
         let command =
             Command::ClusterReading { counter: job.counter.clone(), cluster: cluster.clone(), failure };
-        // If this fails, the next reading tells it.
+        // A failure is ignored, because the next reading reports the status again.
         let _ = handle.submit_unhurried(SUBMIT_TIMEOUT, Actor::Peer(handle.local()), command).await;
     }
 }
@@ -270,7 +271,7 @@ fn is_news(state: &State, counter: &Name, cluster: &Name, fails: bool) -> bool {
 pub(super) enum Pace {
     /// Together with others, which saves writes to the disk.
     NextTick,
-    /// Something waits for them.
+    /// Immediately, because something is waiting for the samples.
     AtOnce,
 }
 

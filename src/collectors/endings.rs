@@ -1,4 +1,5 @@
-//! Ends the series that a reading lacks. The state tells which are live, so it does not matter who made the reading before.
+//! Ends the series that are missing from a reading. The state records which series are live, so any peer may have made the previous
+//! reading.
 
 use rscaler_command::UNMEASURED;
 use rscaler_labels::{STALE, is_stale};

@@ -56,7 +56,7 @@ pub(super) struct Fleet {
     backlog: Backlog,
     planner: Planner,
     nodes: BTreeMap<Name, Node>,
-    /// Has each node at its [`Node::due_ms`], and perhaps at earlier plans' times, when nothing of it is due.
+    /// Holds a timer for each host at its [`Node::due_ms`]. Timers from earlier plans may remain, and fire when nothing is due.
     timers: TimerQueue<Name>,
     rounds: JoinSet<()>,
     results: Results,
@@ -81,7 +81,7 @@ struct Node {
     /// Cancels the node's readings.
     left: CancellationToken,
     reviewed: Option<Instant>,
-    /// What its cluster says about its servers.
+    /// The servers that are named in the configuration of the host's cluster.
     named: Vec<NamedServer>,
 }
 
@@ -93,7 +93,7 @@ struct Watched {
     cadence: Cadence,
     /// When its next reading is due.
     due_ms: i64,
-    /// Whether that reading is made before its turn.
+    /// Whether that reading runs ahead of the regular schedule.
     is_early: bool,
     in_flight: bool,
     /// Whether the reading in flight began before an edit of its servers.
@@ -370,7 +370,8 @@ impl Fleet {
         }
     }
 
-    /// An edit may be the remedy for a refused login or sudo. So the next readings of the nodes that it affects try again.
+    /// Lets the hosts that an edit affects retry a refused login or sudo at their next reading, because the edit may have fixed the
+    /// cause.
     fn end_pauses(&self, edited: &BTreeSet<(Kind, Name)>) {
         let refusals = self.reader.pool.refusals();
         for (kind, object) in edited {

@@ -9,7 +9,7 @@ use super::plan::Job;
 use super::read_result::{Measured, ReadResult};
 use super::ssh::Reader;
 
-/// Leaves in `read` what the peers store, too.
+/// Forwards a reading to the counter's remote stores. Afterwards `read` contains only the values that the peers also store.
 pub(super) fn forward(reader: &Reader, place: &str, job: &Job, tick: Timestamp, read: &mut ReadResult) {
     let Some(forwarder) = &reader.forwarder else { return };
     let Some(route) = forwarder.route(&job.counter) else { return };

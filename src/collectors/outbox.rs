@@ -66,7 +66,7 @@ pub(super) struct Sample {
     counter: Arc<str>,
     target_labels: Option<Arc<str>>,
     own_labels: Option<Arc<str>>,
-    /// Saves looking the names up.
+    /// The id of the series, if it is known. It avoids a lookup by name.
     id: Option<SeriesId>,
     at: i64,
     value: f64,

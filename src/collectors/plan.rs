@@ -88,8 +88,8 @@ impl Job {
         i64::try_from(self.interval.as_millis()).unwrap_or(i64::MAX).max(1)
     }
 
-    /// Whether a peer that takes a node over makes a reading that the log lacks. Not of series with labels: totals that are read
-    /// late but get the due time give false rates, and a remote store refuses a second value for that time.
+    /// Whether a peer that takes over a host makes up for a reading that is missing from the log. It does not for series with labels:
+    /// totals that are read late but get the due time give false rates, and a remote store refuses a second value for that time.
     pub(super) fn may_be_repeated(&self) -> bool {
         !self.definition.is_labelled()
     }
@@ -126,7 +126,7 @@ impl Job {
         self.definition.is_read_on(node) && state.measures(&self.definition, node)
     }
 
-    /// Whether the counter is still what it was.
+    /// Whether the counter is unchanged since this job was created.
     pub(super) fn is_current(&self, state: &State) -> bool {
         state
             .object(Kind::Counter, &self.counter)

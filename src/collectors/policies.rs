@@ -1,4 +1,4 @@
-//! Evaluates the expressions of clusters and their scaling policies. Each peer works out from the sessions which are its own.
+//! Evaluates the expressions of clusters and their scaling policies. Each peer computes from the sessions which policies it evaluates.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

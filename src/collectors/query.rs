@@ -28,7 +28,7 @@ const RESULTS_MAX: usize = 50_000;
 const OF_CLUSTER_MAX: usize = 250;
 /// The longest that a query may take, whatever its counter says. Others wait meanwhile.
 const TIMEOUT_MAX: Duration = Duration::from_secs(30);
-/// For how many intervals the end of a series is told, because a reading may be lost.
+/// For how many intervals the end marker of a series is repeated, because a single reading may be lost.
 const ENDED_FOR: u32 = 5;
 /// How many results or nodes are looked up while the state is locked.
 const AT_ONCE: usize = 1024;
@@ -57,7 +57,7 @@ impl Results {
         })
     }
 
-    /// The same with a marker for each series that has left the results.
+    /// Like `into_measured`, but adds an end marker for each series that is no longer in the results.
     pub(super) fn with_endings(
         mut self,
         handle: &Handle,

@@ -1,4 +1,4 @@
-//! Requests to read counters before their turn.
+//! Requests to read counters now, ahead of their schedule.
 
 use rscaler_model::Name;
 use rscaler_planners::opinions::is_missed;
@@ -33,13 +33,15 @@ impl ReadRequests {
         self.0.try_send((host, counter.map_or(Selection::All, Selection::One))).is_ok()
     }
 
-    /// If the request is dropped, the checks still fail, and the caller's next attempt asks again.
+    /// Requests the readings that a host has missed. If the queue is full, the request is dropped; the checks then still fail, and the
+    /// caller's next attempt asks again.
     pub(super) fn read_missed(&self, host: Name) {
         let _ = self.0.try_send((host, Selection::Missed));
     }
 }
 
-/// The state is asked, because another peer may have made the last readings.
+/// Returns the counters that may have failed only because the host was unreachable. This uses the state, because another peer may have
+/// made the last readings.
 pub(super) fn missed_counters(state: &State, host: &Name) -> Vec<Name> {
     let missed = state.checks_of(host).filter(|(name, check)| {
         state

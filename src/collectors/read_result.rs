@@ -48,7 +48,7 @@ pub(super) struct ReadResult {
     pub(super) result: Result<Vec<Measured>, Failure>,
     /// What could not be read, if only a part could.
     pub(super) warning: Option<String>,
-    /// Whether the warning tells of something that is not watched, or of a probe that has failed.
+    /// Whether the warning means that something is not monitored, or that a probe has failed.
     pub(super) is_incomplete: bool,
     /// Whether the script says that the host does not have what it reads.
     pub(super) is_absent: bool,
@@ -91,7 +91,7 @@ impl ReadResult {
         self.result.as_ref().err().map(|failure| failure.reason.as_str()).or(self.warning.as_deref())
     }
 
-    /// Says in its trouble when a refused attempt is made again.
+    /// Adds the time of the next retry of a refused attempt to the failure reason or the warning.
     pub(super) fn with_next_try(mut self, next_try: Option<NextTry>) -> ReadResult {
         let trouble = self.result.as_mut().err().map(|failure| &mut failure.reason).or(self.warning.as_mut());
         if let Some((trouble, next_try)) = trouble.zip(next_try) {

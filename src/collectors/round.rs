@@ -44,7 +44,7 @@ pub(super) struct Earlier {
 
 /// A reading that is due.
 pub(super) struct Due {
-    /// Tells the counter from an earlier one with the same name.
+    /// Distinguishes the counter from an earlier one with the same name.
     pub(super) id: u64,
     pub(super) job: Arc<Job>,
     pub(super) earlier: Arc<Earlier>,
@@ -53,8 +53,8 @@ pub(super) struct Due {
     pub(super) priority: ScriptPriority,
 }
 
-/// Orders the scripts of a round. Slow ones come last, or they would take all turns from quick ones. Among each of the two, those
-/// come first that did not get their turn the last time.
+/// Orders the scripts of a round. Slow scripts come last, so that they do not keep quick ones from running. Within each group, the
+/// scripts that did not get to run last time come first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub(super) struct ScriptPriority {
     is_slow: bool,

@@ -11,11 +11,12 @@ use std::time::Duration;
 
 use fnv::FnvHasher;
 
-/// How long a new counter may wait for its turn, and over what time its first readings are spread otherwise.
+/// How long a new counter may wait for its first regular reading. If it would wait longer, it is read early, and those readings are
+/// spread over `FIRST_SPREAD_MS`.
 const FIRST_WAIT_MS_MAX: i64 = 15_000;
 const FIRST_SPREAD_MS: i64 = 5_000;
 
-/// How long a script is not asked again that has said that the host does not have what it reads.
+/// How long a script is paused after it has reported that its service is absent from the host.
 const ABSENT_MS: i64 = 300_000;
 
 /// From this interval on, hosts are read at whole seconds.
@@ -34,11 +35,11 @@ impl Cadence {
         Cadence { interval_ms, offset_ms: remainder(hash(node), interval_ms) }
     }
 
-    /// Hosts that are due together share their wake-ups, the processor's caches and a write to the log. A short interval has too
-    /// few seconds to spread a fleet.
+    /// Returns a host's schedule, rounded to whole seconds for long intervals. Hosts that are due together share wake-ups, CPU caches
+    /// and a write to the log. Short intervals are not rounded, because they have too few seconds to spread the hosts over.
     pub(super) fn of_host(interval: Duration, host: &str) -> Cadence {
         let exact = Cadence::new(interval, host);
-        // Older releases don't round. They would repeat a reading that was made before their time.
+        // Round up, because older releases don't round and would repeat a reading that was made before their due time.
         let delay_ms = (-exact.offset_ms).rem_euclid(exact.step_ms());
         Cadence { offset_ms: exact.offset_ms + delay_ms, ..exact }
     }

@@ -43,7 +43,7 @@ pub(super) struct Reader {
     pub(super) jmx: JmxReader,
     /// Limits the queries that are evaluated at once.
     pub(super) queries: Turns,
-    /// Trials have none.
+    /// Sends readings to remote stores. It is `None` in a trial.
     pub(super) forwarder: Option<Forwarder>,
 }
 
@@ -166,7 +166,8 @@ impl<'a> Visit<'a> {
         }
     }
 
-    /// Runs a counter's script with these variables and its pauses. Also returns when a refused attempt of it is made again.
+    /// Runs a counter's script with these variables, and respects the pauses after refused attempts. Also returns when a refused
+    /// attempt will be retried.
     pub(super) async fn run(
         &self,
         job: &Job,
@@ -204,7 +205,7 @@ impl<'a> Visit<'a> {
         Ok(Some(earlier.script_run.repeat_as_root(&connection, &script, password, job.timeout, limits).await))
     }
 
-    /// Lets the next reading of a counter try again what the node has refused.
+    /// Ends the pauses after refused attempts, so that the counter's next reading retries them.
     pub(super) fn end_pauses(&self, job: &Job) {
         let refusals = self.reader.pool.refusals();
         match &job.work {
@@ -281,7 +282,7 @@ impl Variables {
         script.find(&self.code).map_or(script.len(), |start| start + self.code.len())
     }
 
-    /// Sets them in the first line that a shell runs.
+    /// Inserts the variable assignments into the first line of `script` that a shell runs.
     fn before(&self, script: String) -> Result<String, Failure> {
         let Some(name) = self.first_name else { return Ok(script) };
         if !script.starts_with("#!") {
@@ -327,7 +328,7 @@ pub(super) fn shown(
     }
 }
 
-/// The exit code of a script that has kept to its limits of time and output.
+/// Returns the script's exit code, or a failure if the script exceeded its time limit or output limit.
 pub(super) fn ended_in_time(
     job: &Job,
     output: &rscaler_ssh::CheckOutput,

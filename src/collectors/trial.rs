@@ -107,7 +107,7 @@ impl Trials {
         trial.failure = read.result.as_ref().err().map(|failure| failure.reason.clone());
         (trial.warning, trial.output) = (read.warning.clone(), read.output.as_ref().map(Into::into));
         trial.absent = read.is_absent;
-        // The script has said so itself, and its check would fail.
+        // The script reported that its reading is incomplete. That would fail its check, so it also fails the trial.
         if matches!(job.work, Work::Metrics(_)) && read.is_incomplete && trial.failure.is_none() {
             trial.failure = trial.warning.take();
         }
@@ -147,7 +147,7 @@ fn as_readable(mut counter: Counter) -> Counter {
     counter
 }
 
-/// With the labels that PromQL would show.
+/// Converts a value to a trial sample, with the labels that PromQL would show.
 fn show(counter: &Name, cluster: &Name, place: &str, measured: &Measured) -> TriedSample {
     let key = measured.key(counter.as_str(), place);
     let labels =

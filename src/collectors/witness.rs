@@ -40,12 +40,12 @@ const ATTEMPTS_MAX: usize = 32;
 const CROSS_CHECKS_MAX: usize = 8;
 const PAUSE_MIN: Duration = Duration::from_secs(10);
 const PAUSE_AFTER_FAILURE_MAX: Duration = Duration::from_secs(60);
-/// Longer, because these attempts load the host.
+/// The longest pause after an attempt that got an answer. It is long because such attempts put load on the host.
 const PAUSE_AFTER_ANSWER_MAX: Duration = Duration::from_secs(600);
 /// While attempts are [urgent](View::is_urgent), one of the failing routes is tried this often.
 const URGENT_PAUSE: Duration = Duration::from_secs(3);
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
-/// More than a dial and the command may take.
+/// The time limit of a login attempt. It is longer than connecting and running the command may take together.
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(45);
 
 pub(super) struct Witness {
@@ -176,7 +176,7 @@ impl Witness {
         }
     }
 
-    /// The most urgent come last: an alert may depend on a first opinion, but not on a repetition.
+    /// Returns the routes that are due, with the most urgent last. An alert may depend on a first opinion, but not on a repeated one.
     fn due_routes(&self) -> Vec<Route> {
         let now = Instant::now();
         let mut due: Vec<_> = self
@@ -266,7 +266,7 @@ fn observe(handle: &Handle) -> Vec<(Route, View)> {
     views
 }
 
-/// If this fails, the next attempts find the same differences.
+/// Submits this peer's opinions. A failure is ignored, because the next attempts find the same differences and report them.
 async fn report(handle: &Handle, opinions: &[(Route, Option<Opinion>)]) {
     let peer = handle.local();
     for some in opinions.chunks(AT_ONCE_MAX) {
@@ -277,7 +277,7 @@ async fn report(handle: &Handle, opinions: &[(Route, Option<Opinion>)]) {
     }
 }
 
-/// Here and below, `None` means an unclear answer.
+/// Tries to log in to a host and run a command. Here and below, `None` means that the result is inconclusive.
 async fn try_login(reader: &Reader, host: &Name) -> Option<Answer> {
     let endpoint = reader.targets.endpoint(host).ok()?;
     let runs_scripts = reader.handle.read(|state| state.node(host).is_some_and(|node| node.runs_scripts()));

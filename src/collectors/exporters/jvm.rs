@@ -133,7 +133,7 @@ impl Jvm {
         rules.map(Arc::new).map_err(|(pointer, why)| format!("{pointer}: {why}"))
     }
 
-    /// Of series with equal labels, the first counts.
+    /// Converts the metrics of one JVM. If several series have the same labels, only the first is kept.
     fn exposed(&self, jvm: &Name, metrics: Metrics) -> Exposed {
         let Metrics { samples, mut metadata, trouble } = metrics;
         let mut seen = HashSet::with_capacity(samples.len());
@@ -193,7 +193,7 @@ fn as_server(jvm: &Name, read: &ReadResult) -> Server {
     Server { name: jvm.to_string(), health, reason, grant: String::new() }
 }
 
-/// One reading of those of all JVMs. It has failed only if they all have.
+/// Merges the readings of all JVMs into one. The result is a failure only if all of them failed.
 fn join(each: Vec<ReadResult>) -> ReadResult {
     /// How many JVMs a reason lists.
     const NAMED_MAX: usize = 3;

@@ -28,7 +28,7 @@ use super::read_result::{Failure, ReadResult};
 use super::ssh::{Reader, Visit};
 use crate::versioned;
 
-/// The metrics that tell of the reading itself. An exporter's own of these names are left out.
+/// The metrics that describe the reading itself. If an exporter has metrics with these names, they are dropped.
 const REPORT: [&str; 4] =
     ["up", "scrape_duration_seconds", "scrape_samples_scraped", "scrape_samples_post_metric_relabeling"];
 /// Missing descriptions are looked for when there are new series, and otherwise with one of this many readings.
@@ -84,7 +84,7 @@ fn result(
     result_with(None, counter, instance, began, read, secrets)
 }
 
-/// The same for a reading of a host itself. It mostly has the series of the last one, and these need no keys.
+/// Like `result`, for a reading of a host itself. Most of its series are already stored, so no keys need to be built for them.
 fn result_of_host(
     visit: &Visit<'_>,
     job: &Job,

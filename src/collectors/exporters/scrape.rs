@@ -28,7 +28,8 @@ struct Reading<'a> {
     target: Labels,
     began: Instant,
     secrets: Secrets,
-    /// Those that are sent as `headers`. Servers count requests by such keys, and show them as labels.
+    /// The secrets that are sent as `headers`. They are masked because servers may count requests by API key and expose the key as a
+    /// label.
     header_secrets: Option<Secrets>,
     /// The HTTP status that a probe has got. The counter's filter may drop its sample.
     http_status: Option<u16>,
@@ -178,7 +179,7 @@ impl<'a> Reading<'a> {
         let target = self.request()?;
         let counter = Arc::clone(self.counter);
         let limit = self.job.timeout;
-        // Beyond the quota, the series that fit are stored. Far beyond it, they are not worth reading.
+        // Limit the scrape to twice the series quota. Below that limit, the series that fit into the quota are still stored.
         let series_max = self.handle.read(|state| state.series().per_node_max()).max(SERIES_PER_NODE) * 2;
         let scraped = target.scrape(dial, Arc::new(move |metric| counter.filter.accepts(metric)), series_max);
         let Ok(scraped) = timeout(limit, scraped).await else {

@@ -69,7 +69,7 @@ pub(crate) async fn read(
         Ok((None, _)) => return Some(absent(ignored_output(tick))),
         Err(failure) => {
             let mut failed = result(&job.counter, visit.node.as_str(), began, Err(failure?), &mut secrets);
-            // A host that does not answer has not got the service by that.
+            // If the service was absent before, a failed reading does not mean that the host has it now. So store no `up` for it.
             if visit.reader.handle.read(|state| was_absent(state, job, visit.node)) {
                 failed.report.clear();
             }
@@ -140,7 +140,7 @@ async fn parse(
         let reason = format!("the script exited with {code}{}", quote(&output.stderr, secrets));
         return Err(Failure::new(FailureKind::Exit, reason));
     }
-    // Labels and errors would show them.
+    // Mask secrets before parsing, because labels and parse errors would show them.
     let mut hidden = of_login.but_digits();
     let parse = move || {
         rscaler_scrape::parse(&hidden.clean_alone(&output.stdout), Format::Text, &|_| true, SERIES_PER_NODE)

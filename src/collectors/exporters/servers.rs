@@ -43,7 +43,7 @@ const SERVERS_MAX: usize = 100;
 const NAME_BYTES_MAX: usize = 256;
 pub(super) const REASON_BYTES_MAX: usize = 400;
 
-/// What one run of a script is told.
+/// The input that one run of a script receives.
 #[derive(Default)]
 pub(super) struct Briefing {
     pub(super) variables: Variables,
@@ -89,7 +89,8 @@ impl Briefing {
         });
         if briefing.has_servers {
             briefing.add_named(handle, job, &named)?;
-            // To hide a password such as `postgres` in the script's own words would garble them, and give it away.
+            // Do not mask a password that also occurs in the script or a server name, such as `postgres`. Masking would garble the
+            // output and reveal the password.
             briefing.passwords.retain(|password| {
                 !script.contains(password.as_str()) && !is_in_server_name(&named, password)
             });
@@ -217,7 +218,8 @@ fn last_value_line(state: &State, id: SeriesId) -> Option<String> {
     Some(format!("{} {value}\n", key.metric()))
 }
 
-/// A host that has moved to another cluster has new series, and the same servers. So its first readings get the memory that it had.
+/// Returns the series from before a host moved to another cluster. The host has new series but the same servers, so its first readings
+/// use the old series.
 fn before_move(state: &State, counter: &Name, node: &Name) -> Option<Vec<SeriesId>> {
     let store = state.series();
     let created = state.object(Kind::Node, node)?.meta.created;

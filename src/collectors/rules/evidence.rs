@@ -1,4 +1,4 @@
-//! Only evidence ends an alert. This finds the alerts that have lost their result without any.
+//! Finds the alerts whose result is missing only because nothing was measured. They stay active: only evidence ends an alert.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
