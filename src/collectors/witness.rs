@@ -40,7 +40,7 @@ const ATTEMPTS_MAX: usize = 32;
 const CROSS_CHECKS_MAX: usize = 8;
 const PAUSE_MIN: Duration = Duration::from_secs(10);
 const PAUSE_AFTER_FAILURE_MAX: Duration = Duration::from_secs(60);
-/// The longest pause after an attempt that got an answer. It is long because such attempts put load on the host.
+/// The longest pause after an attempt that can't change an alert. It is longer because such attempts put load on the host.
 const PAUSE_AFTER_ANSWER_MAX: Duration = Duration::from_secs(600);
 /// While attempts are [urgent](View::is_urgent), one of the failing routes is tried this often.
 const URGENT_PAUSE: Duration = Duration::from_secs(3);

@@ -64,7 +64,7 @@ impl AddNodeExecutor {
                         return Ok((known, false));
                     }
                     let free = self.free_name(&cluster)?;
-                    // An attempt after this one must not add the machine again under another name.
+                    // Record the name first, so that a later attempt does not add the machine again under another name.
                     if !work.reports.reached(TaskCheckpoint::NameReserved(free.clone())).await {
                         return Err("the task was given to another peer".to_string());
                     }

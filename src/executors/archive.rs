@@ -14,7 +14,7 @@ use rscaler_sandbox::python::create_readable;
 const BYTES_MAX: u64 = 64 << 20;
 /// How many files, directories and links an archive may have.
 const ENTRIES_MAX: usize = 10_000;
-/// The names of archives end so.
+/// The file name extensions of archives.
 const ENDINGS: [&str; 3] = [".tar.gz", ".tgz", ".tar"];
 
 /// The name of the directory for an archive: `site` for `site.tar.gz`. `None` if this name is not one of an archive.
@@ -43,7 +43,7 @@ pub(super) fn unpack(content: &[u8], directory: &Path) -> io::Result<()> {
 }
 
 fn unpack_entries(content: &mut impl Read, directory: &Path) -> io::Result<()> {
-    // Links are made last. So no file is written through a link.
+    // Links are created last, so that no file is written through a link.
     let mut links = Vec::new();
     for (count, entry) in Archive::new(content).entries()?.enumerate() {
         if count == ENTRIES_MAX {

@@ -94,7 +94,7 @@ impl AttemptRunner {
         use EndingResult::{Cancelled, Follows, HandedBack, Succeeded};
         self.has_ended.store(true, Ordering::Relaxed);
         let Ending { result, exit_code, failure, .. } = ending;
-        // Other reasons may quote a command or its output, and with it a password that is not stored as a secret.
+        // Only these reasons are safe to log. Others may quote a command or its output, with a password that is not stored as a secret.
         let is_harmless = matches!(failure, Some(TaskFailure::ExitCode | TaskFailure::Unreachable(_)))
             || matches!(self.action.kind, ActionKind::Webhook(_) | ActionKind::Email(_));
         let reason = if is_harmless { ending.reason.as_deref() } else { None };
@@ -138,7 +138,7 @@ impl AttemptRunner {
             return self.cancel_early().await;
         }
         if place.is_none() || self.signals.drain.is_cancelled() {
-            // Another attempt may use the place while this one reports its end.
+            // Release the slot, so that another attempt can use it while this one reports its end.
             drop(place);
             return self
                 .finish(None, ending(EndingResult::HandedBack, None, "the peer is about to stop"))

@@ -1,4 +1,4 @@
-//! Runs a confined program that only reads the files of an action, and says something about them.
+//! Runs a confined program that only reads the files of an action and reports on them.
 
 use std::process::Stdio;
 use std::time::Duration;
@@ -9,7 +9,7 @@ use rscaler_lease::awake::timeout;
 use rscaler_sandbox::{Process, Script};
 
 const TIME_MAX: Duration = Duration::from_secs(120);
-/// For each of its two streams. The output has to fit into an argument of another program.
+/// The limit for each of stdout and stderr. The output has to fit into an argument of another program.
 const OUTPUT_BYTES_MAX: u64 = 120 << 10;
 
 /// Returns the output of the program.

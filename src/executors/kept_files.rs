@@ -10,7 +10,7 @@ use rustix::fs::{Mode, OFlags, openat};
 
 use super::Work;
 
-/// How many names of files that are not kept are told.
+/// How many of the files that are not kept are named in the output.
 const TOLD_MAX: usize = 5;
 /// How many files and directories are looked at.
 const LOOKED_AT_MAX: usize = 100_000;
@@ -106,7 +106,7 @@ fn read(root: &Path, path: &Path, left: u64) -> Option<Vec<u8>> {
     }
     let known = file.metadata().ok()?;
     let most = left.min(TaskFile::BYTES_MAX as u64);
-    // A file with a second name may be one of this peer.
+    // Refuse files with several hard links, because such a link may lead to one of this peer's own files.
     if !known.is_file() || known.nlink() != 1 || known.len() > most {
         return None;
     }

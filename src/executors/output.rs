@@ -17,7 +17,8 @@ use rscaler_ssh::mask::{Held, Secrets};
 const HEAD_BYTES_MAX: usize = 512 << 10;
 /// How many bytes of the end are kept.
 const TAIL_BYTES_MAX: usize = 512 << 10;
-/// So much of an attempt's output is read only as fast as the log takes it, so that nothing is dropped that would be kept.
+/// Up to this many bytes, an attempt's output is read only as fast as the log accepts it, so that nothing is dropped that the log would
+/// keep.
 pub(super) const PATIENT_BYTES: u64 = Task::OUTPUT_BYTES_MAX;
 /// What each piece of output costs in addition to its bytes. If a node prints single bytes, each is a piece of its own, which
 /// takes about this much memory here, and more as a row of the state.
@@ -35,7 +36,8 @@ pub(super) const FIRST_LINGER: Duration = Duration::from_millis(20);
 const BURST_BYTES: f64 = 6.0 * 1024.0 * 1024.0;
 const RATE_BYTES: f64 = 512.0 * 1024.0;
 
-/// Takes the output of a task. Cheap to clone. Writing never waits: who reads a program first waits for [`OutputSink::room`].
+/// Receives the output of a task. Cheap to clone. Writing never waits, so code that reads a program's output must first wait for
+/// [`OutputSink::room`].
 #[derive(Clone)]
 pub struct OutputSink {
     shared: Arc<Shared>,
@@ -81,7 +83,7 @@ impl OutputSink {
             (Stream::Stdout, None) => secrets.clean(stdout, bytes),
             (Stream::Stderr, _) => secrets.clean(stderr, bytes),
             (Stream::Note | Stream::Results, _) => secrets.clean_alone(bytes),
-            // A terminal shows what the person sees, who knows the secrets of this node anyway.
+            // Terminal recordings are not masked. They show what the user saw, and that user knows the secrets of this host anyway.
             (Stream::Recording, _) => bytes.to_vec(),
         };
         self.put(|buffer| buffer.put(stream, &cleaned));
@@ -124,7 +126,7 @@ impl OutputSink {
 
     /// Adds a result as data; `api::types::Stream` describes its fields.
     pub fn result(&self, mut result: serde_json::Value) {
-        // In JSON, a secret with quotes looks different.
+        // Mask secrets before serializing, because JSON escaping would change a secret that contains quotes.
         self.clean(&mut result);
         self.write(Stream::Results, format!("{result}\n").as_bytes());
     }

@@ -18,7 +18,8 @@ pub(crate) enum Unfinished {
 }
 
 impl Unfinished {
-    /// For a script that outlives its connection: that of a lost attempt may still run, so the task must not count as failed.
+    /// Returns the ending for a script that outlives its connection. The script of a lost attempt may still be running, so the task
+    /// must not count as failed then.
     pub(crate) fn ending_of_resumable(self, task: &Task) -> Ending {
         match task.lost_attempt() {
             Some(_) => {
@@ -46,7 +47,7 @@ impl From<Unfinished> for Ending {
     }
 }
 
-/// What people are told if a preparation is given up.
+/// The messages that users see if a preparation is aborted.
 pub(crate) struct Reasons {
     pub(crate) cancelled: &'static str,
     pub(crate) timed_out: &'static str,

@@ -68,7 +68,7 @@ pub struct Asker {
 }
 
 impl Asker {
-    /// The most questions of one attempt that surely have different numbers than those of the next.
+    /// How many questions an attempt can ask before their numbers overlap with those of the next attempt.
     pub(super) const QUESTIONS_MAX: u32 = 1_000;
 
     /// Asks, and waits for an answer until `until`. `None` if there was none. Call this for one question at a time. Cancel safe.

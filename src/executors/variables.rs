@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use super::Work;
 
-/// They are always passed as data, and never become a part of a script's text.
+/// The variables of a script. They are always passed as data, and never become a part of the script's text.
 pub(super) struct Variables {
     /// The values of the action's parameters.
     pub(super) parameters: BTreeMap<String, String>,
@@ -48,7 +48,7 @@ impl Variables {
     }
 }
 
-/// A required parameter without a value is met by a result of its name, which must fit it as a value would.
+/// Checks the results that stand in for required parameters without a value. Such a result must be valid for the parameter of its name.
 fn check_required_results(
     handle: &Handle,
     work: &Work,

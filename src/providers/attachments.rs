@@ -28,7 +28,7 @@ const ROUND_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// When the next round of a profile begins.
 struct Schedule {
-    /// As the last round has found them. Any change begins a round at once.
+    /// The hosts as the last round found them. Any change to them starts a new round at once.
     hosts: Vec<Host>,
     changed: Instant,
     due: Instant,
@@ -64,7 +64,7 @@ pub(super) async fn run(handle: &Handle, providers: &Providers) {
     }
 }
 
-/// Empty unless this peer may act.
+/// Returns the hosts of each EC2 profile, or nothing if this peer may not act.
 fn hosts_by_profile(handle: &Handle) -> BTreeMap<Name, Vec<Host>> {
     let is_leader = handle.leadership().borrow().is_local();
     if !is_leader || !handle.read(State::has_rotation) || handle.read(State::is_plane_paused) {
@@ -95,7 +95,7 @@ impl Round<'_> {
         self.profile
     }
 
-    /// A size limit belongs to no host, so the profile's row has its failure.
+    /// Stores a failure that is caused by a size limit. It goes into the profile's row, because it belongs to no single host.
     async fn note_limit_failure(&self, mut failure: Option<String>) -> Result<(), String> {
         let before = self.handle.read(|state| target_groups::withdrawals(state, &self.profile));
         if before.minimums.is_empty() && before.maximums.is_empty() {

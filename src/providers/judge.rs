@@ -1,4 +1,4 @@
-//! Decides what to report about a machine in service, from what its provider says now and what it said the last times.
+//! Decides what to report about a machine in service, from its provider's current and earlier answers.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -23,7 +23,7 @@ pub(super) struct Stored {
 /// What the leader remembers about a machine between two looks.
 #[derive(Default)]
 pub(super) struct Doubts {
-    /// A single failed check does not count.
+    /// Whether the previous check also failed. A single failed check is not reported.
     was_impaired: bool,
     unhealthy_since: Option<Timestamp>,
 }

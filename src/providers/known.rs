@@ -95,7 +95,7 @@ impl Providers {
         no_ec2((profile, key, value))
     }
 
-    /// What has become of instances, by their ids.
+    /// Returns the current states of instances, keyed by their ids.
     ///
     /// # Errors
     /// Why this peer can't ask.
@@ -125,7 +125,7 @@ impl Providers {
         no_ec2((profile, ids))
     }
 
-    /// What runs scripts.
+    /// Returns the runner for scripts.
     pub(super) fn runner(&self) -> &Runner {
         &self.profiles
     }

@@ -19,7 +19,7 @@ pub(super) const PERIOD: Duration = Duration::from_secs(10);
 /// The nodes of spot machines in service, by the ids of their instances.
 type Nodes = BTreeMap<String, Name>;
 
-/// Remembers what it has said, so that it says it once.
+/// Watches for interruption notices, and remembers what it has reported so that it reports it only once.
 #[derive(Default)]
 pub(super) struct Notices {
     reported: BTreeSet<String>,
@@ -27,7 +27,7 @@ pub(super) struct Notices {
 }
 
 impl Notices {
-    /// Asks each provider that has spot machines once, and reports those that it takes back.
+    /// Asks each provider that has spot machines once, and reports the machines that it is about to interrupt.
     pub(super) async fn look(&mut self, handle: &Handle, providers: &Providers) {
         let sources = handle.read(spot_machines);
         self.reported.retain(|instance| sources.values().any(|nodes| nodes.contains_key(instance)));

@@ -24,16 +24,16 @@ use rscaler_cloud::survey::{Sight, Survey, Watched};
 use rscaler_cloud::{InstanceState, OwnInstance, Provider, ProviderError};
 
 const PERIOD: Duration = Duration::from_secs(60);
-/// Younger machines may belong to a run whose entry this peer does not know yet.
+/// The minimum age of an orphan. A younger machine may belong to a run whose log entry has not reached this peer yet.
 const ORPHAN_AGE_MS: i64 = 15 * 60 * 1000;
 
-/// The loop. It remembers what it has reported.
+/// Compares the providers' machines with the state in a loop, and remembers what it has reported.
 pub struct Sweeper {
     handle: Handle,
     providers: Arc<Providers>,
     /// Orphans that were reported, by the provider's id.
     reported: BTreeSet<String>,
-    /// About the machines of the last sweep, by their source and the provider's id.
+    /// What the last sweep observed about each machine, keyed by its source and the provider's id.
     doubts: BTreeMap<MachineSource, BTreeMap<String, Doubts>>,
 }
 
@@ -217,7 +217,7 @@ impl Sweeper {
         provider: &dyn Provider,
         now: Timestamp,
     ) -> Vec<MachineSeen> {
-        // Read after the list: a machine that is on the list had its row before it was ordered.
+        // Catch up with the log after listing. Each machine is stored before it is ordered, so the state then has all listed machines.
         if self.handle.linearize().await.is_err() {
             return Vec::new();
         }
@@ -260,7 +260,7 @@ fn is_leader(handle: &Handle) -> bool {
     handle.leadership().borrow().is_local()
 }
 
-/// Those of `own` that are none of the machines, which are given as (instance, token).
+/// Returns the instances in `own` that match none of the known machines, which are given as (instance, token).
 fn orphans<'a, 'b>(
     own: &'a [OwnInstance],
     machines: impl Iterator<Item = (Option<&'b str>, Option<&'b str>)>,
@@ -269,7 +269,7 @@ fn orphans<'a, 'b>(
     let mut tokens = BTreeSet::new();
     for (instance, token) in machines {
         instances.extend(instance);
-        // If an order was repeated in another zone, two instances have its token. So that only counts until the id is known.
+        // Match by token only while the instance id is unknown. If an order was repeated in another zone, two instances have its token.
         if instance.is_none() {
             tokens.extend(token);
         }

@@ -115,7 +115,7 @@ impl FabricExecutor {
         Ok(ended)
     }
 
-    /// What `python/rscaler_fabric/job.py` describes, but for the paths.
+    /// Builds the request that `python/rscaler_fabric/job.py` describes, except for the paths.
     fn request(
         &self,
         action: &FabricAction,

@@ -76,8 +76,8 @@ impl Pipes {
         reads > 0
     }
 
-    /// Fabric prints a line in pieces, and two pipes don't tell which piece came first. So the order is one in which no
-    /// stream interrupts a line of the other.
+    /// Passes the buffered output on, in an order in which neither stream interrupts a line of the other. Fabric prints a line in
+    /// pieces, and two pipes don't show which piece came first.
     fn pass_on(&mut self, output: &OutputSink) {
         let Pipes { stdout, stderr } = self;
         let (first, second) = if stderr.is_mid_line { (stderr, stdout) } else { (stdout, stderr) };
@@ -96,7 +96,7 @@ impl Pipe {
     fn new(path: PathBuf, stream: Stream) -> io::Result<Pipe> {
         mkfifoat(CWD, &path, Mode::from_raw_mode(0o622))?;
         std::fs::set_permissions(&path, Permissions::from_mode(0o622))?;
-        // Without a writer, it would be at its end. So this process is one, too.
+        // Open the pipe for writing too, because a pipe without a writer reports end of file.
         let receiver = OpenOptions::new().read_write(true).open_receiver(&path)?;
         Ok(Pipe { path, stream, receiver, text: Vec::with_capacity(READ_BYTES), is_mid_line: false })
     }

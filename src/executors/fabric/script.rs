@@ -78,7 +78,7 @@ type SharedJobs = Mutex<Option<Jobs>>;
 
 #[derive(Default)]
 struct Jobs {
-    /// With those who wait for their ends.
+    /// The running jobs, each with a sender that signals its end.
     running: HashMap<String, oneshot::Sender<()>>,
     /// Whether jobs that have ended have left something behind, such as a process.
     has_leftovers: bool,

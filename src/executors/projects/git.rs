@@ -127,7 +127,7 @@ fn credential_helper(repository: &str) -> [(&'static str, String); 3] {
     ]
 }
 
-/// Puts what to do before the failures that git's own words don't explain.
+/// Prepends advice to those errors of git that do not explain themselves.
 fn explained(said: String) -> String {
     if said.contains("Host key verification failed") {
         return "the server's SSH key is not the one that is known: check it, and give it in the project's `known_hosts`".to_string();
@@ -171,7 +171,7 @@ impl Checkout {
             return Err(io::Error::other("git has left no checkout"));
         }
         let mut entries = pack::list(&tree, |_| Ok(false))?;
-        // What these lead to is missing in every new checkout.
+        // Links that point outside the repository would be dangling in every new checkout.
         let outside: Vec<_> = rscaler_archive::links_to_outside(&entries).into_iter().cloned().collect();
         for link in &outside {
             if let EntryKind::Link(target) = &link.kind {

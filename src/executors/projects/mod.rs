@@ -99,7 +99,7 @@ impl ProjectExecutor {
             .handle
             .read(|state| (state.current_version(project).is_some(), state.is_synced_by(run, project)));
         let turn = self.turn(project);
-        // The turn is kept until the run has its version, so that its other tasks don't fetch again.
+        // Hold the lock until the run has its version, so that its other tasks don't fetch again.
         let mut stale = None;
         let mut held = None;
         let chosen = self.handle.read(|state| state.job_of(run)?.choices.reference.clone());
@@ -115,7 +115,8 @@ impl ProjectExecutor {
             }
             Some(git) if !has_version || git.sync != SyncPolicy::OnRequest && !is_synced => {
                 let may_fail = has_version && git.sync == SyncPolicy::EachRun;
-                // A server that hangs must leave time for the work itself, also if it is another run that waits for it.
+                // Limit the fetch, so that a hanging server leaves time for the work itself. This includes waiting for another run's
+                // fetch.
                 let left = work.deadline.saturating_duration_since(Instant::now());
                 let until = Instant::now() + if may_fail { left / 2 } else { left * 9 / 10 };
                 let synced = match timeout_at(until, turn.lock()).await {
@@ -138,7 +139,7 @@ impl ProjectExecutor {
         used(&self.handle, run, project).ok_or_else(|| "its run has ended".to_string())
     }
 
-    /// Gives the run the ref that its start has chosen. No other version may stand in for that.
+    /// Fetches the ref that was chosen when the run was started. The run never falls back to another version.
     async fn fetch_ref(
         &self,
         project: &Name,

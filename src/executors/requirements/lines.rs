@@ -26,7 +26,7 @@ pub(super) struct Requirements {
     pub packages: Vec<String>,
     /// Lines for `--constraint`.
     pub constraints: Vec<String>,
-    /// What was asked for of [`OWN`].
+    /// The requested packages that are skipped because they are in [`OWN`].
     pub left_out: Vec<String>,
     /// Whether a line names files of the project. The result then depends on all of them.
     pub has_paths: bool,

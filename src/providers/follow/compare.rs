@@ -431,7 +431,7 @@ impl<'a> Comparison<'a> {
         name
     }
 
-    /// `earlier` has what people gave the host before it was gone.
+    /// Returns the change that creates a host. If the host existed before, `earlier` has the settings that users gave it.
     fn create(&self, name: Name, key: &str, host: &Listed, earlier: Option<&Object>) -> Change {
         let fleet = self.fleet;
         let Meta { labels, description, .. } = earlier.map(|object| object.meta.clone()).unwrap_or_default();
@@ -515,7 +515,7 @@ impl<'a> Comparison<'a> {
         keys.into_iter().take(LABEL_KEYS_MAX).cloned().collect()
     }
 
-    /// Why the answer must not delete the nodes that it lacks.
+    /// Returns a reason if the answer is too suspect to delete the hosts that are missing from it.
     fn doubt(&self, had: usize, missing: usize, left: usize, sizes: &Sizes) -> Option<String> {
         if self.answer.hosts.is_empty() {
             let of_group = self.inventory.group.as_ref().map(|group| format!(" in group `{group}`"));

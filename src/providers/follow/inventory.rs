@@ -1,4 +1,4 @@
-//! Gets the inventory of a cluster from its URL or its script, and lets the nodes follow it.
+//! Fetches a cluster's inventory from its URL or script, and updates the cluster's hosts to match it.
 
 use std::collections::BTreeMap;
 
@@ -36,7 +36,7 @@ pub(super) async fn follow(
 struct Reader<'a> {
     round: &'a Round<'a>,
     inventory: &'a FollowedInventory,
-    /// What the source has got. It may repeat that in an error.
+    /// The secrets that were passed to the source. They are masked because the source may repeat them in an error.
     secrets: Secrets,
 }
 
@@ -115,7 +115,7 @@ impl Reader<'_> {
         if code == 0 {
             return Ok(stdout);
         }
-        // Every viewer reads the reason, and standard output may have an inventory with its passwords.
+        // Quote only stderr. Every viewer can read the reason, and stdout may contain an inventory with passwords.
         let said = self.secrets.clean_text(&String::from_utf8_lossy(&stderr));
         Err(reason_of_ansible(&said).unwrap_or_else(|| Runner::reason(code, &said)))
     }
@@ -140,7 +140,8 @@ impl Reader<'_> {
     }
 }
 
-/// Ansible tries all its plugins on a source. So its last words are those of one that was never meant, and the cause comes first.
+/// Extracts the cause of a failure from Ansible's warnings. Ansible tries all its plugins on a source, so the cause comes first and the
+/// last message is from an unrelated plugin.
 fn reason_of_ansible(said: &str) -> Option<String> {
     let warnings = said.split("[WARNING]:").skip(1).filter_map(|warning| warning.split("\n\n").next());
     let failures = warnings.filter(|warning| warning.contains("Failed to parse"));
@@ -153,7 +154,7 @@ fn without_line_end(text: &str) -> &str {
     text.trim_end_matches(['\r', '\n'])
 }
 
-/// Some of the client's advice is for exporters.
+/// Describes an error of the HTTP client. Some of the client's own advice applies only to exporters.
 fn explain(error: Error) -> String {
     match error {
         Error::Status(404) => "the answer has the HTTP status 404: check the path of the URL".to_string(),

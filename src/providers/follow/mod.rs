@@ -43,7 +43,7 @@ const BATCH_MAX: usize = 200;
 const REASONS_MAX: usize = 20;
 const REASON_BYTES_MAX: usize = 600;
 
-/// Follows for as long as it is polled.
+/// Keeps clusters in sync with their inventories and tags for as long as it is polled.
 pub(super) async fn run(handle: &Handle, providers: &Providers) {
     tokio::join!(read_all(handle, providers), probes::run(handle, providers));
 }
@@ -183,7 +183,7 @@ impl Round<'_> {
         while let Some(batch) = batches.pop()
             && self.is_current()
         {
-            // A change that is refused in every round must not fill the log.
+            // Validate before submitting, so that a change that is refused in every round does not fill the log.
             let done = match self.handle.read(|state| command(state, batch.concat())) {
                 Ok(command) => self.handle.submit(Actor::System, command).await.map(drop),
                 Err(rejection) => Err(SubmitError::Rejected(rejection)),
@@ -205,7 +205,7 @@ impl Round<'_> {
         refused
     }
 
-    /// What can't be committed is found again in the next round.
+    /// Stores the report of this round. If that fails, the next round produces the report again.
     async fn note(&self, report: FollowReport) {
         let cluster = self.name.clone();
         if let Some(error) = report.failure.as_ref().or(report.doubt.as_ref()).or(report.refused.first()) {
@@ -226,7 +226,7 @@ fn singly(changes: Vec<Change>) -> Vec<Vec<Change>> {
     changes.into_iter().map(|change| vec![change]).collect()
 }
 
-/// A host that is listed again is restored as by an undo, so that it has its samples.
+/// Builds the command for `changes`. A deleted host that is listed again is restored as by an undo, so that it keeps its samples.
 fn command(state: &State, mut changes: Vec<Change>) -> Result<Command, Rejection> {
     let mut deleted = BTreeMap::<&Name, Vec<&Object>>::new();
     for (name, object, _) in state.deleted_objects(Kind::Node) {

@@ -1,10 +1,11 @@
-//! The sizes that an inventory had a short while ago. One that breaks down bit by bit is compared with the largest of them.
+//! Tracks the recent sizes of an inventory. Each answer is compared with the largest, to detect an inventory that loses hosts
+//! gradually.
 
 use std::time::Duration;
 
 use rscaler_model::{Elapsed, FollowReport};
 
-/// Short enough to let a fleet shrink over an evening.
+/// How long a size is remembered. This is short enough to let a fleet shrink over an evening.
 const RECENT: Duration = Duration::from_secs(15 * 60);
 /// A smaller size is not noted sooner than this after a larger one, which limits their number.
 const SPACING: Duration = Duration::from_secs(60);
@@ -18,7 +19,8 @@ pub(super) struct Sizes {
 impl Sizes {
     /// `present` is the number of nodes that the inventory has now.
     pub(super) fn new(before: &FollowReport, present: usize, now: Elapsed) -> Sizes {
-        // Waiting does not make an answer true.
+        // Keep the earlier sizes while the inventory is suspect or failing, so that a wrong answer is not accepted just because time
+        // passes.
         let is_in_trouble = before.doubt.is_some() || before.failure.is_some();
         let mut earlier = before.earlier_sizes.clone();
         earlier.retain(|(at, _)| is_in_trouble || now.since(*at) < RECENT);

@@ -110,13 +110,14 @@ fn compare(state: &State, cluster: &Name, tag: &FollowedTag, running: &[Ec2Insta
     let mut taken = BTreeSet::new();
     let jvms = jvms_of(state, cluster);
     for instance in running {
-        // The nodes of machines that a control plane has launched are its own business.
+        // Skip instances that a control plane has launched, because that control plane manages their hosts.
         if instance.tags.contains_key(rscaler_cloud::LAUNCHED) {
             continue;
         }
         let hostname = instance.hostname.clone();
         if let Some((name, Object { meta, .. }, node)) = known.remove(instance.instance.as_str()) {
-            // It may have another address after it was stopped. Names that people have given stay.
+            // An instance may have another address after it was stopped. Only an address is replaced; a hostname that a user set is
+            // kept.
             let has_moved = node.hostname != hostname && is_address(&node.hostname) && is_address(&hostname);
             let hostname = if has_moved { hostname } else { node.hostname.clone() };
             let more = jvms.iter().filter(|jvm| !node.jvms.contains(jvm));

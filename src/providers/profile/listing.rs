@@ -1,5 +1,5 @@
-//! What the script `list` prints. It is read as leniently as a document. It may have secrets, so messages quote
-//! only ids and words for states.
+//! Parses the output of the script `list`, as leniently as a document. The output may contain secrets, so messages quote only ids and
+//! state names.
 
 use std::collections::BTreeSet;
 
@@ -126,7 +126,7 @@ impl Listed {
         self.state == Some(ListedState::Deleted)
     }
 
-    /// Says that its state is an unknown word, if that is so. Such a word is no evidence that a machine runs, or that it does not.
+    /// Returns a message if the machine's state is an unknown word. Such a word does not show whether the machine runs.
     pub(super) fn doubt(&self) -> Option<String> {
         let word = self.unknown_state.as_ref()?;
         let is_word = word.len() <= STATE_BYTES_MAX
@@ -239,7 +239,7 @@ fn yaml_values(yaml: &str) -> Result<Vec<Value>, String> {
 fn items(value: Value) -> Vec<Value> {
     let inner = value.as_object().filter(|fields| field(fields, &["id"]).is_none()).and_then(|fields| {
         let mut arrays = fields.values().filter_map(Value::as_array);
-        // An empty list of errors must not be taken for that of the machines.
+        // An empty list of errors must not be mistaken for an empty list of machines.
         let is_plain = fields.keys().all(|key| !key.to_lowercase().contains("error"));
         match (arrays.next(), arrays.next()) {
             (Some(only), None) if is_plain => Some(only.clone()),

@@ -23,7 +23,7 @@ use rscaler_cloud::{InstanceState, LaunchResult, Launched, Order, OwnInstance, P
 
 /// The exit code with which a script says that there is no capacity: `EX_TEMPFAIL`.
 const NO_CAPACITY: i32 = 75;
-/// A provider may list a new machine only after a while. It is asked so often, with this pause.
+/// How many times a new machine is looked for, and the pause in between. A provider may list it only after a while.
 const LOOKS_AFTER_CREATE: u32 = 10;
 const LOOK_PAUSE: Duration = Duration::from_secs(3);
 
@@ -63,7 +63,7 @@ impl Profile {
         self.runner.run((&self.name, &self.profile), call).await
     }
 
-    /// All machines of the profile. Any failure may pass, and says nothing about them.
+    /// Lists all machines of the profile. A failure may be temporary, and says nothing about the machines.
     async fn list(&self) -> Result<Vec<Listed>, ProviderError> {
         let Supply::Scripts { list, .. } = &self.profile.supply else {
             return Ok(self.runner.handle.read(|state| self.held_hosts(state)));
@@ -93,7 +93,7 @@ impl Profile {
         state.machines().filter(move |(_, machine)| machine.source == source)
     }
 
-    /// The state hands out the hosts of a pool, so it has their list.
+    /// Lists the hosts of a pool that are in use. The list comes from the state, because the state assigns these hosts.
     fn held_hosts(&self, state: &State) -> Vec<Listed> {
         let held = self.machines(state).filter_map(|(node, machine)| {
             Some(Listed::standby(state.standby_host(node)?, machine.token.as_ref()?))
@@ -117,7 +117,7 @@ impl Profile {
     }
 
     async fn create(&self, order: &Order, create: &Value) -> Result<LaunchResult, ProviderError> {
-        // A list that fails before the first order shows a wrong profile while no machine can be lost yet.
+        // List first. If the profile is wrong, this fails before the first order, when no machine can be lost yet.
         let before = match self.list().await {
             Err(error) if !order.is_repeated && self.is_unproven() => {
                 return Err(ProviderError::Refused(error.to_string()));
@@ -167,7 +167,7 @@ impl Profile {
         )))
     }
 
-    /// The machines that no known order has made.
+    /// Returns the machines that belong to no known order.
     fn strays<'a>(&self, all: &'a [Listed]) -> Vec<&'a Listed> {
         all.iter().filter(|machine| !machine.is_deleted() && !self.is_ordered(machine)).collect()
     }

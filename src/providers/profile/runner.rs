@@ -37,7 +37,7 @@ pub(crate) struct Runner {
 
 /// One run of a script.
 pub(super) struct Call<'a> {
-    /// The field of the profile that has it.
+    /// The name of the profile's field that contains the script.
     pub(super) field: &'static str,
     pub(super) script: &'a Value,
     /// One of [`Runner::owners`].
@@ -49,7 +49,7 @@ pub(super) struct Call<'a> {
 
 /// Why a script has not succeeded.
 pub(super) struct Failure {
-    /// `None` if nobody knows how far it has come.
+    /// The exit code. `None` if it is unknown how far the script got.
     pub(super) code: Option<i32>,
     pub(super) why: String,
 }
@@ -130,15 +130,15 @@ impl Runner {
         }
     }
 
-    /// An exit code with the end of what the script has said, on one line.
+    /// Formats an exit code and the end of the script's output as one line.
     pub(crate) fn reason(code: i32, said: &str) -> String {
         let said: Vec<char> = said.split_whitespace().collect::<Vec<_>>().join(" ").chars().collect();
         let end: String = said[said.len().saturating_sub(REASON_CHARS_MAX)..].iter().collect();
         if end.is_empty() { format!("exit code {code}") } else { format!("exit code {code}: {end}") }
     }
 
-    /// Tells the machines of this profile from those of others, and from those of other control planes. There are several only after
-    /// a restore. New machines get the first.
+    /// Returns the owner ids that distinguish this profile's machines from those of other profiles and control planes. There are
+    /// several only after a restore. New machines get the first.
     pub(super) fn owners(&self, profile: &Name) -> Vec<String> {
         self.handle
             .read(|state| (self.owner_ids)(state, &self.control_plane))
@@ -217,7 +217,7 @@ async fn confined(request: &Request) -> Ended {
     tokio::time::timeout(request.timeout, ended).await.map_err(|_| too_slow(request.timeout))?
 }
 
-/// Shell code that sets the variables, and then becomes the script.
+/// Returns shell code that sets the variables and then executes the script.
 fn starter(request: &Request) -> String {
     let mut code = String::new();
     for (name, value) in &request.env {

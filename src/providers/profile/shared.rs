@@ -1,4 +1,4 @@
-//! Lets all who need the list of a profile's machines share one run of its script.
+//! Lets concurrent callers share one run of the script that lists a profile's machines.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use tokio::time::Instant;
 /// The last answer, with the time at which it was asked for.
 type Last<T> = Arc<tokio::sync::Mutex<Option<(Instant, T)>>>;
 
-/// One question at a time for each profile.
+/// Runs at most one request at a time for each profile.
 pub(super) struct Shared<T>(Mutex<BTreeMap<Name, Last<T>>>);
 
 impl<T> Default for Shared<T> {
@@ -20,7 +20,8 @@ impl<T> Default for Shared<T> {
 }
 
 impl<T: Clone> Shared<T> {
-    /// An answer serves all who came before its question was asked, so nobody gets one that is older than their own last change.
+    /// Returns the result of a request that started after this call did. Callers share a result, but none gets one that is older than
+    /// its own last change.
     pub(super) async fn get(&self, profile: &Name, ask: impl Future<Output = T>) -> T {
         let came = Instant::now();
         let last = {

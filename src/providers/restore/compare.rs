@@ -23,7 +23,7 @@ pub(super) struct Listings {
     pub(super) lists: BTreeMap<MachineSource, Result<Vec<Existing>, String>>,
 }
 
-/// The next thing to store about a provider. `None` if the state has it all.
+/// Returns the next comparison to store for a provider, or `None` if the state is up to date.
 pub(super) fn compare(state: &State, source: &MachineSource, listings: &Listings) -> Option<Comparison> {
     let inquiry = ownership::inquiries(state).remove(source)?;
     let differences = match listings.lists.get(source)? {
@@ -201,7 +201,7 @@ impl Comparer<'_> {
             .cloned())
     }
 
-    /// The name that the original gave it, if that is known and free.
+    /// Returns a free name for a machine. It prefers the name that the original control plane gave it, if that is known.
     fn free_name(&self, own: &OwnInstance, cluster: &Name, taken: &BTreeSet<Name>) -> Result<Name, String> {
         let original = Name::new(&own.node).ok().filter(|name| is_name_in(name.as_str(), cluster));
         let numbered = (1_u32..).map_while(|number| Name::new(&format!("{cluster}-{number}")).ok());

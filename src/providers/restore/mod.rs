@@ -50,7 +50,7 @@ fn group_of(source: &MachineSource) -> Group {
     Some(profile.clone())
 }
 
-/// Each group has its own pace, so that a region that does not answer delays no other provider.
+/// Queries each group of providers on its own schedule, so that a region that does not answer delays no other provider.
 async fn ask_regularly(handle: &Handle, providers: &Providers) {
     let mut ticks = every(TICK);
     let mut groups = BTreeSet::new();
