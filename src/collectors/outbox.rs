@@ -254,7 +254,7 @@ impl Queue {
         batch
     }
 
-    /// Puts back what could not be sent, before what has come since.
+    /// Requeues a batch that could not be sent, ahead of the data that has arrived since.
     fn put_back(&mut self, batch: Batch) {
         for (node, earlier) in batch {
             if self.nodes.get(&node).is_none_or(|later| later.epoch == earlier.epoch) {
@@ -403,7 +403,7 @@ impl Outbox {
     }
 }
 
-/// How long it is until the next entry should be sent, `since` a write.
+/// Returns how long to wait before sending the next entry. `since` is the time since the last write.
 fn linger(since: Duration, write_interval: Duration) -> Duration {
     let mut due = write_interval.saturating_sub(tick::LEAD);
     // Rare writes are regular. An entry that is sent long before one would make later samples miss it.

@@ -74,8 +74,8 @@ fn due(state: &State, since: Timestamp, now: Timestamp) -> Vec<(Name, Counter, T
     due.collect()
 }
 
-/// `up` 0 for the peers without a session, and the ends of series that have stopped. Otherwise a dead leader would seem to lead for
-/// five more minutes.
+/// Returns `up` = 0 for each peer without a session, and end markers for series that have stopped. Without them, a dead leader would
+/// appear to lead for five more minutes.
 fn of_absent(state: &State, name: &Name, counter: &Counter, tick: Timestamp) -> Vec<Measured> {
     let absent = state.peers().filter(|(id, _)| state.session(*id).is_none());
     let down = absent.flat_map(|(_, peer)| exporters::read_nothing(name, &peer.name).into_measured());

@@ -1,6 +1,6 @@
-//! Takes lines with data out of a program's output: lines for this peer, among those for people.
+//! Separates the data lines that are meant for this peer from the rest of a program's output, which is for users.
 
-/// A longer line is for people, whatever it begins with.
+/// A longer line is treated as ordinary output, even if it has the prefix.
 const LINE_BYTES_MAX: usize = 1 << 20;
 
 /// Finds the lines that begin with a prefix.

@@ -31,7 +31,7 @@ const UNUSED_MAX: Duration = Duration::from_secs(2 * 24 * 3600);
 const BYTES_MAX: u64 = 8 << 30;
 /// What was used this recently stays in any case: its task may still be installing something else before its script starts.
 const UNUSED_MIN: Duration = Duration::from_secs(3600);
-/// The variables of the peer that begin so say where packages come from.
+/// The prefixes of the peer's environment variables that configure where packages come from.
 const SETTINGS: [&str; 2] = ["PIP_", "ANSIBLE_GALAXY_"];
 
 /// Something to install.
@@ -202,8 +202,8 @@ impl InUse {
         Ok(InUse { path: path.to_path_buf(), directory: File::open(path)? })
     }
 
-    /// Counts as a use. Returns `false` if somebody has deleted it, even if it was installed again: a process that has mounted
-    /// it still sees the deleted one.
+    /// Marks the installation as used. Returns `false` if it was deleted, even if it was installed again: a process that has mounted it
+    /// still sees the deleted one.
     pub(super) fn renew(&self) -> bool {
         is_at(&self.directory, &self.path) && mark_as_used(&self.path)
     }

@@ -15,7 +15,7 @@ const PREFIX: &str = "rscaler-";
 /// A directory that is deleted in the background when this is dropped.
 pub(super) struct Directory {
     path: PathBuf,
-    /// Shows that it is in use to a peer in another container, to which the id of this process means nothing.
+    /// This lock shows a peer in another container that the directory is in use. That peer can't check this process's id.
     _lock: fs::File,
 }
 
@@ -40,7 +40,7 @@ pub(super) fn create() -> io::Result<Directory> {
     let prefix = format!("{PREFIX}{}-", std::process::id());
     let directory = tempfile::Builder::new().prefix(&prefix).tempdir()?;
     let lock = fs::File::open(directory.path())?;
-    // Some file systems have no locks. The id in the name must do there.
+    // Some file systems have no locks. There, only the process id in the name protects the directory.
     let _ = lock.try_lock();
     Ok(Directory { path: directory.keep(), _lock: lock })
 }

@@ -1,4 +1,4 @@
-//! Waits until a condition has held on a node for some time. If the peer dies, another one begins that time again.
+//! Waits until a condition has held on a host for some time. If the peer dies, another peer starts the wait from the beginning.
 
 use std::mem::discriminant;
 use std::time::Duration;
@@ -17,7 +17,7 @@ use super::variables::Variables;
 use super::{Executor, Work, ending};
 
 const PAUSE: Duration = Duration::from_secs(1);
-/// A bad version serves until a strict step has its first verdict, so the step looks more often at first.
+/// The step checks more often at first, because a bad version keeps serving until a strict step has its first verdict.
 const SHORT_PAUSE: Duration = Duration::from_millis(250);
 const SHORT_PAUSES_FOR: Duration = Duration::from_secs(30);
 /// While the step waits, its present reason is noted this often.
@@ -163,7 +163,7 @@ impl VerifyExecutor {
     }
 }
 
-/// Continues the time of the log, which stands still between its entries. This peer's own clock may be wrong.
+/// Extrapolates the log's time, which advances only with its entries. It is used because this peer's own clock may be wrong.
 struct LogClock {
     logged: Timestamp,
     seen_at: Instant,

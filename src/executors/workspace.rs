@@ -145,7 +145,7 @@ impl Workspace {
         let inside =
             |path: &Path| root.join(path.strip_prefix(&files).unwrap_or(path)).components().collect();
         let copy = Tree { directory: inside(&self.directory()), script: inside(&self.script), root };
-        // A script that runs already could put links into the way of this peer. So the copy is made where it can't write.
+        // Make the copy where scripts can't write, because a running script could otherwise plant links that this peer would follow.
         let staged = self.path().join("staging").join(name);
         blocking(move || {
             std::fs::DirBuilder::new().recursive(true).mode(0o700).create(&staged)?;
@@ -157,7 +157,7 @@ impl Workspace {
         Ok(copy)
     }
 
-    /// Keeps the files with the task that its script has made or changed in a copy.
+    /// Stores the files that the script has created or changed in its copy as files of the task.
     pub(super) async fn keep_changes(&self, copy: &Tree, work: &Work) {
         let files = self.files();
         let root = copy.root.clone();

@@ -22,10 +22,10 @@ use crate::versioned;
 
 /// A trigger with up to this many alerts reports each change of their values.
 const FEW_MAX: usize = 100;
-/// Others do that this often.
+/// A trigger with more alerts reports their values at this interval.
 pub(super) const REFRESH: Duration = Duration::from_secs(60);
 
-/// What the state has to learn.
+/// The changes to alerts that must be reported to the state.
 #[derive(Default)]
 pub(super) struct News {
     pub(super) present: Vec<(u64, Arc<Alert>)>,
@@ -162,7 +162,7 @@ fn disputed_alerts(
     disputed
 }
 
-/// An alert stays the same if its node moves to another cluster.
+/// Returns the id of an alert. It stays the same if the alert's host moves to another cluster.
 fn id_of(series: &Series, (node, cluster): &Location) -> u64 {
     let is_implied = node.is_some()
         && cluster.as_ref().is_some_and(|cluster| cluster.as_str() == series.identity.get("cluster"));

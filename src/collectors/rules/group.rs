@@ -193,7 +193,7 @@ impl Evaluator {
         evaluated.await.map_err(|_| "rscaler has a bug in this evaluation: see the peer's log")?
     }
 
-    /// What can't be committed is found again by the next evaluation.
+    /// Submits the outcome of an evaluation. If it can't be committed, the next evaluation produces it again.
     async fn enter(
         &self,
         member: &Member,

@@ -1,4 +1,4 @@
-//! On which nodes a playbook has failed, if it has run to its end on all others.
+//! Collects the hosts on which a playbook failed, if it ran to its end on all others.
 
 use std::collections::BTreeSet;
 

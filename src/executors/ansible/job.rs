@@ -25,7 +25,7 @@ pub(super) struct Job<'a> {
 }
 
 impl Job<'_> {
-    /// Its secrets are masked in the task's output from now on.
+    /// Builds the job's description. Its secrets are masked in the task's output from now on.
     ///
     /// # Errors
     /// The step has no nodes, or a secret can't be read.

@@ -1,4 +1,4 @@
-//! Lets the evidence of packs become root with the sudo password of the host's profile.
+//! Lets the evidence scripts of packs run as root, with the sudo password of the host's profile.
 
 use rscaler_inventory::Targets;
 use rscaler_model::Name;
@@ -10,7 +10,7 @@ const WISH: &str = ": as root if the profile has a sudo_password";
 /// The label of an alert about a log file.
 const FILE: &str = "RSCALER_LABEL_file";
 
-/// The password with which the script becomes root, if it wishes that. It runs as the login if sudo refuses.
+/// Returns the sudo password if the script asks to run as root. If sudo refuses, the script runs as the login user.
 pub(super) fn sudo_password(targets: &Targets, node: &Name, request: &Request) -> Option<Secret> {
     let is_wished = request.sudo.is_none() && request.script.lines().any(|line| line == WISH);
     // The login has counted the lines of that file. Root would also follow a link that the file's owner has put in its place.

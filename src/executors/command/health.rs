@@ -39,7 +39,7 @@ impl CommandExecutor {
         }
     }
 
-    /// The node may be restarting, so every error only counts for this try.
+    /// Runs the health check once. An error fails only this try, because the host may be restarting.
     async fn check(&self, node: &Name, script: &Value, work: &Work) -> Result<(), String> {
         let mut request = Request::new(
             rscaler_inventory::text_in(&self.handle, work.task.run, script, |_| ())

@@ -16,7 +16,7 @@ use crate::variables::ResultRules;
 pub(super) struct Missing {
     /// Each with the reason.
     absent: Vec<(String, String)>,
-    /// Their steps have printed nothing.
+    /// The results whose steps printed nothing.
     empty: Vec<String>,
 }
 

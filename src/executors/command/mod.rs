@@ -49,7 +49,7 @@ const GRACE: Duration = Duration::from_secs(4);
 const START_TIMEOUT: Duration = Duration::from_secs(20);
 /// How often the marker is read while its script runs, or while the node can't be reached.
 const PROBE_EVERY: Duration = Duration::from_secs(1);
-/// If a timer is this late, the peer has lost the time, and not the node.
+/// If a timer fires this late, the delay is attributed to a stall of this peer, not to the host.
 const STALLED_AFTER: Duration = Duration::from_secs(1);
 /// How often one attempt may start its script. Each start has its own marker.
 const STARTS_MAX: u64 = 8;
@@ -110,7 +110,7 @@ impl CommandExecutor {
                     // The warnings may explain the exit code, so clients must show the reason.
                     ended.failure = Some(TaskFailure::Other);
                 }
-                // Not notes in the output, which may be the result of the step.
+                // Warnings go into the reason, not into the output, because the output may be the step's result.
                 let reasons: Vec<String> = ended.reason.into_iter().chain(attempt.warnings).collect();
                 Ending { reason: (!reasons.is_empty()).then(|| reasons.join("; ")), ..ended }
             }
@@ -223,7 +223,7 @@ impl ScriptAttempt<'_> {
             };
             let has_volatile_marker = prepared.has_volatile_marker();
             match self.follow(prepared.run()).await {
-                // Not a note in the output, which programs read.
+                // The remark goes into the reason, not into the output, because programs read the output.
                 Ok(Finished { outcome: CommandEnd::Exited(0), left_processes: true, .. }) => {
                     return ending(EndingResult::Succeeded, Some(0), LEFT_IN_BACKGROUND);
                 }

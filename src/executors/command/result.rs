@@ -18,7 +18,8 @@ use super::{PROBE_EVERY, ScriptAttempt};
 use crate::{Work, ending};
 
 const STDERR_BYTES_MAX: usize = 64 << 10;
-/// More than a result, because Puppet's report is a part of what it prints. Less than a pipe, so that the copy needs no reader.
+/// The limit of the copied output. It is larger than a result, because the output includes Puppet's report. It is smaller than a pipe's
+/// buffer, so that the copy needs no reader.
 const COPY_BYTES_MAX: usize = 48 << 10;
 /// How long the node is waited for, unless the result of a successful script depends on it.
 const ASK_TIMEOUT: Duration = Duration::from_secs(3);
@@ -81,7 +82,8 @@ impl PendingResult {
             stderr.truncate(STDERR_BYTES_MAX - RESULT_BYTES_MAX);
             stderr.truncate(stderr.iter().rposition(|byte| *byte == b'\n').unwrap_or(0));
         }
-        // With `set -x`, a shell shows the secret before it prints it, and a script that fails never does print it.
+        // Drop the trace lines of `set -x`. They show the secret before the script prints it, and if the script fails, the secret is
+        // never known and can't be masked.
         for line in stderr.split_inclusive(|byte| *byte == b'\n').filter(|line| !line.starts_with(b"+")) {
             work.output.write(Stream::Stderr, line);
         }

@@ -27,7 +27,7 @@ const FIND_TIMEOUT: Duration = Duration::from_secs(5);
 const NODE_OVERTIME: Duration = Duration::from_secs(60);
 /// How long to read output after the script has ended, if the task's time is over.
 const LAST_OUTPUT: Duration = Duration::from_secs(3);
-/// For how long a missing marker proves that nothing was started. Markers are kept far longer, but hosts are also set up anew.
+/// For how long a missing marker proves that nothing was started. Markers are kept far longer, but a host may be reinstalled.
 const PROOF_MAX: Duration = Duration::from_secs(3600);
 /// This much input is sent together with the script.
 const INPUT_AT_ONCE: usize = 32 << 10;
@@ -96,7 +96,8 @@ impl ScriptAttempt<'_> {
         }
     }
 
-    /// A script takes the end of its connection for the end of its input. Those that copy files and run Puppet check it.
+    /// Whether the script may have received only part of its input. A script can't distinguish a lost connection from the end of its
+    /// input, except for those that copy files and run Puppet, which check it.
     fn may_lack_input(&self) -> bool {
         matches!(self.work.action.kind, ActionKind::Command(_)) && self.request.stdin.len() > INPUT_AT_ONCE
     }
@@ -278,7 +279,8 @@ impl ScriptAttempt<'_> {
     }
 }
 
-/// With another address or user, a marker would be looked for in another place.
+/// Whether the host's login is unchanged since `since`. With another address or user, the marker would be looked for in the wrong
+/// place.
 fn has_same_login(state: &State, node: &Name, action: &Action, since: Timestamp) -> bool {
     let is_unchanged =
         |kind, name| state.object(kind, name).is_some_and(|object| object.meta.updated <= since);

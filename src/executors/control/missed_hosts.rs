@@ -90,7 +90,7 @@ impl<'a> Logins<'a> {
     }
 }
 
-/// How a task ends whose script has succeeded, as `ended` says, without the `missed` nodes.
+/// Returns the ending of a task whose script succeeded with `ended` but skipped the `missed` hosts.
 pub(crate) async fn end_success(
     work: &Work,
     purpose: Purpose,
@@ -119,7 +119,8 @@ pub(crate) async fn end_success(
     }
 }
 
-/// How a task ends whose script for a single node has failed, as `ended` says. If the node has never answered, that is the reason.
+/// Returns the ending of a task whose script for a single host failed with `ended`. If the host never answered, that becomes the
+/// reason.
 pub(crate) fn end_failure(work: &Work, node: &Name, gateway: &Gateway, ended: Ending) -> Ending {
     let Some(error) = gateway.why_unreached(node.as_str()) else { return ended };
     match over_all_attempts(work, TaskFailure::Unreachable(vec![node.clone()])) {

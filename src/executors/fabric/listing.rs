@@ -19,7 +19,7 @@ use rscaler_sandbox::{Confinement, Process, Script};
 
 /// How long a script may take to be parsed.
 const LIMIT: Duration = Duration::from_secs(10);
-/// How much may be known about the tasks of a script.
+/// The maximum size of a script's task listing.
 const LISTED_BYTES_MAX: u64 = 1 << 20;
 
 /// What a script has, as `python/rscaler_fabric/listing.py` describes it: `fabric`, the kind of Fabric that it is for (1, or 3 for
@@ -66,7 +66,7 @@ async fn read_all(pipe: Option<impl AsyncRead + Unpin>) -> Result<Vec<u8>, Strin
     Ok(read)
 }
 
-/// The same for the text of a script named `name`.
+/// Lists the tasks of a script that is given as text and named `name`.
 ///
 /// # Errors
 /// Like [`list`].
@@ -92,7 +92,7 @@ fn write_temporary(name: &str, script: &[u8]) -> std::io::Result<(temporary::Dir
     Ok((directory, file))
 }
 
-/// The same for the script at `path` in the archive of a project. Without a path, it is the one that `fab` finds in the root.
+/// Lists the tasks of the script at `path` in a project's archive. Without a path, it uses the script that `fab` finds in the root.
 ///
 /// # Errors
 /// Like [`list`].

@@ -31,7 +31,7 @@ pub(super) async fn drain(job: &Job, instance: &str, work: &Work) -> Result<(), 
         Err(Failure::Stopped(why)) => return Err(why),
         Err(Failure::Refused(why)) => why,
     };
-    // A machine that serves no requests anyway would only cost.
+    // Go on despite the refusal if the machine serves no requests anyway, because keeping it would only cost money.
     if job.facts.never_served || job.machine.impaired || has_ended(job, instance, work).await {
         work.output.note(&refusal);
         return Ok(());
@@ -72,7 +72,7 @@ async fn complete(job: &Job, transition: &Transition, work: &Work) -> Result<(),
     Ok(())
 }
 
-/// As [`Job::ask`], but the caller can tell a refusal.
+/// Like [`Job::ask`], but the caller can distinguish a refusal from other failures.
 async fn ask<T, F>(job: &Job, work: &Work, what: &str, request: impl Fn() -> F) -> Result<T, Failure>
 where
     F: Future<Output = Result<T, ProviderError>>,

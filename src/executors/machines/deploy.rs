@@ -22,7 +22,7 @@ use rscaler_ssh::{ConnectFailure, Connection, HostKeyError, HostKeyPolicy};
 /// The pauses after logins that failed.
 const LOGIN_PAUSE: Duration = Duration::from_secs(1);
 const LOGIN_PAUSE_MAX: Duration = Duration::from_secs(4);
-/// While logins fail, the provider is asked so often whether the machine still runs.
+/// While logins fail, the provider is asked at this interval whether the machine still runs.
 const ALIVE_PERIOD: Duration = Duration::from_secs(60);
 /// A shorter wait for cloud-init is not worth an entry in the log.
 const WORTH_TELLING: Duration = Duration::from_secs(2);
@@ -198,7 +198,8 @@ impl MachineExecutor {
         let wanted = job
             .ask(work, "find its load balancers", || job.provider.registrations(instance, &groups))
             .await?;
-        // They are stored first, so that it is taken out of each of them, whatever becomes of this peer or of the profile.
+        // Store the load balancers before registering, so that the machine is later removed from each, even if this peer dies or the
+        // profile changes.
         if job.keeps_facts {
             report(work, MachineReport::Registering(wanted.clone())).await?;
         }

@@ -31,13 +31,13 @@ pub(super) struct MachineExecutor {
     providers: Arc<Providers>,
 }
 
-/// The machine of a task, and who makes it.
+/// The machine of a task, with its provider.
 struct Job {
     node: Name,
-    /// The machine and its second row, as they were when the attempt began.
+    /// The machine and its additional facts, as they were when the attempt began.
     machine: Arc<Machine>,
     facts: Arc<MachineFacts>,
-    /// Whether all peers can read the reports about that row.
+    /// Whether all peers can read the reports that update `facts`.
     keeps_facts: bool,
     provider: Arc<dyn Provider>,
     /// What the machine was last said to wait for.

@@ -20,7 +20,7 @@ const ZONES_TIMEOUT: Duration = Duration::from_secs(20);
 /// After so many launches without a clear answer, another zone is tried.
 const UNCLEAR_MAX: u32 = 3;
 
-/// Why an order is given up, also in words.
+/// The cause for which an order is abandoned, and a message that describes it.
 pub(super) type Missed = (OrderMiss, String);
 
 impl MachineExecutor {

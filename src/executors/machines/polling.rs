@@ -11,7 +11,7 @@ use rscaler_cloud::ProviderError;
 
 const PAUSE_MIN: Duration = Duration::from_secs(1);
 const PAUSE_MAX: Duration = Duration::from_secs(20);
-/// The longest pause between two looks. AWS's own waiters have the same, and its limits are shared by all tools of an account.
+/// The longest pause between two polls. AWS's own waiters use the same, and all tools of an account share its rate limits.
 const LOOK_PAUSE_MAX: Duration = Duration::from_secs(15);
 /// How long before the timeout of its task a wait ends, so that the reason can be reported.
 const MARGIN: Duration = Duration::from_secs(10);
@@ -40,7 +40,7 @@ pub(super) async fn pause(work: &Work, time: Duration) -> Result<(), String> {
     }
 }
 
-/// The pauses between looks at something that takes its time. They grow, because what has taken long usually takes longer.
+/// The backoff between polls of a slow operation. The pauses grow, because an operation that has been slow usually takes longer still.
 #[derive(Default)]
 pub(super) struct Looks {
     /// How many pauses there were.
@@ -60,7 +60,7 @@ impl Looks {
 }
 
 impl Job {
-    /// Tells people what the machine waits for, if that has changed: in the state, and after `label` in the task's output.
+    /// Reports what the machine is waiting for, if that has changed. It goes into the state, and after `label` into the task's output.
     pub(super) async fn waits(&self, work: &Work, label: &str, reason: &str) {
         if self.tell(work, Some(reason)).await {
             work.output.note(&format!("{label}: {reason}"));

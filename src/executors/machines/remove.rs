@@ -13,7 +13,8 @@ use super::{Job, MachineExecutor, report};
 use crate::{Executor, Work, ending};
 use rscaler_cloud::InstanceState;
 
-/// A provider may not know a machine that it has just started to make. So long it is searched by the token of its order.
+/// How long a machine is searched for by the token of its order. A provider may not yet list a machine that it has just started to
+/// create.
 const APPEARS_WITHIN: Duration = Duration::from_secs(90);
 /// After so many looks, a deletion that the provider has accepted counts even if the provider can't show the machine.
 const UNSEEN_LOOKS: u32 = 2;
@@ -61,7 +62,7 @@ impl MachineExecutor {
             work.output.note("no machine was made");
             return report(work, MachineReport::Gone).await;
         };
-        // Usually it has left them before, but not if it has failed, or if that part of its removal has.
+        // The machine has usually left its load balancers already, unless it failed or that part of its removal failed.
         drain(&job, &instance, work).await?;
         let deleted = timeout(DELETED_WITHIN, delete(&job, &instance, work)).await;
         deleted.map_err(|_| {
@@ -79,7 +80,7 @@ async fn delete(job: &Job, instance: &str, work: &Work) -> Result<(), String> {
     let mut looks = Looks::default();
     loop {
         match job.provider.describe(instance).await {
-            // While its zone is down, nobody can look at it. If it runs on after all, the sweep reports it.
+            // A machine can't be inspected while its zone is down. If it keeps running after all, the sweep reports it.
             Err(error) if looks.count >= UNSEEN_LOOKS => {
                 work.output.note(&format!("its deletion was accepted, but can't be confirmed: {error}"));
                 return Ok(());

@@ -4,7 +4,7 @@ use rscaler_model::Preset;
 
 use super::message::Message;
 
-/// Invisible, and ends a mention, a link or a tag before it begins. Unlike a backslash, it does not show in a block of code.
+/// A zero-width space, which breaks up a mention, a link or a tag. Unlike a backslash, it does not show in a code block.
 const BREAK: char = '\u{200b}';
 
 /// The message with values that the service shows as they are. What a template writes itself keeps its meaning.

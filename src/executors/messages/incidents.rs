@@ -1,4 +1,4 @@
-//! What a message says of the incidents of its alerts: true times, what the repair did, and who takes care.
+//! Describes the incidents of a message's alerts: their actual times, what the repair did, and who is handling them.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

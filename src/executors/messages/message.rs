@@ -30,7 +30,7 @@ pub(super) struct Message {
     pub(super) status: &'static str,
     /// `change`, `brief`, `repeat`, `escalation`, `unwatched`, `step`, `gave-up` or `heartbeat`.
     pub(super) occasion: &'static str,
-    /// One line that says the most important.
+    /// A one-line summary.
     pub(super) title: String,
     /// All the rest, in lines of plain text.
     pub(super) text: String,
@@ -72,7 +72,7 @@ pub(super) struct Message {
     pub(super) alert: AlertFacts,
 }
 
-/// What receivers that keep alerts need to know besides.
+/// Additional data for receivers that keep track of open alerts.
 #[derive(Clone, Debug, Default)]
 pub(super) struct AlertFacts {
     /// Whether a person tests the action.
@@ -90,7 +90,7 @@ pub(super) struct AlertFacts {
     /// For an Alertmanager: all alerts of the trigger, also those that the message does not list.
     /// `None` if the message is one alert.
     pub(super) series: Option<Vec<AnnouncedAlert>>,
-    /// The setting of this name.
+    /// The value of the setting `external_labels`.
     pub(super) external_labels: BTreeMap<String, String>,
 }
 
@@ -186,7 +186,7 @@ impl Message {
         Some(message)
     }
 
-    /// For a step that runs because an earlier one has failed.
+    /// Describes the failure, for a step that runs because an earlier one has failed.
     fn tell_of_failure(&mut self, state: &State, run: &Run) {
         let job = run.job.as_ref().map(|job| format!(" of job `{}`", job.name)).unwrap_or_default();
         self.status = "failed";
@@ -247,7 +247,7 @@ impl Message {
         message
     }
 
-    /// Writes the text anew, with at most so many alerts, and names in each list of hosts.
+    /// Rewrites the text with at most `names_max` alerts, and at most as many names in each list of hosts.
     pub(super) fn name_at_most(&mut self, names_max: usize) {
         // Other messages have a text of their own.
         if self.status != "info" {

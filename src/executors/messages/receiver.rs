@@ -12,12 +12,13 @@ use rscaler_model::{PresetProperties, TokenUse, UrlForm, Value, WebhookAction};
 use super::{Refusal, signature, text_of};
 use crate::OutputSink;
 
-/// The most of a refusal that is shown, and the most that is read. The rest of that may hold the end of a secret.
+/// How many bytes of a refusal are shown, and how many are read. More is read than shown, so that a secret that crosses the cut can be
+/// masked.
 const SHOWN_BYTES_MAX: usize = 300;
 const READ_BYTES_MAX: usize = 16 << 10;
 /// The most headers of an answer.
 const HEADERS_MAX: usize = 1000;
-/// Shorter parts of a path are words, which an answer may need.
+/// The minimum length of a path segment that is masked as a key. Shorter segments are ordinary words, which an answer may contain.
 const KEY_BYTES_MIN: usize = 16;
 /// The limits of a look-up.
 const FOUND_BYTES_MAX: usize = 8 << 20;

@@ -21,7 +21,7 @@ use super::receiver::Receiver;
 use super::template::{Syntax, fill_in_apart};
 use crate::OutputSink;
 
-/// With this, an alert outlasts the loss of a peer even if `resolve_timeout` is only a minute.
+/// The interval at which alerts are resent. It lets an alert survive the loss of a peer even if `resolve_timeout` is only a minute.
 const PERIOD: Duration = Duration::from_secs(15);
 /// How long one request may take, with the checks that follow it.
 const BATCH_TIME_MAX: Duration = Duration::from_secs(15);

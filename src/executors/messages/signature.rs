@@ -13,7 +13,7 @@ const LENIENT: GeneralPurpose = GeneralPurpose::new(
     PAD.with_decode_padding_mode(DecodePaddingMode::Indifferent).with_decode_allow_trailing_bits(true),
 );
 
-/// The header `webhook-signature`. It is a list, of which a receiver needs one.
+/// Returns the header `webhook-signature`. It lists signatures, and a receiver needs only one of them to match.
 pub(super) fn header(secret: &str, id: &str, timestamp: i64, body: &str) -> String {
     let signed = format!("{id}.{timestamp}.{body}");
     keys(secret).iter().map(|key| signature(key, &signed)).collect::<Vec<_>>().join(" ")

@@ -64,7 +64,7 @@ impl Server {
         if !to.iter().all(|to| delivery.has_refused(to)) {
             delivery.answer = Some(connection.message(content).await.map_err(|error| self.refusal(&error))?);
         }
-        // The mail is through. A server that is slow to say goodbye must not make it count as unanswered.
+        // The mail is delivered. Limit the wait for closing, so that a slow server does not make the mail count as unanswered.
         let _ = tokio::time::timeout(std::time::Duration::from_secs(1), connection.abort()).await;
         Ok(delivery)
     }
@@ -121,7 +121,7 @@ async fn address(
         let (why, is_permanent) = if takes_utf8 || is_ascii(to) {
             match connection.command(Rcpt::new(to.clone(), Vec::new())).await {
                 Ok(_) => continue,
-                // RFC 5321, 4.5.3.1.10: some servers say 552 for "too many recipients", which passes.
+                // Treat 552 as temporary: some servers use it for "too many recipients" (RFC 5321, 4.5.3.1.10).
                 Err(error) => match error.status().map(u16::from) {
                     Some(code) => (error.to_string(), error.is_permanent() && code != 552),
                     None => {

@@ -1,4 +1,4 @@
-//! Fills in Jinja templates. A few lines of one can use up all memory or the stack, so those of users run in a child process.
+//! Renders Jinja templates. Users' templates run in a child process, because a few lines can use up all memory or the stack.
 
 use std::io::Read;
 use std::process::{ExitCode, Stdio};

@@ -48,13 +48,13 @@ pub(super) async fn install_modules(
     installed.await.map(Some)
 }
 
-/// Reads files, and takes long for a large project.
+/// Packs the project into an archive. This reads files, and takes long for a large project.
 ///
 /// # Errors
 /// A file can't be read, or the archive is too large.
 pub(super) fn pack(action: &ProjectAction, tree: &Path, installed: Option<&Path>) -> io::Result<Vec<u8>> {
     let mut archive = tar::Builder::new(GzEncoder::new(Limited(Vec::new()), Compression::fast()));
-    // A link may lead to the files of this peer.
+    // Do not follow links, because they may lead to this peer's own files.
     archive.follow_symlinks(false);
     archive.sparse(false);
     let about = json!({"directory": action.directory, "path": action.path}).to_string();

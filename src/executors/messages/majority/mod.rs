@@ -47,7 +47,7 @@ pub struct MajorityWatch {
 
 /// What one round leaves for the next.
 struct Progress {
-    /// The outage that lasts, or whose end is untold.
+    /// The outage that is ongoing, or whose end has not been reported yet.
     current: Option<Outage>,
     lost_at: Option<Instant>,
     changed_at: Instant,
@@ -126,8 +126,8 @@ impl MajorityWatch {
         }
     }
 
-    /// Takes at least [`LOOK_EVERY`]. New entries are proof enough, except at the end of an outage: a peer that replays its log
-    /// applies entries too.
+    /// Checks for a majority, which takes at least [`LOOK_EVERY`]. Newly applied entries prove one, except at the end of an outage: a
+    /// peer that replays its log applies entries too.
     async fn has_majority(&self) -> bool {
         let applied = self.handle.applied();
         sleep(LOOK_EVERY).await;

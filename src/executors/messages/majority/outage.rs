@@ -11,7 +11,7 @@ use crate::messages::message::{AlertFacts, Message};
 
 /// A shorter loss of the majority is not reported.
 pub(super) const GRACE: Duration = Duration::from_secs(120);
-/// If the control plane's clock has stood for less than this, other peers have kept it going.
+/// If the control plane's clock was stopped for less than this, other peers have kept the control plane running.
 const STANDSTILL_MIN: Duration = Duration::from_secs(60);
 const NAME: &str = "rscaler.majority-lost";
 const TIME: &str = "%b %d %H:%M:%S UTC";
@@ -40,14 +40,14 @@ impl Outage {
         true
     }
 
-    /// For how long the control plane has stood. Its monotonic clock only moves while it works.
+    /// Returns how long the control plane was stopped. Its monotonic clock advances only while it works.
     fn standstill(&self) -> Option<Duration> {
         let ended = self.ended?;
         let stood = ended.wall.since(self.began.wall).saturating_sub(ended.elapsed.since(self.began.elapsed));
         (stood >= STANDSTILL_MIN).then_some(stood)
     }
 
-    /// The receivers that lack the present message.
+    /// Returns the receivers that have not yet accepted the current message.
     pub(super) fn untold(&self, defaults: &BTreeSet<Name>) -> BTreeSet<Name> {
         if self.ended.is_none() {
             defaults - &self.opened

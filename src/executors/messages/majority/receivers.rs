@@ -22,7 +22,8 @@ pub(super) fn due(state: &State, outage: &Outage, capabilities: &Capabilities) -
     due
 }
 
-/// Nobody during a mute. If no route takes the message, all get it: without the log, nothing could report that it has reached nobody.
+/// Returns the receivers to notify, or none during a mute. If no route matches the message, all get it, because without the log nothing
+/// could report that it reached nobody.
 fn defaults(state: &State) -> BTreeSet<Name> {
     let settings = state.settings();
     let labels = outage::labels();
@@ -35,7 +36,8 @@ fn defaults(state: &State) -> BTreeSet<Name> {
     if routed.is_empty() { all } else { routed }
 }
 
-/// Nobody can close an alert in Alertmanager by hand, so it must expire if this peer is lost too.
+/// Whether the receiver needs the message repeatedly. Nobody can close an alert in Alertmanager by hand, so the alert must expire if
+/// this peer is lost too.
 fn needs_resending(state: &State, receiver: &Name) -> bool {
     let Some(ActionKind::Webhook(webhook)) = state.action(receiver).map(|action| &action.kind) else {
         return false;
