@@ -64,7 +64,7 @@ enum Source {
 
 /// The series and results of one expression that concern the hosts of one cluster.
 #[derive(Default)]
-struct Doubts {
+struct ForeignSeries {
     foreign: BTreeSet<SeriesId>,
     results: BTreeSet<usize>,
 }
@@ -159,13 +159,13 @@ impl Tracer<'_> {
         let Ok(query) = Query::parse(&evaluated.expr) else { return Ok(BTreeSet::new()) };
         let mut inputs = query.inputs();
         inputs.made_labels.extend(evaluated.rule_labels.iter().cloned());
-        let mut by_cluster = BTreeMap::<Name, Doubts>::new();
+        let mut by_cluster = BTreeMap::<Name, ForeignSeries>::new();
         let mut unread = BTreeSet::new();
         for input in inputs.selectors.iter().chain(&inputs.pinned) {
             for lead in self.foreign_leads(evaluated, &inputs, input, results, &mut unread)? {
-                let doubts = by_cluster.entry(self.claims[lead.claim].cluster.clone()).or_default();
-                doubts.foreign.insert(lead.part.id);
-                doubts.results.insert(lead.result);
+                let foreign_series = by_cluster.entry(self.claims[lead.claim].cluster.clone()).or_default();
+                foreign_series.foreign.insert(lead.part.id);
+                foreign_series.results.insert(lead.result);
             }
         }
         let can_repeat = self
@@ -173,15 +173,18 @@ impl Tracer<'_> {
             .last()
             .is_none_or(|rule| !self.circular.contains(rule) && evaluated.steps() <= STEPS_MAX);
         if by_cluster.is_empty() || !can_repeat {
-            return Ok(by_cluster.into_values().flat_map(|doubts| doubts.results).collect());
+            return Ok(by_cluster.into_values().flat_map(|foreign_series| foreign_series.results).collect());
         }
         let all = evaluated.repeat(self.querier, &query, &unread);
         let mut foreign = BTreeSet::new();
-        for doubts in by_cluster.into_values() {
-            let reduced = evaluated.repeat(self.querier, &query, &(&doubts.foreign | &unread));
+        for foreign_series in by_cluster.into_values() {
+            let reduced = evaluated.repeat(self.querier, &query, &(&foreign_series.foreign | &unread));
             let unchanged = evaluated.unchanged(&all, &reduced);
             foreign.extend(
-                doubts.results.into_iter().filter(|at| !unchanged.contains(&evaluated.key(&results[*at].1))),
+                foreign_series
+                    .results
+                    .into_iter()
+                    .filter(|at| !unchanged.contains(&evaluated.key(&results[*at].1))),
             );
         }
         Ok(foreign)

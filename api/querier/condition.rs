@@ -10,7 +10,7 @@ use rscaler_model::{Name, Sign, Timestamp, rounded};
 use rscaler_promql::{Options, Query, Verdict};
 use rscaler_state::State;
 
-use crate::signs::{Evidence, LOG_LAG, Question};
+use crate::signs::{FreshnessRule, LOG_LAG, Question};
 use crate::{Owner, Querier};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -78,7 +78,7 @@ fn evaluate(
         cluster: &cluster,
         at,
         nodes: &BTreeSet::from([node.clone()]),
-        evidence: if since.is_some() { Evidence::Strict } else { Evidence::AllSeries },
+        freshness_rule: if since.is_some() { FreshnessRule::Strict } else { FreshnessRule::AllSeries },
     };
     let sign =
         querier.signs(&query.inputs(), &question).map_err(|error| error.to_string())?.of_nodes.remove(node);

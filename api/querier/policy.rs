@@ -11,7 +11,7 @@ use rscaler_state::State;
 
 use crate::Querier;
 use crate::results::locate;
-use crate::signs::{Evidence, Question};
+use crate::signs::{FreshnessRule, Question};
 
 /// How many results are looked up while the state is locked.
 const AT_ONCE: usize = 1024;
@@ -77,12 +77,12 @@ fn measure_with_signs(
         return Ok((values, ByNode::new()));
     }
     let inputs = Query::parse(expression).map_err(|error| error.to_string())?.inputs();
-    let evidence = match purpose {
-        Purpose::Rule(_) => Evidence::AnySeries,
-        Purpose::Unhealthy => Evidence::Reading,
-        Purpose::Busy => Evidence::AllSeries,
+    let freshness_rule = match purpose {
+        Purpose::Rule(_) => FreshnessRule::AnySeries,
+        Purpose::Unhealthy => FreshnessRule::Reading,
+        Purpose::Busy => FreshnessRule::AllSeries,
     };
-    let question = Question { cluster, at, nodes: &nodes, evidence };
+    let question = Question { cluster, at, nodes: &nodes, freshness_rule };
     let before = querier.signs(&inputs, &question).map_err(|error| error.to_string())?;
     let values = measure(handle, querier, cluster, (purpose, expression), at)?;
     if is_rule {

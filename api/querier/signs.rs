@@ -30,12 +30,12 @@ pub(crate) struct Question<'a> {
     pub(crate) cluster: &'a Name,
     pub(crate) at: Timestamp,
     pub(crate) nodes: &'a BTreeSet<Name>,
-    pub(crate) evidence: Evidence,
+    pub(crate) freshness_rule: FreshnessRule,
 }
 
 /// What shows that a node was measured.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Evidence {
+pub(crate) enum FreshnessRule {
     /// Each series must be new.
     AllSeries,
     /// Like `AllSeries`, but the sample of a recording rule is as old as the start of its ranges, and a failing source stops sooner.
@@ -60,11 +60,11 @@ pub(crate) struct Signs {
 impl Signs {
     /// Merges `sign` with the one that the node already has. The weaker one stays, unless any sample is enough evidence and both are
     /// measurements: then the newer one stays.
-    fn add(&mut self, node: &Name, sign: Sign, evidence: Evidence) {
+    fn add(&mut self, node: &Name, sign: Sign, freshness_rule: FreshnessRule) {
         let known = self.of_nodes.entry(node.clone()).or_insert(sign);
         *known = match (*known, sign) {
             (Sign::Measured(one), Sign::Measured(other))
-                if matches!(evidence, Evidence::AnySeries | Evidence::Reading) =>
+                if matches!(freshness_rule, FreshnessRule::AnySeries | FreshnessRule::Reading) =>
             {
                 Sign::Measured(one.max(other))
             }
@@ -99,10 +99,10 @@ impl Querier {
             .collect();
         if selectors.is_empty() {
             for node in question.nodes {
-                signs.add(node, Sign::Measured(question.at), question.evidence);
+                signs.add(node, Sign::Measured(question.at), question.freshness_rule);
             }
         }
-        let counts_readings = question.evidence == Evidence::Reading;
+        let counts_readings = question.freshness_rule == FreshnessRule::Reading;
         let mut has_sources = selectors.is_empty();
         for input in selectors {
             let mut sources = self.sources(&input.matchers, question)?;
@@ -118,17 +118,17 @@ impl Querier {
                     self.step(|state| state.counter(counter).map(|definition| definition.interval))?;
                 signs.slowest = signs.slowest.max(interval.unwrap_or_default());
                 // The sample of a rule is younger than those from which it was computed.
-                if question.evidence != Evidence::AnySeries
+                if question.freshness_rule != FreshnessRule::AnySeries
                     && depth > 0
                     && let Some((inner, mut lag_ms)) = self.inputs_of_rule(counter, (inputs, input), 0)
                 {
                     let behind = self.signs_within(&inner, question, depth - 1)?;
                     for (node, sign) in &behind.of_nodes {
                         if sign.measured().is_none() {
-                            signs.add(node, *sign, question.evidence);
+                            signs.add(node, *sign, question.freshness_rule);
                         }
                     }
-                    if question.evidence == Evidence::Strict {
+                    if question.freshness_rule == FreshnessRule::Strict {
                         lag_ms += inner.selectors.iter().map(range_ms).max().unwrap_or(0);
                     }
                     lags.insert(counter, behind.slowest + Duration::from_millis(lag_ms.unsigned_abs()));
@@ -150,7 +150,7 @@ impl Querier {
                 oldest = [oldest, sign.measured()].into_iter().flatten().min();
                 if let Some(node) = node {
                     lacking.remove(node);
-                    signs.add(node, sign, question.evidence);
+                    signs.add(node, sign, question.freshness_rule);
                 }
             }
             signs.sampled = signs.sampled.max(oldest);
@@ -161,7 +161,7 @@ impl Querier {
                 for node in &lacking {
                     let sign = self.step(|state| sign_of_reading(state, counter, node, question.at))?;
                     if let Some(sign) = sign.filter(|sign| counts_readings || sign.measured().is_some()) {
-                        signs.add(node, sign, question.evidence);
+                        signs.add(node, sign, question.freshness_rule);
                     }
                 }
             }
@@ -171,7 +171,7 @@ impl Querier {
                 if let Some(sign) =
                     self.step(|state| sign_without_series(state, inputs, node, question.at))?
                 {
-                    signs.add(node, sign, question.evidence);
+                    signs.add(node, sign, question.freshness_rule);
                 }
             }
         }
@@ -318,7 +318,7 @@ fn sign_of(
         return last_reading(state, name, place, at).map(Sign::Measured);
     }
     // A strict step waits only until a second reading has had time to arrive, because the balancers need time too.
-    let max_silence = if question.evidence == Evidence::Strict {
+    let max_silence = if question.freshness_rule == FreshnessRule::Strict {
         counter.interval * 3 / 2
     } else {
         counter.interval * INTERVALS

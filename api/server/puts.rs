@@ -93,9 +93,9 @@ impl Puts {
 }
 
 /// The holder of this guard commits. If it is dropped (panic, shutdown), the next write starts a new commit.
-struct Turn(Option<Arc<Puts>>);
+struct CommitGuard(Option<Arc<Puts>>);
 
-impl Drop for Turn {
+impl Drop for CommitGuard {
     fn drop(&mut self) {
         let Some(puts) = self.0.take() else { return };
         let mut queue = puts.queue.lock();
@@ -107,11 +107,11 @@ impl Drop for Turn {
 
 /// Commits batches until the queue is empty.
 async fn commit(puts: Arc<Puts>, handle: Handle) {
-    let mut turn = Turn(Some(Arc::clone(&puts)));
+    let mut guard = CommitGuard(Some(Arc::clone(&puts)));
     loop {
         let batch = puts.take();
         let Some(first) = batch.first() else {
-            turn.0 = None;
+            guard.0 = None;
             return;
         };
         let origin = first.origin.clone();

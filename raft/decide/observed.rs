@@ -27,7 +27,7 @@ pub struct Cluster {
     pub releases: Releases,
     /// Whether the hosts are still those of a restored backup.
     pub awaits_provider: bool,
-    pub evidence: Evidence,
+    pub evidence: RestoreVerdict,
 }
 
 impl Cluster {
@@ -38,7 +38,7 @@ impl Cluster {
 
 /// What new readings show about the hosts of a restored cluster whose provider fails, or can't be asked.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Evidence {
+pub enum RestoreVerdict {
     Insufficient,
     /// The hosts work. But no balancer reports its servers, so a list may drop hosts that have joined since the backup.
     HostsWork,

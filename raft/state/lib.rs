@@ -377,7 +377,7 @@ impl State {
         self.index_host_keys();
         self.index_runs();
         self.index_projects();
-        self.index_belongings();
+        self.index_dependent_rows();
         self.identity.build_index();
         self.index_task_files();
         self.index_due_runs();

@@ -19,7 +19,7 @@
 //! | recorded inputs of releases | [`RECORDS_BYTES`]: those of the oldest unwanted releases are deleted, then no more are recorded |
 //! | history of releases | [`RELEASE_HISTORY_BYTES`]: the oldest entries are deleted |
 //! | the facts of departed machines | [`DEPARTURES_BYTES`], and a day: the oldest is deleted |
-//! | what belonged to removed objects | [`BELONGINGS_BYTES`], and a day: the oldest is deleted |
+//! | what belonged to removed objects | [`DEPENDENT_ROWS_BYTES`], and a day: the oldest is deleted |
 //! | incidents | [`INCIDENTS_BYTES`]: the oldest that are over are deleted |
 //! | output of tasks | [`OUTPUT_BYTES`], and 4 MiB for each task |
 //! | files that tasks leave behind | [`TASK_FILES_BYTES`], and 16 MiB for each task |
@@ -62,7 +62,7 @@ pub const RECORDS_BYTES: u64 = if cfg!(test) { 16 << 20 } else { 64 << 20 };
 /// Budget of the history of releases, and again of the files and projects that its entries pin.
 pub const RELEASE_HISTORY_BYTES: u64 = 64 << 20;
 /// Budget of removed objects with what belonged to them. The files of projects count for [`CONFIG_BYTES`].
-pub const BELONGINGS_BYTES: u64 = if cfg!(test) { 16 << 20 } else { 64 << 20 };
+pub const DEPENDENT_ROWS_BYTES: u64 = if cfg!(test) { 16 << 20 } else { 64 << 20 };
 /// The facts of machines whose hosts were deleted or got other addresses.
 pub const DEPARTURES_BYTES: u64 = 64 << 20;
 /// Budget of the output of tasks.

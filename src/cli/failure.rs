@@ -65,7 +65,7 @@ impl Failure {
     /// The message without the advice.
     pub fn reason(&self) -> Option<String> {
         match self {
-            Failure::Refused(problem) => Some(told(problem, field_of)),
+            Failure::Refused(problem) => Some(described(problem, field_of)),
             Failure::Failed(text)
             | Failure::Usage(text)
             | Failure::NoAnswer(text)
@@ -83,7 +83,7 @@ impl Failure {
     pub(crate) fn naming(self, name: impl Fn(&str) -> String) -> Failure {
         match self {
             Failure::Refused(problem) if !problem.errors.is_empty() => {
-                let said = told(&problem, name);
+                let said = described(&problem, name);
                 if problem.status == 503 { Failure::NoAnswer(said) } else { Failure::Failed(said) }
             }
             other => other,
@@ -102,7 +102,7 @@ impl Failure {
 }
 
 /// The message of a problem: one line, or a line for each wrong field.
-fn told(problem: &Problem, name: impl Fn(&str) -> String) -> String {
+fn described(problem: &Problem, name: impl Fn(&str) -> String) -> String {
     let errors: Vec<String> = problem
         .errors
         .iter()

@@ -10,7 +10,7 @@ use rscaler_model::target_groups::Withdrawals;
 use rscaler_model::{MachineChoice, Name, Registration};
 use rscaler_planners::target_groups::{Call, Host, Observed};
 
-use crate::survey::{Sight, Survey, Watched};
+use crate::survey::{MachineStatus, Survey, Watched};
 
 /// The tag of instances that a control plane has launched.
 pub const LAUNCHED: &str = "rscaler:control-plane";
@@ -80,11 +80,11 @@ pub trait Provider: Send + Sync {
     /// Lists its own machines, and says what has become of those in service. A provider that limits requests does it with fewer.
     async fn survey(&self, machines: &[Watched]) -> Survey {
         let own = self.own_instances().await;
-        let mut sights = BTreeMap::new();
+        let mut machine_statuses = BTreeMap::new();
         for Watched { instance, .. } in machines {
-            sights.insert(instance.clone(), self.describe(instance).await.map(Sight::of));
+            machine_statuses.insert(instance.clone(), self.describe(instance).await.map(MachineStatus::of));
         }
-        Survey { own, sights, replace_unhealthy: None, is_throttled: false }
+        Survey { own, machine_statuses, replace_unhealthy: None, is_throttled: false }
     }
 
     /// Whether its machines exist already. Then none can turn up after an order that had no answer.

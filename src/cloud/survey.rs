@@ -22,7 +22,7 @@ pub struct Survey {
     /// As [`super::Provider::own_instances`].
     pub own: Result<Vec<OwnInstance>, ProviderError>,
     /// The machines that it was asked about, by their ids.
-    pub sights: BTreeMap<String, Result<Sight, ProviderError>>,
+    pub machine_statuses: BTreeMap<String, Result<MachineStatus, ProviderError>>,
     /// For how long a machine must be unhealthy before it is replaced.
     pub replace_unhealthy: Option<Duration>,
     /// Whether it has refused a request because there were too many. Its errors then say nothing about a zone.
@@ -31,7 +31,7 @@ pub struct Survey {
 
 /// What the provider says about one machine.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Sight {
+pub struct MachineStatus {
     /// Whether it runs.
     pub state: InstanceState,
     /// What its load balancers say.
@@ -40,10 +40,10 @@ pub struct Sight {
     pub ends: Option<String>,
 }
 
-impl Sight {
+impl MachineStatus {
     /// Of a machine about which nothing else is known.
-    pub fn of(state: InstanceState) -> Sight {
-        Sight { state, health: Health::Good, ends: None }
+    pub fn of(state: InstanceState) -> MachineStatus {
+        MachineStatus { state, health: Health::Good, ends: None }
     }
 }
 

@@ -167,18 +167,18 @@ pub(super) fn responsible_peer(peers: &[PeerId], work: &str) -> Option<PeerId> {
 }
 
 /// Lets a few queries run at once, and one for each cluster: the admin of one cluster must not hold up the others.
-pub(super) struct Turns {
+pub(super) struct QueryPermits {
     all: Arc<Semaphore>,
     each: Mutex<BTreeMap<Name, Weak<Semaphore>>>,
 }
 
-impl Default for Turns {
-    fn default() -> Turns {
-        Turns { all: Arc::new(Semaphore::new(QUERIES_MAX)), each: Mutex::default() }
+impl Default for QueryPermits {
+    fn default() -> QueryPermits {
+        QueryPermits { all: Arc::new(Semaphore::new(QUERIES_MAX)), each: Mutex::default() }
     }
 }
 
-impl Turns {
+impl QueryPermits {
     /// A query over all clusters has no `cluster`. Only admins of everything can write one.
     pub(super) async fn acquire(&self, cluster: Option<&Name>) -> Option<[OwnedSemaphorePermit; 2]> {
         let own = cluster.map_or_else(

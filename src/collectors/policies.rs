@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::{Span, debug, instrument};
 
 use super::clock::Clock;
-use super::clusters::{SUBMIT_TIMEOUT, Turns, responsible_peer};
+use super::clusters::{QueryPermits, SUBMIT_TIMEOUT, responsible_peer};
 
 /// How often it looks for policies that are due.
 const PERIOD: Duration = Duration::from_millis(500);
@@ -32,7 +32,7 @@ struct Last {
 
 pub(super) async fn run(handle: Handle, lease: Lease, stop: CancellationToken) {
     let mut clock = Clock::new(handle.clone());
-    let turns = Arc::new(Turns::default());
+    let query_permits = Arc::new(QueryPermits::default());
     let mut last = BTreeMap::<Name, Last>::new();
     let mut evaluations = JoinSet::new();
     while stop.run_until_cancelled(sleep(PERIOD)).await.is_some() {
@@ -55,7 +55,7 @@ pub(super) async fn run(handle: Handle, lease: Lease, stop: CancellationToken) {
             if is_due {
                 let task = evaluations.spawn(evaluate(
                     handle.clone(),
-                    Arc::clone(&turns),
+                    Arc::clone(&query_permits),
                     name.clone(),
                     expressions,
                     now,
@@ -83,12 +83,12 @@ fn own_policies(state: &State, handle: &Handle) -> BTreeMap<Name, Expressions> {
 #[instrument(name = "evaluation", level = "error", skip_all, fields(%cluster))]
 async fn evaluate(
     handle: Handle,
-    turns: Arc<Turns>,
+    query_permits: Arc<QueryPermits>,
     cluster: Name,
     expressions: Expressions,
     at: Timestamp,
 ) -> Option<()> {
-    let turn = turns.acquire(Some(&cluster)).await?;
+    let turn = query_permits.acquire(Some(&cluster)).await?;
     let reader = handle.clone();
     let span = Span::current();
     let evaluated = tokio::task::spawn_blocking(move || {

@@ -10,7 +10,7 @@ use rscaler_state::servers;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::timeout;
 
-use super::clusters::Turns;
+use super::clusters::QueryPermits;
 use super::exporters;
 use super::jmx::JmxReader;
 use super::parse::{self, ParseError, Parsed, Warnings};
@@ -42,7 +42,7 @@ pub(super) struct Reader {
     pub(super) pool: Pool,
     pub(super) jmx: JmxReader,
     /// Limits the queries that are evaluated at once.
-    pub(super) queries: Turns,
+    pub(super) queries: QueryPermits,
     /// Sends readings to remote stores. It is `None` in a trial.
     pub(super) forwarder: Option<Forwarder>,
 }
@@ -55,7 +55,7 @@ impl Reader {
         jvms: (Arc<JvmTargets>, Arc<Jvms>),
     ) -> Reader {
         let jmx = JmxReader { targets: jvms.0, jvms: jvms.1 };
-        Reader { handle, targets, pool, jmx, queries: Turns::default(), forwarder: None }
+        Reader { handle, targets, pool, jmx, queries: QueryPermits::default(), forwarder: None }
     }
 }
 

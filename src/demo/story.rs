@@ -47,10 +47,10 @@ impl Story {
     pub(super) fn tell(&mut self, view: &View) -> Vec<Line> {
         self.names = view.peers.iter().map(|peer| (peer.id, peer.name.clone())).collect();
         self.alive = view.peers.iter().filter(|peer| peer.alive).map(|peer| peer.name.clone()).collect();
-        let mut lines = self.tell_pending(view);
-        lines.extend(view.events.iter().filter_map(|event| self.tell_event(event, &view.ended)));
-        lines.extend(self.tell_leader(view));
-        lines.extend(self.tell_gaps(view));
+        let mut lines = self.describe_pending(view);
+        lines.extend(view.events.iter().filter_map(|event| self.describe_event(event, &view.ended)));
+        lines.extend(self.describe_leader(view));
+        lines.extend(self.describe_gaps(view));
         self.count(view);
         self.scaled = view.scaled;
         self.begun = true;
@@ -94,7 +94,7 @@ impl Story {
         self.names.get(&peer).cloned().unwrap_or_else(|| format!("peer {peer}"))
     }
 
-    fn tell_leader(&mut self, view: &View) -> Option<Line> {
+    fn describe_leader(&mut self, view: &View) -> Option<Line> {
         // During an election there is no leader for a moment. This is only reported after a new leader was elected. A peer that
         // lags behind may report an old leader; the term tells.
         let leader =
@@ -108,7 +108,7 @@ impl Story {
         })
     }
 
-    fn tell_pending(&mut self, view: &View) -> Vec<Line> {
+    fn describe_pending(&mut self, view: &View) -> Vec<Line> {
         let mut lines = Vec::new();
         let mut pending = BTreeSet::new();
         for (trigger, state) in &view.triggers {
@@ -134,7 +134,7 @@ impl Story {
         lines
     }
 
-    fn tell_event(&self, event: &Event, ended: &BTreeMap<u64, Ended>) -> Option<Line> {
+    fn describe_event(&self, event: &Event, ended: &BTreeMap<u64, Ended>) -> Option<Line> {
         let peer = event.peer.map(|peer| self.name(peer)).unwrap_or_default();
         let message = event.text.clone();
         let (tag, text) = match event.kind {
@@ -219,7 +219,7 @@ impl Story {
     }
 
     /// Reports that the load of a node is read again after a gap, for example because its peer had ended.
-    fn tell_gaps(&mut self, view: &View) -> Vec<Line> {
+    fn describe_gaps(&mut self, view: &View) -> Vec<Line> {
         let mut lines = Vec::new();
         for series in view.series.iter().filter(|series| series.counter == LOAD) {
             let before = self.newest.get(&key_of(series)).copied();

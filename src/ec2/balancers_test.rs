@@ -52,7 +52,7 @@ async fn each_kind_of_load_balancer_is_believed_only_when_it_has_decided() {
 
         cloud.set(Faults { unhealthy: [registration.target.clone()].into(), ..Faults::default() });
         let watched = Watched { instance: id.clone(), zone: String::new(), registered: Some(at.to_vec()) };
-        let health = ec2.survey(&[watched]).await.sights.remove(&id).unwrap().unwrap().health;
+        let health = ec2.survey(&[watched]).await.machine_statuses.remove(&id).unwrap().unwrap().health;
         assert!(
             matches!(&health, Health::Bad(why) if why.starts_with(&called(&registration.balancer))),
             "{health:?}"

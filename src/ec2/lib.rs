@@ -165,7 +165,7 @@ impl Provider for Ec2 {
     }
 
     async fn describe(&self, instance: &str) -> Result<InstanceState, ProviderError> {
-        self.sight(instance).await
+        self.machine_status(instance).await
     }
 
     async fn console(&self, instance: &str) -> Result<Option<String>, ProviderError> {

@@ -13,7 +13,7 @@ use rscaler_cloud::{InstanceState, ProviderError};
 const CONSOLE_BYTES_MAX: usize = 64 << 10;
 
 impl Ec2 {
-    pub(super) async fn sight(&self, instance: &str) -> Result<InstanceState, ProviderError> {
+    pub(super) async fn machine_status(&self, instance: &str) -> Result<InstanceState, ProviderError> {
         self.state_of(instance, self.instance(instance).await?.as_ref())
     }
 

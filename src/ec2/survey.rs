@@ -12,7 +12,7 @@ use tracing::warn;
 use super::error::failure;
 use super::reads::Unread;
 use super::{Ec2, PROFILE, own_instance, tag_filter};
-use rscaler_cloud::survey::{Health, Sight, Survey, Watched};
+use rscaler_cloud::survey::{Health, MachineStatus, Survey, Watched};
 use rscaler_cloud::{InstanceState, ProviderError};
 
 /// The codes of a spot request whose instance is interrupted. With the last three, it also runs for two more minutes.
@@ -32,7 +32,7 @@ type Balanced = BTreeMap<Balancer, BTreeMap<String, TargetState>>;
 
 /// The part of a [`Survey`] about one zone.
 struct ZoneLook {
-    sights: Vec<(String, Result<Sight, ProviderError>)>,
+    machine_statuses: Vec<(String, Result<MachineStatus, ProviderError>)>,
     is_throttled: bool,
 }
 
@@ -62,7 +62,7 @@ impl Ec2 {
         Survey {
             own: list.map(|list| list.iter().map(own_instance).collect()),
             is_throttled: looks.iter().any(|look| look.is_throttled),
-            sights: looks.into_iter().flat_map(|look| look.sights).collect(),
+            machine_statuses: looks.into_iter().flat_map(|look| look.machine_statuses).collect(),
             replace_unhealthy: self.profile.options.replace_unhealthy,
         }
     }
@@ -90,13 +90,13 @@ impl Ec2 {
             states.push(state);
         }
         let statuses = self.statuses(running).await;
-        let sights = machines.iter().zip(states).map(|(machine, state)| {
+        let machine_statuses = machines.iter().zip(states).map(|(machine, state)| {
             let observed = state.and_then(|state| self.with_health(machine, state, &statuses, balanced));
             (machine.instance.clone(), observed)
         });
         let unread = [others.as_ref().err(), statuses.as_ref().err()];
         ZoneLook {
-            sights: sights.collect(),
+            machine_statuses: machine_statuses.collect(),
             is_throttled: unread.into_iter().flatten().any(|unread| unread.is_throttled),
         }
     }
@@ -108,17 +108,17 @@ impl Ec2 {
         state: InstanceState,
         statuses: &Result<BTreeMap<String, InstanceStatus>, Unread>,
         balanced: &Balanced,
-    ) -> Result<Sight, ProviderError> {
-        let mut sight = Sight::of(state);
-        if let InstanceState::Running { impaired, .. } = &mut sight.state {
+    ) -> Result<MachineStatus, ProviderError> {
+        let mut machine_status = MachineStatus::of(state);
+        if let InstanceState::Running { impaired, .. } = &mut machine_status.state {
             let status = statuses.as_ref().map_err(|unread| unread.error.clone())?.get(&machine.instance);
             *impaired = status.and_then(impairment).map(String::from);
-            sight.ends = status.and_then(planned_end);
+            machine_status.ends = status.and_then(planned_end);
             if self.profile.options.replace_unhealthy.is_some() {
-                sight.health = health(&self.registered(machine), status, balanced);
+                machine_status.health = health(&self.registered(machine), status, balanced);
             }
         }
-        Ok(sight)
+        Ok(machine_status)
     }
 
     async fn balanced(&self, machines: &[Watched]) -> Balanced {

@@ -8,7 +8,7 @@ use rscaler_model::{MachineSource, Name, Timestamp};
 use rscaler_state::{State, ownership};
 
 use rscaler_cloud::InstanceState;
-use rscaler_cloud::survey::{Health, Sight};
+use rscaler_cloud::survey::{Health, MachineStatus};
 
 /// What the state says about a machine.
 #[derive(Clone, Default)]
@@ -22,24 +22,24 @@ pub(super) struct Stored {
 
 /// What the leader remembers about a machine between two looks.
 #[derive(Default)]
-pub(super) struct Doubts {
+pub(super) struct FailureMemory {
     /// Whether the previous check also failed. A single failed check is not reported.
     was_impaired: bool,
     unhealthy_since: Option<Timestamp>,
 }
 
-impl Doubts {
+impl FailureMemory {
     /// The reports, each with its reason.
     pub(super) fn judge(
         &mut self,
         stored: &Stored,
-        sight: Sight,
+        machine_status: MachineStatus,
         replace_unhealthy: Option<Duration>,
         now: Timestamp,
     ) -> Vec<(MachineState, String)> {
         let before = std::mem::take(self);
         let mut reports = Vec::new();
-        match sight.state {
+        match machine_status.state {
             InstanceState::Gone(why) | InstanceState::NoCapacity(why) => {
                 reports.push((MachineState::Gone, why))
             }
@@ -57,9 +57,12 @@ impl Doubts {
                 if stored.is_impaired {
                     reports.push((MachineState::Recovered, String::new()));
                 }
-                let trouble =
-                    if sight.ends.is_some() { MachineState::Retiring } else { MachineState::Unhealthy };
-                let why = match (sight.ends, sight.health) {
+                let trouble = if machine_status.ends.is_some() {
+                    MachineState::Retiring
+                } else {
+                    MachineState::Unhealthy
+                };
+                let why = match (machine_status.ends, machine_status.health) {
                     (Some(why), _) => Some(why),
                     (None, Health::Bad(why)) => {
                         let since = *self.unhealthy_since.insert(before.unhealthy_since.unwrap_or(now));
@@ -112,17 +115,21 @@ mod tests {
 
     const MINUTE: Duration = Duration::from_secs(60);
 
-    fn running(hostname: &str) -> Sight {
-        Sight::of(InstanceState::Running { hostname: hostname.to_string(), port: None, impaired: None })
+    fn running(hostname: &str) -> MachineStatus {
+        MachineStatus::of(InstanceState::Running {
+            hostname: hostname.to_string(),
+            port: None,
+            impaired: None,
+        })
     }
 
     #[test]
     fn a_machine_is_reported_when_its_trouble_has_lasted() {
         let good = || running("203.0.113.7");
-        let bad = || Sight { health: Health::Bad("timeout".to_string()), ..good() };
-        let unknown = || Sight { health: Health::Unknown, ..good() };
-        let stopped = || Sight::of(InstanceState::Stopped("by hand".to_string()));
-        let looks: [(Sight, &[MachineState]); 15] = [
+        let bad = || MachineStatus { health: Health::Bad("timeout".to_string()), ..good() };
+        let unknown = || MachineStatus { health: Health::Unknown, ..good() };
+        let stopped = || MachineStatus::of(InstanceState::Stopped("by hand".to_string()));
+        let looks: [(MachineStatus, &[MachineState]); 15] = [
             (bad(), &[]),
             (bad(), &[]),
             (good(), &[]),
@@ -137,12 +144,13 @@ mod tests {
             (stopped(), &[]),
             (stopped(), &[Impaired]),
             (running("203.0.113.8"), &[Moved, Recovered]),
-            (Sight { ends: Some("retired".to_string()), ..good() }, &[Retiring]),
+            (MachineStatus { ends: Some("retired".to_string()), ..good() }, &[Retiring]),
         ];
         let mut stored = Stored { hostname: "203.0.113.7".to_string(), ..Stored::default() };
-        let mut doubts = Doubts::default();
-        for ((sight, expected), minute) in looks.into_iter().zip(0..) {
-            let reports = doubts.judge(&stored, sight, Some(2 * MINUTE), Timestamp(0) + MINUTE * minute);
+        let mut failures = FailureMemory::default();
+        for ((machine_status, expected), minute) in looks.into_iter().zip(0..) {
+            let reports =
+                failures.judge(&stored, machine_status, Some(2 * MINUTE), Timestamp(0) + MINUTE * minute);
             assert_eq!(reports.iter().map(|(state, _)| *state).collect::<Vec<_>>(), expected, "{minute}");
             for state in expected {
                 match state {
@@ -157,7 +165,7 @@ mod tests {
     #[test]
     fn a_scripts_machine_follows_a_new_private_address() {
         let stored = Stored { hostname: "10.0.0.7".to_string(), follows_list: true, ..Stored::default() };
-        let reports = Doubts::default().judge(&stored, running("10.0.0.8"), None, Timestamp(0));
+        let reports = FailureMemory::default().judge(&stored, running("10.0.0.8"), None, Timestamp(0));
         assert_eq!(reports, [(Moved, "10.0.0.8".to_string())]);
     }
 
@@ -172,7 +180,7 @@ mod tests {
         ];
         for (hostname, moves) in cases {
             let stored = Stored { hostname: hostname.to_string(), ..Stored::default() };
-            let reports = Doubts::default().judge(&stored, running(name), None, Timestamp(0));
+            let reports = FailureMemory::default().judge(&stored, running(name), None, Timestamp(0));
             assert_eq!(reports, Vec::from_iter(moves.then(|| (Moved, name.to_string()))), "{hostname}");
         }
     }

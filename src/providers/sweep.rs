@@ -18,9 +18,9 @@ use tracing::warn;
 use super::Providers;
 use super::attachments;
 use super::follow;
-use super::judge::{Doubts, Stored, follows_list};
+use super::judge::{FailureMemory, Stored, follows_list};
 use super::spot::{self, Notices};
-use rscaler_cloud::survey::{Sight, Survey, Watched};
+use rscaler_cloud::survey::{MachineStatus, Survey, Watched};
 use rscaler_cloud::{InstanceState, OwnInstance, Provider, ProviderError};
 
 const PERIOD: Duration = Duration::from_secs(60);
@@ -34,7 +34,7 @@ pub struct Sweeper {
     /// Orphans that were reported, by the provider's id.
     reported: BTreeSet<String>,
     /// What the last sweep observed about each machine, keyed by its source and the provider's id.
-    doubts: BTreeMap<MachineSource, BTreeMap<String, Doubts>>,
+    failures: BTreeMap<MachineSource, BTreeMap<String, FailureMemory>>,
 }
 
 /// What the state says about a machine in service.
@@ -51,7 +51,7 @@ struct Serving {
 impl Sweeper {
     /// A sweeper that has seen nothing yet.
     pub fn new(handle: Handle, providers: Arc<Providers>) -> Sweeper {
-        Sweeper { handle, providers, reported: BTreeSet::new(), doubts: BTreeMap::new() }
+        Sweeper { handle, providers, reported: BTreeSet::new(), failures: BTreeMap::new() }
     }
 
     /// Sweeps regularly until `stop`.
@@ -66,7 +66,7 @@ impl Sweeper {
                     if is_leader(&handle) {
                         self.sweep().await;
                     } else {
-                        self.doubts.clear();
+                        self.failures.clear();
                     }
                 }
             };
@@ -102,7 +102,7 @@ impl Sweeper {
                 .chain(state.machines().map(|(_, machine)| machine.source.clone()))
                 .collect()
         });
-        self.doubts.retain(|source, _| sources.contains(source));
+        self.failures.retain(|source, _| sources.contains(source));
         for source in sources {
             // After a restore, the machines that were launched since the backup would look like orphans. But a cluster that goes on
             // without an answer must learn of its dead machines.
@@ -149,16 +149,16 @@ impl Sweeper {
         survey: &Survey,
         now: Timestamp,
     ) -> Vec<MachineSeen> {
-        let sight_of = |machine: &Watched| survey.sights.get(&machine.instance);
-        let known = watched.iter().filter(|machine| match sight_of(machine) {
+        let machine_status_of = |machine: &Watched| survey.machine_statuses.get(&machine.instance);
+        let known = watched.iter().filter(|machine| match machine_status_of(machine) {
             Some(Ok(observed)) => observed.state != InstanceState::Missing,
             _ => false,
         });
         let answering: BTreeSet<&str> = known.map(|machine| machine.zone.as_str()).collect();
         // Without the list, or if the profile has the credentials of another account now, an unknown machine may still run.
         let is_missing_gone = survey.own.as_ref().is_ok_and(|own| !own.is_empty() || !answering.is_empty());
-        let mut before = self.doubts.remove(source).unwrap_or_default();
-        let doubts = self.doubts.entry(source.clone()).or_default();
+        let mut before = self.failures.remove(source).unwrap_or_default();
+        let failures = self.failures.entry(source.clone()).or_default();
         let mut seen = Vec::new();
         let mut unseen = BTreeMap::<String, usize>::new();
         for (Serving { node, stored, is_reached, is_silent, unseen: known }, machine) in
@@ -166,20 +166,22 @@ impl Sweeper {
         {
             let is_zone_down =
                 !survey.is_throttled && !answering.is_empty() && !answering.contains(machine.zone.as_str());
-            let sight = match sight_of(machine) {
-                Some(Ok(sight)) if sight.state != InstanceState::Missing => Ok(sight.clone()),
+            let machine_status = match machine_status_of(machine) {
+                Some(Ok(machine_status)) if machine_status.state != InstanceState::Missing => {
+                    Ok(machine_status.clone())
+                }
                 Some(Ok(_)) if *is_reached => {
                     Err("the provider does not know them, but they answer".to_string())
                 }
-                Some(Ok(_)) if is_missing_gone => {
-                    Ok(Sight::of(InstanceState::Gone("the provider does not know it any more".to_string())))
-                }
+                Some(Ok(_)) if is_missing_gone => Ok(MachineStatus::of(InstanceState::Gone(
+                    "the provider does not know it any more".to_string(),
+                ))),
                 Some(Err(ProviderError::Busy(_) | ProviderError::Unknown(_)))
                     if is_zone_down && *is_silent =>
                 {
                     let why =
                         format!("it does not answer, and the provider fails in its zone {}", machine.zone);
-                    Ok(Sight::of(InstanceState::Stopped(why)))
+                    Ok(MachineStatus::of(InstanceState::Stopped(why)))
                 }
                 Some(Err(error)) => Err(error.to_string()),
                 Some(Ok(_)) | None => {
@@ -188,16 +190,16 @@ impl Sweeper {
                 }
             };
             // A script that fails does so until a person fixes it.
-            let error = survey.own.as_ref().err().or_else(|| sight_of(machine)?.as_ref().err());
+            let error = survey.own.as_ref().err().or_else(|| machine_status_of(machine)?.as_ref().err());
             let trouble = error.map(ToString::to_string).unwrap_or_default();
             if matches!(source, MachineSource::Profile(_)) && trouble != *known {
                 seen.push(saw(node, &machine.instance, MachineState::Unseen, &trouble));
             }
-            match sight {
-                Ok(sight) => {
+            match machine_status {
+                Ok(machine_status) => {
                     let old = before.remove(&machine.instance).unwrap_or_default();
-                    let doubts = doubts.entry(machine.instance.clone()).or_insert(old);
-                    let reports = doubts.judge(stored, sight, survey.replace_unhealthy, now);
+                    let failures = failures.entry(machine.instance.clone()).or_insert(old);
+                    let reports = failures.judge(stored, machine_status, survey.replace_unhealthy, now);
                     seen.extend(reports.iter().map(|(state, why)| saw(node, &machine.instance, *state, why)));
                 }
                 Err(why) => *unseen.entry(why).or_default() += 1,

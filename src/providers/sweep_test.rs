@@ -116,8 +116,17 @@ async fn two_thousand_machines_need_few_requests_and_a_failed_zone_hides_only_it
 
     let survey = ec2.survey(&watched).await;
     assert_eq!(survey.own.as_ref().map(Vec::len), Ok(2000));
-    let is_running = |sight: &Sight| matches!(sight.state, InstanceState::Running { .. });
-    assert_eq!(survey.sights.values().flatten().filter(|sight| is_running(sight)).count(), 2000);
+    let is_running =
+        |machine_status: &MachineStatus| matches!(machine_status.state, InstanceState::Running { .. });
+    assert_eq!(
+        survey
+            .machine_statuses
+            .values()
+            .flatten()
+            .filter(|machine_status| is_running(machine_status))
+            .count(),
+        2000
+    );
     assert_eq!(requests(), [20, 21, 1]);
 
     // As many runs as may be at work ask at once. The first few may get requests of their own.
@@ -137,11 +146,13 @@ async fn two_thousand_machines_need_few_requests_and_a_failed_zone_hides_only_it
     cloud.set(Faults { dead_zone: Some("eu-west-1a"), ..Faults::default() });
     let mut survey = ec2.survey(&watched).await;
     assert!(survey.own.is_err());
-    assert_eq!(survey.sights.values().flatten().count(), 6);
+    assert_eq!(survey.machine_statuses.values().flatten().count(), 6);
     // The first three do not answer, but only the first is in that zone. Without the list, the third can't count as gone.
     let serving: Vec<Serving> =
         watched.iter().enumerate().map(|(at, machine)| serving(&machine.instance, at < 3)).collect();
-    survey.sights.insert(watched[2].instance.clone(), Ok(Sight::of(InstanceState::Missing)));
+    survey
+        .machine_statuses
+        .insert(watched[2].instance.clone(), Ok(MachineStatus::of(InstanceState::Missing)));
     let mut sweeper = sweeper(&world);
     let mut judge = |survey: &Survey| {
         let seen = sweeper.judge(&source(), &serving, &watched, survey, wall_clock());
@@ -155,6 +166,6 @@ async fn two_thousand_machines_need_few_requests_and_a_failed_zone_hides_only_it
     // Throttling can hit the requests for one zone only, and is no sign of an outage.
     cloud.set(Faults { throttled_about: Some(watched[0].instance.clone()), ..Faults::default() });
     let survey = ec2.survey(&watched).await;
-    assert_eq!(survey.sights.values().flatten().count(), 6);
+    assert_eq!(survey.machine_statuses.values().flatten().count(), 6);
     assert_eq!([judge(&survey), judge(&survey)], [[], []]);
 }

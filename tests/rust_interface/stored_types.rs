@@ -8,6 +8,16 @@ use syn::{Attribute, Expr, ExprLit, Fields, Item, Lit};
 
 use crate::{listed, parse, read_sources, record, releases};
 
+/// The stored types whose names have changed since a release: today's name, and the released one.
+const RENAMED_TYPES: [(&str, &str); 6] = [
+    ("AlertRow", "Alert"),
+    ("BatchMembership", "Turn"),
+    ("DeletedRelease", "Shelved"),
+    ("DependentRows", "Belongings"),
+    ("HealthGate", "Doubt"),
+    ("KeptRateLimits", "KeptBrakes"),
+];
+
 /// One of the two attributes, on a type, variant or field such as `MachineRow.facts`.
 struct Mark {
     place: String,
@@ -111,9 +121,10 @@ fn todays_new_fields_and_variants_have_a_level_that_no_release_knows() {
     today.extend(levels(parse(Path::new("raft/model/level/mod.rs"))));
     record("stored.txt", &today);
     // Stored bytes have the name of a type only in the tags of its later fields, so one without these could be renamed.
-    let old_names: Vec<_> =
-        today.iter().filter_map(|line| Some(format!("Alert {}", line.strip_prefix("AlertRow ")?))).collect();
-    today.extend(old_names);
+    for (new, old) in RENAMED_TYPES {
+        let counts = today.iter().find_map(|line| line.strip_prefix(&format!("{new} ")));
+        today.extend(counts.map(|counts| format!("{old} {counts}")));
+    }
     let recorded: String =
         releases().flat_map(|release| fs::read_to_string(release.join("stored.txt"))).collect();
     let mut released: BTreeSet<_> = recorded.lines().map(str::to_string).collect();

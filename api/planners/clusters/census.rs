@@ -1,7 +1,7 @@
 //! Counts the hosts of a cluster that has a scaling policy.
 
 use rscaler_decide::observed::{Cluster, Host, Policy};
-use rscaler_model::health::{Doubt, Verdict};
+use rscaler_model::health::{HealthGate, Verdict};
 use rscaler_model::{ReplaceReason, RunId};
 
 use super::health::has_never_passed;
@@ -42,7 +42,8 @@ impl<'a> Census<'a> {
 
     /// Whether a machine is broken, and gets no successor for now.
     pub(super) fn is_deferred(&self, host: &Host) -> bool {
-        let is_silent = matches!(host.health.doubt, Some((Doubt::Silent | Doubt::Returning, _)));
+        let is_silent =
+            matches!(host.health.health_gate, Some((HealthGate::Silent | HealthGate::Returning, _)));
         let awaits_mark = host.mark().is_none() && host.verdict.is_broken() && !is_silent;
         self.has_shared_fault(host) || awaits_mark && is_replaceable(host) && !host.orders.awaits_job()
     }

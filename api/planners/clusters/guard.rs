@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use rscaler_decide::observed::{Cluster, Host};
 use rscaler_decide::observed_balancers::Balancers;
-use rscaler_model::health::{Doubt, Verdict};
+use rscaler_model::health::{HealthGate, Verdict};
 use rscaler_model::{Name, Timestamp};
 
 use super::health::{Condition, Judgement, WAIT_MAX, has_lasted, has_never_passed, is_read, is_stopped};
@@ -72,8 +72,9 @@ pub(super) fn decide(cluster: &Cluster, all: &mut [Judgement<'_>]) {
 fn first_rule(cluster: &Cluster, judged: &Judgement<'_>) -> Rule {
     let host = judged.host;
     let is_in_service =
-        judged.health.doubt.is_none() && !judged.is_dead() && host.verdict != Verdict::Rejected;
-    let awaits_first_pass = matches!(judged.health.doubt, Some((Doubt::New | Doubt::Returning, _)));
+        judged.health.health_gate.is_none() && !judged.is_dead() && host.verdict != Verdict::Rejected;
+    let awaits_first_pass =
+        matches!(judged.health.health_gate, Some((HealthGate::New | HealthGate::Returning, _)));
     if host.orders.is_cordoned {
         Rule::Cordoned
     } else if is_stopped(host) && judged.is_dead() {

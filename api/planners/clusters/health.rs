@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use rscaler_command::cluster_changes::ClusterChange;
 use rscaler_decide::observed::{Cluster, HealthCheck, Host};
-use rscaler_model::health::{CheckResult, Doubt, Health, Verdict};
+use rscaler_model::health::{CheckResult, Health, HealthGate, Verdict};
 use rscaler_model::{FactCause, FactType, ScalingFailure, Sign, Timestamp};
 use rscaler_util::backoff;
 
@@ -55,7 +55,10 @@ impl Judgement<'_> {
         {
             return Condition::Failing;
         }
-        let awaits_reading = matches!(health.doubt, Some((Doubt::New | Doubt::Returning | Doubt::Silent, _)));
+        let awaits_reading = matches!(
+            health.health_gate,
+            Some((HealthGate::New | HealthGate::Returning | HealthGate::Silent, _))
+        );
         let is_unread = health.notes.last_check == Some(CheckResult::Unreadable) || is_silent(self.host);
         if awaits_reading || is_unread || self.is_dead() { Condition::Unknown } else { Condition::Healthy }
     }
@@ -67,7 +70,7 @@ impl Judgement<'_> {
 
     /// Brings the host back into service.
     pub(super) fn admit(&mut self, now: Timestamp) {
-        self.health.doubt = None;
+        self.health.health_gate = None;
         self.memory.recovered_at = Some(now);
     }
 }
@@ -194,9 +197,9 @@ fn await_answer(cluster: &Cluster, judged: &mut Judgement<'_>) {
     let host = judged.host;
     let is_held_by_job = host.orders.is_in_batch || host.orders.is_stranded;
     if is_judged(host) && !is_held_by_job && is_silent(host) && judged.memory.out_since.is_some() {
-        judged.health.doubt.get_or_insert((Doubt::Returning, cluster.now));
+        judged.health.health_gate.get_or_insert((HealthGate::Returning, cluster.now));
     } else {
-        judged.health.doubt = None;
+        judged.health.health_gate = None;
     }
     judged.health.notes.last_check = None;
 }
@@ -234,7 +237,7 @@ fn apply_check(cluster: &Cluster, check: &HealthCheck, judged: &mut Judgement<'_
 /// Whether the evaluation at `at` applies to this host. One from before the host's set-up or return is about another machine of that
 /// name, or about another version.
 fn covers(host: &Host, at: Timestamp) -> bool {
-    let is_early = matches!(host.health.doubt, Some((Doubt::New | Doubt::Returning, since)) if at <= since);
+    let is_early = matches!(host.health.health_gate, Some((HealthGate::New | HealthGate::Returning, since)) if at <= since);
     !is_early && host.machine.as_ref().is_none_or(|machine| machine.since < at)
 }
 
@@ -254,9 +257,9 @@ fn result(
         return Some(CheckResult::Passed);
     }
     // Scaling must replace a machine whose application does not start.
-    let is_due = match host.health.doubt {
-        Some((Doubt::New, _)) => !is_found_but_locked(host),
-        Some((Doubt::Returning, since)) => {
+    let is_due = match host.health.health_gate {
+        Some((HealthGate::New, _)) => !is_found_but_locked(host),
+        Some((HealthGate::Returning, since)) => {
             !host.orders.awaits_job() && at.since(since) >= RETURNS_WITHIN.max(check.warm_up)
         }
         _ => is_unproven(cluster, host),
@@ -274,30 +277,30 @@ fn update_service(
 ) {
     let host = judged.host;
     let now = cluster.now;
-    let doubt = judged.health.doubt;
+    let health_gate = judged.health.health_gate;
     let read_at = host.readings.sign.and_then(Sign::measured);
-    match (doubt, result) {
-        (Some((Doubt::Unhealthy, _)), _)
+    match (health_gate, result) {
+        (Some((HealthGate::Unhealthy, _)), _)
             if judged.health.is_unhealthy || backs_off(cluster, check, judged.memory) => {}
         _ if judged.health.is_unhealthy => {
-            judged.health.doubt = Some((Doubt::Unhealthy, now));
+            judged.health.health_gate = Some((HealthGate::Unhealthy, now));
             judged.memory.failures = judged.memory.failures.saturating_add(1);
         }
-        (Some((Doubt::Returning, since)), _) if read_at <= Some(since) => {}
+        (Some((HealthGate::Returning, since)), _) if read_at <= Some(since) => {}
         (Some(_), Some(CheckResult::Passed)) => judged.admit(now),
-        (Some((Doubt::New, _)), Some(CheckResult::Unreadable)) if is_found_but_locked(host) => {
+        (Some((HealthGate::New, _)), Some(CheckResult::Unreadable)) if is_found_but_locked(host) => {
             judged.admit(now)
         }
         (None, _) if is_silent(host) && judged.memory.out_since.is_some() => {
-            judged.health.doubt = Some((Doubt::Returning, now));
+            judged.health.health_gate = Some((HealthGate::Returning, now));
         }
-        (None | Some((Doubt::New, _)), Some(CheckResult::Unreadable))
+        (None | Some((HealthGate::New, _)), Some(CheckResult::Unreadable))
             if is_silent(host) && has_lasted(cluster, judged.memory.silent_since, check.unhealthy_for) =>
         {
-            judged.health.doubt = Some((Doubt::Silent, now));
+            judged.health.health_gate = Some((HealthGate::Silent, now));
         }
         // The series of a new host may only begin with its first requests.
-        (Some((Doubt::New, since)), None)
+        (Some((HealthGate::New, since)), None)
             if now.since(since) >= check.warm_up.max(check.unhealthy_for)
                 && judged.health.failing_since.is_none() =>
         {

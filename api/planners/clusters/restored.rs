@@ -1,7 +1,7 @@
 //! Decides whether a restored cluster goes on with the hosts of the backup, although no provider has confirmed them.
 
 use rscaler_command::plans::Operation;
-use rscaler_decide::observed::{Cluster, Evidence};
+use rscaler_decide::observed::{Cluster, RestoreVerdict};
 use rscaler_model::balancers::BalancerChange;
 use rscaler_model::health::Verdict;
 
@@ -15,12 +15,12 @@ pub(super) fn may_go_on(cluster: &Cluster, census: Option<&Census<'_>>) -> bool 
         return false;
     }
     match cluster.evidence {
-        Evidence::Insufficient => false,
+        RestoreVerdict::Insufficient => false,
         // The balancer's list is newer than the backup's, so it stays until it is known to be wrong.
-        Evidence::HostsWork => {
+        RestoreVerdict::HostsWork => {
             is_list_due(cluster) || has_changing_host(cluster) || census.is_some_and(has_open_order)
         }
-        Evidence::Complete => true,
+        RestoreVerdict::Complete => true,
     }
 }
 

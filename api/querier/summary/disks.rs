@@ -8,7 +8,7 @@ use rscaler_types::SummaryCell;
 
 use super::DAY_MS;
 use super::cells::{self, Column};
-use super::forecast::{DAYS, DAYS_MIN, Days, Doubt, Forecast, forecast};
+use super::forecast::{DAYS, DAYS_MIN, Days, Forecast, Uncertainty, forecast};
 use super::hosts::Host;
 use super::last_reading::{LastReading, not_read_for};
 use super::series::{ByHost, Reader, Series, failed, for_each_host};
@@ -34,7 +34,7 @@ struct Disk<'a> {
     mount_point: &'a str,
     percent: f64,
     forecast: Forecast,
-    doubt: Option<Doubt>,
+    uncertainty: Option<Uncertainty>,
 }
 
 impl Disk<'_> {
@@ -120,7 +120,7 @@ fn disks<'a>(
 ) -> Result<Vec<Disk<'a>>, StorageError> {
     let mut disks = Vec::new();
     for (mount_point, &percent) in percents {
-        let (forecast, doubt) = if percent >= FULL_PERCENT {
+        let (forecast, uncertainty) = if percent >= FULL_PERCENT {
             (Forecast::FullIn { days: 0.0 }, None)
         } else {
             let free = read_days(reader, free, mount_point, at_ms)?;
@@ -128,7 +128,7 @@ fn disks<'a>(
                 free.may_be_resized().then(|| read_days(reader, sizes, mount_point, at_ms)).transpose()?;
             forecast(&free, size.as_ref())
         };
-        disks.push(Disk { mount_point, percent, forecast, doubt });
+        disks.push(Disk { mount_point, percent, forecast, uncertainty });
     }
     Ok(disks)
 }
@@ -157,9 +157,9 @@ fn describe(host: &mut Host, mut disks: Vec<Disk<'_>>) {
         Forecast::TooLittleHistory => Some(format!("{}: too little history", disk.mount_point)),
         _ => disk.days().map(|days| format!("{}: {} days", disk.mount_point, days_text(days))),
     });
-    let is_unproven = first.doubt == Some(Doubt::NoWholeWeek) && first.days().is_some();
+    let is_unproven = first.uncertainty == Some(Uncertainty::NoWholeWeek) && first.days().is_some();
     let unproven = is_unproven.then(|| "unless it is cleaned up weekly".to_string());
-    let cleaned = disks.iter().filter(|disk| disk.doubt == Some(Doubt::OneCleanup));
+    let cleaned = disks.iter().filter(|disk| disk.uncertainty == Some(Uncertainty::OneCleanup));
     let cleaned = cleaned.map(|disk| format!("{}: if its cleanup is weekly", disk.mount_point));
     let mut remarks: Vec<String> = unproven.into_iter().chain(of_others).chain(cleaned).collect();
     if remarks.len() > NAMED_MAX {

@@ -131,7 +131,7 @@ pub(super) enum Forecast {
 
 /// What the history can't tell yet.
 #[derive(Clone, Copy, PartialEq, Debug)]
-pub(super) enum Doubt {
+pub(super) enum Uncertainty {
     /// A weekly cleanup may still come in time.
     NoWholeWeek,
     /// The forecast takes a cleanup for a weekly one, though it has happened only once.
@@ -139,8 +139,8 @@ pub(super) enum Doubt {
 }
 
 /// `free` has the available bytes of a disk, and `size` its size if it [may be resized](Days::may_be_resized).
-pub(super) fn forecast(free: &Days, size: Option<&Days>) -> (Forecast, Option<Doubt>) {
-    const UNKNOWN: (Forecast, Option<Doubt>) = (Forecast::TooLittleHistory, None);
+pub(super) fn forecast(free: &Days, size: Option<&Days>) -> (Forecast, Option<Uncertainty>) {
+    const UNKNOWN: (Forecast, Option<Uncertainty>) = (Forecast::TooLittleHistory, None);
     let Some((_, free_now)) = free.last else { return UNKNOWN };
     if free_now <= 0.0 {
         return (Forecast::FullIn { days: 0.0 }, None);
@@ -163,7 +163,7 @@ pub(super) fn forecast(free: &Days, size: Option<&Days>) -> (Forecast, Option<Do
     if free.sudden_pace() * WEEK as f64 > free_now {
         pace = pace.max(free.sudden_pace());
     }
-    let one_cleanup = (!rotations.is_empty()).then_some(Doubt::OneCleanup);
+    let one_cleanup = (!rotations.is_empty()).then_some(Uncertainty::OneCleanup);
     if pace <= 0.0 {
         return (Forecast::NotFilling, one_cleanup);
     }
@@ -171,7 +171,7 @@ pub(super) fn forecast(free: &Days, size: Option<&Days>) -> (Forecast, Option<Do
     let dip = (free.usual_range() - pace).max(0.0);
     let days = (free_now - dip).max(free.lows[0]).max(0.0) / pace;
     let unseen_days = WEEK.saturating_sub(losses.len());
-    let no_whole_week = (unseen_days > 0 && days > unseen_days as f64).then_some(Doubt::NoWholeWeek);
+    let no_whole_week = (unseen_days > 0 && days > unseen_days as f64).then_some(Uncertainty::NoWholeWeek);
     (Forecast::FullIn { days }, one_cleanup.or(no_whole_week))
 }
 
@@ -309,7 +309,7 @@ mod tests {
             let new_service = days(30.0, |ago| 100.0 - step(ago < rotated + 7.0, logs(ago)));
             for free in [new_host, new_service] {
                 assert_eq!(outcome(&free, None), "never", "{rotated}");
-                assert_eq!(forecast(&free, None).1, Some(Doubt::OneCleanup), "{rotated}");
+                assert_eq!(forecast(&free, None).1, Some(Uncertainty::OneCleanup), "{rotated}");
             }
         }
     }
@@ -333,8 +333,8 @@ mod tests {
 
     #[test]
     fn growth_is_in_doubt_until_a_whole_week_is_seen() {
-        let doubt = |history| forecast(&days(history, |ago| 100.0 + 5.0 * ago), None).1;
-        assert_eq!([doubt(5.0), doubt(8.0)], [Some(Doubt::NoWholeWeek), None]);
+        let uncertainty = |history| forecast(&days(history, |ago| 100.0 + 5.0 * ago), None).1;
+        assert_eq!([uncertainty(5.0), uncertainty(8.0)], [Some(Uncertainty::NoWholeWeek), None]);
     }
 
     #[test]

@@ -16,7 +16,7 @@ use super::triggers;
 rscaler_state::versioned_rules! {
     fn undo_command(state: &State, changes: Vec<Change>, uids: Vec<Option<u64>>) -> Command
         = |_, changes, uids| Command::Undo { changes, uids };
-    fn when_belongings_are_kept(state: &State) -> &'static str = |_| "for a day, if there is room";
+    fn when_dependent_rows_are_kept(state: &State) -> &'static str = |_| "for a day, if there is room";
     fn can_come_back(state: &State, name: &Name, object: &Object) -> bool = undo::can_come_back;
     fn check_sample(state: &State, sample: &PushedSample<'_>) -> Result<(), Refused> = push::check_sample;
     fn is_backlog(state: &State, oldest_ms: i64, now_ms: i64) -> bool = write::is_backlog;

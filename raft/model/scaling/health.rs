@@ -42,7 +42,7 @@ impl Verdict {
 /// Why a host needs a healthy reading before it serves.
 #[stored(variants = 4)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub enum Doubt {
+pub enum HealthGate {
     /// The host has just joined its cluster.
     New,
     /// The host was cordoned or drained, or has caught up with a release.
@@ -58,7 +58,7 @@ pub enum Doubt {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Health {
     /// Why the host needs a healthy reading, and since when.
-    pub doubt: Option<(Doubt, Timestamp)>,
+    pub health_gate: Option<(HealthGate, Timestamp)>,
     /// Since when the host fails the health check. A machine's warm-up does not count.
     pub failing_since: Option<Timestamp>,
     /// Whether the failure has lasted for `unhealthy_for`.

@@ -273,8 +273,8 @@ impl LoopContext {
         let stopped = tokio::select! {
             biased;
             failure = self.fatal.failed() => self.why_it_failed(&failure),
-            why = self.told_of_lost_entries() => Stopped::Forgot(why),
-            why = self.told_of_removal() => Stopped::Removed(why),
+            why = self.reported_lost_entries() => Stopped::Forgot(why),
+            why = self.reported_removal() => Stopped::Removed(why),
             () = self.removed_from_membership() => Stopped::Removed(format!(
                 "peer {} was removed from the control plane",
                 self.identity.peer
@@ -286,7 +286,7 @@ impl LoopContext {
 
     /// Returns once another peer has said that this one lacks entries that it had acknowledged. One peer is enough,
     /// because the record is part of the replicated state.
-    async fn told_of_lost_entries(&self) -> String {
+    async fn reported_lost_entries(&self) -> String {
         let mut forgot = self.forgot.clone();
         let what = forgot.wait_for(Option::is_some).await.ok().and_then(|what| what.clone());
         let Some(what) = what else { return std::future::pending().await };
@@ -302,7 +302,7 @@ impl LoopContext {
     /// A peer that has worked with a majority for a while accepts it only from more than half of the others: a single
     /// one may have been recovered by mistake while it was cut off. A peer that has just started accepts it from any
     /// other: most peers may have been down while a survivor was recovered, and there must not be two control planes.
-    async fn told_of_removal(&self) -> String {
+    async fn reported_removal(&self) -> String {
         let mut decides_since = None;
         let mut is_settled = false;
         let mut doubted = BTreeSet::new();

@@ -14,7 +14,7 @@ impl State {
         self.level_in_log() >= level::FOLLOWERS
     }
 
-    /// Whether each series has its own alert, and runs have brakes. True once all peers know this.
+    /// Whether each series has its own alert, and runs have rate limits. True once all peers know this.
     pub fn has_series_alerts(&self) -> bool {
         self.level_in_log() >= level::ALERTS
     }

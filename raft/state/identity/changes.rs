@@ -8,7 +8,7 @@ use rscaler_model::{FollowedInventory, FollowedTag, HostPath, Kind, Name, Node, 
 use super::arrivals::pinned_keys;
 use super::{Arrival, CANDIDATES_MAX, Departure, DepartureCause, KEY_WAIT, Lookup, mutes, versioned};
 use crate::messages::detached;
-use crate::objects::belongings::KEPT_FOR;
+use crate::objects::dependent_rows::KEPT_FOR;
 use crate::scaling::service::{Host, balancers, inheritance};
 use crate::{Preview, State};
 

@@ -5,7 +5,7 @@ use rscaler_model::{Elapsed, HostPath};
 
 use super::{Arrival, Departure, DepartureCause};
 use crate::golden::row;
-use crate::scaling::belongings::Stay;
+use crate::scaling::dependent_rows::Stay;
 use crate::storage::prefix;
 use crate::testing::name;
 

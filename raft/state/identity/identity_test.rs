@@ -6,7 +6,7 @@ use rscaler_model::*;
 use rscaler_series::labelled::{write_set, write_target};
 use rscaler_series::{At, KeyRef};
 
-use crate::objects::belongings::KEPT_FOR;
+use crate::objects::dependent_rows::KEPT_FOR;
 use crate::scaling::application_test::{cluster_of, fail, only, start_release, work};
 use crate::scaling::service::service_test::{cordon, log_in};
 use crate::testing::*;

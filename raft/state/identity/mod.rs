@@ -42,8 +42,8 @@ pub(crate) use self::proof::{
 pub(super) use self::tables::Tables;
 use crate::State;
 use crate::limits::DEPARTURES_BYTES;
-use crate::objects::belongings::KEPT_FOR;
-use crate::scaling::belongings::Stay;
+use crate::objects::dependent_rows::KEPT_FOR;
+use crate::scaling::dependent_rows::Stay;
 use crate::scaling::service::inheritance;
 pub use crate::scaling::service::inheritance::is_worked_on;
 

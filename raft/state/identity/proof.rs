@@ -9,7 +9,7 @@ use super::changes::{await_key, cluster_uid_of};
 use super::{Departure, DepartureCause, KEY_WAIT, Lookup, mutes, versioned};
 use crate::history::NewFact;
 use crate::messages::detached;
-use crate::objects::belongings::KEPT_FOR;
+use crate::objects::dependent_rows::KEPT_FOR;
 use crate::releases::key_changes;
 use crate::scaling::service::inheritance;
 use crate::{Notice, State};

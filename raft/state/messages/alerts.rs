@@ -1,5 +1,5 @@
 //! Decides when a trigger sends a message. Each alert has a row with what the receivers know of it. From time to time, the rows of
-//! a trigger are compared with what fires, and the differences become a message: see `letters`.
+//! a trigger are compared with what fires, and the differences become a message: see `compose`.
 //!
 //! Until all peers know [`ALERTS`], there is a row for each alarm, and not for each series.
 

@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 
 use super::alerts::{AlertRow, Phase};
 use crate::State;
-use crate::objects::belongings::KEPT_FOR;
+use crate::objects::dependent_rows::KEPT_FOR;
 
 /// The longest wait for new readings before a detached alert of an expression recovers. The state can't tell which counters an expression
 /// reads, so it waits for several readings of every counter.

@@ -104,13 +104,13 @@ impl State {
         self.job(job)?.notify.as_deref()
     }
 
-    pub(super) fn tell_of_failure(&mut self, run: &Run) {
+    pub(super) fn notify_of_failure(&mut self, run: &Run) {
         let text = run.reason.clone().unwrap_or_default();
         self.gather_run(run, Status::Failed, &text);
     }
 
     /// Called when a step has begun to wait for its approval.
-    pub(crate) fn tell_of_approval(&mut self, id: RunId, within: Duration) {
+    pub(crate) fn notify_of_approval(&mut self, id: RunId, within: Duration) {
         if !self.has_series_alerts() {
             return;
         }
@@ -128,7 +128,7 @@ impl State {
     }
 
     /// Called when an alert gets no run because of `give_up`.
-    pub(crate) fn tell_given_up(
+    pub(crate) fn notify_of_giving_up(
         &mut self,
         trigger: &Name,
         node: Option<Name>,

@@ -4,6 +4,7 @@ pub(super) mod alerts;
 pub(super) mod announcements;
 pub mod causes;
 pub(super) mod check;
+pub(super) mod compose;
 pub(super) mod conversation;
 pub(super) mod deliveries;
 pub(super) mod detached;
@@ -11,7 +12,6 @@ mod frozen;
 pub(super) mod gathered;
 #[cfg(test)]
 pub(super) mod golden;
-pub(super) mod letters;
 pub(super) mod notifications;
 pub(super) mod observed;
 mod paging;

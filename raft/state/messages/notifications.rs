@@ -101,7 +101,7 @@ impl State {
                 versioned::message_failed(self, &run);
             }
         } else if run.state == RunState::Failed {
-            self.tell_of_failure(&run);
+            self.notify_of_failure(&run);
         } else if run.state == RunState::Succeeded
             && let Some(schedule) = self.first_cause(&run).schedule().cloned()
             && automatic::failed_release(self, &run).is_none()

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::alerts::{AlertRow, Phase, Seen};
+use super::compose::{ComposedMessage, Mention, plain_alert};
 use super::conversation::{Conversation, Reminder};
-use super::letters::{Letter, Mention, plain_alert};
 use super::{check, versioned};
 use crate::State;
 use crate::holds::hold_named;
@@ -256,14 +256,15 @@ impl State {
     }
 
     /// Adds a note to each incident whose new alert is in none of the messages, with the reason.
-    pub(super) fn note_untold(
+    pub(super) fn note_not_notified(
         &mut self,
         name: &Name,
         mentions: &[Mention],
-        letters: &[Letter],
+        composed_messages: &[ComposedMessage],
         alerts: &[Seen],
     ) {
-        let told: BTreeSet<usize> = letters.iter().flat_map(|letter| &letter.about).copied().collect();
+        let told: BTreeSet<usize> =
+            composed_messages.iter().flat_map(|composed| &composed.about).copied().collect();
         let has_receivers = self
             .trigger(name)
             .is_some_and(|trigger| !self.receivers(trigger.notify.to.as_deref()).is_empty());

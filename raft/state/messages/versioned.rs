@@ -20,7 +20,7 @@ crate::versioned_rules! {
     fn has_own_incident(state: &State, trigger: &Name, alert: &Alert) -> bool = causes::has_own_incident;
     fn next_heading<'a>(state: &State, incident: u64, firing: &[&'a Alert]) -> Option<&'a Alert>
         = crate::incidents::next_heading;
-    fn send_letter(state: &mut State, receiver: &Name, message: Arc<Notification>, listed: Option<RunAlerts>) -> Option<RunId> =
+    fn send_alert_message(state: &mut State, receiver: &Name, message: Arc<Notification>, listed: Option<RunAlerts>) -> Option<RunId> =
         unsent::send_or_keep;
     fn send_gathered(state: &mut State, receiver: &Name, message: Notification) = gathered::send;
     fn attempt_ended(state: &mut State, receiver: &Name, task: &Task, result: Option<EndingResult>) = receivers::attempt_ended;

@@ -96,7 +96,7 @@ impl State {
         let returning = self.take_returning(&mut preview, uids, origin.actor.is_client());
         versioned::record_changes(self, origin, &preview);
         let departures = self.keep_samples_of_leavers(&preview, &keys);
-        let hosts = versioned::keep_belongings(self, origin, &preview, departures);
+        let hosts = versioned::keep_dependent_rows(self, origin, &preview, departures);
         self.count_nodes_of_people(&preview, &keys);
         self.put_objects(&preview, &keys);
         self.give_back(returning);
@@ -114,14 +114,14 @@ impl State {
             }
             for (cluster, by) in [(before, -1), (after, 1)] {
                 if let Some(cluster) = cluster {
-                    self.people_changed(&cluster, by);
+                    self.record_manual_resize(&cluster, by);
                 }
             }
         }
     }
 
     /// Like [`State::configure`], but records no events.
-    pub(crate) fn configure_untold(&mut self, index: u64, changes: &[Change]) -> Outcome {
+    pub(crate) fn configure_without_events(&mut self, index: u64, changes: &[Change]) -> Outcome {
         let (preview, keys) = self.draft(index, changes)?;
         Ok(self.put_drafted(preview, keys))
     }

@@ -50,7 +50,7 @@ impl State {
 
     /// Deletes earlier versions of projects, and then of files, if the configuration comes near its budget.
     pub(crate) fn trim_config(&mut self) {
-        self.trim_belongings();
+        self.trim_dependent_rows();
         let was_full = self.is_config_nearly_full();
         self.trim_projects(was_full);
         for _ in 0..FORGOTTEN_MAX {

@@ -17,7 +17,7 @@ impl State {
         if !changes.iter().all(changes_token) {
             return Err(Rejection::conflict("a login changes tokens alone"));
         }
-        let done = self.configure_untold(index, changes)?;
+        let done = self.configure_without_events(index, changes)?;
         let kind = match event {
             LoginEvent::LoggedIn => FactType::LoggedIn,
             LoginEvent::LoggedOut => FactType::LoggedOut,

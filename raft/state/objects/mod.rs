@@ -1,9 +1,9 @@
 //! Configuration objects: how they are changed and checked, and what is stored beside them.
 
-pub(super) mod belongings;
 pub(super) mod config;
 pub(super) mod config_size;
 pub(super) mod deletion_delay;
+pub(super) mod dependent_rows;
 pub(super) mod files;
 mod frozen;
 pub(super) mod host_keys;
@@ -17,9 +17,9 @@ pub(super) mod validate;
 mod versioned;
 
 #[cfg(test)]
-mod belongings_test;
-#[cfg(test)]
 mod config_test;
+#[cfg(test)]
+mod dependent_rows_test;
 #[cfg(test)]
 mod host_keys_test;
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! The passwords and keys in objects. Those that a change has removed stay sealed in [`super::belongings`], so that it can be undone.
+//! The passwords and keys in objects. Those that a change has removed stay sealed in [`super::dependent_rows`], so that it can be undone.
 //!
 //! An edit that overwrites a value keeps none, because people do that to get rid of one.
 

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rscaler_model::{HostPath, Kind, Name, Object, PlanId, RecordedKeys, Sealed, Timestamp, TokenHash};
 
-use super::belongings::Kept;
 use super::config_size::OBJECT_BYTES;
+use super::dependent_rows::Kept;
 use super::pending_deletions::PendingDeletion;
 use crate::FileVersion;
 use crate::storage::prefix;
@@ -19,7 +19,7 @@ tables! {
         host_keys: Table<Name, RecordedKeys> = Table::new(prefix::HOST_KEYS),
         pending_deletions: Table<(Kind, Name), PendingDeletion> = Table::new(prefix::PENDING_DELETIONS),
         /// Objects with what belonged to them, in the order in which they have lost it.
-        kept: Table<u64, Kept> = Table::sized(prefix::BELONGINGS, OBJECT_BYTES),
+        kept: Table<u64, Kept> = Table::sized(prefix::DEPENDENT_ROWS, OBJECT_BYTES),
     }
     derived {
         /// Nodes by cluster.

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 
 use super::config::{self, Preview};
-use super::{belongings, deletion_delay, pending_deletions, validate};
+use super::{deletion_delay, dependent_rows, pending_deletions, validate};
 use crate::State;
 use crate::identity::changes::{self, HostChanges};
 use crate::identity::mutes;
 use rscaler_model::{Action, Kind, Name, Origin, SeriesId, Settings, Spec, ValidationErrors};
 
 crate::versioned_rules! {
-    fn keep_belongings(state: &mut State, origin: &Origin, preview: &Preview, departures: BTreeMap<Name, Vec<u64>>)
+    fn keep_dependent_rows(state: &mut State, origin: &Origin, preview: &Preview, departures: BTreeMap<Name, Vec<u64>>)
         -> HostChanges = keep_for_undo_and_return;
     fn goes_with_host(state: &State, spec: &Spec) -> bool = mutes::goes_with_host;
     fn delay_deletions(state: &mut State, origin: &Origin, wanted: &Settings)
@@ -30,6 +30,6 @@ fn keep_for_undo_and_return(
     preview: &Preview,
     departures: BTreeMap<Name, Vec<u64>>,
 ) -> HostChanges {
-    belongings::keep_belongings(state, preview, departures);
+    dependent_rows::keep_dependent_rows(state, preview, departures);
     changes::note_departures(state, origin, preview)
 }

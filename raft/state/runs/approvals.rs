@@ -22,7 +22,7 @@ impl State {
         let fact = NewFact::new(FactType::StepNeedsApproval).step(id, index);
         self.record(Actor::System, fact.lasting(Some(within), self.globals.clock.wall));
         self.notify(Notice::Run(id));
-        self.tell_of_approval(id, within);
+        self.notify_of_approval(id, within);
     }
 
     pub(crate) fn decide_step(&mut self, origin: &Origin, id: RunId, index: u32, approved: bool) -> Outcome {

@@ -2,11 +2,11 @@
 
 pub(super) mod alerts;
 pub(super) mod approvals;
-pub(super) mod brakes;
 mod by_hand;
 pub(super) mod context;
 pub(super) mod deliveries;
 pub(super) mod frozen;
+pub(super) mod held_steps;
 mod interruptions;
 pub(super) mod jobs;
 pub(super) mod plans;
@@ -232,7 +232,7 @@ impl State {
     pub(super) fn start_step(&mut self, id: RunId, index: u32) {
         let Some(run) = self.runs.by_id.get(&id).map(Arc::clone) else { return };
         let step = &run.steps[index as usize];
-        if self.brake_step(&run, index) || self.waits_for_job(&run, index) {
+        if self.hold_step(&run, index) || self.waits_for_job(&run, index) {
             return;
         }
         if step.approval.as_ref().is_some_and(|approval| approval.decision.is_none()) {

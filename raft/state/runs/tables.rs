@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use rscaler_model::{Action, Elapsed, Name, PlanId, Run, RunAlerts, RunId};
 
-use super::brakes::Slots;
 use super::deliveries::Taken;
 use super::frozen::old_form::RunExtras;
+use super::held_steps::Slots;
 use super::plans::PlanUses;
 use super::schedules::ScheduleProgress;
 use super::shares::{Budget, Shares};

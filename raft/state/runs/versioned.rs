@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::brakes::{self, Slots};
+use super::held_steps::{self, Slots};
 use super::jobs::reuse::automatic;
 use super::jobs::{narrowing, values};
 use super::plans::{self, Planned};
@@ -21,11 +21,11 @@ use rscaler_model::{
 crate::versioned_rules! {
     fn careful(state: &State, step: Planned) -> Planned = |_, step| step.careful();
     fn firing_machine<'a>(state: &State, run: &'a Run, step: &RunStep) -> Option<(&'a Name, MachineStage)>
-        = brakes::firing_machine;
-    fn wait_of_repair(state: &State, run: &Run, index: u32, has_acted: bool) -> Option<StepWait> = brakes::wait_of_repair;
-    fn hold_on_host(state: &State, run: RunId, host: &Name) -> Option<TriggerHold> = brakes::hosts::hold_on_host;
-    fn hold_batches(state: &mut State, run: RunId, index: u32) -> bool = brakes::hosts::hold_batches;
-    fn lacks_slots(state: &State, slots: &Slots, limit: u32, tasks: usize) -> bool = brakes::lacks_slots;
+        = held_steps::firing_machine;
+    fn wait_of_repair(state: &State, run: &Run, index: u32, has_acted: bool) -> Option<StepWait> = held_steps::wait_of_repair;
+    fn hold_on_host(state: &State, run: RunId, host: &Name) -> Option<TriggerHold> = held_steps::hosts::hold_on_host;
+    fn hold_batches(state: &mut State, run: RunId, index: u32) -> bool = held_steps::hosts::hold_batches;
+    fn lacks_slots(state: &State, slots: &Slots, limit: u32, tasks: usize) -> bool = held_steps::lacks_slots;
     fn alerts_by_hand(
         state: &State, name: &Name, trigger: &Trigger, node: Option<&Name>
     ) -> Result<Option<RunAlerts>, Rejection> = by_hand::alerts_by_hand;
@@ -46,7 +46,7 @@ crate::versioned_rules! {
     fn runs_before(state: &State, incident: &Incident) -> Vec<HostRun> = host_history::runs_before;
     fn refused_risk(state: &State, run: &Run) -> Option<String> = retries::refused_risk;
     fn note_left_out(state: &mut State, id: RunId, nodes: Vec<LeftOut>) = |state, id, nodes| {
-        brakes::hosts::note_left_out(state, id, &nodes);
+        held_steps::hosts::note_left_out(state, id, &nodes);
         targets::note_left_out(state, id, nodes);
     };
     fn batch_to_drain(state: &State, waiting: Vec<Name>, size: usize, is_canary: bool) -> Vec<Name>

@@ -103,7 +103,7 @@ impl State {
         self.series.cut(before.0);
         room.cut_before = Some(before);
         let age = FactDetail::Duration(self.globals.clock.wall.since(before));
-        self.tell_daily(&mut room.told[CUT], NewFact::new(FactType::SamplesTrimmed).with(age));
+        self.record_daily(&mut room.told[CUT], NewFact::new(FactType::SamplesTrimmed).with(age));
         self.samples.put_room(room);
         Ok(Reply::Done)
     }
@@ -115,11 +115,11 @@ impl State {
         let mut room = self.room_row();
         room.given_way += count;
         room.given_way_at = Some(self.globals.clock.wall);
-        self.tell_daily(&mut room.told[GIVEN_WAY], NewFact::new(FactType::SeriesEvicted));
+        self.record_daily(&mut room.told[GIVEN_WAY], NewFact::new(FactType::SeriesEvicted));
         self.samples.put_room(room);
     }
 
-    fn tell_daily(&mut self, told: &mut Option<Timestamp>, fact: NewFact) {
+    fn record_daily(&mut self, told: &mut Option<Timestamp>, fact: NewFact) {
         let now = self.globals.clock.wall;
         if told.is_none_or(|told| told > now || now.since(told) >= DAY) {
             *told = Some(now);

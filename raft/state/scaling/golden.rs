@@ -2,20 +2,20 @@
 
 use std::sync::Arc;
 
-use super::belongings::{OfCluster, OfPolicy, OfProfile, Stay};
+use super::dependent_rows::{OfCluster, OfPolicy, OfProfile, Stay};
 use super::ownership::inquiries::{Inquiries, Inquiry};
 use super::ownership::{Disowned, Owners};
 use super::releases::catch_up::InstallFailure;
+use super::releases::deleted::DeletedRelease;
 use super::releases::key_changes::KeyChange;
-use super::releases::shelf::Shelved;
 use super::releases::versions::{Backlog, HostRelease};
 use super::releases::{HistoryEntry, Release, ReleaseStatus, Unconfirmed};
 use super::service::Host;
 use super::service::turns::Stranding;
 use crate::golden::row;
-use crate::objects::belongings::{Belongings, Kept};
+use crate::objects::dependent_rows::{DependentRows, Kept};
 use crate::runs::deliveries::Taken;
-use crate::triggers::cooldowns::KeptBrakes;
+use crate::triggers::cooldowns::KeptRateLimits;
 use crate::{BackupProgress, prefix};
 use rscaler_codec::golden::Entry;
 use rscaler_model::testing::name;
@@ -39,12 +39,19 @@ pub(super) fn rows() -> Vec<Entry> {
     let history = history(&release).into_iter().chain(records(&release, &has));
     let doubted = doubted_host(&has);
     let hosts = [(name("web01"), has.clone())].into();
-    let shelved =
-        Shelved { release, job_uid: 4, cluster: name("web"), cluster_uid: 5, hosts, since: at, until };
+    let deleted =
+        DeletedRelease { release, job_uid: 4, cluster: name("web"), cluster_uid: 5, hosts, since: at, until };
     let object = Arc::new(Object { meta: Meta::default(), spec: Spec::File(testing::file()) });
-    let belongings = belongings(has);
-    let kept =
-        Kept { name: name("app"), object, is_deleted: true, was_name_taken: false, at, until, belongings };
+    let dependent_rows = dependent_rows(has);
+    let kept = Kept {
+        name: name("app"),
+        object,
+        is_deleted: true,
+        was_name_taken: false,
+        at,
+        until,
+        dependent_rows,
+    };
     let disowned = Disowned { node_uid: 9, row: testing::machine().into() };
     let owners = Owners {
         disowned: vec!["a".to_string()],
@@ -70,8 +77,8 @@ pub(super) fn rows() -> Vec<Entry> {
     };
     [
         row("owners-with-inquiries", prefix::MACHINE_OWNERS, (), Owners { inquiries, ..Owners::default() }),
-        row("belongings", prefix::BELONGINGS, 3_u64, kept),
-        row("shelved-release", prefix::SHELVED_RELEASES, RunId(7), shelved),
+        row("belongings", prefix::DEPENDENT_ROWS, 3_u64, kept),
+        row("shelved-release", prefix::DELETED_RELEASES, RunId(7), deleted),
         row("returning-samples", prefix::RETURNING_SAMPLES, name("web01"), vec![17_u64]),
         row("disowned-machine", prefix::DISOWNED_MACHINES, name("web01"), disowned),
         row("machine-owners", prefix::MACHINE_OWNERS, (), owners),
@@ -160,7 +167,7 @@ fn doubted_host(has: &HostRelease) -> Host {
 }
 
 /// No object has all of these at once.
-fn belongings(has: HostRelease) -> Belongings {
+fn dependent_rows(has: HostRelease) -> DependentRows {
     let at = Timestamp(1);
     let keys = RecordedKeys { path: HostPath(vec![("a".to_string(), 22)]), keys: vec!["key".to_string()] };
     let stay = Stay {
@@ -187,9 +194,9 @@ fn belongings(has: HostRelease) -> Belongings {
         retired_tokens: Some(Arc::new([("t".to_string(), name("web-1"))].into())),
     };
     let taken = Taken { ids: vec![300], run: RunId(7), at: Elapsed(1), until: Elapsed(2) };
-    let brakes =
-        KeptBrakes { fired: vec![(None, at)], repairs: vec![(Some(name("web01")), vec![Elapsed(1)])] };
-    Belongings {
+    let rate_limits =
+        KeptRateLimits { fired: vec![(None, at)], repairs: vec![(Some(name("web01")), vec![Elapsed(1)])] };
+    DependentRows {
         host_keys: Some(keys),
         departures: vec![17],
         stay: Some(Box::new(stay)),
@@ -198,7 +205,7 @@ fn belongings(has: HostRelease) -> Belongings {
         of_profile: Some(Box::new(of_profile)),
         deliveries: Some(Arc::new(vec![taken])),
         versions: Some(Arc::new(testing::projects::rows().0)),
-        brakes: Some(Box::new(brakes)),
+        rate_limits: Some(Box::new(rate_limits)),
         last_run: Some(RunId(7)),
         backups: Some(Arc::new(BackupProgress::default())),
     }

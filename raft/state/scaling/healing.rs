@@ -49,7 +49,7 @@ impl State {
 
     pub(crate) fn replace(&mut self, node: &Name, reason: ReplaceReason, fact: NewFact) {
         self.change_machine(node, |machine| machine.replace = Some(reason));
-        self.tell_of_machine(node, fact);
+        self.record_machine_event(node, fact);
     }
 
     /// Begins to remove a machine in service. Returns whether a run has begun.
@@ -75,7 +75,7 @@ impl State {
                 let reason = shorten(&seen.reason, Scaling::REASON_BYTES_MAX);
                 let fact =
                     NewFact::new(FactType::MachineOrphaned).with(FactDetail::Instance(seen.instance.clone()));
-                self.tell_of_machine(&seen.node, fact.reason(&reason));
+                self.record_machine_event(&seen.node, fact.reason(&reason));
                 continue;
             }
             let Some(machine) = self.machine(&seen.node).map(Arc::clone) else { continue };
@@ -90,10 +90,10 @@ impl State {
                 MachineState::Gone if self.cordon(node).is_some() => {}
                 MachineState::Gone if self.remove_dead(node, "its machine is gone").is_some() => {
                     self.change_machine(node, |machine| machine.impaired = true);
-                    self.tell_of_machine(node, NewFact::new(FactType::MachineGone).reason(&reason));
+                    self.record_machine_event(node, NewFact::new(FactType::MachineGone).reason(&reason));
                 }
                 MachineState::Gone if self.is_registered_by_address(node, &seen.instance) => {
-                    self.tell_of_machine(node, NewFact::new(FactType::MachineGone).reason(&reason));
+                    self.record_machine_event(node, NewFact::new(FactType::MachineGone).reason(&reason));
                     let now = self.globals.clock;
                     // The next tick begins its removal, which takes the address out of the target groups.
                     self.change_machine(node, |machine| {
@@ -113,7 +113,7 @@ impl State {
                         } else {
                             NewFact::new(FactType::MachineRecovered)
                         };
-                        self.tell_of_machine(node, fact);
+                        self.record_machine_event(node, fact);
                     }
                 }
                 MachineState::Unhealthy | MachineState::Retiring | MachineState::Healthy => {
@@ -128,7 +128,7 @@ impl State {
                         } else {
                             NewFact::new(FactType::MachineHealthy)
                         };
-                        self.tell_of_machine(node, fact);
+                        self.record_machine_event(node, fact);
                     }
                 }
                 MachineState::Interrupted => self.interrupt(node, &machine.cluster, &reason),
@@ -150,7 +150,7 @@ impl State {
     /// Marks a machine for replacement after its provider's two-minute notice. No rate limit applies, because the provider ends the machine
     /// in any case.
     fn interrupt(&mut self, node: &Name, cluster: &Name, reason: &str) {
-        self.tell_of_machine(node, NewFact::new(FactType::MachineInterrupted).reason(reason));
+        self.record_machine_event(node, NewFact::new(FactType::MachineInterrupted).reason(reason));
         let is_kept = self.is_protected(node) || self.cordon(node).is_some();
         if is_kept || self.policy_of(cluster).is_some_and(|(_, policy)| policy.dry_run) {
             return;
@@ -170,7 +170,7 @@ impl State {
         }
     }
 
-    fn tell_of_machine(&mut self, node: &Name, fact: NewFact) {
+    fn record_machine_event(&mut self, node: &Name, fact: NewFact) {
         self.record(Actor::System, fact.host(node));
     }
 }

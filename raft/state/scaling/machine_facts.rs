@@ -180,7 +180,7 @@ impl State {
             description: object.meta.description.clone(),
             expect: Expect::Any,
         };
-        self.configure_untold(index, &[change]).is_ok()
+        self.configure_without_events(index, &[change]).is_ok()
     }
 }
 

@@ -169,7 +169,7 @@ impl State {
         if !matches!(cause, Cause::Scaling { .. }) {
             let leaving = places.leaving.iter().filter_map(|node| self.machine(node));
             for cluster in leaving.map(|machine| machine.cluster.clone()).collect::<Vec<_>>() {
-                self.people_changed(&cluster, -1);
+                self.record_manual_resize(&cluster, -1);
             }
         }
         let now = self.globals.clock.wall;
@@ -286,7 +286,7 @@ impl State {
             self.subnet_works(node, &cluster);
             self.change_facts(node, |facts| facts.never_served = false);
             if !is_own {
-                self.people_changed(&cluster, 1);
+                self.record_manual_resize(&cluster, 1);
             }
         }
         true
@@ -301,7 +301,7 @@ impl State {
         self.change_machine(node, |machine| (machine.stage, machine.run) = (MachineStage::InService, None));
         let is_own = self.run(task.run).is_some_and(|run| matches!(run.cause, Cause::Scaling { .. }));
         if !is_own && let Some(cluster) = self.machine(node).map(|machine| machine.cluster.clone()) {
-            self.people_changed(&cluster, 1);
+            self.record_manual_resize(&cluster, 1);
         }
         true
     }
@@ -351,7 +351,7 @@ impl State {
             description: String::new(),
             expect: Expect::Any,
         };
-        self.configure_untold(index, &[change])?;
+        self.configure_without_events(index, &[change])?;
         Ok(())
     }
 
@@ -371,7 +371,7 @@ impl State {
             let changes: Vec<_> = objects
                 .map(|(kind, name)| Change::Delete { kind, name: name.clone(), expect: Expect::Any })
                 .collect();
-            if let Err(refused) = self.configure_untold(0, &changes) {
+            if let Err(refused) = self.configure_without_events(0, &changes) {
                 fact = fact.with(FactDetail::Refusal(refused.message));
             }
         }
@@ -397,7 +397,7 @@ impl State {
                     self.change_machine(&node, |machine| {
                         (machine.stage, machine.run) = (MachineStage::InService, None)
                     });
-                    self.people_changed(&machine.cluster, 1);
+                    self.record_manual_resize(&machine.cluster, 1);
                 }
                 MachineStage::Leaving => self.removal_failed(run, &node, &failure.reason),
                 MachineStage::Reserved if is_withdrawn || self.has_skipped(run, &node) => {

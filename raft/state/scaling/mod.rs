@@ -2,7 +2,7 @@
 //! its counters or a new second come. The leader's planner compares the hosts with that number, and decides which machines are
 //! launched, replaced and removed: see [`planning`].
 
-pub(super) mod belongings;
+pub(super) mod dependent_rows;
 mod frozen;
 pub(super) mod gates;
 #[cfg(test)]
@@ -302,7 +302,7 @@ impl State {
     }
 
     /// Adjusts the desired size after a person has added or removed a host, so that the policy does not undo the change.
-    pub(super) fn people_changed(&mut self, cluster: &Name, by: i32) {
+    pub(super) fn record_manual_resize(&mut self, cluster: &Name, by: i32) {
         self.change_scaling(cluster, |row| row.desired = row.desired.saturating_add_signed(by));
     }
 

@@ -14,8 +14,8 @@ use rscaler_model::{
 use serde::{Deserialize, Serialize};
 
 use super::ownership::{Disowned, Owners};
+use super::releases::deleted::DeletedRelease;
 use super::releases::pins::Pins;
-use super::releases::shelf::Shelved;
 use super::releases::{HistoryEntry, Releases};
 use super::service::Host;
 use super::service::balancers::frozen::Balancing;
@@ -76,7 +76,7 @@ tables! {
         /// For each cluster, the names and addresses of the last hosts that were deleted together with their machines.
         removed: Table<Name, VecDeque<(Name, String)>> = Table::new(prefix::REMOVED_MACHINES),
         /// Releases that an undo may bring back, by their runs.
-        shelf: Table<RunId, Shelved> = Table::sized(prefix::SHELVED_RELEASES, 256),
+        deleted_releases: Table<RunId, DeletedRelease> = Table::sized(prefix::DELETED_RELEASES, 256),
         /// The machines of the control plane from which this one was restored, by the names of their nodes.
         disowned: Table<Name, Disowned> = Table::new(prefix::DISOWNED_MACHINES),
         owners: Table<(), Owners> = Table::new(prefix::MACHINE_OWNERS),

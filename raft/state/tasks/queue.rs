@@ -18,7 +18,7 @@ pub(crate) const TASKS_PER_NODE_MAX: u32 = 4;
 /// The most of these that belong to one owner. Even if its tasks run for a day, there is room for other callers and for
 /// triggers.
 const TASKS_OF_OWNER_MAX: u32 = TASKS_PER_NODE_MAX - 1;
-/// The most entries in `TaskQueue::turns`.
+/// The most entries in `TaskQueue::candidates`.
 const TURNS_MAX: usize = 8;
 
 /// The key of the line in which a task waits.
@@ -54,12 +54,12 @@ pub(crate) struct TaskQueue {
     needs: BTreeMap<Needs, u32>,
     /// Which tasks may be next. The key is a set of needs for which no peer has room now: tasks with these needs are left
     /// out.
-    turns: BTreeMap<BTreeSet<Needs>, Turns>,
+    candidates: BTreeMap<BTreeSet<Needs>, Candidates>,
 }
 
 /// Which tasks may be next, without those whose needs no peer has room for.
 #[derive(Default)]
-struct Turns {
+struct Candidates {
     /// The tasks that may be next in each group. Outdated for groups in `changed`.
     heads: BTreeMap<LineGroup, Vec<(RunOwner, TaskId)>>,
     /// The same by owner.
@@ -132,20 +132,20 @@ impl TaskQueue {
 
     /// The next task, without those whose needs are in `full`.
     pub(crate) fn next(&mut self, full: &BTreeSet<Needs>) -> Option<TaskId> {
-        if !self.turns.contains_key(full) {
-            if self.turns.len() >= TURNS_MAX {
-                self.turns.clear();
+        if !self.candidates.contains_key(full) {
+            if self.candidates.len() >= TURNS_MAX {
+                self.candidates.clear();
             }
             let changed = self.lines.keys().map(Line::group).collect();
-            self.turns.insert(full.clone(), Turns { changed, ..Turns::default() });
+            self.candidates.insert(full.clone(), Candidates { changed, ..Candidates::default() });
         }
-        let turns = self.turns.get_mut(full)?;
-        turns.settle(|group| next_at(&self.lines, &self.acting, group, full));
+        let candidates = self.candidates.get_mut(full)?;
+        candidates.settle(|group| next_at(&self.lines, &self.acting, group, full));
         let given = &self.given;
         let turn = |(owner, tasks): (&RunOwner, &BTreeSet<TaskId>)| {
             Some((given.get(owner).copied().unwrap_or(0), *tasks.first()?))
         };
-        turns.heads_of.iter().filter_map(turn).min().map(|(_, task)| task)
+        candidates.heads_of.iter().filter_map(turn).min().map(|(_, task)| task)
     }
 
     /// Whether a node has as many active tasks as it may have, of all owners together or of this one.
@@ -192,13 +192,13 @@ impl TaskQueue {
     }
 
     fn look_again(&mut self, line: &Line) {
-        for turns in self.turns.values_mut() {
-            turns.changed.insert(line.group());
+        for candidates in self.candidates.values_mut() {
+            candidates.changed.insert(line.group());
         }
     }
 }
 
-impl Turns {
+impl Candidates {
     /// Finds out which tasks may be next in the groups that have changed. Looks in each group once, however often it has
     /// changed.
     fn settle(&mut self, next_at: impl Fn(&LineGroup) -> Vec<(RunOwner, TaskId)>) {

@@ -16,7 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub use self::projects::{manifest_in_project, start_in_project};
-pub use self::rules::{braked, built_in_triggers, expression, pager};
+pub use self::rules::{built_in_triggers, expression, pager, rate_limited};
 use super::{State, StateDigest};
 use rscaler_command::{
     Change, Command, Ending, EndingResult, Expect, Outcome, Progress, Proposal, Rejection, Reply, RetryRun,

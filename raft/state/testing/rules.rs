@@ -31,7 +31,7 @@ pub fn pager() -> Spec {
 }
 
 /// The same trigger with limits on its runs.
-pub fn braked(trigger: Spec, at_once: Option<u32>, give_up: Option<GiveUp>) -> Spec {
+pub fn rate_limited(trigger: Spec, at_once: Option<u32>, give_up: Option<GiveUp>) -> Spec {
     let Spec::Trigger(trigger) = trigger else { panic!("{trigger:?} is no trigger") };
     Spec::Trigger(Box::new(Trigger { at_once, give_up, ..*trigger }))
 }

@@ -8,12 +8,12 @@ use crate::State;
 use rscaler_model::{Alarm, Elapsed, Name, Timestamp, stored};
 
 /// The most rows that one entry looks at for all the triggers that it deletes.
-pub(crate) const BRAKE_ROWS_MAX: usize = if cfg!(test) { 512 } else { 50_000 };
+pub(crate) const RATE_LIMIT_ROWS_MAX: usize = if cfg!(test) { 512 } else { 50_000 };
 
 /// The saved cooldowns and `give_up` counts of a trigger. Each entry is for one host, or for the whole trigger if it has no name.
 #[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(crate) struct KeptBrakes {
+pub(crate) struct KeptRateLimits {
     /// When the cooldowns began that have not ended.
     pub(crate) fired: Vec<(Option<Name>, Timestamp)>,
     /// When the runs began that count for `give_up`.
@@ -22,7 +22,7 @@ pub(crate) struct KeptBrakes {
 
 impl State {
     /// Collects the cooldowns and `give_up` counts of a trigger. Subtracts the rows that it reads from `left`, and stops at zero.
-    pub(crate) fn brakes_of(&self, trigger: &Name, left: &mut usize) -> KeptBrakes {
+    pub(crate) fn rate_limits_of(&self, trigger: &Name, left: &mut usize) -> KeptRateLimits {
         let repairs = self.triggers.repairs.range((trigger.clone(), None)..);
         let repairs = repairs.take_while(|((of, _), _)| of == trigger).take(*left);
         let repairs: Vec<_> = repairs.map(|((_, node), times)| (node.clone(), times.to_vec())).collect();
@@ -38,10 +38,10 @@ impl State {
                 fired.extend(alarm.fired.filter(is_recent).map(|at| (node.clone(), at)));
             }
         }
-        KeptBrakes { fired, repairs }
+        KeptRateLimits { fired, repairs }
     }
 
-    pub(crate) fn put_brakes(&mut self, trigger: &Name, brakes: &KeptBrakes) {
+    pub(crate) fn put_rate_limits(&mut self, trigger: &Name, rate_limits: &KeptRateLimits) {
         if self.trigger(trigger).is_none_or(|spec| !spec.enabled) {
             return;
         }
@@ -49,13 +49,13 @@ impl State {
         if let Some(forgetting) = self.triggers.forgetting.get_mut(trigger) {
             forgetting.alarms = AlarmsLeft::Silenced(None);
         }
-        for (node, fired) in &brakes.fired {
+        for (node, fired) in &rate_limits.fired {
             if node.as_ref().is_none_or(|node| self.node(node).is_some()) {
                 let alarm = Alarm { fired: Some(*fired), ..Alarm::default() };
                 self.triggers.alarms.insert((trigger.clone(), node.clone()), alarm);
             }
         }
-        for (node, times) in &brakes.repairs {
+        for (node, times) in &rate_limits.repairs {
             self.triggers.repairs.insert((trigger.clone(), node.clone()), times.clone());
         }
     }

@@ -41,9 +41,9 @@ impl State {
     /// Begins the run of a firing. If the trigger has given up, its receivers are told.
     pub(crate) fn begin_run_of(&mut self, due: &DueRun) -> Result<RunId, Rejection> {
         let alert = versioned::alert_of_due(self, due);
-        if let Err(why) = self.check_brakes(due) {
+        if let Err(why) = self.check_rate_limits(due) {
             if why.kind == RejectionKind::Conflict {
-                self.tell_given_up(&due.trigger, due.node.clone(), alert.as_deref(), &why.message);
+                self.notify_of_giving_up(&due.trigger, due.node.clone(), alert.as_deref(), &why.message);
             }
             return Err(why);
         }
@@ -211,7 +211,8 @@ impl State {
                 watch.hold_steps(&due.unit, window_name(&hold));
             }
         } else {
-            let has_given_up = self.check_brakes(&due).is_err_and(|why| why.kind == RejectionKind::Conflict);
+            let has_given_up =
+                self.check_rate_limits(&due).is_err_and(|why| why.kind == RejectionKind::Conflict);
             let run = self.begin_run_of(&due);
             if run.is_err() && !has_given_up {
                 return false;

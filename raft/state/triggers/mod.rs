@@ -7,7 +7,6 @@
 //! phase or, if several series are evaluated together, a new second begins.
 
 pub(super) mod alerts;
-mod brakes;
 pub(super) mod built_in;
 pub(super) mod cooldowns;
 pub(super) mod criteria;
@@ -18,6 +17,7 @@ pub(super) mod firing;
 pub(super) mod forget;
 pub(super) mod frozen;
 pub(crate) mod listing;
+mod rate_limits;
 mod tables;
 pub(super) mod trigger_keys;
 mod versioned;
@@ -25,11 +25,11 @@ pub(super) mod watches;
 pub(super) mod windows;
 
 #[cfg(test)]
-mod brakes_test;
-#[cfg(test)]
 mod due_test;
 #[cfg(test)]
 mod evaluations_test;
+#[cfg(test)]
+mod rate_limits_test;
 #[cfg(test)]
 mod triggers_test;
 #[cfg(test)]

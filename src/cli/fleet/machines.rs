@@ -70,7 +70,7 @@ async fn reclaim(client: &Client, format: Format, request: &Reclaim, is_confirme
     trial.dry_run = true;
     let plan = client.reclaim_machines(&trial).await?;
     output::items(format, &plan.machines, RECLAIMED)?;
-    tell_news(&Reclaimed::default(), &plan);
+    print_changes(&Reclaimed::default(), &plan);
     if plan.owners.is_empty() {
         eprintln!(
             "there is nothing to take back: this control plane knows no machines of one that was backed up"
@@ -86,14 +86,14 @@ async fn reclaim(client: &Client, format: Format, request: &Reclaim, is_confirme
             "the control plane that was backed up must not run any more: each would delete the other's new machines"
         );
         confirm(is_confirmed, "take back its machines")?;
-        tell_news(&plan, &client.reclaim_machines(request).await?);
+        print_changes(&plan, &client.reclaim_machines(request).await?);
         eprintln!("taken back: this control plane now removes and replaces these machines");
     }
     Ok(())
 }
 
 /// Prints the machines that were removed or launched since the backup, by comparing two answers, and then the warnings.
-fn tell_news(before: &Reclaimed, after: &Reclaimed) {
+fn print_changes(before: &Reclaimed, after: &Reclaimed) {
     for machine in lacking_in(after, before) {
         eprintln!(
             "gone since the backup: {} ({})",

@@ -15,7 +15,7 @@ use rscaler_state::causes::Reachability;
 use rscaler_state::limits::ALERTS_BYTES;
 use rscaler_state::{ActiveAlert, State};
 
-use super::evidence::Evidence;
+use super::evidence::TriggerEvaluation;
 use super::series::{ALERTS, AT_ONCE};
 use crate::schedule::hash;
 use crate::versioned;
@@ -100,7 +100,7 @@ pub(super) fn compare(
             news.present.push((id, Arc::new(alert)));
         }
     }
-    let evidence = Evidence { handle, querier, name, expression, rule, at };
+    let evidence = TriggerEvaluation { handle, querier, name, expression, rule, at };
     let unmeasured = evidence.find_unmeasured(&known, results.is_empty())?;
     // A sample may have arrived between the evaluation and the check of its inputs. So the rule is evaluated again before an alert
     // changes for lack of a result.

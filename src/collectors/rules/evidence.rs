@@ -47,7 +47,7 @@ pub(crate) struct LastSeen {
 }
 
 /// One evaluation of a trigger.
-pub(super) struct Evidence<'a> {
+pub(super) struct TriggerEvaluation<'a> {
     pub(super) handle: &'a Handle,
     pub(super) querier: &'a Querier,
     pub(super) name: &'a Name,
@@ -56,7 +56,7 @@ pub(super) struct Evidence<'a> {
     pub(super) at: Timestamp,
 }
 
-impl Evidence<'_> {
+impl TriggerEvaluation<'_> {
     /// Those of the alerts without a result that stay, by their ids.
     pub(super) fn find_unmeasured(
         &self,

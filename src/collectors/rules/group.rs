@@ -20,7 +20,7 @@ use tracing::{debug, error_span};
 
 use super::alerts::{self, News};
 use super::series::{self, ALERTS, Rows};
-use crate::clusters::{Pace, SUBMIT_TIMEOUT, Turns, store};
+use crate::clusters::{Pace, QueryPermits, SUBMIT_TIMEOUT, store};
 use crate::versioned;
 
 /// The most results of a recording rule.
@@ -32,7 +32,7 @@ const WAIT_MAX: Duration = Duration::from_secs(60);
 pub(super) struct Evaluator {
     pub(super) handle: Handle,
     pub(super) metrics: Arc<Metrics>,
-    pub(super) turns: Turns,
+    pub(super) query_permits: QueryPermits,
 }
 
 /// One version of a rule, parsed.
@@ -180,7 +180,7 @@ impl Evaluator {
     async fn in_turn(&self, member: &Arc<Member>, tick: Timestamp) -> Result<Outcome, String> {
         let cluster =
             member.stored().and_then(|stored| stored.clusters.first()).and_then(ClusterSelector::name);
-        let turn = timeout(WAIT_MAX, self.turns.acquire(cluster)).await.ok().flatten();
+        let turn = timeout(WAIT_MAX, self.query_permits.acquire(cluster)).await.ok().flatten();
         let turn =
             turn.ok_or("it has waited a minute for other rules: give the slow ones a longer `interval`")?;
         let handle = self.handle.clone();

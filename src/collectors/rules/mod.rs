@@ -30,7 +30,7 @@ use tracing::error;
 
 use self::group::{Evaluator, Member};
 use super::clock::Clock;
-use super::clusters::{PLAN_EVERY, Turns, responsible_peer};
+use super::clusters::{PLAN_EVERY, QueryPermits, responsible_peer};
 use super::schedule::Cadence;
 
 pub(super) struct Rules {
@@ -53,7 +53,7 @@ type Found = (Kind, Name, Arc<Object>);
 
 impl Rules {
     pub(super) fn new(handle: Handle, lease: Lease, metrics: Arc<Metrics>) -> Rules {
-        let evaluator = Arc::new(Evaluator { handle, metrics, turns: Turns::default() });
+        let evaluator = Arc::new(Evaluator { handle, metrics, query_permits: QueryPermits::default() });
         Rules { lease, evaluator, own: BTreeMap::new(), evaluations: JoinSet::new() }
     }
 
@@ -144,7 +144,7 @@ fn has_same_rules(members: &[Arc<Member>], rules: &[Found]) -> bool {
 pub fn evaluate_rules(handle: Handle, metrics: Arc<Metrics>, tick: Timestamp) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         let all = groups(handle.read(stored_rules));
-        let evaluator = Evaluator { handle, metrics, turns: Turns::default() };
+        let evaluator = Evaluator { handle, metrics, query_permits: QueryPermits::default() };
         for (interval, rules) in all.into_values() {
             if tick.0 % interval.as_millis() as i64 == 0 {
                 let members: Vec<_> = rules.into_iter().filter_map(Member::new).map(Arc::new).collect();

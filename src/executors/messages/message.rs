@@ -180,14 +180,14 @@ impl Message {
             message.alert.is_test =
                 matches!(run.cause, rscaler_model::Cause::Person(_)) && run.steps.len() == 1;
             if run.steps.get(task.step as usize).is_some_and(|step| step.when == When::Failed) {
-                message.tell_of_failure(state, run);
+                message.describe_failure(state, run);
             }
         }
         Some(message)
     }
 
     /// Describes the failure, for a step that runs because an earlier one has failed.
-    fn tell_of_failure(&mut self, state: &State, run: &Run) {
+    fn describe_failure(&mut self, state: &State, run: &Run) {
         let job = run.job.as_ref().map(|job| format!(" of job `{}`", job.name)).unwrap_or_default();
         self.status = "failed";
         self.title = format!("Run {}{job} has failed", run.id);

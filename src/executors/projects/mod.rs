@@ -29,13 +29,13 @@ const FETCHES_MAX: usize = 4;
 const BUSY: &str = "another task has been waiting for the git server all this time";
 
 /// Lets one task at a time fetch a project.
-type Turn = tokio::sync::Mutex<Failed>;
+type FetchLock = tokio::sync::Mutex<Failed>;
 /// The last run for which a fetch failed, with the reason, for its tasks that waited.
 type Failed = Option<(RunId, String)>;
 
 pub(super) struct ProjectExecutor {
     handle: Handle,
-    turns: Mutex<HashMap<Name, Weak<Turn>>>,
+    fetch_locks: Mutex<HashMap<Name, Weak<FetchLock>>>,
     fetches: Semaphore,
 }
 
@@ -64,7 +64,7 @@ fn used(handle: &Handle, run: RunId, project: &Name) -> Option<Arc<UsedVersion>>
 
 impl ProjectExecutor {
     pub(super) fn new(handle: Handle) -> ProjectExecutor {
-        ProjectExecutor { handle, turns: Mutex::default(), fetches: Semaphore::new(FETCHES_MAX) }
+        ProjectExecutor { handle, fetch_locks: Mutex::default(), fetches: Semaphore::new(FETCHES_MAX) }
     }
 
     /// Makes sure that the task's run has a version of `project`, and says in the output which.
@@ -98,7 +98,7 @@ impl ProjectExecutor {
         let (has_version, is_synced) = self
             .handle
             .read(|state| (state.current_version(project).is_some(), state.is_synced_by(run, project)));
-        let turn = self.turn(project);
+        let fetch_lock = self.fetch_lock(project);
         // Hold the lock until the run has its version, so that its other tasks don't fetch again.
         let mut stale = None;
         let mut held = None;
@@ -106,7 +106,7 @@ impl ProjectExecutor {
         match git {
             Some(git) if chosen.is_some() => {
                 let git = GitSource { reference: chosen, ..git };
-                self.fetch_ref(project, &git, &mut *turn.lock().await, work).await?;
+                self.fetch_ref(project, &git, &mut *fetch_lock.lock().await, work).await?;
             }
             None if !has_version => {
                 return Err(format!(
@@ -119,7 +119,7 @@ impl ProjectExecutor {
                 // fetch.
                 let left = work.deadline.saturating_duration_since(Instant::now());
                 let until = Instant::now() + if may_fail { left / 2 } else { left * 9 / 10 };
-                let synced = match timeout_at(until, turn.lock()).await {
+                let synced = match timeout_at(until, fetch_lock.lock()).await {
                     Ok(guard) => {
                         let failed = held.insert(guard);
                         self.sync_once(project, &git, failed, until, work).await
@@ -292,12 +292,12 @@ impl ProjectExecutor {
         Ok(project.ok_or_else(|| format!("project `{name}` was deleted"))?.git)
     }
 
-    fn turn(&self, project: &Name) -> Arc<Turn> {
-        let mut turns = self.turns.lock();
-        turns.retain(|_, turn| turn.strong_count() > 0);
-        let turn = turns.get(project).and_then(Weak::upgrade).unwrap_or_default();
-        turns.insert(project.clone(), Arc::downgrade(&turn));
-        turn
+    fn fetch_lock(&self, project: &Name) -> Arc<FetchLock> {
+        let mut fetch_locks = self.fetch_locks.lock();
+        fetch_locks.retain(|_, fetch_lock| fetch_lock.strong_count() > 0);
+        let fetch_lock = fetch_locks.get(project).and_then(Weak::upgrade).unwrap_or_default();
+        fetch_locks.insert(project.clone(), Arc::downgrade(&fetch_lock));
+        fetch_lock
     }
 
     async fn submit(&self, change: ProjectChange) -> Result<Reply, String> {
@@ -321,8 +321,8 @@ impl Executor<SyncProjectAction> for ProjectExecutor {
         let syncing = async {
             // The rest of the time is for recording a failure.
             let until = Instant::now() + work.deadline.saturating_duration_since(Instant::now()) * 9 / 10;
-            let turn = self.turn(project);
-            let _turn = timeout_at(until, turn.lock()).await.map_err(|_| BUSY.to_string())?;
+            let fetch_lock = self.fetch_lock(project);
+            let _turn = timeout_at(until, fetch_lock.lock()).await.map_err(|_| BUSY.to_string())?;
             let git =
                 self.repository(project)?.ok_or_else(|| format!("project `{project}` has no repository"))?;
             self.sync(project, &git, until, work).await

@@ -22,7 +22,7 @@ use std::sync::LazyLock;
 use self::absent::AbsentUnits;
 use self::answer::Answer;
 use self::required::RequiredUnits;
-use self::restarts::{Restarts, Sign};
+use self::restarts::{Restarts, ServiceChange};
 use self::unit::{Expected, Unit};
 use crate::Options;
 use crate::history::{MINUTE_MS, StoredSeries};
@@ -253,10 +253,10 @@ impl Units {
         let sign = restarts.observe(unit, ends, now_ms);
         let quiet_ms = restarts.quiet_ms();
         self.update(name, Problem::Restarting, now_ms, |age_ms| match sign {
-            Sign::Loop => Some(true),
-            Sign::Restart => age_ms.map(|_| true),
-            Sign::Reset => Some(false),
-            Sign::Nothing => (age_ms? >= quiet_ms).then_some(false),
+            ServiceChange::Loop => Some(true),
+            ServiceChange::Restart => age_ms.map(|_| true),
+            ServiceChange::Reset => Some(false),
+            ServiceChange::Nothing => (age_ms? >= quiet_ms).then_some(false),
         });
         // systemd forgets a failure when the next run begins.
         self.update(name, Problem::JobFailed, now_ms, |age_ms| match unit.state {

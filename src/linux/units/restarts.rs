@@ -43,7 +43,7 @@ pub(super) struct Restarts {
 
 /// What a look at a service has shown.
 #[derive(PartialEq, Debug)]
-pub(super) enum Sign {
+pub(super) enum ServiceChange {
     Nothing,
     Restart,
     Loop,
@@ -53,7 +53,7 @@ pub(super) enum Sign {
 
 impl Restarts {
     /// `ends` is the answer to [`ask_journal`].
-    pub(super) fn observe(&mut self, unit: Unit<'_>, ends: &str, now_ms: i64) -> Sign {
+    pub(super) fn observe(&mut self, unit: Unit<'_>, ends: &str, now_ms: i64) -> ServiceChange {
         let count = unit.number("NRestarts");
         let started = unit.number("ExecMainStartTimestampMonotonic");
         let gained = match (self.count, count) {
@@ -75,19 +75,19 @@ impl Restarts {
             || unit.name.contains("getty")
         {
             self.noticed_ms.clear();
-            return Sign::Reset;
+            return ServiceChange::Reset;
         }
         self.noticed_ms.retain(|at_ms| now_ms - at_ms < WINDOW_MS);
         self.noticed_ms.extend(std::iter::repeat_n(now_ms, (gained as usize).min(LOOP_RESTARTS)));
         self.noticed_ms.drain(..self.noticed_ms.len().saturating_sub(LOOP_RESTARTS));
         let crashes = self.noticed_ms.len() + usize::from(self.is_waiting);
         match (gained > 0.0, self.is_waiting) {
-            (false, false) => Sign::Nothing,
+            (false, false) => ServiceChange::Nothing,
             // A service that systemd has given up is told as failed.
-            _ if unit.state == "failed" => Sign::Nothing,
-            (true, true) if was_waiting => Sign::Loop,
-            _ if crashes >= LOOP_RESTARTS => Sign::Loop,
-            _ => Sign::Restart,
+            _ if unit.state == "failed" => ServiceChange::Nothing,
+            (true, true) if was_waiting => ServiceChange::Loop,
+            _ if crashes >= LOOP_RESTARTS => ServiceChange::Loop,
+            _ => ServiceChange::Restart,
         }
     }
 

@@ -65,7 +65,7 @@ struct Inner {
 
 /// The answer of the JVM child process.
 #[derive(Deserialize)]
-struct Told {
+struct MbeanPage {
     matched: u64,
     mbeans: Vec<rscaler_types::Mbean>,
     next: Option<String>,
@@ -117,7 +117,7 @@ impl Inner {
         };
         let limit = Duration::from_millis(u64::from(question.limit_ms)).min(Duration::from_secs(60));
         let answer = self.jvms.browse((node.as_str(), jvm.as_str()), &address, &list, limit).await?;
-        let page: Told = serde_json::from_value(answer)
+        let page: MbeanPage = serde_json::from_value(answer)
             .map_err(|error| Fault::new(FaultKind::Unavailable, format!("invalid answer: {error}")))?;
         Ok(Mbeans { items: page.mbeans, matched: page.matched, next: page.next })
     }

@@ -18,7 +18,7 @@ use self::listing::Listed;
 pub(crate) use self::listing::is_token;
 pub(crate) use self::runner::Runner;
 use self::runner::{Call, Failure};
-use rscaler_cloud::survey::{Sight, Survey, Watched};
+use rscaler_cloud::survey::{MachineStatus, Survey, Watched};
 use rscaler_cloud::{InstanceState, LaunchResult, Launched, Order, OwnInstance, Provider, ProviderError};
 
 /// The exit code with which a script says that there is no capacity: `EX_TEMPFAIL`.
@@ -182,11 +182,11 @@ impl Profile {
         all.iter().any(|machine| machine.instance() == instance && !machine.is_deleted())
     }
 
-    fn surveyed_state(&self, instance: &str, all: &[Listed]) -> Result<Sight, ProviderError> {
+    fn surveyed_state(&self, instance: &str, all: &[Listed]) -> Result<MachineStatus, ProviderError> {
         match doubt_about(instance, all) {
             // This is not `Busy`, because the sweep may take that for the failure of a zone.
             Some(why) => Err(ProviderError::Refused(why)),
-            None => Ok(Sight::of(self.state_of(instance, all))),
+            None => Ok(MachineStatus::of(self.state_of(instance, all))),
         }
     }
 
@@ -373,13 +373,18 @@ impl Provider for Profile {
 
     async fn survey(&self, machines: &[Watched]) -> Survey {
         let all = self.list().await;
-        let sights = machines.iter().map(|Watched { instance, .. }| {
+        let machine_statuses = machines.iter().map(|Watched { instance, .. }| {
             let observed =
                 all.as_ref().map_err(Clone::clone).and_then(|all| self.surveyed_state(instance, all));
             (instance.clone(), observed)
         });
-        let sights = sights.collect();
-        Survey { own: all.map(|all| self.own(&all)), sights, replace_unhealthy: None, is_throttled: false }
+        let machine_statuses = machine_statuses.collect();
+        Survey {
+            own: all.map(|all| self.own(&all)),
+            machine_statuses,
+            replace_unhealthy: None,
+            is_throttled: false,
+        }
     }
 
     fn is_pool(&self) -> bool {

@@ -116,8 +116,8 @@ impl Comparer<'_> {
         // After `recover`, no person has agreed to take machines, so they only become hosts.
         let takes_machines = is_reclaimed || ownership::asks_about_others(state);
         let mut found = Vec::new();
-        for Existing { own, state: sight } in self.list {
-            let InstanceState::Running { hostname, port, .. } = sight else { continue };
+        for Existing { own, state: machine_status } in self.list {
+            let InstanceState::Running { hostname, port, .. } = machine_status else { continue };
             let is_foreign = self.is_script() && !crate::profile::is_token(&own.token);
             if !own.served
                 || is_foreign

@@ -42,7 +42,7 @@ struct Release {
     /// By the path of each run that waits for approval, the address that its first step has printed.
     #[serde(default)]
     waiting_runs: Map<String, Value>,
-    /// The kinds and names of deleted objects whose belongings are kept.
+    /// The kinds and names of deleted objects whose dependent rows are kept.
     #[serde(default)]
     deleted: Vec<Value>,
     /// What its API answered before these were deleted.
@@ -175,7 +175,7 @@ impl Release {
         }
     }
 
-    /// No answer shows the belongings of a deleted object, until an undo brings them back.
+    /// No answer shows the dependent rows of a deleted object, until an undo brings them back.
     async fn deletions_are_undone_in(&self, plane: &Plane) {
         for object in &self.deleted {
             plane.post("undo", object.clone()).await.unwrap();

@@ -68,7 +68,7 @@ pub(crate) type Verdict = Result<(), Violation>;
 
 /// What the delivered readings of one address have shown.
 #[derive(Clone, Copy, Default)]
-struct Evidence {
+struct ReadingHistory {
     good_in_row: u32,
     bad_in_row: u32,
     was_ever_good: bool,
@@ -78,7 +78,7 @@ struct Evidence {
 
 pub(crate) struct Oracle {
     setup: Setup,
-    evidence: BTreeMap<Address, Evidence>,
+    evidence: BTreeMap<Address, ReadingHistory>,
     /// The last reading of each address that has reached rscaler since its last successful evaluation.
     unevaluated: BTreeMap<Address, Reading>,
     /// For each recent second, the load that the policy could measure. Requests to an empty list or a dead address reach no host.
@@ -141,7 +141,7 @@ impl Oracle {
                 self.unevaluated.remove(address);
                 self.evidence.insert(
                     address.clone(),
-                    Evidence { bad_in_row: REACTION_READINGS, ..Evidence::default() },
+                    ReadingHistory { bad_in_row: REACTION_READINGS, ..ReadingHistory::default() },
                 );
                 verdict
             }
@@ -195,10 +195,10 @@ impl Oracle {
         let has_idle_errors = reading == Reading::Unhealthy && !site.is_listed(&address);
         let evidence = self.evidence.entry(address).or_default();
         if reading == Reading::Healthy || reading == Reading::Unhealthy && self.setup.health_check.is_none() {
-            *evidence = Evidence {
+            *evidence = ReadingHistory {
                 good_in_row: evidence.good_in_row + 1,
                 was_ever_good: true,
-                ..Evidence::default()
+                ..ReadingHistory::default()
             };
         } else {
             evidence.good_in_row = 0;
@@ -241,7 +241,7 @@ impl Oracle {
         self.evidence_of(address).was_ever_good
     }
 
-    fn evidence_of(&self, address: &str) -> Evidence {
+    fn evidence_of(&self, address: &str) -> ReadingHistory {
         self.evidence.get(address).copied().unwrap_or_default()
     }
 

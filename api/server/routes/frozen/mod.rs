@@ -29,7 +29,7 @@ const BEFORE_PACKS: Rules =
 const BEFORE_INCIDENTS: Rules = Rules {
     // Nothing is kept for an undo, not even credentials.
     undo_command: |_, changes, _| Command::Configure(changes),
-    when_belongings_are_kept: |_| "once all peers are upgraded",
+    when_dependent_rows_are_kept: |_| "once all peers are upgraded",
     can_come_back: |state, name, object| {
         (BEFORE_PACKS.can_come_back)(state, name, object) && object.spec.sealed(name).is_empty()
     },

@@ -27,7 +27,7 @@ const ADDRESS_BYTES_MAX: usize = 300;
 pub(super) async fn run(engine: Arc<RaftEngine>) {
     loop {
         wakeups::next(EVERY).await;
-        tokio::join!(engine.tell_address(), engine.find_lost_peers());
+        tokio::join!(engine.announce_address(), engine.find_lost_peers());
     }
 }
 
@@ -48,7 +48,7 @@ impl RaftEngine {
         }
     }
 
-    pub(super) fn told_address(&self, peer: PeerId) -> Option<String> {
+    pub(super) fn announced_address(&self, peer: PeerId) -> Option<String> {
         self.addresses.lock().told.get(&peer).cloned()
     }
 
@@ -67,7 +67,7 @@ impl RaftEngine {
     }
 
     /// Tells this peer's address to all if it has moved, and otherwise to those that reach no leader.
-    async fn tell_address(&self) {
+    async fn announce_address(&self) {
         let Some(addr) = self.addresses.lock().own.clone() else { return };
         let has_moved = self.recorded_address(self.local).is_some_and(|recorded| recorded != addr);
         let statuses = self.statuses();
@@ -97,7 +97,7 @@ impl RaftEngine {
     async fn find(&self, peer: PeerId, neighbours: &[Neighbour]) {
         let Some(recorded) = self.recorded_address(peer) else { return };
         let mut candidates = self.addresses.lock().given.clone();
-        candidates.extend(self.told_address(peer));
+        candidates.extend(self.announced_address(peer));
         candidates.extend(
             neighbours
                 .iter()

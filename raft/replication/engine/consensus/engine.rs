@@ -218,7 +218,7 @@ impl RaftEngine {
     /// The connection to another peer. `None` if its address is not known.
     pub(super) fn link(&self, peer: PeerId, lane: Lane) -> Option<Link> {
         // A leader that has joined after the last entry here is only known from what it tells.
-        let addr = self.recorded_address(peer).or_else(|| self.told_address(peer))?;
+        let addr = self.recorded_address(peer).or_else(|| self.announced_address(peer))?;
         Some(self.links.get(peer, &addr, lane))
     }
 

@@ -69,7 +69,9 @@ const BEFORE_PLANS: Rules = Rules {
     inhibitor: causes::inhibitor,
     has_own_incident: |_, _, _| false,
     next_heading: crate::incidents::worse_alert,
-    send_letter: |state, receiver, message, listed| state.send_to(receiver, message, listed, WAITING_MAX),
+    send_alert_message: |state, receiver, message, listed| {
+        state.send_to(receiver, message, listed, WAITING_MAX)
+    },
     send_gathered: |state, receiver, message| {
         state.send_to(receiver, message.into(), None, WAITING_MAX);
     },

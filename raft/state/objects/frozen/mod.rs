@@ -17,8 +17,8 @@ pub(super) fn rules(level: u16) -> &'static Rules {
 /// A webhook must also fill the optional parameters that a script reads. Two refusals depend on the levels of the peers.
 /// Facts belong to the name of a host, and its maintenance windows block its deletion.
 const BEFORE_PARSED_SCRIPTS: Rules = Rules {
-    keep_belongings: |state, _, preview, departures| {
-        super::belongings::keep_belongings(state, preview, departures);
+    keep_dependent_rows: |state, _, preview, departures| {
+        super::dependent_rows::keep_dependent_rows(state, preview, departures);
         Default::default()
     },
     goes_with_host: |_, _| false,
@@ -31,7 +31,7 @@ const BEFORE_PARSED_SCRIPTS: Rules = Rules {
 
 /// Nothing is kept for an undo. The type and the result of an action don't matter to the steps that name it.
 const BEFORE_BELONGINGS: Rules = Rules {
-    keep_belongings: |_, _, _, _| Default::default(),
+    keep_dependent_rows: |_, _, _, _| Default::default(),
     affects_steps: |_, before, after| {
         before.parameters != after.parameters
             || before.kind.content().inner_steps() != after.kind.content().inner_steps()

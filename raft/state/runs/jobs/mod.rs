@@ -102,7 +102,7 @@ impl State {
     /// Why the start would be refused.
     pub fn preview_job(&self, start: &StartJob) -> Result<Vec<StepPreview>, Rejection> {
         let (scope, mut steps) = self.plan_start(start)?;
-        let run = self.imagined_run(scope, &mut steps)?;
+        let run = self.previewed_run(scope, &mut steps)?;
         let batch_target = placement::batch_target(&run.steps);
         let mut pace = run.job.as_ref().and_then(|job| job.pace);
         let mut previews = Vec::new();
@@ -146,7 +146,7 @@ impl State {
     }
 
     /// Resolves the targets of these steps and builds a run from them that is not stored, for previews and validation.
-    fn imagined_run(&self, scope: Scope, steps: &mut [Planned]) -> Result<Run, Rejection> {
+    fn previewed_run(&self, scope: Scope, steps: &mut [Planned]) -> Result<Run, Rejection> {
         let scope = self.scope_for_job(scope, steps)?;
         placement::resolve(self, &scope, steps)?;
         let job = steps.first().and_then(Planned::job).cloned();
@@ -206,7 +206,7 @@ impl State {
         self.check_requested(&steps)?;
         let scope = self.checked_scope(start.scope.clone())?;
         if start.choices.narrows() {
-            let run = self.imagined_run(scope.clone(), &mut steps)?;
+            let run = self.previewed_run(scope.clone(), &mut steps)?;
             let actions: Vec<&Action> = steps.iter().map(|step| &**step.action()).collect();
             let mut errors = ValidationErrors::default();
             self.check_narrowing(&run, &actions, &mut errors);

@@ -50,7 +50,7 @@ impl State {
             return false;
         }
         hosts.iter().for_each(|node| self.drain_node(node));
-        self.tell_balancers_of(&hosts);
+        self.notify_balancers_of(&hosts);
         let listed = hosts.iter().find(|node| self.may_get_requests(node));
         let limit = if hosts.iter().any(|node| self.may_drain(node)) {
             WAIT_MAX + MachineFacts::DRAIN_MAX
@@ -93,7 +93,7 @@ impl State {
             && self.turn_of(node) == Some(id)
         {
             self.drain_node(node);
-            self.tell_balancers_of(std::slice::from_ref(node));
+            self.notify_balancers_of(std::slice::from_ref(node));
         }
     }
 
@@ -108,7 +108,7 @@ impl State {
                 self.undrain_node(node);
             }
         }
-        self.tell_balancers_of(hosts);
+        self.notify_balancers_of(hosts);
     }
 
     /// Returns the hosts of a finished batch to service, except those that may be broken. Returns whether the run has to wait for them.
@@ -168,7 +168,7 @@ impl State {
         let stranded = Vec::from_iter(stranded.into_iter().map(|(node, _)| node.clone()));
         let returning = Vec::from_iter(returning.into_iter().map(|(node, _)| node.clone()));
         self.bring_back(&run, &returning);
-        self.tell_balancers_of(&stranded);
+        self.notify_balancers_of(&stranded);
         returning
     }
 

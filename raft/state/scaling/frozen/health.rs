@@ -6,7 +6,7 @@ use crate::State;
 use crate::history::NewFact;
 use crate::scaling::readings::Values;
 use rscaler_command::PolicyReadings;
-use rscaler_model::health::Doubt;
+use rscaler_model::health::HealthGate;
 use rscaler_model::{Actor, FactCause, FactType, Name, Purpose, ScalingFailure, Sign, Timestamp};
 
 /// What an evaluation of `unhealthy` says about a node.
@@ -48,7 +48,7 @@ impl State {
                 let is_lost = has_witness
                     && readings.sign(Purpose::Unhealthy, Some(&node)).is_some()
                     && self.silence_of(&node).is_some_and(|long| long >= patience);
-                self.settle_doubt(&node, health, is_lost, warm_up.max(patience));
+                self.settle_health_gate(&node, health, is_lost, warm_up.max(patience));
             }
         }
     }
@@ -97,17 +97,19 @@ impl State {
     }
 
     /// A new node that has had no reading for `trial` serves all the same: its series may only begin with its first requests.
-    fn settle_doubt(&mut self, node: &Name, health: Health, is_lost: bool, trial: Duration) {
+    fn settle_health_gate(&mut self, node: &Name, health: Health, is_lost: bool, trial: Duration) {
         let now = self.globals.clock.wall;
-        let before = self.scaling.host(node).doubt;
+        let before = self.scaling.host(node).health_gate;
         let application = self.scaling.application(node);
         let after = match (before, health) {
-            (Some((Doubt::Unhealthy, _)), _) if application.is_unhealthy => before,
-            _ if application.is_unhealthy => Some((Doubt::Unhealthy, now)),
-            (Some((Doubt::Returning, since)), Health::Good(at)) if at <= since => before,
+            (Some((HealthGate::Unhealthy, _)), _) if application.is_unhealthy => before,
+            _ if application.is_unhealthy => Some((HealthGate::Unhealthy, now)),
+            (Some((HealthGate::Returning, since)), Health::Good(at)) if at <= since => before,
             (_, Health::Good(_)) => None,
-            (None | Some((Doubt::New, _)), Health::Unknown) if is_lost => Some((Doubt::Silent, now)),
-            (Some((Doubt::New, since)), Health::Unknown)
+            (None | Some((HealthGate::New, _)), Health::Unknown) if is_lost => {
+                Some((HealthGate::Silent, now))
+            }
+            (Some((HealthGate::New, since)), Health::Unknown)
                 if now.since(since) >= trial && application.ailing.is_none() =>
             {
                 None
@@ -115,7 +117,7 @@ impl State {
             _ => before,
         };
         if after != before {
-            self.change_service(node, |tables| tables.change_host(node, |host| host.doubt = after));
+            self.change_service(node, |tables| tables.change_host(node, |host| host.health_gate = after));
         }
     }
 }

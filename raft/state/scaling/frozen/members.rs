@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use rscaler_model::Name;
-use rscaler_model::health::{CheckResult, Doubt};
+use rscaler_model::health::{CheckResult, HealthGate};
 
 use crate::scaling::service::balancers;
 use crate::scaling::service::verdict::{self, has_failing_reading};
@@ -56,15 +56,15 @@ fn seems_down(state: &State, host: &Name) -> bool {
     }
     let row = state.scaling.host(host);
     // A machine that was found after a restore counts as proven, although it may never have passed the check.
-    let has_failed_from_start = matches!(row.doubt, Some((Doubt::Unhealthy, _)))
+    let has_failed_from_start = matches!(row.health_gate, Some((HealthGate::Unhealthy, _)))
         && row.notes.last_check == Some(CheckResult::Failed)
         && row.notes.left_at.is_none();
-    let fails_without_requests = matches!(row.doubt, Some((Doubt::Unhealthy, _)))
+    let fails_without_requests = matches!(row.health_gate, Some((HealthGate::Unhealthy, _)))
         && row.notes.last_check == Some(CheckResult::Unreadable);
     state.is_silent(host)
         || fails_without_requests
         || has_failed_from_start
-        || matches!(row.doubt, Some((Doubt::Returning, _)))
+        || matches!(row.health_gate, Some((HealthGate::Returning, _)))
         || state.machine(host).is_some_and(|machine| !machine.application.is_proven)
 }
 

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use super::healing::is_given_up_for_dead;
 use super::versioned::{Rules, TODAY};
 use crate::{Absence, State};
-use rscaler_model::health::Doubt;
+use rscaler_model::health::HealthGate;
 use rscaler_model::{
     Choose, Machine, MachineStage, Name, RemovePart, ReplaceReason, ScalingPolicy, Timestamp, level,
 };
@@ -49,9 +49,9 @@ const BEFORE_GUARD: Rules = Rules {
 const BEFORE_PLANS: Rules = Rules {
     is_planned: |_, _| false,
     reads_targets: |_| false,
-    scale: |state, cluster| state.follow_policy(cluster) | state.tell_balancers(cluster),
+    scale: |state, cluster| state.follow_policy(cluster) | state.notify_balancers(cluster),
     meet: State::meet,
-    send_members: |state, cluster| _ = state.tell_balancers(cluster),
+    send_members: |state, cluster| _ = state.notify_balancers(cluster),
     balancers_edited: super::service::balancers::frozen::entries_edited,
     judge_health: State::judge_health,
     keep_machines: State::keep_machines,
@@ -125,7 +125,7 @@ impl State {
     /// Whether it would change anything if a node were shown to be healthy.
     fn old_awaits_health(&self, node: &Name) -> bool {
         let application = self.scaling.application(node);
-        self.scaling.host(node).doubt.is_some()
+        self.scaling.host(node).health_gate.is_some()
             || application.ailing.is_some()
             || self.is_silent(node)
             || self.machine(node).is_some() && !application.is_proven
@@ -146,11 +146,11 @@ impl State {
         });
         let is_marked = machine
             .is_some_and(|it| it.replace == Some(ReplaceReason::Unhealthy) && it.application.is_unhealthy);
-        let of_health = match host.doubt {
-            Some((Doubt::New, _)) => Some(Absence::Untried),
-            Some((Doubt::Returning, _)) => Some(Absence::Unproven),
-            Some((Doubt::Unhealthy, _)) => Some(Absence::Unhealthy),
-            Some((Doubt::Silent, _)) => Some(Absence::Silent),
+        let of_health = match host.health_gate {
+            Some((HealthGate::New, _)) => Some(Absence::Untried),
+            Some((HealthGate::Returning, _)) => Some(Absence::Unproven),
+            Some((HealthGate::Unhealthy, _)) => Some(Absence::Unhealthy),
+            Some((HealthGate::Silent, _)) => Some(Absence::Silent),
             None => is_marked.then_some(Absence::Unhealthy),
         };
         let of_release = host.backlog.as_ref().map(|it| Absence::Outdated(it.failure.as_deref()));
@@ -211,10 +211,10 @@ impl State {
     /// Whether a node is out of service, and stays in its cluster all the same. Then it does not count as capacity.
     fn is_set_aside(&self, node: &Name) -> bool {
         let host = self.scaling.host(node);
-        let is_doubted = match host.doubt {
-            Some((Doubt::Returning | Doubt::Silent, _)) => true,
-            Some((Doubt::Unhealthy, _)) => self.machine(node).is_none() || self.is_protected(node),
-            Some((Doubt::New, _)) | None => false,
+        let is_doubted = match host.health_gate {
+            Some((HealthGate::Returning | HealthGate::Silent, _)) => true,
+            Some((HealthGate::Unhealthy, _)) => self.machine(node).is_none() || self.is_protected(node),
+            Some((HealthGate::New, _)) | None => false,
         };
         is_doubted && host.turn.is_none()
             || host.backlog.is_some()

@@ -1,7 +1,7 @@
 //! Decides from new readings whether a restored cluster may continue with the hosts of the backup. This is needed because no provider lists
 //! the hosts of a pool or those that people add, and because a provider or an inventory may fail.
 
-use rscaler_decide::observed::Evidence;
+use rscaler_decide::observed::RestoreVerdict;
 use rscaler_decide::observed_balancers::Balancers;
 use rscaler_model::{Name, Timestamp};
 
@@ -11,13 +11,13 @@ use crate::State;
 use crate::scaling::service::{balancers, verdict};
 
 /// Returns how much evidence there is that a cluster can continue although its provider does not answer.
-pub(crate) fn evidence_for(state: &State, cluster: &Name) -> Evidence {
-    let Some(wait) = unanswerable_wait(state, cluster) else { return Evidence::Insufficient };
+pub(crate) fn evidence_for(state: &State, cluster: &Name) -> RestoreVerdict {
+    let Some(wait) = unanswerable_wait(state, cluster) else { return RestoreVerdict::Insufficient };
     let has_provider = wait != Wait::Confirmation;
     let lost_at = state.owners().inquiries.lost_at;
     let has_check = state.acts_on_health(cluster);
     if has_check && !first_verdicts::do_members_pass(state, cluster, lost_at) {
-        return Evidence::Insufficient;
+        return RestoreVerdict::Insufficient;
     }
     let members = state.members_of(cluster);
     let is_read = has_check || members.iter().all(|host| state.checks_of(host).next().is_some());
@@ -25,12 +25,12 @@ pub(crate) fn evidence_for(state: &State, cluster: &Name) -> Evidence {
     let expected = state.nodes_of(cluster).filter(|host| !verdict::is_out_by_order(state, host)).count();
     // If fewer than half of the hosts work, other hosts have probably replaced them since the backup.
     if working * 2 < expected {
-        return Evidence::Insufficient;
+        return RestoreVerdict::Insufficient;
     }
     let observed = balancers::observe(state, cluster, state.addresses_of(cluster));
     // The cluster has no balancer that gets a member list. A target group gets none, so it keeps the hosts that the backup lacks.
     if observed.entries.is_empty() {
-        return if is_read { Evidence::Complete } else { Evidence::Insufficient };
+        return if is_read { RestoreVerdict::Complete } else { RestoreVerdict::Insufficient };
     }
     let do_hosts_work = if has_provider {
         // Every member must be read and work, because the provider may have given a listed name to another machine.
@@ -39,9 +39,9 @@ pub(crate) fn evidence_for(state: &State, cluster: &Name) -> Evidence {
         working == members.len() || !is_list_resent(state, cluster)
     };
     match do_balancers_agree(state, cluster, &observed, lost_at) {
-        Some(true) if do_hosts_work => Evidence::Complete,
-        None if do_hosts_work && !has_provider => Evidence::HostsWork,
-        _ => Evidence::Insufficient,
+        Some(true) if do_hosts_work => RestoreVerdict::Complete,
+        None if do_hosts_work && !has_provider => RestoreVerdict::HostsWork,
+        _ => RestoreVerdict::Insufficient,
     }
 }
 

@@ -28,7 +28,7 @@ pub(super) fn fingerprint_of(state: &State, cluster: &Name, rows: &[HostRows<'_>
         hosts.push((
             installed,
             object.map(|object| (object.meta.uid, object.meta.version)),
-            row.doubt,
+            row.health_gate,
             orders,
             machine,
         ));

@@ -67,7 +67,7 @@ fn set_health(state: &mut State, host: &Name, health: &Health) {
         application.is_proven = health.is_proven;
     });
     state.scaling.change_host(host, |row| {
-        row.doubt = health.doubt;
+        row.health_gate = health.health_gate;
         row.notes = health.notes;
     });
     state.notify(Notice::Machine(host.clone()));

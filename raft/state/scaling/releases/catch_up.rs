@@ -10,7 +10,7 @@ use super::versions::Backlog;
 use super::{Release, difference, inputs, versioned};
 use crate::history::NewFact;
 use crate::runs::plans::Planned;
-use crate::scaling::service::Doubt;
+use crate::scaling::service::HealthGate;
 use crate::target_groups::has_target_groups;
 use crate::task_facts::has_failed_to_connect;
 use crate::tasks::shorten;
@@ -208,9 +208,10 @@ impl State {
         if self.scaling.host(node).backlog.is_none() {
             return;
         }
-        let doubt = self.acts_on_health(cluster).then_some((Doubt::Returning, self.globals.clock.wall));
+        let health_gate =
+            self.acts_on_health(cluster).then_some((HealthGate::Returning, self.globals.clock.wall));
         self.change_service(node, |tables| {
-            tables.change_host(node, |host| (host.backlog, host.doubt) = (None, doubt));
+            tables.change_host(node, |host| (host.backlog, host.health_gate) = (None, health_gate));
             // Clear the health state, because it was measured with the previous version.
             tables.change_application(node, |application| {
                 (application.ailing, application.is_unhealthy) = (None, false)

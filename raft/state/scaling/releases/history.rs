@@ -196,11 +196,11 @@ fn make_room(state: &mut State) {
 
 /// Deletes the entries whose job or cluster is gone, once no undo can bring back its release.
 pub(super) fn delete_orphans(state: &mut State) {
-    let shelved = BTreeSet::from_iter(
-        state.scaling.shelf.iter().map(|(_, shelved)| (shelved.cluster_uid, shelved.job_uid)),
+    let deleted = BTreeSet::from_iter(
+        state.scaling.deleted_releases.iter().map(|(_, deleted)| (deleted.cluster_uid, deleted.job_uid)),
     );
     let orphans = state.scaling.release_history.iter().filter(|((cluster, _), entry)| {
-        owners(state, cluster, &entry.release.job) != Some(entry.owners) && !shelved.contains(&entry.owners)
+        owners(state, cluster, &entry.release.job) != Some(entry.owners) && !deleted.contains(&entry.owners)
     });
     for key in Vec::from_iter(orphans.map(|(key, _)| key.clone())) {
         state.scaling.release_history.remove(&key);

@@ -6,6 +6,7 @@
 //! ```
 
 pub(crate) mod catch_up;
+pub(crate) mod deleted;
 pub(crate) mod difference;
 mod doubts;
 pub(crate) mod frozen;
@@ -19,7 +20,6 @@ pub(crate) mod pins;
 mod releases_test;
 mod results;
 pub(crate) mod rollbacks;
-pub(crate) mod shelf;
 pub(crate) mod tolerance;
 pub(crate) mod versioned;
 pub(crate) mod versions;

@@ -133,9 +133,9 @@ impl State {
         }
     }
 
-    /// Whether a run has made a release that is on the shelf, or that is a cluster's latest release or candidate.
+    /// Whether a run has made a release that is among the deleted releases, or that is a cluster's latest release or candidate.
     fn remembers_release_run(&self, run: RunId) -> bool {
-        self.scaling.shelf.contains(&run)
+        self.scaling.deleted_releases.contains(&run)
             || self.scaling.releases.iter().any(|(_, row)| {
                 let candidate = row.candidate.iter().map(|candidate| &candidate.release);
                 row.last.iter().chain(candidate).any(|release| release.run == run)

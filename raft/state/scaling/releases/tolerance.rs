@@ -29,7 +29,8 @@ fn may_cause_or_fix_failure(state: &State, run: &Run, host: &Name) -> bool {
     if state.has_worked_on(run, run.steps.len() as u32, host) {
         return true;
     }
-    let failed_before_run = state.scaling.host(host).doubt.is_some_and(|(_, since)| since <= run.created);
+    let failed_before_run =
+        state.scaling.host(host).health_gate.is_some_and(|(_, since)| since <= run.created);
     failed_before_run && has_begun(state, run) && !was_absent(state, run.id, host)
 }
 

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use super::Doubt;
+use super::HealthGate;
 use crate::State;
 use crate::history::NewFact;
 use crate::tasks::shorten;
@@ -62,7 +62,7 @@ impl State {
         self.record(origin.clone(), fact);
         self.change_service(node, |tables| {
             tables.cordons.insert(node.clone(), cordon);
-            tables.change_host(node, |host| host.doubt = None);
+            tables.change_host(node, |host| host.health_gate = None);
             tables.change_application(node, |application| {
                 (application.ailing, application.is_unhealthy) = (None, false)
             });
@@ -118,7 +118,9 @@ impl State {
             if let Some(cordon) = tables.cordons.get_mut(node) {
                 (cordon.is_over, cordon.until) = (true, Some(until));
             }
-            tables.change_host(node, |host| host.doubt = is_tested.then_some((Doubt::Returning, now)));
+            tables.change_host(node, |host| {
+                host.health_gate = is_tested.then_some((HealthGate::Returning, now))
+            });
         });
     }
 

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::turns::{Stranding, Turn};
-use super::{Doubt, Host, Leaving};
+use super::turns::{BatchMembership, Stranding};
+use super::{HealthGate, Host, Leaving};
 use crate::golden::row;
 use crate::prefix;
 use crate::scaling::releases::pins::Pins;
@@ -16,9 +16,9 @@ use rscaler_model::*;
 
 pub(crate) fn rows() -> Vec<Entry> {
     let at = Timestamp(1);
-    let host = |(doubt, attachment)| Host {
+    let host = |(health_gate, attachment)| Host {
         application: Application::default(),
-        doubt: Some((doubt, at)),
+        health_gate: Some((health_gate, at)),
         releases: [(
             name("release"),
             HostRelease { run: RunId(7), values: "v=2".to_string(), is_whole: true, unconfirmed: None },
@@ -34,16 +34,16 @@ pub(crate) fn rows() -> Vec<Entry> {
         ..Host::default()
     };
     let kinds = [
-        (Doubt::New, Attachment::Attached),
-        (Doubt::Returning, Attachment::Changing(None)),
-        (Doubt::Unhealthy, Attachment::Detached),
-        (Doubt::Silent, Attachment::Detached),
+        (HealthGate::New, Attachment::Attached),
+        (HealthGate::Returning, Attachment::Changing(None)),
+        (HealthGate::Unhealthy, Attachment::Detached),
+        (HealthGate::Silent, Attachment::Detached),
     ];
     let hosts = kinds
         .map(host)
         .into_iter()
         .enumerate()
-        .map(|(at, it)| row(&format!("host-{at}"), prefix::HOSTS, name("web01"), it));
+        .map(|(at, host)| row(&format!("host-{at}"), prefix::HOSTS, name("web01"), host));
     let cordon = Cordon {
         by: Actor::System,
         since: at,
@@ -59,7 +59,7 @@ pub(crate) fn rows() -> Vec<Entry> {
         (Some(name("web02")), Sign::Silent),
     ];
     let readings = PolicyReadings { signs: [(Purpose::Busy, signs.into())].into(), ..policy_readings() };
-    let turn = Some(Turn { run: RunId(7), is_drained: true, must_return: true });
+    let turn = Some(BatchMembership { run: RunId(7), is_drained: true, must_return: true });
     let stranding = Some(Stranding { run: RunId(6), job: name("release") });
     let mut rollout = crate::golden::run();
     rollout.rollout = testing::jobs::rollouts().pop().map(Box::new);

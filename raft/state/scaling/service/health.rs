@@ -1,6 +1,6 @@
 //! Which hosts the health check applies to. The planner judges them.
 
-use super::Doubt;
+use super::HealthGate;
 use crate::State;
 use crate::scaling::versioned;
 use rscaler_model::{MachineStage, Name};
@@ -26,7 +26,7 @@ impl State {
     pub(crate) fn await_first_reading(&mut self, cluster: &Name, node: &Name) {
         if self.acts_on_health(cluster) && versioned::has_other_members(self, cluster, node) {
             let now = self.globals.clock.wall;
-            self.scaling.change_host(node, |host| host.doubt = Some((Doubt::New, now)));
+            self.scaling.change_host(node, |host| host.health_gate = Some((HealthGate::New, now)));
         }
     }
 

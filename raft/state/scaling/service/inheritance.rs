@@ -8,7 +8,7 @@ use super::Host;
 use super::turns::Stranding;
 use crate::State;
 use crate::releases::installed::note_rebuild;
-use crate::scaling::belongings::Stay;
+use crate::scaling::dependent_rows::Stay;
 
 pub(crate) fn has_orders(state: &State, node: &Name) -> bool {
     state.cordon(node).is_some() || state.scaling.host(node).stranding.is_some()
@@ -96,7 +96,7 @@ pub(crate) fn take_releases(state: &mut State, node: &Name) {
 pub(crate) fn start_as_new(state: &mut State, host: &Name) {
     let Some(cluster) = state.node(host).map(|node| node.cluster.clone()) else { return };
     state.scaling.change_host(host, |row| {
-        row.doubt = None;
+        row.health_gate = None;
         row.notes = HealthNotes::default();
         row.record.clear();
         row.install_failure = None;

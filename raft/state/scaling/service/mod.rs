@@ -20,14 +20,14 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use self::turns::{Stranding, Turn};
+use self::turns::{BatchMembership, Stranding};
 use super::releases::catch_up::InstallFailure;
 use super::releases::key_changes::KeyChange;
 use super::releases::versions::{Backlog, HostRelease};
 use super::versioned;
 use crate::{Notice, State};
 use rscaler_command::Attachment;
-pub(crate) use rscaler_model::health::Doubt;
+pub(crate) use rscaler_model::health::HealthGate;
 use rscaler_model::health::HealthNotes;
 use rscaler_model::{
     Application, Cluster, Cordon, Kind, Name, Node, Object, RunId, Service, Timestamp, level, stored,
@@ -40,7 +40,7 @@ pub(crate) struct Host {
     /// Used only if the host has no machine. Otherwise the machine's row has this state.
     pub(crate) application: Application,
     /// Why it needs a healthy reading before it serves, and since when.
-    pub(crate) doubt: Option<(Doubt, Timestamp)>,
+    pub(crate) health_gate: Option<(HealthGate, Timestamp)>,
     /// The installed release of each job.
     pub(crate) releases: BTreeMap<Name, HostRelease>,
     /// Set if it has missed a release, and does not serve until it has that.
@@ -50,7 +50,7 @@ pub(crate) struct Host {
     pub(crate) notice: Option<Timestamp>,
     pub(crate) leaving: Leaving,
     #[since(level::ROLLOUTS)]
-    pub(crate) turn: Option<Turn>,
+    pub(crate) turn: Option<BatchMembership>,
     #[since(level::ROLLOUTS)]
     pub(crate) stranding: Option<Stranding>,
     #[since(level::PLANS)]
@@ -253,8 +253,10 @@ impl State {
                         }
                     });
                 }
-                if !is_tested && self.scaling.host(&node).doubt.is_some() {
-                    self.change_service(&node, |tables| tables.change_host(&node, |host| host.doubt = None));
+                if !is_tested && self.scaling.host(&node).health_gate.is_some() {
+                    self.change_service(&node, |tables| {
+                        tables.change_host(&node, |host| host.health_gate = None)
+                    });
                 }
             }
         }

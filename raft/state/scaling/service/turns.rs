@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Absence, Doubt};
+use super::{Absence, HealthGate};
 use crate::State;
 use crate::history::NewFact;
 use rscaler_command::Attachment;
@@ -18,7 +18,7 @@ const EXPIRED_MAX: usize = 1000;
 /// Marks a host as part of the current batch of a run. Meanwhile the host counts as capacity, and is neither replaced nor deleted.
 #[stored(fields = 3)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(crate) struct Turn {
+pub(crate) struct BatchMembership {
     pub(crate) run: RunId,
     pub(crate) is_drained: bool,
     /// Whether the run waits until the host serves again. It does not wait for a host that was already unhealthy before its batch.
@@ -65,7 +65,9 @@ impl State {
             && self.absences(node).iter().all(|absence| {
                 matches!(absence, Absence::Stranded(..) | Absence::Unproven | Absence::Untried)
             });
-        self.scaling.change_host(node, |host| host.turn = Some(Turn { run, is_drained: false, must_return }));
+        self.scaling.change_host(node, |host| {
+            host.turn = Some(BatchMembership { run, is_drained: false, must_return })
+        });
     }
 
     pub(crate) fn end_turn(&mut self, node: &Name, run: RunId) {
@@ -76,13 +78,15 @@ impl State {
     }
 
     pub(crate) fn drain_node(&mut self, node: &Name) {
-        let Some(Turn { run, is_drained: false, .. }) = self.scaling.host(node).turn else { return };
+        let Some(BatchMembership { run, is_drained: false, .. }) = self.scaling.host(node).turn else {
+            return;
+        };
         self.record(Actor::System, NewFact::new(FactType::HostDrained).host(node).run(run));
         crate::scaling::versioned::stop_keeping(self, node);
         self.change_service(node, |tables| {
             tables.change_host(node, |host| {
-                host.turn = host.turn.map(|turn| Turn { is_drained: true, ..turn });
-                host.doubt = None;
+                host.turn = host.turn.map(|turn| BatchMembership { is_drained: true, ..turn });
+                host.health_gate = None;
             });
             tables.change_application(node, |application| {
                 (application.ailing, application.is_unhealthy) = (None, false)
@@ -93,7 +97,9 @@ impl State {
     }
 
     pub(crate) fn undrain_node(&mut self, node: &Name) {
-        let Some(Turn { run, is_drained: true, .. }) = self.scaling.host(node).turn else { return };
+        let Some(BatchMembership { run, is_drained: true, .. }) = self.scaling.host(node).turn else {
+            return;
+        };
         self.record(Actor::System, NewFact::new(FactType::HostUndrained).host(node).run(run));
         let now = self.globals.clock.wall;
         let until = now + self.time_for_new_readings(node);
@@ -101,8 +107,8 @@ impl State {
         self.forget_failures_of_machine(node);
         self.change_service(node, |tables| {
             tables.change_host(node, |host| {
-                host.turn = host.turn.map(|turn| Turn { is_drained: false, ..turn });
-                host.doubt = is_tested.then_some((Doubt::Returning, now));
+                host.turn = host.turn.map(|turn| BatchMembership { is_drained: false, ..turn });
+                host.health_gate = is_tested.then_some((HealthGate::Returning, now));
             });
             tables.quiet.insert(node.clone(), until);
         });
@@ -203,7 +209,7 @@ impl State {
         self.change_service(node, |tables| {
             tables.change_host(node, |host| {
                 host.stranding = None;
-                host.doubt = host.doubt.or(is_tested.then_some((Doubt::Returning, now)));
+                host.health_gate = host.health_gate.or(is_tested.then_some((HealthGate::Returning, now)));
             });
         });
         self.record(origin, NewFact::new(FactType::HostUnstranded).host(node).run(run));

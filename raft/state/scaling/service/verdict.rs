@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use rscaler_model::health::{CheckResult, Doubt, Health, Verdict};
+use rscaler_model::health::{CheckResult, Health, HealthGate, Verdict};
 use rscaler_model::{Machine, MachineStage, Name};
 
 use super::{Absence, Host};
@@ -14,7 +14,7 @@ use crate::scaling::healing::is_given_up_for_dead;
 pub(crate) fn health(row: &Host, machine: Option<&Arc<Machine>>) -> Health {
     let application = machine.map_or(row.application, |machine| machine.application);
     Health {
-        doubt: row.doubt,
+        health_gate: row.health_gate,
         failing_since: application.ailing,
         is_unhealthy: application.is_unhealthy,
         is_proven: application.is_proven,
@@ -48,11 +48,11 @@ pub(crate) fn of_rows(state: &State, host: &Name, row: &Host, machine: Option<&A
 
 /// The verdict, if it keeps the host out of service.
 fn out_of_service(row: &Host, machine: Option<&Arc<Machine>>) -> Option<Verdict> {
-    let of_check = row.doubt.map(|(doubt, _)| match doubt {
-        Doubt::New => Verdict::Untried,
-        Doubt::Returning => Verdict::Returning,
-        Doubt::Unhealthy => Verdict::Unhealthy,
-        Doubt::Silent => Verdict::Silent,
+    let of_check = row.health_gate.map(|(health_gate, _)| match health_gate {
+        HealthGate::New => Verdict::Untried,
+        HealthGate::Returning => Verdict::Returning,
+        HealthGate::Unhealthy => Verdict::Unhealthy,
+        HealthGate::Silent => Verdict::Silent,
     });
     let Some(machine) = machine.filter(|machine| machine.stage == MachineStage::InService) else {
         return of_check;

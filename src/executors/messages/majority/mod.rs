@@ -173,7 +173,7 @@ impl MajorityWatch {
                 Err(reason) => warn!(%receiver, %reason, "a message about the majority could not be sent"),
             }
             match result {
-                Ok(()) | Err(Refusal::Permanent(_)) => outage.note_told(receiver),
+                Ok(()) | Err(Refusal::Permanent(_)) => outage.note_notified(receiver),
                 Err(Refusal::Busy(_, asked)) => pause = pause.max(asked),
                 Err(Refusal::Temporary(_)) => {}
             }

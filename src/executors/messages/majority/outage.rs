@@ -48,7 +48,7 @@ impl Outage {
     }
 
     /// Returns the receivers that have not yet accepted the current message.
-    pub(super) fn untold(&self, defaults: &BTreeSet<Name>) -> BTreeSet<Name> {
+    pub(super) fn not_notified(&self, defaults: &BTreeSet<Name>) -> BTreeSet<Name> {
         if self.ended.is_none() {
             defaults - &self.opened
         } else if self.standstill().is_some() {
@@ -58,7 +58,7 @@ impl Outage {
         }
     }
 
-    pub(super) fn note_told(&mut self, receiver: Name) {
+    pub(super) fn note_notified(&mut self, receiver: Name) {
         let told = if self.ended.is_some() { &mut self.closed } else { &mut self.opened };
         told.insert(receiver);
     }
@@ -131,15 +131,15 @@ mod tests {
     fn survivors_tell_each_receiver_once_in_each_outage() {
         let defaults = BTreeSet::from([name("chat"), name("pager")]);
         let mut first = Outage::default();
-        first.note_told(name("chat"));
+        first.note_notified(name("chat"));
         let mut second = Outage::default();
         assert!(second.merge(&first));
-        assert_eq!(second.untold(&defaults), BTreeSet::from([name("pager")]));
+        assert_eq!(second.not_notified(&defaults), BTreeSet::from([name("pager")]));
 
         first.ended = Some(clock(310, 10));
         let mut next = Outage { began: clock(400, 100), ..Outage::default() };
         assert!(!next.merge(&first));
-        assert_eq!(next.untold(&defaults), defaults);
+        assert_eq!(next.not_notified(&defaults), defaults);
     }
 
     #[test]
@@ -150,13 +150,13 @@ mod tests {
         {
             let mut outage = Outage::default();
             let first = outage.message("p3", &[], Timestamp(0));
-            outage.note_told(name("pager"));
+            outage.note_notified(name("pager"));
             outage.ended = Some(clock(310, elapsed_secs));
             let last = outage.message("p3", &[], Timestamp(0));
             assert!(last.title.contains(words), "{}", last.title);
             assert_eq!((first.status, last.status), ("firing", "recovered"));
             assert_eq!(first.key, last.key);
-            assert_eq!(outage.untold(&defaults).len(), receivers);
+            assert_eq!(outage.not_notified(&defaults).len(), receivers);
         }
     }
 }

@@ -10,7 +10,7 @@ use super::outage::{self, Outage};
 
 /// The receivers that need the outage's present message, and that a peer with these capabilities may contact.
 pub(super) fn due(state: &State, outage: &Outage, capabilities: &Capabilities) -> BTreeSet<Name> {
-    let mut due = outage.untold(&defaults(state));
+    let mut due = outage.not_notified(&defaults(state));
     if outage.ended.is_none() {
         due.extend(outage.opened.iter().filter(|receiver| needs_resending(state, receiver)).cloned());
     }

@@ -70,7 +70,7 @@ fn too_late(state: &State, name: &Name, spec: &Spec) -> Option<String> {
         Spec::Trigger(_) => "its cooldowns",
         _ => return None,
     };
-    let why = versioned::when_belongings_are_kept(state);
+    let why = versioned::when_dependent_rows_are_kept(state);
     Some(format!("comes back without {what}. What belonged to an object is kept only {why}"))
 }
 

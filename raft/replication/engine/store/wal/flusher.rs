@@ -18,7 +18,7 @@ use crate::engine::store::{Error, Fatal};
 
 /// Decides when to sync. Its lock is never held while the log is used. Code that needs both locks takes the log's lock
 /// first.
-pub(super) struct Turns {
+pub(super) struct FlushScheduler {
     queue: Mutex<Queue>,
     wake: Condvar,
     unflushed_bytes: AtomicU64,
@@ -46,20 +46,20 @@ impl Queue {
         self.waiting.is_empty() && !self.sync_wanted
     }
 
-    fn take(&mut self, turns: &Arc<Turns>) -> Flushed {
+    fn take(&mut self, scheduler: &Arc<FlushScheduler>) -> Flushed {
         self.under_way = Some(Instant::now());
         self.sync_wanted = false;
         let waiting = std::mem::take(&mut self.waiting);
         let bytes = std::mem::take(&mut self.bytes);
-        Flushed { waiting, bytes, turns: Some(Arc::clone(turns)), done: None }
+        Flushed { waiting, bytes, scheduler: Some(Arc::clone(scheduler)), done: None }
     }
 }
 
-impl Turns {
-    pub(super) fn new(timeout: Duration, fatal: Fatal) -> Arc<Turns> {
+impl FlushScheduler {
+    pub(super) fn new(timeout: Duration, fatal: Fatal) -> Arc<FlushScheduler> {
         let queue = Mutex::default();
         let wake = Condvar::new();
-        Arc::new(Turns { queue, wake, unflushed_bytes: AtomicU64::new(0), timeout, fatal })
+        Arc::new(FlushScheduler { queue, wake, unflushed_bytes: AtomicU64::new(0), timeout, fatal })
     }
 
     pub(super) fn unflushed_bytes(&self) -> u64 {
@@ -133,7 +133,7 @@ impl Turns {
 }
 
 /// Tells how long the syncs of a log take. It does not keep the log open.
-pub struct SyncTimes(pub(super) Arc<Turns>);
+pub struct SyncTimes(pub(super) Arc<FlushScheduler>);
 
 impl SyncTimes {
     /// The longest sync since the last call. One that is still running counts with its time so far.
@@ -149,15 +149,15 @@ impl SyncTimes {
 pub(super) struct Flushed {
     waiting: Vec<Completion>,
     bytes: u64,
-    turns: Option<Arc<Turns>>,
+    scheduler: Option<Arc<FlushScheduler>>,
     done: Option<SyncSender<io::Result<()>>>,
 }
 
 impl Flushed {
-    /// Creates one for a single caller that waits immediately, before there are [`Turns`].
+    /// Creates one for a single caller that waits immediately, before there are [`FlushScheduler`].
     pub(super) fn begin() -> (Flushed, Receiver<io::Result<()>>) {
         let (done, over) = sync_channel(1);
-        (Flushed { waiting: Vec::new(), bytes: 0, turns: None, done: Some(done) }, over)
+        (Flushed { waiting: Vec::new(), bytes: 0, scheduler: None, done: Some(done) }, over)
     }
 
     fn complete(&mut self, result: &io::Result<()>) {
@@ -165,16 +165,16 @@ impl Flushed {
             Ok(()) => Ok(()),
             Err(error) => Err(io::Error::new(error.kind(), error.to_string())),
         };
-        let turns = self.turns.take();
+        let scheduler = self.scheduler.take();
         // Report a failure before the waiting callers are informed.
-        if let (Err(error), Some(turns)) = (result, &turns) {
-            turns.fatal.report_io("syncing the log", error);
+        if let (Err(error), Some(scheduler)) = (result, &scheduler) {
+            scheduler.fatal.report_io("syncing the log", error);
         }
         for done in self.waiting.drain(..) {
             done(copy());
         }
-        if let Some(turns) = turns {
-            turns.over(self.bytes, result.is_err());
+        if let Some(scheduler) = scheduler {
+            scheduler.over(self.bytes, result.is_err());
         }
         if let Some(done) = self.done.take() {
             // The caller may have stopped waiting.
@@ -191,7 +191,7 @@ impl raft_log::Callback for Flushed {
 
 impl Drop for Flushed {
     fn drop(&mut self) {
-        if self.turns.is_some() || self.done.is_some() {
+        if self.scheduler.is_some() || self.done.is_some() {
             self.complete(&Err(io::Error::other("the log's writer has stopped")));
         }
     }
@@ -209,16 +209,16 @@ pub(super) fn spawn(shared: Arc<Shared>) -> Result<std::thread::JoinHandle<()>, 
 fn run(shared: &Shared) {
     // Every entry has to wait for this thread before it is committed.
     raise_priority();
-    while let Some(flushed) = shared.turns.next() {
+    while let Some(flushed) = shared.scheduler.next() {
         let begun = shared.log.write().raft_log.flush(true, Some(flushed));
         if let Err(error) = begun {
-            shared.turns.fatal.report_io("syncing the log", &error);
-            shared.turns.queue.lock().failed = true;
+            shared.scheduler.fatal.report_io("syncing the log", &error);
+            shared.scheduler.queue.lock().failed = true;
         }
     }
     // Fail the writes that arrived after a failure. The log's lock makes sure that all later writes are refused.
     let _log = shared.log.write();
-    let mut queue = shared.turns.queue.lock();
+    let mut queue = shared.scheduler.queue.lock();
     let rest = std::mem::take(&mut queue.waiting);
     drop(queue);
     for done in rest {

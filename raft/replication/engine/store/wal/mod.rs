@@ -27,7 +27,7 @@ pub(crate) use codec::fuzz_records;
 pub use codec::{Record, Vote};
 pub use flusher::SyncTimes;
 
-use self::flusher::{Flushed, Turns};
+use self::flusher::{FlushScheduler, Flushed};
 use self::tail::Tail;
 use super::{Error, Fatal, files};
 use crate::engine::priority::raise_priority;
@@ -131,7 +131,7 @@ pub struct Wal {
 
 struct Shared {
     log: RwLock<Log>,
-    turns: Arc<Turns>,
+    scheduler: Arc<FlushScheduler>,
     fatal: Fatal,
 }
 
@@ -173,7 +173,7 @@ impl Wal {
         }
         let shared = Arc::new(Shared {
             log: RwLock::new(log),
-            turns: Turns::new(config.flush_patience, fatal.clone()),
+            scheduler: FlushScheduler::new(config.flush_patience, fatal.clone()),
             fatal,
         });
         let flusher = flusher::spawn(Arc::clone(&shared))?;
@@ -233,7 +233,7 @@ impl Wal {
     /// Every error is fatal and reported.
     pub fn purge(&self, upto: LogPosition) -> io::Result<()> {
         self.write("purging the log", None, |log| log.raft_log.purge(LogId(upto)).map(|_| 64))?;
-        self.shared.turns.want_sync();
+        self.shared.scheduler.want_sync();
         Ok(())
     }
 
@@ -299,12 +299,12 @@ impl Wal {
 
     /// The number of bytes that are written but not synced. While there are too many, proposals should be refused.
     pub fn unflushed_bytes(&self) -> u64 {
-        self.shared.turns.unflushed_bytes()
+        self.shared.scheduler.unflushed_bytes()
     }
 
     /// How long its syncs take.
     pub fn sync_times(&self) -> SyncTimes {
-        SyncTimes(Arc::clone(&self.shared.turns))
+        SyncTimes(Arc::clone(&self.shared.scheduler))
     }
 
     /// Returns the index up to which the log should be purged, if the files that only have entries below `before` take
@@ -345,7 +345,7 @@ impl Wal {
         match work(&mut log) {
             Ok(bytes) => {
                 let Some(done) = done else { return Ok(()) };
-                let begun = self.shared.turns.sync(&mut log, done, bytes);
+                let begun = self.shared.scheduler.sync(&mut log, done, bytes);
                 drop(log);
                 begun.map_err(|error| self.fail(doing, error))
             }
@@ -371,7 +371,7 @@ impl Wal {
 
 impl Drop for Wal {
     fn drop(&mut self) {
-        self.shared.turns.close();
+        self.shared.scheduler.close();
         if let Some(flusher) = self.flusher.take() {
             // The thread reports its own failures. After a panic there is nothing left to do.
             let _ = flusher.join();

@@ -77,7 +77,7 @@ pub(crate) fn waits_only_for_failing(state: &State, host: &Name) -> bool {
 
 impl State {
     /// Called when a job has taken these hosts out of service, or brought them back.
-    pub(crate) fn tell_balancers_of(&mut self, hosts: &[Name]) {
+    pub(crate) fn notify_balancers_of(&mut self, hosts: &[Name]) {
         let clusters = hosts.iter().filter_map(|host| Some(self.node(host)?.cluster.clone()));
         for cluster in BTreeSet::from_iter(clusters) {
             versioned::send_members(self, &cluster);

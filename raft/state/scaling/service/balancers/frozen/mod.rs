@@ -66,7 +66,7 @@ pub(crate) fn entries_edited(state: &mut State, cluster: &Name) {
 
 impl State {
     /// Takes the result of the last run, and begins another if that is needed. Returns whether it has.
-    pub(crate) fn tell_balancers(&mut self, cluster: &Name) -> bool {
+    pub(crate) fn notify_balancers(&mut self, cluster: &Name) -> bool {
         if self.service_of(cluster).balancers.is_empty() {
             return false;
         }

@@ -14,17 +14,17 @@ use serde::{Deserialize, Serialize};
 
 use super::config::Preview;
 use super::sealed_values::{self, Loss};
-use crate::limits::BELONGINGS_BYTES;
+use crate::limits::DEPENDENT_ROWS_BYTES;
 use crate::runs::deliveries::Taken;
-use crate::scaling::belongings::{OfCluster, OfPolicy, OfProfile, Stay};
-use crate::triggers::cooldowns::{BRAKE_ROWS_MAX, KeptBrakes};
+use crate::scaling::dependent_rows::{OfCluster, OfPolicy, OfProfile, Stay};
+use crate::triggers::cooldowns::{KeptRateLimits, RATE_LIMIT_ROWS_MAX};
 use crate::{BackupProgress, Notice, State};
 use rscaler_model::{
     DAY, Elapsed, Kind, Meta, Name, Node, Object, ProjectHistory, RecordedKeys, RunId, Spec, Timestamp,
     stored,
 };
 
-/// How long belongings are kept.
+/// How long dependent rows are kept.
 pub(crate) const KEPT_FOR: Duration = if cfg!(test) { Duration::from_secs(600) } else { DAY };
 /// The most rows that one entry deletes because of their age.
 const EXPIRED_MAX: usize = 256;
@@ -42,14 +42,14 @@ pub(crate) struct Kept {
     /// The time of the change's event.
     pub(crate) at: Timestamp,
     pub(crate) until: Elapsed,
-    pub(crate) belongings: Belongings,
+    pub(crate) dependent_rows: DependentRows,
 }
 
 /// The rows that an object had in other tables. Each kind has only some of these. Releases belong to both a job and a cluster, so they are
-/// kept separately, in `scaling::releases::shelf`.
+/// kept separately, in `scaling::releases::deleted`.
 #[stored(fields = 11)]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Belongings {
+pub(crate) struct DependentRows {
     pub(crate) host_keys: Option<RecordedKeys>,
     /// The departure numbers under which a host's samples are stored.
     pub(crate) departures: Vec<u64>,
@@ -59,7 +59,7 @@ pub(crate) struct Belongings {
     pub(crate) of_profile: Option<Box<OfProfile>>,
     pub(crate) deliveries: Option<Arc<Vec<Taken>>>,
     pub(crate) versions: Option<Arc<ProjectHistory>>,
-    pub(crate) brakes: Option<Box<KeptBrakes>>,
+    pub(crate) rate_limits: Option<Box<KeptRateLimits>>,
     /// The last run of a schedule.
     pub(crate) last_run: Option<RunId>,
     pub(crate) backups: Option<Arc<BackupProgress>>,
@@ -129,7 +129,7 @@ impl State {
             let number = self.find_kept(&changed.name, *uid, &after.spec);
             let Some(mut kept) = number.and_then(|number| self.remove_kept(number)) else { continue };
             if !is_vouched_for {
-                kept.belongings.host_keys = None;
+                kept.dependent_rows.host_keys = None;
             }
             if kept.is_deleted {
                 let Meta { version, created, .. } = kept.object.meta;
@@ -151,15 +151,15 @@ impl State {
     }
 
     /// Collects the related data that an object loses only if it is deleted.
-    fn belongings_of(&self, kind: Kind, name: &Name, brake_rows: &mut usize) -> Belongings {
-        let mut all = Belongings::default();
+    fn dependent_rows_of(&self, kind: Kind, name: &Name, rate_limit_rows: &mut usize) -> DependentRows {
+        let mut all = DependentRows::default();
         match kind {
-            Kind::Cluster => all.of_cluster = Some(Box::new(self.belongings_of_cluster(name))),
-            Kind::ScalingPolicy => all.of_policy = self.belongings_of_policy(name).map(Box::new),
-            Kind::MachineProfile => all.of_profile = Some(Box::new(self.belongings_of_profile(name))),
+            Kind::Cluster => all.of_cluster = Some(Box::new(self.dependent_rows_of_cluster(name))),
+            Kind::ScalingPolicy => all.of_policy = self.dependent_rows_of_policy(name).map(Box::new),
+            Kind::MachineProfile => all.of_profile = Some(Box::new(self.dependent_rows_of_profile(name))),
             Kind::Job => all.deliveries = self.runs.deliveries_of(name),
             Kind::Project => all.versions = self.project_history(name).cloned(),
-            Kind::Trigger => all.brakes = Some(Box::new(self.brakes_of(name, brake_rows))),
+            Kind::Trigger => all.rate_limits = Some(Box::new(self.rate_limits_of(name, rate_limit_rows))),
             Kind::Schedule => all.last_run = self.schedule_progress(name).and_then(|progress| progress.run),
             Kind::BackupPlan => all.backups = self.backups.progress_of(name),
             _ => {}
@@ -176,15 +176,15 @@ impl State {
         for Returning { kept, joins, .. } in &all {
             self.give_back_own(kept);
             if *joins {
-                self.return_samples(&kept.name, &kept.belongings.departures);
+                self.return_samples(&kept.name, &kept.dependent_rows.departures);
             }
         }
         // Restore releases after clusters and before hosts. A release needs its cluster's count, and a host is compared with the releases.
         for Returning { kept, .. } in &all {
-            self.unshelve_releases(kept.object.spec.kind(), &kept.name);
+            self.restore_deleted_releases(kept.object.spec.kind(), &kept.name);
         }
         for Returning { kept, joins, is_vouched_for } in &all {
-            if let Some(stay) = &kept.belongings.stay
+            if let Some(stay) = &kept.dependent_rows.stay
                 && *joins
             {
                 self.continue_stay(&kept.name, stay, kept.is_deleted, *is_vouched_for);
@@ -192,7 +192,7 @@ impl State {
         }
         // Restore policies last, because a policy counts the hosts that are in service.
         for Returning { kept, .. } in &all {
-            if let Some(of_policy) = &kept.belongings.of_policy
+            if let Some(of_policy) = &kept.dependent_rows.of_policy
                 && self.is_as_kept(kept)
             {
                 self.give_back_to_policy(&kept.name, of_policy);
@@ -203,7 +203,7 @@ impl State {
 
     fn give_back_own(&mut self, kept: &Kept) {
         let name = &kept.name;
-        let all = &kept.belongings;
+        let all = &kept.dependent_rows;
         // Keys that were recorded meanwhile, through another node of the same host, are newer.
         if let Some(RecordedKeys { path, keys }) = &all.host_keys
             && self.host_path(name).as_ref() == Some(path)
@@ -224,8 +224,8 @@ impl State {
         if let Some(versions) = &all.versions {
             self.give_back_to_project(name, versions);
         }
-        if let Some(brakes) = &all.brakes {
-            self.put_brakes(name, brakes);
+        if let Some(rate_limits) = &all.rate_limits {
+            self.put_rate_limits(name, rate_limits);
         }
         if let Some(run) = all.last_run {
             self.runs.put_last_run(name, run);
@@ -258,7 +258,7 @@ impl State {
     pub(crate) fn forget_kept_orders(&mut self, node: &Name) {
         let newest = self.kept_under(Kind::Node, node).next().map(|(number, _)| number);
         let kept = newest.and_then(|number| self.objects.kept.get_mut(&number));
-        if let Some(stay) = kept.and_then(|kept| kept.belongings.stay.as_mut()) {
+        if let Some(stay) = kept.and_then(|kept| kept.dependent_rows.stay.as_mut()) {
             stay.cordon = None;
             stay.stranding = None;
         }
@@ -277,13 +277,13 @@ impl State {
     }
 
     /// Deletes the rows that are a day old, and the oldest ones if there is no room. Every entry ends with this.
-    pub(super) fn trim_belongings(&mut self) {
+    pub(super) fn trim_dependent_rows(&mut self) {
         let now = self.globals.clock.elapsed;
         let mut over = now;
         let mut expired = 0;
         loop {
-            let shelved = self.expire_shelf(over);
-            let is_full = self.objects.kept.settle() + shelved > BELONGINGS_BYTES;
+            let deleted = self.expire_deleted_releases(over);
+            let is_full = self.objects.kept.settle() + deleted > DEPENDENT_ROWS_BYTES;
             let oldest = self.objects.kept.iter().next().map(|(number, kept)| (*number, kept.until));
             let Some((number, until)) = oldest else { break };
             if !is_full && (until > now || expired >= EXPIRED_MAX) {
@@ -310,7 +310,7 @@ impl State {
     fn remove_kept(&mut self, number: u64) -> Option<Kept> {
         let kept = Arc::unwrap_or_clone(self.objects.kept.remove(&number)?);
         self.objects.kept_by_name.remove(&(kept.object.spec.kind(), kept.name.clone(), number));
-        for version in kept.belongings.versions.iter().flat_map(|history| &history.versions) {
+        for version in kept.dependent_rows.versions.iter().flat_map(|history| &history.versions) {
             self.release_project_content(version);
         }
         Some(kept)
@@ -318,13 +318,13 @@ impl State {
 
     fn index_kept_row(&mut self, number: u64, kept: &Kept) {
         self.objects.kept_by_name.insert((kept.object.spec.kind(), kept.name.clone(), number));
-        for version in kept.belongings.versions.iter().flat_map(|history| &history.versions) {
+        for version in kept.dependent_rows.versions.iter().flat_map(|history| &history.versions) {
             self.hold_project_content(version);
         }
     }
 
     /// Called once, after the state was loaded and its projects were indexed.
-    pub(crate) fn index_belongings(&mut self) {
+    pub(crate) fn index_dependent_rows(&mut self) {
         let all: Vec<_> =
             self.objects.kept.iter().map(|(number, kept)| (*number, Arc::clone(kept))).collect();
         for (number, kept) in all {
@@ -353,14 +353,14 @@ fn leaves_something(before: &Spec, after: &Spec) -> bool {
 
 /// Saves the related data that these changes take away, for an undo. Must be called before the changes are made. `departures` has the
 /// departure numbers of the hosts that leave their clusters.
-pub(super) fn keep_belongings(
+pub(super) fn keep_dependent_rows(
     state: &mut State,
     preview: &Preview,
     mut departures: BTreeMap<Name, Vec<u64>>,
 ) {
     let now = state.globals.clock;
     let until = now.elapsed + KEPT_FOR;
-    let mut brake_rows = BRAKE_ROWS_MAX;
+    let mut rate_limit_rows = RATE_LIMIT_ROWS_MAX;
     for (changed, (before, after)) in preview.changed.iter().zip(&preview.objects) {
         let name = &changed.name;
         let Some(object) = before else { continue };
@@ -375,20 +375,20 @@ pub(super) fn keep_belongings(
         }
         let keeps_values = loss == Loss::Removed;
         if edited.is_none_or(|edited| leaves_something(&object.spec, edited)) {
-            state.shelve_releases(changed.kind, name, until);
+            state.keep_deleted_releases(changed.kind, name, until);
         } else if !keeps_values {
             continue;
         }
-        let mut belongings = match after {
-            None => state.belongings_of(changed.kind, name, &mut brake_rows),
-            Some(_) => Belongings::default(),
+        let mut dependent_rows = match after {
+            None => state.dependent_rows_of(changed.kind, name, &mut rate_limit_rows),
+            Some(_) => DependentRows::default(),
         };
         if changed.kind == Kind::Node {
             let keys = state.host_keys(name);
             let path = if keys.is_empty() { None } else { state.host_path(name) };
-            belongings.host_keys = path.map(|path| RecordedKeys { path, keys });
-            belongings.departures = departures.remove(name).unwrap_or_default();
-            belongings.stay = state.stay_of(name).map(Box::new);
+            dependent_rows.host_keys = path.map(|path| RecordedKeys { path, keys });
+            dependent_rows.departures = departures.remove(name).unwrap_or_default();
+            dependent_rows.stay = state.stay_of(name).map(Box::new);
         }
         let kept = Kept {
             name: name.clone(),
@@ -397,7 +397,7 @@ pub(super) fn keep_belongings(
             was_name_taken: false,
             at: now.wall,
             until,
-            belongings,
+            dependent_rows,
         };
         let number = state.objects.kept.iter().next_back().map_or(0, |(last, _)| last + 1);
         state.index_kept_row(number, &kept);

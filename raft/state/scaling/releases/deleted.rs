@@ -1,4 +1,4 @@
-//! The *shelf* keeps releases whose job or cluster was deleted, or whose job is no longer a release. No machine gets them. For a day, an
+//! Keeps the releases whose job or cluster was deleted, or whose job is no longer a release. No machine gets them. For a day, an
 //! undo restores such a release as soon as both its job and its cluster exist again.
 
 use std::collections::BTreeMap;
@@ -11,10 +11,10 @@ use crate::history::NewFact;
 use crate::{Notice, State};
 use rscaler_model::{Actor, Elapsed, FactType, Kind, MachineStage, Name, RunId, Timestamp, stored};
 
-/// A release on the shelf, with the job and the cluster that it belonged to.
+/// A release among the deleted releases, with the job and the cluster that it belonged to.
 #[stored(fields = 7)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub(crate) struct Shelved {
+pub(crate) struct DeletedRelease {
     pub(crate) release: Release,
     pub(crate) job_uid: u64,
     pub(crate) cluster: Name,
@@ -26,31 +26,32 @@ pub(crate) struct Shelved {
 }
 
 impl State {
-    /// The releases on the shelf that belong to a job of this name, each with its cluster.
+    /// The deleted releases that belong to a job of this name, each with its cluster.
     pub fn shelved_releases<'a>(&'a self, job: &'a Name) -> impl Iterator<Item = (&'a Name, &'a Release)> {
-        let all = self.scaling.shelf.iter().map(|(_, shelved)| (&shelved.cluster, &shelved.release));
+        let all =
+            self.scaling.deleted_releases.iter().map(|(_, deleted)| (&deleted.cluster, &deleted.release));
         all.filter(move |(_, release)| release.job == *job)
     }
 
-    /// Copies the releases of a job or a cluster to the shelf, before they are forgotten.
-    pub(crate) fn shelve_releases(&mut self, kind: Kind, name: &Name, until: Elapsed) {
+    /// Keeps the releases of a job or a cluster for an undo, before they are deleted.
+    pub(crate) fn keep_deleted_releases(&mut self, kind: Kind, name: &Name, until: Elapsed) {
         if !matches!(kind, Kind::Job | Kind::Cluster) {
             return;
         }
         let rows = self.scaling.releases.iter();
         let all = rows.flat_map(|(cluster, row)| row.last.iter().map(move |release| (cluster, release)));
         let own = all.filter(|(cluster, release)| belongs_to(cluster, release, kind, name));
-        let copies = own.filter_map(|(cluster, release)| self.copy_for_shelf(cluster, release, until));
-        for shelved in copies.collect::<Vec<_>>() {
-            self.scaling.shelf.insert(shelved.release.run, shelved);
+        let copies = own.filter_map(|(cluster, release)| self.copy_for_undo(cluster, release, until));
+        for deleted in copies.collect::<Vec<_>>() {
+            self.scaling.deleted_releases.insert(deleted.release.run, deleted);
         }
     }
 
-    fn copy_for_shelf(&self, cluster: &Name, release: &Release, until: Elapsed) -> Option<Shelved> {
+    fn copy_for_undo(&self, cluster: &Name, release: &Release, until: Elapsed) -> Option<DeletedRelease> {
         let hosts = self
             .nodes_of(cluster)
             .filter_map(|node| Some((node.clone(), self.releases_on(node).get(&release.job)?.clone())));
-        Some(Shelved {
+        Some(DeletedRelease {
             release: release.clone(),
             job_uid: self.object(Kind::Job, &release.job)?.meta.uid,
             cluster: cluster.clone(),
@@ -62,18 +63,18 @@ impl State {
     }
 
     /// Called when an undo has brought back an object.
-    pub(crate) fn unshelve_releases(&mut self, kind: Kind, name: &Name) {
+    pub(crate) fn restore_deleted_releases(&mut self, kind: Kind, name: &Name) {
         if !matches!(kind, Kind::Job | Kind::Cluster) {
             return;
         }
-        // If a job has several shelved releases for a cluster, the newest one counts.
-        let all = self.scaling.shelf.iter().rev().map(|(_, shelved)| shelved);
-        let own = all.filter(|shelved| belongs_to(&shelved.cluster, &shelved.release, kind, name));
-        let wanted: Vec<_> = own.filter(|shelved| self.can_unshelve(shelved)).cloned().collect();
-        for shelved in &wanted {
-            self.scaling.shelf.remove(&shelved.release.run);
-            if self.releases_of(&shelved.cluster).iter().all(|release| release.job != shelved.release.job) {
-                self.put_back_release(shelved);
+        // If a job has several deleted releases for a cluster, the newest one counts.
+        let all = self.scaling.deleted_releases.iter().rev().map(|(_, deleted)| deleted);
+        let own = all.filter(|deleted| belongs_to(&deleted.cluster, &deleted.release, kind, name));
+        let wanted: Vec<_> = own.filter(|deleted| self.can_restore_release(deleted)).cloned().collect();
+        for deleted in &wanted {
+            self.scaling.deleted_releases.remove(&deleted.release.run);
+            if self.releases_of(&deleted.cluster).iter().all(|release| release.job != deleted.release.job) {
+                self.put_back_release(deleted);
             }
         }
         if !wanted.is_empty() {
@@ -81,17 +82,17 @@ impl State {
         }
     }
 
-    /// Whether the job and the cluster of a shelved release exist with their old uids, and the job is still a release.
-    fn can_unshelve(&self, shelved: &Shelved) -> bool {
-        let job = &shelved.release.job;
-        self.object(Kind::Job, job).is_some_and(|object| object.meta.uid == shelved.job_uid)
+    /// Whether the job and the cluster of a deleted release exist with their old uids, and the job is still a release.
+    fn can_restore_release(&self, deleted: &DeletedRelease) -> bool {
+        let job = &deleted.release.job;
+        self.object(Kind::Job, job).is_some_and(|object| object.meta.uid == deleted.job_uid)
             && self
-                .object(Kind::Cluster, &shelved.cluster)
-                .is_some_and(|object| object.meta.uid == shelved.cluster_uid)
+                .object(Kind::Cluster, &deleted.cluster)
+                .is_some_and(|object| object.meta.uid == deleted.cluster_uid)
             && self.job(job).is_some_and(|job| job.is_release)
     }
 
-    fn put_back_release(&mut self, Shelved { release, cluster, hosts, since, .. }: &Shelved) {
+    fn put_back_release(&mut self, DeletedRelease { release, cluster, hosts, since, .. }: &DeletedRelease) {
         let mut row = self.scaling.releases.get(cluster).map(|row| (**row).clone()).unwrap_or_default();
         row.count = row.count.max(release.number);
         row.last.push(release.clone());
@@ -129,22 +130,22 @@ impl State {
         }
     }
 
-    /// Deletes the shelved releases that expire at or before `over`. Returns how many bytes the others take.
-    pub(crate) fn expire_shelf(&mut self, over: Elapsed) -> u64 {
+    /// Deletes the deleted releases that expire at or before `over`. Returns how many bytes the others take.
+    pub(crate) fn expire_deleted_releases(&mut self, over: Elapsed) -> u64 {
         let expired: Vec<RunId> = self
             .scaling
-            .shelf
+            .deleted_releases
             .iter()
-            .filter(|(_, shelved)| shelved.until <= over)
+            .filter(|(_, deleted)| deleted.until <= over)
             .map(|(run, _)| *run)
             .collect();
         for run in &expired {
-            self.scaling.shelf.remove(run);
+            self.scaling.deleted_releases.remove(run);
         }
         if !expired.is_empty() {
             self.forget_needless_pins();
         }
-        self.scaling.shelf.settle()
+        self.scaling.deleted_releases.settle()
     }
 }
 

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use super::belongings::KEPT_FOR;
+use super::dependent_rows::KEPT_FOR;
 use crate::scaling::application_test::{cluster_of, only, start_release, work};
 use crate::scaling::scaling_test::{desired, set_desired};
 use crate::scaling::service::service_test::cordon;

@@ -29,7 +29,7 @@ pub(super) type Slots = (Name, Name);
 
 impl State {
     /// Skips or holds a step, or drops its run, if the alert or a mute asks for that. Returns whether it has.
-    pub(super) fn brake_step(&mut self, run: &Run, index: u32) -> bool {
+    pub(super) fn hold_step(&mut self, run: &Run, index: u32) -> bool {
         let id = run.id;
         let step = &run.steps[index as usize];
         let (Cause::Trigger { trigger, .. }, Some(alerts)) = (&run.cause, &run.alerts) else {

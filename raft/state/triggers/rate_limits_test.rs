@@ -19,7 +19,7 @@ fn driver(steps: Vec<Step>, at_once: Option<u32>, give_up: Option<GiveUp>) -> Dr
     let notify = Notify { to: Some(vec![name("tell")]), ..Notify::default() };
     driver.put(
         "hot",
-        braked(
+        rate_limited(
             trigger(|trigger| (trigger.per, trigger.steps, trigger.notify) = (Per::Node, steps, notify)),
             at_once,
             give_up,

@@ -1,4 +1,4 @@
-//! Decides whether `at_once` and `give_up` let a trigger begin another run. `runs/brakes/mod.rs` holds back the steps of runs that have
+//! Decides whether `at_once` and `give_up` let a trigger begin another run. `runs/held_steps/mod.rs` holds back the steps of runs that have
 //! begun.
 
 use super::due::DueRun;
@@ -11,7 +11,7 @@ use rscaler_model::{GiveUp, Name, Run, RunOwner};
 impl State {
     /// # Errors
     /// `TooMany` if the run has to wait, and a conflict if the trigger has given up.
-    pub(super) fn check_brakes(&self, due: &DueRun) -> Result<(), Rejection> {
+    pub(super) fn check_rate_limits(&self, due: &DueRun) -> Result<(), Rejection> {
         let Some(trigger) = self.trigger(&due.trigger) else { return Ok(()) };
         if let Some(give_up @ GiveUp { after, within, .. }) = trigger.give_up {
             let now = self.globals.clock.elapsed;

@@ -40,7 +40,7 @@ impl Mention {
 }
 
 /// A message for one receiver.
-pub(super) struct Letter {
+pub(super) struct ComposedMessage {
     thread: ThreadId,
     message: Notification,
     listed: Option<RunAlerts>,
@@ -203,7 +203,7 @@ impl State {
         let blank = Notification::new(source, conversation.cluster.clone(), Status::Firing, conversation.id);
         let by_row: BTreeMap<usize, Mention> =
             mentions.iter().map(|mention| (mention.at, *mention)).collect();
-        let mut letters = Vec::new();
+        let mut composed_messages = Vec::new();
         for receiver in present.union(&informed) {
             let mut threads = self.threads_of(receiver, (name, notify), alerts, by_row.keys().copied());
             let known = conversation.keys_known_to(receiver);
@@ -240,16 +240,19 @@ impl State {
                     self.compose(&Notification { occasion, ..blank.clone() }, &own, alerts, knows);
                 listed.iter_mut().for_each(|listed| listed.key = key);
                 conversation.set_informed(Thread { receiver: receiver.clone(), key }, fires);
-                letters.push(Letter { thread, message, listed, about });
+                composed_messages.push(ComposedMessage { thread, message, listed, about });
             }
         }
         let (whole, _) = self.compose(&Notification { occasion, ..blank }, &mentions, alerts, !is_first);
         row.conversation = (whole.status == Status::Firing).then_some(conversation);
         row.news_since = None;
-        self.announce(&whole, &letters.iter().map(|letter| letter.thread.receiver.clone()).collect());
-        self.note_untold(name, &mentions, &letters, alerts);
-        for letter in letters {
-            self.post_letter(letter, alerts);
+        self.announce(
+            &whole,
+            &composed_messages.iter().map(|composed| composed.thread.receiver.clone()).collect(),
+        );
+        self.note_not_notified(name, &mentions, &composed_messages, alerts);
+        for composed in composed_messages {
+            self.post_message(composed, alerts);
         }
         self.notify(Notice::Trigger(name.clone()));
     }
@@ -284,7 +287,7 @@ impl State {
                 let (message, listed) = self.compose(&blank, &mentions, alerts, true);
                 let listed = listed.map(|listed| RunAlerts { key, ..listed });
                 let thread = ThreadId { trigger: name.clone(), receiver: receiver.clone(), key };
-                self.post_letter(Letter { thread, message, listed, about }, alerts);
+                self.post_message(ComposedMessage { thread, message, listed, about }, alerts);
             }
         }
     }
@@ -296,9 +299,13 @@ impl State {
             || versioned::is_escalation_answered(self, receiver, notify, seen.incident)
     }
 
-    fn post_letter(&mut self, Letter { thread, message, listed, about }: Letter, alerts: &[Seen]) {
+    fn post_message(
+        &mut self,
+        ComposedMessage { thread, message, listed, about }: ComposedMessage,
+        alerts: &[Seen],
+    ) {
         let title = message.title();
-        let run = versioned::send_letter(self, &thread.receiver, message.into(), listed);
+        let run = versioned::send_alert_message(self, &thread.receiver, message.into(), listed);
         // If the message could not get a run, it is added to the incidents' timelines later, when it gets one.
         if !self.messages.unsent.contains(&thread) {
             self.note_message(&thread.receiver, run, &title, about.iter().map(|at| &alerts[*at]));

@@ -1,5 +1,5 @@
 //! The scaling state that is deleted together with a host, a cluster, a policy or a profile, and restored if the deletion is undone. See
-//! [`crate::objects::belongings`].
+//! [`crate::objects::dependent_rows`].
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -105,7 +105,7 @@ impl State {
         self.scaling.releases.get(cluster).map_or(0, |row| row.count)
     }
 
-    pub(crate) fn belongings_of_cluster(&self, cluster: &Name) -> OfCluster {
+    pub(crate) fn dependent_rows_of_cluster(&self, cluster: &Name) -> OfCluster {
         OfCluster {
             released: self.release_count(cluster),
             failed_subnets: self.scaling.failed_subnets.get(cluster).cloned(),
@@ -127,7 +127,7 @@ impl State {
         }
     }
 
-    pub(crate) fn belongings_of_policy(&self, policy: &Name) -> Option<OfPolicy> {
+    pub(crate) fn dependent_rows_of_policy(&self, policy: &Name) -> Option<OfPolicy> {
         let cluster = &self.scaling_policy(policy)?.cluster;
         Some(OfPolicy { scaling: Arc::clone(self.scaling(cluster)?), nodes: self.size_of(cluster).staying() })
     }
@@ -141,7 +141,7 @@ impl State {
         self.change_scaling(&cluster, |present| *present = row);
     }
 
-    pub(crate) fn belongings_of_profile(&self, profile: &Name) -> OfProfile {
+    pub(crate) fn dependent_rows_of_profile(&self, profile: &Name) -> OfProfile {
         OfProfile {
             pool_keys: self.scaling.pool_keys.get(profile).cloned(),
             retired_tokens: self.scaling.retired_tokens.get(profile).cloned(),
