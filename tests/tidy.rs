@@ -295,8 +295,8 @@ fn the_client_and_the_command_line_do_not_depend_on_the_state_machine() {
 
 #[test]
 fn the_planners_and_the_state_machine_do_not_depend_on_each_other() {
-    assert!(!with_dependencies("api/planners", &manifests()).contains("raft/state"));
-    assert!(!with_dependencies("raft/state", &manifests()).contains("api/planners"));
+    assert!(!with_dependencies("api/planning/planners", &manifests()).contains("raft/state"));
+    assert!(!with_dependencies("raft/state", &manifests()).contains("api/planning/planners"));
 }
 
 fn words(text: &str) -> impl Iterator<Item = &str> {

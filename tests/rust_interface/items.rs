@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use regex::Regex;
 
@@ -14,14 +14,27 @@ type Lines = BTreeSet<String>;
 fn interface() -> Lines {
     let mut crates = Crates::default();
     for layer in ["raft", "api"] {
-        let folders = fs::read_dir(layer).unwrap().map(|entry| entry.unwrap().path());
-        for folder in folders.filter(|folder| folder.join("lib.rs").exists()) {
+        for folder in crate_folders(Path::new(layer)) {
             let name = folder.file_name().unwrap().to_str().unwrap();
             let name = format!("rscaler_{}", name.replace("released", layer).replace('-', "_"));
             crates.add_crate(&name, parse(&folder.join("lib.rs")), &folder);
         }
     }
     reachable::lines(&crates, &["rscaler_raft", "rscaler_api"])
+}
+
+/// The folders of the crates in a layer, and in its groups of crates.
+fn crate_folders(parent: &Path) -> Vec<PathBuf> {
+    let mut found = Vec::new();
+    for entry in fs::read_dir(parent).unwrap() {
+        let folder = entry.unwrap().path();
+        if folder.join("lib.rs").exists() {
+            found.push(folder);
+        } else if folder.is_dir() {
+            found.extend(crate_folders(&folder));
+        }
+    }
+    found
 }
 
 /// A line without its place and its marks.

@@ -32,7 +32,7 @@ const TOPICS: &[Topic] = &[
     Topic { name: "messages", branches: 29, entries: 2, versioned_calls: 25, paths: &["/messages/"] },
     Topic { name: "troubles", branches: 3, entries: 3, versioned_calls: 0, paths: &["troubles", "planning"] },
     Topic { name: "holds", branches: 0, entries: 0, versioned_calls: 1, paths: &["/holds/", "triggers/windows"] },
-    Topic { name: "objects", branches: 1, entries: 4, versioned_calls: 17, paths: &["state/objects/", "model/object/", "api/shell/"] },
+    Topic { name: "objects", branches: 1, entries: 4, versioned_calls: 17, paths: &["state/objects/", "model/object/", "api/formats/shell/"] },
     Topic { name: "identity", branches: 1, entries: 0, versioned_calls: 6, paths: &["state/identity/"] },
     Topic { name: "peers", branches: 4, entries: 0, versioned_calls: 13, paths: &["state/peers/", "raft/handle/", "raft/replication/"] },
     Topic { name: "samples", branches: 2, entries: 0, versioned_calls: 17, paths: &["state/samples/", "/collectors/", "/querier/"] },

@@ -198,7 +198,7 @@ async fn each_alert_is_repaired_once_and_one_at_a_time_whichever_peer_dies() {
 #[test]
 #[ignore = "slow, needs prometheus"]
 fn promtool_fills_in_templates_as_the_cases_say_and_both_run_the_same_test_file() {
-    let cases = include_str!("../../../api/rules/template/cases.txt")
+    let cases = include_str!("../../../api/queries/rules/template/cases.txt")
         .lines()
         .map(|line| line.split_once(" => ").unwrap());
     let side = |is_template: bool| -> Value {
