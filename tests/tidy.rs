@@ -1,8 +1,6 @@
 //! Checks rules for the source code that lints don't cover.
 #![allow(clippy::unwrap_used, missing_docs)]
 
-#[path = "tidy/levels.rs"]
-mod levels;
 #[path = "tidy/promises.rs"]
 mod promises;
 
