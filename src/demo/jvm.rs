@@ -53,7 +53,6 @@ impl DemoJvm {
 
     /// Its profile, counters and action as documents.
     pub(super) fn documents(&self) -> Vec<Value> {
-        let memory = "java.lang:type=Memory";
         let shop = "demo:type=Shop";
         vec![
             json!({
@@ -61,15 +60,8 @@ impl DemoJvm {
                 "description": "A JVM that the demo runs, without a password: its agent listens on loopback only",
             }),
             json!({"kind": "counter", "name": "jvm", "type": "jvm", "interval": "5s", "clusters": [CLUSTER]}),
-            jmx_counter("heap", memory, "HeapMemoryUsage", json!({"key": "used", "unit": "bytes"})),
-            jmx_counter(
-                "gc",
-                "java.lang:type=GarbageCollector,name=*",
-                "CollectionCount",
-                json!({"rate": true, "unit": "/s"}),
-            ),
             jmx_counter("orders", shop, "Orders", json!({"rate": true, "unit": "/s"})),
-            jmx_counter("orders-waiting", shop, "Waiting", json!({"unit": "orders"})),
+            jmx_counter("orders_waiting", shop, "Waiting", json!({"unit": "orders"})),
             json!({
                 "kind": "action", "name": "rush", "type": "jmx-invoke", "jvm": PROFILE, "mbean": shop, "operation": "rush",
                 "args": ["10"], "description": "Ten times as many orders for the demo's JVM",
