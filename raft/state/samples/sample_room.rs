@@ -63,8 +63,8 @@ impl State {
         self.room_row().cut_before.filter(|before| *before > self.globals.clock.expiry - longest)
     }
 
-    /// Extends the time range of the series store to the current retention, so that a new control plane can import older samples from
-    /// another system.
+    /// If no sample has expired yet, extends the time range of the series store to the current retention, so that a new control plane
+    /// can import older samples from another system.
     pub(crate) fn retention_changed(&mut self) {
         versioned::track_oldest_sample(self);
         let retention = self.keep_limits().retention();

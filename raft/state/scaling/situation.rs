@@ -274,8 +274,8 @@ impl State {
         }
     }
 
-    /// Aggregates the values of these hosts. If fewer than half of them have fresh samples, it returns a value only if the rule asks for
-    /// more hosts even with the silent hosts counted as idle. They may be silent because they are overloaded.
+    /// Aggregates the values of these hosts. If fewer than half of them have fresh samples, a count is still returned. Another aggregate
+    /// is returned only if the rule asks for more hosts even with the silent hosts counted as idle, because they may be overloaded.
     pub(super) fn read_nodes(
         &self,
         nodes: &[&Name],

@@ -171,7 +171,7 @@ impl Checkout {
             return Err(io::Error::other("git has left no checkout"));
         }
         let mut entries = pack::list(&tree, |_| Ok(false))?;
-        // Links that point outside the repository would be dangling in every new checkout.
+        // Links that point outside the repository are left out, because their targets are not part of the checkout.
         let outside: Vec<_> = rscaler_archive::links_to_outside(&entries).into_iter().cloned().collect();
         for link in &outside {
             if let EntryKind::Link(target) = &link.kind {

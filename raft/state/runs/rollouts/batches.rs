@@ -152,7 +152,7 @@ impl State {
         Some(StepWait::OtherDrain(other, node))
     }
 
-    /// Marks the rollout as having no more batches. Always returns true, because the steps after the batches may begin.
+    /// Marks the rollout as having no more batches. Returns true, so that the later steps begin, unless the run has no rollout.
     fn end_batches(&mut self, id: RunId) -> bool {
         let Some((run, rollout)) = self.rollout_of(id) else { return false };
         let stopped_before_batches = rollout.batches == 0 && rollout.stop.is_some();

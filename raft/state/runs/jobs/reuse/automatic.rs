@@ -133,13 +133,13 @@ pub(in crate::runs) fn changed_hosts(
             hosts.push(host.clone());
         }
     }
-
-    /// If a rollout has stayed within its `max_failures`, the hosts that have not failed keep the release.
-    fn keeps_release(run: &Run, host: &Name) -> bool {
-        let Some(rollout) = &run.rollout else { return false };
-        rollout.stop.is_none() && !rollout.hosts.get(host).is_some_and(|progress| progress.has_failed)
-    }
     hosts
+}
+
+/// If a rollout has stayed within its `max_failures`, the hosts that have not failed keep the release.
+fn keeps_release(run: &Run, host: &Name) -> bool {
+    let Some(rollout) = &run.rollout else { return false };
+    rollout.stop.is_none() && !rollout.hosts.get(host).is_some_and(|progress| progress.has_failed)
 }
 
 /// Creates a rollback run that installs the job's wanted release on `hosts`. `ended` is the failed release, or the previous run of its
