@@ -1,5 +1,5 @@
-//! What is known about backups. The leader finds that a plan is due, because peers may know different rules for time zones. The
-//! backup then belongs to its session, also if another peer becomes the leader: so only one peer makes it.
+//! Tracks the progress of backup plans. Only the leader decides that a plan is due, because peers may have different time zone rules.
+//! The backup then belongs to that peer's session, even if another peer becomes the leader, so only one peer makes it.
 
 mod frozen;
 mod pause;
@@ -35,28 +35,31 @@ pub struct BackupProgress {
     pub last: Option<GoodBackup>,
     /// When the last try failed, and why, unless a good backup has followed.
     pub failure: Option<(Timestamp, String)>,
-    /// Who has begun a backup that has not ended, and when. That session may be over.
+    /// The session that began an unfinished backup, and when it did. That session may have ended since.
     pub begun: Option<(Executor, Timestamp)>,
-    /// Whether no backup has begun since the way to the destination was changed, or a plan that fails, or the recovery key.
+    /// Whether no backup has begun since one of these changed: the destination, the plan while it was failing, or the recovery key.
     pub is_untried: bool,
     /// How many tries in a row have failed after the first.
     #[since(EVIDENCE)]
     pub further_failures: u32,
-    /// What the plan was before its last edits, oldest first. Only 0.3.0's backups need it, so the first `retention` replaces it.
+    /// The plan's earlier versions, oldest first. Only backups made by 0.3.0 need them, so they are cleared when `retention` is first
+    /// stored.
     #[since(EVIDENCE)]
     pub earlier: Vec<EarlierPlan>,
-    /// How long its backups stay. It outlasts a move and the deletion of the plan, which may return to its files.
+    /// When the plan's backups expire. This is kept if the plan's destination changes or the plan is deleted, because the plan may
+    /// later use the same files again.
     #[since(BACKUP_EXPIRY)]
     pub retention: BackupRetention,
 }
 
-/// A plan before an edit. Its backups stay for as long as it would have kept them, so that a slip deletes none.
+/// A plan as it was before an edit. Its backups are kept as long as that version would have kept them, so that a mistaken edit deletes
+/// none.
 #[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct EarlierPlan {
     /// When a backup was due.
     pub times: Times,
-    /// How many of the newest stayed.
+    /// How many of the newest backups the plan kept.
     pub keep: u32,
     /// When the last backup before the edit began.
     pub last_backup: Timestamp,
@@ -68,7 +71,7 @@ pub struct EarlierPlan {
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct GoodBackup {
-    /// When it began. It has all that was acknowledged before.
+    /// When the backup began. It contains every change that was acknowledged before then.
     pub at: Timestamp,
     /// The name of the peer that made it.
     pub peer: String,
@@ -196,7 +199,7 @@ impl State {
                 progress.retention.unverified.remove(&at);
                 progress.failure = None;
                 progress.further_failures = 0;
-                // Otherwise it may have begun before the key was set.
+                // If `is_untried` is set, the backup may have begun before the recovery key was set, so it does not count for that key.
                 if !progress.is_untried {
                     self.recovery_key_has_backup();
                 }
@@ -211,7 +214,8 @@ impl State {
         Ok(())
     }
 
-    /// A plan with a new place has no backup there yet.
+    /// Updates a plan's progress after the plan was created, edited or deleted. If its backups now go to another location, the progress
+    /// is reset, because no backup is there yet.
     pub(crate) fn backup_plan_changed(
         &mut self,
         name: &Name,
@@ -231,7 +235,8 @@ impl State {
         }
     }
 
-    /// Called when a plan is created or deleted. Of too many deleted plans, the one whose backups expire first is forgotten.
+    /// Forgets all of a plan's progress except its retention. This is called when a plan is created or deleted. If too many deleted
+    /// plans are remembered, those whose backups expire first are forgotten.
     fn keep_only_retention(&mut self, plan: &Name) {
         let Some(progress) = self.backups.by_plan.remove(plan) else { return };
         if progress.retention.expiries.is_empty() {
@@ -251,7 +256,7 @@ impl State {
         }
     }
 
-    /// Forgets all but what protects its backups.
+    /// Resets a plan's progress, except for `earlier` and `retention`, which keep its existing backups from being deleted early.
     fn begin_plan_anew(&mut self, plan: Name) {
         let Some(before) = self.backups.by_plan.remove(&plan) else { return };
         let earlier = before.earlier.clone();
@@ -262,7 +267,8 @@ impl State {
         }
     }
 
-    /// Backups in a directory may leave with the peer that has made them, so their plans begin anew.
+    /// Resets the plans that write to a directory and whose last backup was made by this peer. The peer is being removed, and the
+    /// backups may be on its own disk.
     pub(crate) fn forget_backups_of(&mut self, peer: PeerId) {
         let peer_name = self.peer(peer).map(|peer| &peer.name);
         let plans = self
@@ -277,7 +283,7 @@ impl State {
         self.backup_progress(plan).last.is_some_and(|backup| Some(&backup.peer) == peer)
     }
 
-    /// A restored control plane has no backups of its own.
+    /// Forgets all backups after a restore, because the restored control plane has made none of its own.
     pub(crate) fn forget_backups(&mut self) {
         for plan in self.backups.by_plan.iter().map(|(name, _)| name.clone()).collect::<Vec<_>>() {
             self.backups.by_plan.remove(&plan);
@@ -292,7 +298,7 @@ impl State {
     }
 }
 
-/// Must be called before the new failure is stored.
+/// Counts a failure that follows another one. Must be called before the new failure is stored.
 fn count_failure(_: &State, progress: &mut BackupProgress) {
     if progress.failure.is_some() {
         progress.further_failures = progress.further_failures.saturating_add(1);
@@ -301,7 +307,7 @@ fn count_failure(_: &State, progress: &mut BackupProgress) {
 
 /// Remembers the times and the count of an edited plan, so that its existing backups don't expire early.
 fn keep_earlier_plan(state: &mut State, name: &Name, before: &BackupPlan, after: &BackupPlan) {
-    // A move counts, too: the new place may be the old one in another spelling, or the plan may return to it.
+    // A new location also counts as a change: it may be the old one spelled differently, or the plan may return to the old one.
     let has_changed = !before.has_place_of(after) || before.times != after.times || before.keep != after.keep;
     let edited = state.globals.clock.wall;
     let Some(progress) = state.backups.by_plan.get_mut(name) else { return };

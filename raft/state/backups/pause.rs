@@ -1,5 +1,5 @@
-//! A control plane that was restored paused. It shows its data and takes changes, but gives no peer any work, and decides nothing.
-//! Only a restore pauses it, so peers can wait for its end once, when they start.
+//! Pauses a restored control plane, and resumes it. While paused, it shows its data and accepts changes, but gives no peer any work and
+//! decides nothing. Only a restore can pause it, so a peer needs to wait for the end of the pause only once, when it starts.
 
 use crate::State;
 use crate::history::NewFact;
@@ -7,14 +7,14 @@ use rscaler_command::{Outcome, Rejection, Reply};
 use rscaler_model::{FactType, Origin, level};
 
 impl State {
-    /// Whether it must not contact hosts, clouds, stores and receivers.
+    /// Whether the control plane is paused. It must then not contact hosts, clouds, stores or receivers.
     pub fn is_plane_paused(&self) -> bool {
         self.globals.is_paused
     }
 
     /// Pauses a restored state. This happens after [`State::refound`], and before the first entry.
     pub fn pause_plane(&mut self) {
-        // An older peer would work, so it must not join.
+        // Raise the feature level so that an older peer can't join: it would ignore the pause.
         self.remember_level(level::BACKUPS);
         self.globals.is_paused = true;
         self.globals_changed.set();

@@ -27,7 +27,8 @@ impl State {
         self.globals.recovery_key.as_ref()
     }
 
-    /// A restore with this key confirms it. This happens after [`State::refound`], and before the first entry.
+    /// Marks the recovery key as confirmed if it is the key that was used for the restore. This happens after [`State::refound`], and
+    /// before the first entry.
     pub fn restored_with_recovery_key(&mut self, public: &[u8; 32]) {
         if let Some(key) = self.globals.recovery_key.as_mut().filter(|key| key.public == *public) {
             key.is_confirmed = true;

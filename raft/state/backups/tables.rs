@@ -20,7 +20,7 @@ impl Tables {
         self.by_plan.get(plan).cloned()
     }
 
-    /// Gives a plan whose deletion is undone its progress again. A backup that had begun may have ended since.
+    /// Restores the progress of a plan whose deletion is undone. `begun` is cleared, because that backup may have ended since.
     pub(crate) fn put_progress(&mut self, plan: &Name, progress: &BackupProgress) {
         // Another plan of this name may have made backups meanwhile.
         let retention = self.by_plan.get(plan).map_or(&progress.retention, |row| &row.retention).clone();

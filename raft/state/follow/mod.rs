@@ -1,4 +1,5 @@
-//! What the leader has found about clusters that follow a tag or an inventory. It changes their nodes as a client would.
+//! Stores the leader's reports on clusters that follow a tag or an inventory. The leader changes their hosts separately, as a client
+//! would.
 
 mod tables;
 
@@ -10,7 +11,7 @@ use rscaler_command::{Outcome, Rejection, Reply};
 use rscaler_model::{Cluster, FollowReport, Kind, Name, Object};
 
 impl State {
-    /// `None` if the cluster follows nothing, or was never compared with it.
+    /// The latest report on a cluster. `None` if the cluster follows no tag or inventory, or has not been compared with it yet.
     pub fn follow_report(&self, cluster: &Name) -> Option<&Arc<FollowReport>> {
         self.follow.reports.get(cluster)
     }
@@ -42,8 +43,8 @@ impl State {
         Ok(Reply::Done)
     }
 
-    /// What was found in one inventory says nothing about the next. Only what the nodes have got from it is remembered, and
-    /// which of its hosts were launched.
+    /// Resets a cluster's report if the cluster now follows another source, and deletes the report if it follows none. A reset keeps
+    /// only the label keys and SSH profile that the hosts got from the old source, and which hosts were launched.
     pub(crate) fn follow_changed(
         &mut self,
         cluster: &Name,

@@ -1,4 +1,4 @@
-//! Feature levels: what all peers know, and what the log already contains ([`rscaler_model::level`]).
+//! Checks the feature level that all peers support, and records the highest level in the log ([`rscaler_model::level`]).
 
 use crate::State;
 use rscaler_command::Rejection;

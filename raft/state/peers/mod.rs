@@ -203,7 +203,8 @@ impl State {
         Ok(Reply::Done)
     }
 
-    /// Accepts this also from an earlier leader: an entry that was committed and on a disk stays there.
+    /// Records the last committed entry that each peer has on its disk. A report from an earlier leader is accepted too, because a
+    /// committed entry stays on the disk.
     pub(super) fn record_acknowledged(&mut self, peers: &[(PeerId, LogPosition)]) -> Outcome {
         for (peer, last) in peers {
             if self.peers.by_id.contains(peer) && *last > self.acknowledged(*peer) {
@@ -313,11 +314,12 @@ impl State {
     /// removed, and the tasks that they had are lost. This is not an entry of the log; it happens before the first one.
     /// `founder` joins now, which may be long after the last entry, and may have a newer key than this state knows.
     pub fn refound(&mut self, index: u64, founder: Peer) -> PeerId {
-        // What happens from now on, and what ends here, bears the present time and not that of the backup.
+        // Set the clock first, so that later events and the runs that end here get the present time and not that of the backup.
         self.globals.clocks = PeerClocks::default();
         self.set_wall(founder.joined.max(self.globals.clock.wall));
         let interrupted = self.hosts_that_return_if_healthy();
-        // A run may have succeeded since the backup was made, and then there is nothing to undo. This comes before its tasks are lost.
+        // Skip the clean-up of unfinished runs: a run may have succeeded since the backup was made, and then there is nothing to undo.
+        // This must happen before their tasks are marked as lost.
         for run in self.runs.open().clone() {
             self.forgo_clean_up(run);
         }

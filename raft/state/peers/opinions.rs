@@ -77,7 +77,8 @@ pub fn witnesses(state: &State, route: &Route) -> Vec<PeerId> {
     state.node(&route.place).map(|node| able_peers(state, &node.peer_labels)).unwrap_or_default()
 }
 
-/// The count of a site's answers. It is made only while some peer gets an error, because then all peers ask.
+/// The result of comparing the answers that peers get from a site. There is a vote only while some peer gets an error, because only
+/// then do all peers query the site.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Vote {
     /// Most answers are errors.
@@ -88,9 +89,9 @@ pub enum Vote {
     Open,
 }
 
-/// `None` if no peer gets an error. A peer that gets no answer has no vote.
+/// Counts the peers' answers for a route. Returns `None` if no peer gets an error. A peer that gets no answer has no vote.
 pub fn vote(state: &State, route: &Route) -> Option<Vote> {
-    // This is cheaper than the list of peers, and nearly always the answer.
+    // Return early if no peer gets an error. That is nearly always so, and this check is cheaper than listing the peers.
     state.peers.opinions.get(route)?.values().find(|opinion| matches!(opinion, Opinion::Error(_)))?;
     let given = Vec::from_iter(witnesses(state, route).into_iter().map(|peer| get(state, route, peer)));
     let errors = given.iter().filter(|opinion| matches!(opinion, Some(Opinion::Error(_)))).count();
@@ -104,7 +105,7 @@ pub fn vote(state: &State, route: &Route) -> Option<Vote> {
     }
 }
 
-/// What an opinion counts as: a good answer is no success if most answers are errors.
+/// Returns the opinion as it counts after the vote: `Reaches` becomes `Fails` if most answers are errors.
 pub(crate) fn after_vote(state: &State, route: &Route, opinion: Opinion) -> Opinion {
     if opinion == Opinion::Reaches && vote(state, route) == Some(Vote::Down) {
         Opinion::Fails
@@ -181,8 +182,9 @@ pub(crate) fn is_outage_confirmed(state: &State, host: &Name, machine: &Machine)
     failed.len() >= Machine::WITNESSES || have_all_tried && !failed.is_empty()
 }
 
-/// Leaves out the peers that can't log in to the host of a task, or to the hosts of a `joint` task, unless none remains.
-/// A suspect has no opinion about the hosts that it does not read, so it is left out for those, too. `suspects` is a cache.
+/// Removes the candidates that can't log in to the host of a task, or to the hosts of a `joint` task, unless none would remain. A
+/// suspect (a peer that is cut off from any host) has no opinion about hosts that it does not read, so it is removed for those hosts
+/// too. `suspects` is a cache.
 pub(crate) fn reaching(
     state: &State,
     host: Option<&Name>,
@@ -250,7 +252,7 @@ fn set(state: &mut State, route: &Route, peer: PeerId, opinion: Option<Opinion>)
     }
 }
 
-/// A removed peer can't withdraw its opinions.
+/// Deletes up to `AT_ONCE_MAX` opinions of removed peers, which can't withdraw them any more.
 fn forget_removed_peers(state: &mut State) {
     let members: BTreeSet<PeerId> = state.peers().map(|(id, _)| id).collect();
     let all = state.peers.opinions.iter().flat_map(|(route, all)| all.keys().map(move |peer| (route, *peer)));
@@ -272,7 +274,8 @@ fn successor(state: &State, route: &Route) -> Option<PeerId> {
         matches!(get(state, route, *peer), Some(Opinion::Reaches | Opinion::Error(_)))
             && !is_unfit(state, route, *peer)
     });
-    // If no peer reaches all routes, the login decides. Otherwise the host would move back and forth.
+    // For a counter's route, the host moves only to a peer that is cut off from none of its routes. If there is no such peer, only the
+    // login route can move the host. Otherwise it would move back and forth.
     if route.counter.is_some() {
         let cut_off = cut_off_from(state, &route.place);
         peers.retain(|peer| !cut_off.contains(peer));
@@ -307,7 +310,7 @@ fn able_peers(state: &State, needs: &Needs) -> Vec<PeerId> {
     able(&working, |(_, session)| &session.capabilities, needs).into_iter().map(|(peer, _)| *peer).collect()
 }
 
-/// Spreads many hosts over the peers.
+/// Picks a peer by the number of the last assignment, so that consecutive hosts go to different peers.
 fn round_robin(state: &State, peers: &[PeerId]) -> Option<PeerId> {
     let position = state.globals.next_assignment.checked_rem(peers.len() as u64)?;
     peers.get(position as usize).copied()

@@ -1,4 +1,4 @@
-//! When the peers may write and renew their sessions less often.
+//! Decides whether the control plane is idle, so that peers may write and renew their sessions less often.
 
 use std::time::Duration;
 

@@ -169,7 +169,7 @@ impl State {
         versioned::end_session(self, peer, "it was removed");
     }
 
-    /// Ends a session that was in a backup. What its tasks did is long past, so they are not resumed.
+    /// Ends a session that was restored from a backup. Its tasks are not resumed, because they ran long ago.
     pub(crate) fn drop_peer_session(&mut self, peer: PeerId) {
         self.remove_session(peer, "it was removed", Loss::Final);
         self.rebalance();

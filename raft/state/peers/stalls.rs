@@ -25,8 +25,9 @@ impl State {
         self.settings().stall_grace.unwrap_or(STALL_GRACE)
     }
 
-    /// Refuses a change of the grace while it applies to some task. A peer that is cut off at this moment would go on by the
-    /// old one, while another peer gets its task. A peer that takes a task later has applied the change before.
+    /// Refuses to shorten the grace period while any peer has tasks, and to lengthen it while a stalled peer has tasks. A peer that is
+    /// cut off would still use the old value, and could keep running a task that another peer gets. A peer that takes a task later has
+    /// already applied the change.
     pub(crate) fn check_stall_grace(&self, wanted: Duration) -> Result<(), Rejection> {
         let grace = self.stall_grace();
         let sessions = self.peers.sessions.iter().chain(self.peers.stalled.iter());

@@ -80,7 +80,7 @@ impl State {
         }
     }
 
-    /// The files are kept only for this run, under the number 0.
+    /// Stores the files that were fetched for the Git ref that a run asked for. They are kept only for this run, as version 0.
     fn use_ref(&mut self, origin: &Origin, run: RunId, fetched: &NewVersion) -> Outcome {
         let NewVersion { project, pieces, files, bytes, commit } = fetched.clone();
         self.check_is_needed(run, &project)?;
@@ -247,8 +247,8 @@ impl State {
         self.projects.pieces.settle() + self.projects.archives.settle() + self.projects.by_name.settle()
     }
 
-    /// Lets a new run use the newest versions of its projects. Those that have to be fetched first follow with
-    /// [`ProjectChange::Use`]. So do those that an earlier step fetches.
+    /// Chooses the versions of its projects that a new run uses. A project that must be fetched first, or that an earlier step of the
+    /// run fetches, gets its version later through [`ProjectChange::Use`].
     pub(super) fn use_projects(&mut self, run: RunId) {
         let has_ref = self.job_of(run).is_some_and(|job| job.choices.reference.is_some());
         for name in self.projects_of(run) {
@@ -266,7 +266,7 @@ impl State {
         }
     }
 
-    /// Returns whether the run has a version now.
+    /// Gives a run the pinned or else the current version of a project, unless it has one already. Returns whether it has one now.
     fn use_project(&mut self, run: RunId, name: &Name, stale: Option<String>) -> bool {
         let key = (run, name.clone());
         if !self.projects.used_versions.contains(&key) {
@@ -294,7 +294,7 @@ impl State {
         contents.into_iter().for_each(|content| self.projects.contents.release(content));
     }
 
-    /// Call it while the run and its plans still exist.
+    /// Forgets which versions a run used. Must be called while the run and its plans still exist, because they name the projects.
     pub(super) fn forget_used_versions(&mut self, run: RunId) {
         for name in self.projects_of(run) {
             self.projects.used_versions.remove(&(run, name));

@@ -13,23 +13,24 @@ use rscaler_model::{Digest, Elapsed, Piece, ProjectVersion};
 
 /// How many bytes a row takes in addition to its encoded form.
 pub(crate) const ROW_BYTES: usize = 256;
-/// How long a piece waits for its version.
+/// How long an uploaded piece is kept if no archive includes it.
 const LOOSE_MAX: Duration = Duration::from_secs(3600);
-/// If room is short, pieces wait only this long after the last one has come: their upload was refused or given up.
+/// If the configuration is full, pieces without an archive are deleted this long after the last of them arrived. Their upload was then
+/// refused or abandoned.
 const PAUSE_MAX: Duration = Duration::from_secs(120);
 /// Pieces can't take the last part of the configuration's budget. It is left for objects, such as the nodes that scaling adds.
 const RESERVED_BYTES: u64 = CONFIG_BYTES / 16;
 /// The most pieces without a version that one entry deletes.
 const FORGOTTEN_MAX: usize = 256;
 
-/// Who uses what. Derived from the tables.
+/// Reference counts of archives and pieces. They are derived from the tables.
 #[derive(Default)]
 pub(crate) struct ContentUses {
     /// How many versions and unfinished runs use each archive.
     archives: BTreeMap<Digest, u32>,
-    /// Archives without a use. Each entry deletes one.
+    /// Archives that nothing uses. Each log entry deletes one of them.
     unused: BTreeSet<Digest>,
-    /// How often archives have each piece.
+    /// How many times each piece occurs in archives.
     pieces: BTreeMap<Digest, u32>,
     /// Pieces that no archive has yet, oldest first.
     loose: BTreeSet<(Elapsed, Digest)>,
@@ -146,7 +147,8 @@ pub(super) fn check_room(state: &State, bytes: u64) -> Result<(), Rejection> {
     )))
 }
 
-/// Deletes some of what nobody uses, and sooner if the configuration `is_full`.
+/// Deletes one unused archive, and some of the old pieces that no archive includes. If the configuration `is_full`, such pieces are
+/// deleted sooner.
 pub(super) fn trim_project_contents(state: &mut State, is_full: bool) {
     let uses = &mut state.projects.contents;
     let archive = uses.unused.pop_first().and_then(|archive| state.projects.archives.remove(&archive));

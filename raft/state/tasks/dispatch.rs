@@ -23,7 +23,7 @@ use rscaler_model::{Cause, Elapsed, Executor, Kind, Name, Needs, Object, Session
 
 /// How long a peer may take to begin a task before the task is assigned again.
 const START_GRACE: Duration = Duration::from_secs(30);
-/// After this time, a message that is probably outdated is looked at again.
+/// How long a message that is probably outdated is delayed before it is checked again.
 const DOUBT_PAUSE: Duration = Duration::from_secs(2);
 
 /// A peer that could take tasks.
@@ -40,7 +40,7 @@ fn any_has_room(takers: &[Taker], needs: &Needs) -> bool {
     able_takers(takers, needs).any(|candidate| candidate.has_room())
 }
 
-/// With a smaller capacity than this, nothing is kept free for other owners: the peers would do much less than they could.
+/// If the peers' total capacity is below this, none of it is reserved for other owners, because too much of it would stay unused.
 const SHARED_CAPACITY_MIN: u32 = 8;
 
 /// Whether an owner that already has `given` tasks at the peers may get another one. It may have at most three times as
@@ -77,7 +77,7 @@ impl State {
             return;
         }
         let mut takers = self.takers();
-        // What tasks need whose owners have used up their share.
+        // Tasks with these needs are skipped in this pass, because their owners have used up their share of the capacity.
         let mut used_up: BTreeSet<Needs> = BTreeSet::new();
         let suspects = OnceCell::new();
         while takers.iter().any(|taker| taker.candidate.has_room()) {
@@ -230,8 +230,8 @@ impl State {
         }
     }
 
-    /// Ends the back-off of a queued task. This attempt counts only if its `retry` would have made one by now, so the task is given up
-    /// at about the same time.
+    /// Ends the back-off of a queued task. The extra attempt counts towards the limit only if the action's `retry` would have made it
+    /// by now, so the task is still given up at about the same time.
     pub(crate) fn retry_now(&mut self, id: TaskId) {
         let now = self.globals.clock.elapsed;
         if self.task(id).is_none_or(|task| task.not_before <= now) {

@@ -1,12 +1,12 @@
-//! Tasks whose work the first task of their step does, as when one `fab` runs a script for all nodes.
+//! Handles followers: tasks whose work is done by the first task of their step, as when one `fab` runs a script for all hosts.
 //!
-//! Such a task waits without a peer, so that it takes no room from the first one. It succeeds only if that does.
+//! A follower waits without a peer, so that it uses no capacity that the first task needs. It succeeds only if the first task does.
 
 use crate::{Notice, State, task_facts};
 use rscaler_model::{Task, TaskCheckpoint, TaskId, TaskState};
 
 impl State {
-    /// The task for whose end `task` waits.
+    /// If `task` is a follower, returns the task that it waits for.
     pub(crate) fn followed_by(&self, task: &Task) -> Option<TaskId> {
         if task.state != TaskState::Queued || task_facts::checkpoint(self, task)? != TaskCheckpoint::Following
         {

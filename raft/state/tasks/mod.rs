@@ -55,7 +55,7 @@ const EARLIER_REASON_BYTES_MAX: usize = 128;
 pub(super) enum Loss {
     /// The task is lost.
     Final,
-    /// If its work goes on without its peer, another attempt finds out how it ends.
+    /// If the action's work continues without the peer, a new attempt is made to find out its result.
     Resumable,
 }
 
@@ -213,7 +213,7 @@ impl State {
         task.exit_code = exit_code;
         task.reason = reason;
         let is_resumable = loss == Loss::Resumable && action.kind.content().is_resumable();
-        // Nobody else would end what it has begun on its node.
+        // A cancelled task that can be resumed gets one more attempt, because nothing else would stop what it started on its host.
         let needs_ending = is_resumable && began && task.cancel_requested;
         let again = match state {
             _ if task.cancel_requested || action.kind.content().is_interactive() => None,
@@ -311,7 +311,7 @@ impl State {
     pub(super) fn lose_tasks(&mut self, session: u64, why: &str, loss: Loss) {
         for task in self.tasks_of_session(session) {
             if task.state == TaskState::Running {
-                // A stalled session has not reported for much longer.
+                // More output may be missing after a stall, because the peer has not reported for much longer than a second.
                 let missing = if loss == Loss::Resumable { "a part" } else { "the last second" };
                 self.note(task.id, &format!("{why}; {missing} of its output may be missing"));
             }

@@ -33,7 +33,7 @@ impl State {
     pub(crate) fn needs_of_line(&self, line: &Line) -> Needs {
         let node = line.node.as_ref().and_then(|node| self.node(node));
         let joint = line.joint.and_then(|task| self.tasks.by_id.get(&task));
-        // Without nodes the task fails, and says why.
+        // An error is ignored here: if the task's hosts can't be found, the task fails later with that reason.
         let joint = joint.and_then(|task| self.nodes_of_task(task).ok()).unwrap_or_default();
         let nodes = node.into_iter().chain(joint.iter().filter_map(|node| self.node(node)));
         let labels = nodes.flat_map(|node| node.peer_labels.iter().cloned());

@@ -27,7 +27,8 @@ pub(crate) struct Line {
     pub(crate) node: Option<Name>,
     pub(crate) owner: RunOwner,
     pub(crate) needs: BTreeSet<Need>,
-    /// The task, if it acts on all nodes of its step. It has a line for itself, because it also needs what these nodes ask for.
+    /// The task's id, if it acts on all hosts of its step. Such a task has its own line, because its peer must also have the labels
+    /// that these hosts require.
     pub(crate) joint: Option<TaskId>,
 }
 
@@ -64,7 +65,7 @@ struct Candidates {
     heads: BTreeMap<LineGroup, Vec<(RunOwner, TaskId)>>,
     /// The same by owner.
     heads_of: BTreeMap<RunOwner, BTreeSet<TaskId>>,
-    /// Places for which `heads` has to be found out again.
+    /// The groups whose entries in `heads` must be computed again.
     changed: BTreeSet<LineGroup>,
 }
 

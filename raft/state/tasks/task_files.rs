@@ -31,7 +31,7 @@ impl State {
         self.tasks.files.range((id, 0)..=(id, u64::MAX)).map(|((_, at), file)| (*at, file))
     }
 
-    /// Adds the files of a task to the history, or removes them there.
+    /// Adds the size of a task's files to its owner's total in `with_files`, or subtracts it if `add` is false.
     fn count_files(&mut self, id: TaskId, add: bool) {
         let bytes = self.files_of(id).map(|(_, file)| file.content.len() as u64).sum();
         let task = self.tasks.by_id.get(&id).and_then(|task| self.runs.by_id().get(&task.run));
