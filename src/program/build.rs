@@ -1,13 +1,13 @@
 //! The build script: tells the compiler which commit is built, for `rscaler --version`.
 //!
-//! Whenever it runs, cargo compiles the whole package again. So only release builds watch git. Other builds watch the sources,
-//! whose change has that effect anyway, and name the commit at which they were last compiled.
+//! Whenever this script runs, cargo compiles the whole package again. So only release builds watch git. Other builds watch only the
+//! sources, because a change there causes a rebuild anyway. They report the commit at which they were last compiled.
 
 use std::path::Path;
 use std::process::Command;
 use std::{env, fs};
 
-/// Names the commit of sources that are not in a repository.
+/// This environment variable sets the commit, for sources that are not in a repository.
 const VARIABLE: &str = "RSCALER_COMMIT";
 const DIGITS: usize = 8;
 
@@ -54,7 +54,7 @@ fn watch_git() {
 }
 
 fn watch(path: &Path) {
-    // For cargo, a missing file has always changed.
+    // A missing file is not watched, because cargo would treat it as changed in every build.
     if path.exists() {
         println!("cargo::rerun-if-changed={}", path.display());
     }
@@ -67,7 +67,7 @@ fn ask_git() -> Option<String> {
     Some(format!("{}{}", commit.get(..DIGITS)?, if changes.is_empty() { "" } else { "-dirty" }))
 }
 
-/// `cargo install --git` also works on machines without the program git.
+/// Reads the commit directly from `.git`, because `cargo install --git` also works on machines that don't have git.
 fn read_head() -> Option<String> {
     let head = fs::read_to_string(".git/HEAD").ok()?;
     let commit = match head.trim().strip_prefix("ref: ") {

@@ -97,7 +97,7 @@ pub(crate) async fn backup(at: &Where, args: BackupArgs) -> Done {
     }
     let is_dash = args.file == Path::new("-");
     if is_dash && std::io::stdout().is_terminal() {
-        // 0.1.0 always wrote such a file.
+        // Write a file named `-` instead of failing, because version 0.1.0 always did.
         eprintln!("warning: standard output is a terminal, so the backup goes into a file named `-`");
         to_file(&client, &args).await?
     } else if is_dash || args.file == Path::new("/dev/stdout") {
@@ -153,7 +153,7 @@ async fn to_file(client: &Client, args: &BackupArgs) -> Done {
         .open(&partial)
         .map_err(|error| unwritable(&partial, &error))?;
     let write = async {
-        // The backup is good also on a file system without owners.
+        // An error is ignored, because the backup is also good on a file system that has no owners.
         let _ = owner::give_to_peer(&out, &partial);
         let bytes = write_backup(client, args.stale, &mut out).await?;
         out.sync_all().map_err(|error| unwritable(&partial, &error))?;
@@ -193,7 +193,7 @@ async fn write_backup(client: &Client, is_stale: bool, out: &mut impl Write) -> 
                 )));
             }
         };
-        // Not with `?`, which takes a closed pipe for a reader that has seen enough.
+        // Convert the error explicitly. A plain `?` would treat a closed pipe as a reader that has seen enough, and not as a failure.
         out.write_all(&piece).and_then(|()| out.flush()).map_err(|error| {
             Failure::Failed(format!("the backup can't be written after {bytes} bytes: {error}"))
         })?;
@@ -261,7 +261,7 @@ async fn unlock(backup: &Path, key_file: &Path) -> Result<Unlocked, Failure> {
 
 fn failed(error: peer::Error) -> Failure {
     let error = match error {
-        // Its own words are about restoring, which is wrong for a backup that is written or verified.
+        // Replace this variant's message. It speaks of restoring, which is wrong for a backup that is being written or verified.
         peer::Error::Backup(cause) => anyhow::Error::from(cause).context("the backup can't be used"),
         other => other.into(),
     };
@@ -297,7 +297,7 @@ async fn open(path: &Path) -> Result<Box<dyn Read + Send>, Failure> {
 pub(crate) async fn restore(args: RestoreArgs) -> Done {
     let key_file = args.recovery_key.as_ref().or(args.keyring.as_ref());
     let key_file = key_file.ok_or_else(|| Failure::Usage("give --recovery-key or --keyring".to_string()))?;
-    // These files may be readable only by root.
+    // Open the backup and the key before switching the user, because they may be readable only by root.
     let Unlocked { source, keyring, recovery_key } = unlock(&args.file, key_file).await?;
     let acting = owner::act_as_owner(
         &args.data_dir,

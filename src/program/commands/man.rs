@@ -30,7 +30,7 @@ fn write_pages(command: &Command, directory: &Path) -> Done {
         command.clone().after_long_help(closing.join("\n\n"))
     };
     let page = Man::new(described).source(concat!("rscaler ", env!("CARGO_PKG_VERSION")));
-    // An empty date would be left out, and the next field would take its place.
+    // Always set a date: an empty one would be left out of the header, and the next field would take its place.
     let seconds = std::env::var("SOURCE_DATE_EPOCH").ok().and_then(|seconds| seconds.parse().ok());
     let date = seconds
         .and_then(|seconds| jiff::Timestamp::from_second(seconds).ok())

@@ -37,17 +37,17 @@ pub(super) struct Needs {
 pub(super) struct Acting {
     /// What to tell the person.
     pub note: Option<String>,
-    /// Set if root could not become the owner.
+    /// Set if root could not switch to the owner. Dropping it gives the new files to the owner.
     _handover: Option<Handover>,
 }
 
-/// Lets root become the user who owns `dir`. If that user lacks what the command needs, it stays root, and hands its files over at
-/// the end. Call this before the command starts any work.
+/// If the process runs as root, switches to the user who owns `dir`. If that user lacks a right that the command needs, the process
+/// stays root and gives its new files to that user at the end. Call this before the command starts any work.
 pub(super) fn act_as_owner(dir: &Path, needs: &Needs) -> Result<Acting, Failure> {
     let Some(owner) = Owner::for_root(dir) else { return Ok(Acting::default()) };
     let Owner { user, group } = owner;
     let shown = dir.display();
-    // Root has run this peer before, and may be meant to.
+    // Stay root if some of the peer's files are not the owner's. Root has then run this peer before, perhaps on purpose.
     if let Some(file) = foreign_file(dir, user) {
         let note = format!(
             "running as root, because {} does not belong to user {user}. Before that user runs this peer: `sudo chown -R {user}:{group} {shown}`",
@@ -76,7 +76,7 @@ pub(super) fn act_as_owner(dir: &Path, needs: &Needs) -> Result<Acting, Failure>
             }
         }
     };
-    // A change of user clears this, and the sandbox needs it to write its own files in /proc.
+    // Make the process dumpable again. A change of user clears this flag, and the sandbox needs it to write its own files in /proc.
     let _ = set_dumpable_behavior(DumpableBehavior::Dumpable);
     Ok(acting)
 }
@@ -116,7 +116,8 @@ impl Owner {
         (geteuid().is_root() && owned.uid() != 0).then(|| Owner { user: owned.uid(), group: owned.gid() })
     }
 
-    /// Says what the owner could not do. The calling thread must end afterwards, because it is no longer root.
+    /// Switches this thread to the owner, and checks that it has the rights that the command needs. The error says which one is
+    /// missing. The calling thread must end afterwards, because it is no longer root.
     fn try_in_this_thread(self, dir: &Path, needs: &Needs) -> Result<(), String> {
         let user = Uid::from_raw(self.user);
         let group = Gid::from_raw(self.group);
@@ -160,7 +161,7 @@ impl Owner {
             Path::new(SERVICE_CACHE).metadata().is_ok_and(|metadata| metadata.uid() == self.user);
         // SAFETY: the command has started no work, so no other thread reads the environment.
         unsafe {
-            // These name root's directories. Without `HOME`, the user's own is looked up.
+            // Remove the variables that name root's directories. Without `HOME`, `home_dir` looks up the new user's home.
             std::env::remove_var("XDG_CACHE_HOME");
             std::env::remove_var("HOME");
             if let Some(home) = std::env::home_dir() {
@@ -178,7 +179,7 @@ impl Owner {
 struct Handover {
     dir: PathBuf,
     owner: Owner,
-    /// What root had there before. It is not the peer's.
+    /// The entries that root already owned before the command. They are not the peer's, so they keep their owner.
     roots_own: BTreeSet<PathBuf>,
 }
 

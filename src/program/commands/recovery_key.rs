@@ -104,7 +104,7 @@ pub(super) async fn confirm(client: &Client, file: &Path) -> Done {
 }
 
 impl BackupKey {
-    /// Reads either kind, so that it does not matter which flag has named the file. `-` is standard input.
+    /// Reads a keyring or a recovery key, so it does not matter which flag named the file. `-` is standard input.
     pub(super) fn read(path: &Path) -> Result<BackupKey, Failure> {
         if path.to_string_lossy().to_ascii_uppercase().contains("AGE-SECRET-KEY-") && !path.exists() {
             return Err(Failure::Usage(
@@ -132,7 +132,7 @@ impl BackupKey {
     }
 }
 
-/// Earlier releases took `-` for the name of a file, so such a file wins.
+/// Whether `path` means standard input. If a file named `-` exists, it means that file, as it did in earlier releases.
 pub(super) fn is_standard_input(path: &Path) -> bool {
     path == Path::new("-") && !path.exists()
 }

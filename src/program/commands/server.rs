@@ -62,12 +62,13 @@ pub(crate) async fn run(args: ServerArgs) -> Done {
         .map_err(|error| owner::with_remedy(Failure::Failed(format!("{error:#}")), &data_dir))
 }
 
-/// A peer whose settings were lost would tell peers on other machines to look for it on their own loopback.
+/// Refuses to start an existing peer without an address if it has peers on other machines. Its settings were probably lost, and it
+/// would tell those peers to connect to it at a loopback address.
 fn refuse_lost_address(config: &Config) -> Done {
     if config.has_address || config.start != Start::Open {
         return Ok(());
     }
-    // The start reports a directory that can't be read.
+    // An error is ignored here, because starting the peer reports a directory that can't be read.
     let neighbours = DataDir::open(&config.data_dir).and_then(|data| data.neighbours()).unwrap_or_default();
     match neighbours.iter().find(|neighbour| !is_local(&neighbour.addr)) {
         None => Ok(()),

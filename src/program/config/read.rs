@@ -292,7 +292,7 @@ impl Layers {
         let usual = Timers::default();
         let given = self.within("heartbeat", ms(10), ms(100));
         let heartbeat = given.unwrap_or(usual.heartbeat);
-        // A vote needs time for a sync of the disk, and sessions would not outlast a longer election.
+        // The lower bound leaves a vote time to sync to disk. The upper bound keeps sessions from expiring during an election.
         let timeout = self.within("election_timeout", (heartbeat * 4).max(ms(100)), ms(900));
         let otherwise = given.map_or(usual.election_timeout(), |heartbeat| (heartbeat * 9).max(ms(100)));
         Timers::of(heartbeat, timeout.unwrap_or(otherwise))
@@ -350,7 +350,8 @@ impl Layers {
             Start::Join { .. } => self.parse(name, |_| {
                 Err("it is only for a new control plane, and this peer joins one".to_string())
             }),
-            // The file may be gone. It is still needed if the first start was interrupted.
+            // Read the file if possible, because it is still needed if the first start was interrupted. It may be gone, which is no
+            // error.
             _ => self.take(name).and_then(|(file, _)| read(file.trim()).ok()),
         }
     }
@@ -437,7 +438,7 @@ fn long_secret(file: &str) -> Result<Secret, String> {
 
 fn admin_token(file: &str) -> Result<Secret, String> {
     let token = long_secret(file)?;
-    // It is sent in a header.
+    // The token is sent in an HTTP header, which limits its length and its characters.
     if token.expose().len() > 1024 || !token.expose().chars().all(|c| c.is_ascii_graphic()) {
         return Err(format!("`{file}` must have one word of at most 1024 ASCII characters"));
     }

@@ -18,9 +18,9 @@ use super::storage::free_bytes;
 /// A disk that will be full sooner than this is reported.
 pub(super) const NOTICE: Duration = Duration::from_secs(7 * 86_400);
 const EVERY: Duration = Duration::from_secs(60);
-/// Six hours. Snapshots and merges make shorter trends useless.
+/// A trend needs six hours of readings, because snapshots and merges distort a shorter one.
 const READINGS_MIN: usize = 6 * 60;
-/// Three days, so that each third has a whole day with its rotations of logs and backups.
+/// Three days of readings are kept, so that each third covers a whole day with its rotations of logs and backups.
 const READINGS_MAX: usize = 3 * 24 * 60;
 
 /// The spare bytes of the disk, oldest first. Clones share them.
@@ -43,7 +43,7 @@ impl DiskTrend {
         let third = readings.len() / 3;
         let medians = readings.rchunks_exact_mut(third).map(|part| *part.select_nth_unstable(third / 2).1);
         let [newest, middle, oldest] = medians.collect::<Vec<_>>()[..] else { return None };
-        // The smaller of the two losses, because one large file is no trend.
+        // Take the smaller of the two decreases, so that one large file does not count as a trend.
         let loss = oldest.saturating_sub(middle).min(middle.saturating_sub(newest));
         let seconds = EVERY.as_secs_f64() * third as f64 * spare as f64 / loss as f64;
         Duration::try_from_secs_f64(seconds).ok()
@@ -76,7 +76,7 @@ impl DiskTrend {
                 );
                 report(&handle, left).await;
             }
-            // Well beyond the limit, so that the alert does not come and go.
+            // Clear the warning only well above the limit, so that the alert does not flap.
             if left.is_none_or(|left| left > NOTICE * 2) && warned_at.take().is_some() {
                 report(&handle, Duration::MAX).await;
             }

@@ -10,7 +10,7 @@ const CHECK: &str = "memory";
 /// What a trigger keeps of each series that it reads.
 const WATCHED_BYTES: u64 = 256;
 
-/// All in bytes.
+/// The memory that the series need, in bytes.
 #[derive(Clone, Copy)]
 pub(crate) struct Demand {
     heads: u64,

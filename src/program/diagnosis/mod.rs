@@ -42,7 +42,7 @@ pub(crate) struct Machine {
     declared: Vec<String>,
     /// Absent unless the peer itself examines its machine.
     rivals: Option<watch::Receiver<Rivals>>,
-    /// A peer looks for Java and Python only when it starts.
+    /// Whether Java (and below, Python) was found at the start. A peer looks for them only then.
     had_java: bool,
     had_python: bool,
     /// Empty unless the peer itself examines its machine.
@@ -73,7 +73,7 @@ impl Machine {
         Machine { rivals: Some(rivals), ..self }
     }
 
-    /// Takes about as long as Java needs to start.
+    /// Runs the checks of this machine. This takes about as long as Java needs to start.
     pub(crate) async fn diagnose(&self) -> Diagnosis {
         let machine = self.clone();
         let of_files = tokio::task::spawn_blocking(move || {

@@ -13,7 +13,8 @@ use crate::steadiness::Observer;
 
 const EVERY: Duration = Duration::from_secs(60);
 
-/// Runs until it is dropped. Java, Python and limits are standing advice, and a disk that only fills up has an alert of its own.
+/// Reports this machine's problems once a minute, until the future is dropped. Java, Python and the limit for open files are left to
+/// `doctor`. Warnings about the disk are left out too, because a disk that is filling up has its own alert.
 pub(crate) async fn report_own_machine(
     handle: Handle,
     machine: Machine,

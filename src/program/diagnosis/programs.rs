@@ -81,7 +81,7 @@ fn has_ssh_client() -> bool {
     std::env::split_paths(&path).any(|dir| dir.join("ssh").is_file())
 }
 
-/// Also returns whether scripts may run. The first call starts processes and waits for them.
+/// Checks how scripts are confined, and also returns whether they may run. The first call starts processes and waits for them.
 pub(super) fn check_confinement(machine: &Machine) -> (Finding, bool) {
     const CHECK: &str = "confinement";
     if rscaler_sandbox::is_exposed(&machine.data_dir) {

@@ -75,7 +75,7 @@ fn assert_distinct_and_named<'a>(all: impl Iterator<Item = &'a Labels>) {
     }
 }
 
-/// Files as people save them, in any encoding.
+/// Decodes and parses a YAML file, which may be in any encoding.
 pub(super) fn yaml(data: &[u8]) {
     let _ = rscaler_documents::decode(data).map(|text| rscaler_documents::parse(&text));
 }

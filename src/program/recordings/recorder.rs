@@ -20,7 +20,7 @@ const DEFAULT_SIZE: Size = Size { columns: 80, rows: 24 };
 pub(crate) struct VisitRecorder {
     terminals: Arc<Terminals>,
     visitor: Visitor,
-    /// Somebody has cancelled one of the runs.
+    /// Triggered when one of this connection's runs is cancelled.
     ended: CancellationToken,
 }
 

@@ -57,11 +57,11 @@ pub(super) async fn grant_requests(handle: Handle, data_dir: PathBuf, peer_name:
 }
 
 async fn grant(handle: &Handle, data_dir: &Path, peer_name: &str) -> anyhow::Result<()> {
-    // The token `admin` stays, because programs may use it.
+    // Use a separate name and leave the token `admin` unchanged, because programs may use it.
     let name = Name::new(&format!("admin-of-peer-{}", handle.local()))?;
     let text = secrets::random_token()?;
     let description = format!("requested with access to the data directory of peer {peer_name}");
-    // As a client, so that the audit trail has it.
+    // Submit the change as a client, so that it appears in the audit trail.
     let put = put(handle, name.clone(), &text, description, Expect::Any);
     handle.submit(Actor::Token(name.clone()), Command::Configure(vec![put])).await?;
     durable::write(&data_dir.join(FILE), format!("{text}\n").as_bytes())?;

@@ -226,7 +226,8 @@ impl Readiness for Disk {
     }
 }
 
-/// If keys were replaced while this peer was away, it can't decrypt new values until it has received the new keys.
+/// Reports the peer as not ready while it lacks the current key. If keys were replaced while it was away, it can't decrypt new values
+/// until it has received them.
 struct Keys(Handle);
 
 impl Readiness for Keys {

@@ -60,7 +60,8 @@ impl Backup for StreamedBackups {
 }
 
 impl StreamedBackups {
-    /// The keyring in a backup must open the secrets in it.
+    /// If there is a recovery key, waits until this peer has the current key. The backup then includes the keyring, which must be able
+    /// to decrypt the backup's secrets.
     async fn until_keyring_is_current(&self) {
         let (keys, is_needed) = self.handle.read(|state| (*state.keys(), state.recovery_key().is_some()));
         let is_in_use = |held: [u8; 32]| keys.current_digest.is_none_or(|digest| digest == held);

@@ -30,7 +30,7 @@ pub(super) async fn create(handle: &Handle, config: &Config) -> anyhow::Result<(
     limit_samples(handle, &config.data_dir).await?;
     let name = Name::new(NAME)?;
     let mut changes = vec![match &config.admin_token {
-        // It is on no peer's disk, so it does not end with a peer.
+        // A given token is in no peer's data directory, so it gets no peer label and is not deleted when a peer is removed.
         Some(text) => {
             let token = Token::new(Role::Admin, handle.keyring().token_hash(text.expose()), None);
             put_new(

@@ -19,7 +19,7 @@ pub(super) fn after(
     let handle = handle.clone();
     let stop = stop.clone();
     let resumed = async move {
-        // A peer that joins has no state at first, so it does not know yet.
+        // Also wait while the state is empty: a peer that has just joined does not know yet whether the control plane is paused.
         while handle.read(|state| state.peers().next().is_none() || state.is_plane_paused()) {
             sleep(LOOK_EVERY).await;
         }

@@ -47,7 +47,7 @@ pub(crate) async fn run(config: Config, reloader: Reloader, resumes: bool) -> an
     let ended = run_once(config, reloader, resumes, finder).await;
     if ended.is_err() && rivals.borrow().gives_way {
         set_aside::begin(&data_dir)?;
-        // It is of the control plane that was given up. Most peers have none.
+        // Delete the admin token, which belongs to the abandoned control plane. Most peers don't have this file.
         let _ = std::fs::remove_file(data_dir.join(admin_token::FILE));
         warn!(set_aside = %data_dir.join(set_aside::DIR).display(), "restarting to join the restored control plane");
         match room::restart(&[])? {}
@@ -72,7 +72,8 @@ async fn run_once(
     finder: watch::Sender<Rivals>,
 ) -> anyhow::Result<()> {
     let mut api = Bound::bind(&config).await?;
-    // A declared peer that could not save its place would be replaced at each start, and the keys with it.
+    // A declared peer also waits for disk space first. If it could not save its identity, it would join as a new peer at each start,
+    // and the keys would be rotated each time.
     if matches!(config.start, Start::Open | Start::Declared)
         && room::wait(&config.data_dir, Some(&api), resumes).await? == Room::Stopped
     {
@@ -84,7 +85,8 @@ async fn run_once(
         ..PeerConfig::new(&config.data_dir, &config.name, &config.peer, api.url())
     };
     let status = watch::Sender::new(OPENING.to_string());
-    // A declared peer may wait for ever, and the first process of a container gets only the signals that it listens for.
+    // A declared peer installs its signal handlers early. It may wait forever for the others, and the first process of a container gets
+    // only the signals that it handles.
     let mut signals = config.peers.as_ref().map(|_| Signals::new()).transpose()?;
     let mut peer = tokio::select! {
         biased;
@@ -181,7 +183,7 @@ async fn asked_to_stop(signals: Option<&mut Signals>) {
 
 async fn begin(config: &Config, own: PeerConfig, status: &watch::Sender<String>) -> anyhow::Result<Peer> {
     if config.start == Start::Declared {
-        // The other peers may be started only after this one has.
+        // Tell systemd now that the start is complete, because the other peers may be started only after that.
         systemd::ready("no data yet: waiting for the other peers");
         info!(data_dir = %config.data_dir.display(), "no data yet");
     }

@@ -177,7 +177,7 @@ impl Inner {
         if let Subject::Steadiness = about {
             return serde_json::to_vec(&self.local.observer.judge().await).map_err(|error| error.to_string());
         }
-        // Nobody waits for the parser, and so keeps a place from other questions.
+        // Fail at once if the parser is busy, so that a waiting question does not use up a slot that other questions need.
         let _parser = match about {
             Subject::FabricTasks(_) | Subject::ProjectTasks { .. } => Some(
                 self.parser
@@ -266,7 +266,8 @@ impl Answerer for PeerAnswerer {
 }
 
 impl PeerAnswerer {
-    /// Apart from the trait's method, in which the compiler takes seconds to prove that this future is `Send`.
+    /// Computes an answer on the answerer's runtime. This is a separate function because, inside the trait's method, the compiler takes
+    /// seconds to prove that the future is `Send`.
     fn spawn(&self, about: Subject) -> JoinHandle<Result<Vec<u8>, String>> {
         let inner = self.0.clone();
         self.0.runtime.spawn(async move { inner.answer(about).await })

@@ -19,7 +19,7 @@ impl Reloader {
         Ok(Reloader { flags, hangups: signal(SignalKind::hangup())? })
     }
 
-    /// Never returns; cancel safe.
+    /// Reloads at each SIGHUP. Never returns; cancel safe.
     pub(super) async fn run(mut self, certificate: ShownCertificate, handle: Handle) {
         while self.hangups.recv().await.is_some() {
             match self.reload(&certificate, &handle) {

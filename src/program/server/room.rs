@@ -58,7 +58,8 @@ pub(super) async fn wait(data_dir: &Path, api: Option<&Bound>, had_none: bool) -
     }
     let (why, told) = watch::channel(in_words(free, enough));
     let mut signals = Signals::new()?;
-    // Only a person can end this wait, so whoever starts or upgrades the service must not wait as well.
+    // Tell systemd that the start is complete. This wait may last until a person frees space, and must not block the command that
+    // starts or upgrades the service.
     systemd::ready(&in_words(free, enough));
     let has_room = async {
         loop {

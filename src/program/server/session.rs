@@ -38,7 +38,8 @@ const REFUSED_PAUSE: Duration = Duration::from_secs(1);
 const PULSE: Duration = Duration::from_millis(500);
 /// Work without a lease ends this long before the control plane gives it to another peer.
 const STALL_MARGIN: Duration = Duration::from_secs(5);
-/// How long a peer asks for its session after a longer stall. If the others stood still too, they still have it.
+/// The minimum time for which a peer tries to resume its session, even after a long stall. If the other peers were suspended too, they
+/// still have the session.
 const ASK_MIN: Duration = Duration::from_secs(5);
 /// How long to try to close the session.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(3);
@@ -230,7 +231,8 @@ impl Session {
                 () = sleep_until(next), if renewal.is_none() => {
                     let peer = self.handle.local();
                     let may_wait = std::mem::take(&mut is_steady) && self.keeper.left() > self.needed();
-                    // A write at an odd time can make a renewal wait for most of a long interval. Then another one follows.
+                    // While writes are rare, the renewal may wait as long as the lease allows. A write outside the usual rhythm can
+                    // make it wait for most of a long interval, and a timeout would cause a second renewal.
                     let is_quiet = self.handle.read(tick::write_interval) > tick::EVERY;
                     let spare = (self.keeper.left() + tick::LEAD * 2).saturating_sub(self.needed());
                     let patience = if is_quiet { spare } else { TIMEOUT };
@@ -249,12 +251,13 @@ impl Session {
         }
     }
 
-    /// How much of the lease must be left for a renewal to be unhurried: the wait for a tick, and a change of leader at its end.
+    /// How much of the lease must be left for a renewal to wait for the next write. It covers the wait for a tick, and a change of
+    /// leader at the end of that wait.
     fn needed(&self) -> Duration {
         (tick::EVERY + self.options.election_timeout) * 2
     }
 
-    /// The time from an answer to the next renewal. Between rare writes it is longer, as far as the lease allows.
+    /// The time from an answer to the next renewal. While the leader writes rarely, it is longer, as far as the lease allows.
     fn pause(&self) -> Duration {
         let affordable = self.keeper.left().saturating_sub(self.needed());
         let interval = self.handle.read(tick::write_interval).min(affordable);

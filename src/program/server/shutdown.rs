@@ -33,7 +33,8 @@ use super::systemd;
 const FAILED_GRACE: Duration = Duration::from_secs(3);
 /// The part of the grace period that is reserved for ending attempts and for the steps after that.
 const REST: Duration = Duration::from_secs(10);
-/// The least of it under a short grace period. A script needs seconds to end, and its task is lost if that is not reported.
+/// The minimum reserved time if the grace period is short. A script needs seconds to end, and its task is lost if its end is not
+/// reported.
 const REST_MIN: Duration = Duration::from_secs(6);
 /// The part of [`REST`] that is reserved for the steps after the attempts.
 const LAST_STEPS: Duration = Duration::from_secs(4);

@@ -17,7 +17,7 @@ pub(crate) fn status(text: &str) {
     notify(&[NotifyState::Status(text)]);
 }
 
-/// Ends the start of the unit.
+/// Tells systemd that the unit has finished starting.
 pub(super) fn ready(status: &str) {
     notify(&[NotifyState::Ready, NotifyState::Status(status)]);
 }

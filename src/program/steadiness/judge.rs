@@ -6,11 +6,11 @@ use rscaler_model::PeerId;
 
 use super::record::{Cause, Incident, KEPT_MS, Record, What};
 
-/// So many unplanned elections are too many. One slow moment can cause two.
+/// This many unplanned elections cause a warning. A single delay can cause two.
 const ELECTIONS_WARNED: usize = 3;
-/// So many separate times without a lease or a session are too many.
+/// This many separate outages, in which a peer had no lease or lost its session, cause a warning.
 const OUTAGES_WARNED: usize = 2;
-/// A single one of this length is too much: about then the peer gives up its running tasks.
+/// A single outage of this length causes a warning, because the peer gives up its running tasks at about this time.
 const OUTAGE_MS_WARNED: i64 = 35_000;
 /// A warning ends after this long without a disturbance.
 const CALM_MS: i64 = 600_000;
@@ -24,11 +24,12 @@ const CUT_NOTICED_MS: i64 = 3500;
 const DECISIVE_MS: i64 = 1000;
 /// A symptom at the disturbed peer counts this many times as much as one at another peer.
 const OWN_WEIGHT: i64 = 3;
-/// A process that starts this soon after a disturbance replaces one that caused it by its end.
+/// If a peer's process starts this soon after a disturbance, the disturbance is attributed to a crash of the previous process.
 const RESTART_MS: i64 = 10_000;
 /// The session of a peer that has died ends within this time.
 const SESSION_END_MS: i64 = 60_000;
-/// A majority starts within this time after the first peer. If no session is known from then, its event is too old.
+/// A majority of the peers is expected to start within this time after the first one. If no session is known to have opened in that
+/// time, its event is too old to be seen.
 const STARTING_MS: i64 = 600_000;
 /// After a control plane has started, the sessions of its former processes end within this time.
 const SETTLING_MS: i64 = 5000;
@@ -56,11 +57,11 @@ pub(super) struct Verdict {
     pub leases_expired: usize,
     pub sessions_lost: usize,
     pub last: Option<i64>,
-    /// The one that explains the most is the first.
+    /// The likely causes. The one that explains the most disturbances comes first, and `Unknown` comes last.
     pub causes: Vec<(Cause, Blame)>,
 }
 
-/// What speaks for one cause.
+/// The evidence for one cause.
 #[derive(PartialEq, Eq, Debug, Default)]
 pub(super) struct Blame {
     pub peers: BTreeSet<PeerId>,
@@ -116,7 +117,7 @@ impl Known {
         self.record.iter().flat_map(|record| &record.incidents)
     }
 
-    /// The symptoms in a time.
+    /// The symptoms that overlap the time from `from` to `to`.
     fn symptoms(&self, from: i64, to: i64) -> impl Iterator<Item = (Cause, &Incident, i64)> {
         let within = self.incidents().filter(move |incident| incident.to >= from && incident.from <= to);
         within.filter_map(|incident| match incident.what {
@@ -140,8 +141,8 @@ impl Known {
     }
 }
 
-/// From when on lost sessions count. Peers that are all stopped at once can't close their sessions, even if the stop is
-/// orderly. So only what happens after their start counts. A single peer can always close its session.
+/// The time from which lost sessions count as disturbances: shortly after the control plane has started. Peers that are all stopped at
+/// once can't close their sessions, even if the stop is orderly. A single peer always can, so all its losses count.
 pub(super) fn losses_count_from(peers: &Peers) -> i64 {
     if peers.len() == 1 {
         return i64::MIN;
@@ -168,7 +169,7 @@ fn disturbances(peers: &Peers, now: i64) -> Vec<Disturbance> {
                 What::LeaseExpired => {
                     all.push(Disturbance { kind: Kind::LeaseExpired, peer: *peer, from, to })
                 }
-                // A peer that was away has not heard of the handover.
+                // The election counts as planned if any peer says so, because a peer that was away has not heard of the handover.
                 What::Election { term, is_planned: true, .. } => {
                     planned.insert(term);
                 }
@@ -204,7 +205,7 @@ fn outages(all: &[Disturbance]) -> usize {
 fn explain(peers: &Peers, disturbance: &Disturbance) -> (Cause, PeerId, i64) {
     let &Disturbance { kind, peer, from, to } = disturbance;
     let Some(own) = peers.get(&peer) else { return (Cause::Unknown, peer, 0) };
-    // Only the peer itself records that its lease has expired, so it was there.
+    // An expired lease is never blamed on a crash or on silence: only the peer itself records it, so it was running.
     if kind != Kind::LeaseExpired
         && let Some(cause) = own.absence(from)
     {

@@ -113,7 +113,7 @@ fn run_queue_ms(schedstat: &str) -> Option<i64> {
     Some(schedstat.split_whitespace().nth(1)?.parse::<i64>().ok()? / 1_000_000)
 }
 
-/// The first version of control groups counts in ns, the second in µs.
+/// Reads the total throttled time from `cpu.stat`. cgroup v1 counts it in ns, and v2 in µs.
 fn throttled_ms(cpu_stat: &str) -> Option<i64> {
     cpu_stat.lines().find_map(|line| match line.split_once(' ')? {
         ("throttled_usec", total) => Some(total.parse::<i64>().ok()? / 1000),

@@ -108,7 +108,7 @@ impl Observer {
     }
 
     async fn gather_records(&self, peers: &mut Peers) {
-        // An older peer has no record. Only its session tells whether it is there.
+        // An older peer keeps no record, so it does not count as silent while it has a session.
         let members: Vec<(PeerId, String, bool)> = self.handle.read(|state| {
             let mut members = Vec::new();
             for (id, peer) in state.peers() {
@@ -139,7 +139,7 @@ impl Observer {
         let received = now_ms();
         let mut record: Record = serde_json::from_slice(&answer).ok()?;
         record.shift_to(sent.midpoint(received));
-        // This peer itself may have been stopped while it waited.
+        // Discard a late answer, whose times would be inexact. This peer itself may have been suspended while it waited.
         (received - sent <= millis(ANSWER_TIMEOUT) * 2).then_some(record)
     }
 

@@ -48,7 +48,7 @@ pub(super) enum Cause {
     Silent,
     /// Its process ended without an orderly stop.
     Crash,
-    /// Also what only a newer peer knows.
+    /// No cause was found, or a newer peer has sent a cause that this version does not know.
     #[serde(other)]
     Unknown,
 }
@@ -64,7 +64,7 @@ pub(super) enum What {
     Symptom { cause: Cause, ms: i64 },
     /// An earlier process of this peer began to watch.
     Started,
-    /// What only a newer peer knows.
+    /// A newer peer has sent a kind of incident that this version does not know.
     #[serde(other)]
     Unknown,
 }

@@ -15,7 +15,7 @@ use super::kernel::{Kernel, Waits};
 use super::record::{Cause, Incident, What, millis, now_ms};
 use rscaler_lease::Lease;
 
-/// Shorter than the shortest delay that can cause an election.
+/// How often the loop wakes up. This is shorter than the shortest delay that can cause an election.
 const PULSE: Duration = Duration::from_millis(100);
 /// How often the kernel and the log are asked for their waits.
 const MEASURE_EVERY_MS: i64 = 1000;
@@ -36,7 +36,7 @@ impl Observer {
             sleep(PULSE).await;
             let now = now_ms();
             let mut incidents = Vec::new();
-            // First, since the lease is soon renewed after a pause.
+            // Check the lease first, because it is soon renewed after a pause.
             if !stopping.is_cancelled() {
                 let had_expired = leases.is_expired;
                 let from = leases.expired_since(before, now, lease.session().is_some());
@@ -45,7 +45,7 @@ impl Observer {
             }
             let leadership = *self.handle.leadership().borrow();
             let election = leaders.look(leadership, self.handle.handed_over_term());
-            // A control plane that starts elects a leader, and a peer that starts reaches nobody.
+            // Ignore elections and unreachable peers until this peer has had a lease, because both are normal during a start.
             if leases.has_begun {
                 if let Some(What::Election { is_planned: false, .. }) = election {
                     self.metrics.elections.inc();
@@ -72,7 +72,8 @@ impl Observer {
         let late = std::mem::take(&mut meter.late);
         let sync = self.syncs.as_ref().map_or(0, |syncs| millis(syncs.take_longest()));
         let lost = late.max(waits.cpu);
-        // A sync also seems slow if the process does not run meanwhile. It may end only in the next measurement.
+        // Subtract the time in which the process did not run, because that also makes a sync seem slow. The previous measurement's lost
+        // time counts too, because the sync may have begun then.
         let disk = sync - lost - std::mem::replace(&mut meter.lost_before, lost);
         let cause = cause_of_delay(late, waits);
         self.metrics.cpu_wait_ms.inc_by(waits.cpu.unsigned_abs());
@@ -125,13 +126,13 @@ struct Leases {
 }
 
 impl Leases {
-    /// From when on there was no lease between the previous look and this one, if at all.
+    /// If there was no lease at some time between the previous check and this one, returns when that time began.
     fn expired_since(&mut self, before: i64, now: i64, is_held: bool) -> Option<i64> {
         let usable = millis(rscaler_lease::usable(SESSION_TTL));
         let since = if self.is_expired {
             Some(before)
         } else {
-            // No lease outlasts such a pause, even if it was renewed since.
+            // If the loop was paused for longer than a lease lasts, the lease has expired, even if it was renewed since.
             (self.has_begun && (!is_held || now - before > usable)).then(|| now.min(before + usable))
         };
         self.has_begun |= is_held;

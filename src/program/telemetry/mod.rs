@@ -43,7 +43,7 @@ impl FromStr for LogFormat {
 /// message that a silent peer does not get, about 40 per second. rscaler itself logs that a peer is silent.
 pub const DEFAULT_FILTER: &str = "warn,openraft=error,rscaler=info,rscaler_raft=info,rscaler_api=info";
 
-/// How the names of the crates begin that write to the log.
+/// The prefixes of the names of the crates that write to the log.
 const CRATES: &[&str] = &[
     "aws",
     "chunked_wal",
@@ -75,8 +75,8 @@ pub(crate) fn check_filter(filter: &str) -> Result<(), String> {
     EnvFilter::try_new(filter).map(drop).map_err(|error| format!("`{filter}` is not a log filter: {error}"))
 }
 
-/// The filter with the level `warn` if it has no level, but a word that may be meant as one. Any such word is taken for the name of a
-/// module, and would switch off the lines of all others.
+/// Adds the level `warn` to a filter that has no level, but has a word that may be a misspelled one. tracing takes such a word for the
+/// name of a module, and would turn off the log of all other modules.
 pub(crate) fn with_level(filter: String) -> String {
     let has_level =
         filter.split(',').map(str::trim).any(|word| !word.is_empty() && word.parse::<LevelFilter>().is_ok());

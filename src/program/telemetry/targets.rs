@@ -46,7 +46,7 @@ pub(super) fn with_module_paths(filter: &str) -> String {
             }
         }
     }
-    // Of two directives for one target the later one counts, and that must be the one that was more specific.
+    // Put the more specific directives last, because the later of two directives for the same target wins.
     added.sort_by_key(|(length, _)| *length);
     let added = added.into_iter().map(|(_, directive)| directive);
     added.chain([filter.to_string()]).collect::<Vec<_>>().join(",")

@@ -34,7 +34,7 @@ fn is_in_diagnosis(trouble: &Trouble) -> bool {
     trouble.peer.is_some() && trouble.check != "checks" && trouble.cause != "cut-off"
 }
 
-/// The list of troubles, without those that the peers have just told themselves.
+/// Turns the control plane's troubles into findings, except those that the peers' own diagnoses have already reported.
 async fn check_troubles(client: &Client) -> Result<Vec<Finding>, Error> {
     let mut troubles = rscaler_cli::plane::troubles::read(client).await?;
     troubles.retain(|trouble| !is_in_diagnosis(trouble));
@@ -83,7 +83,7 @@ fn finding_of(trouble: &Trouble) -> Finding {
     }
 }
 
-/// `troubles` must not be empty: the first one serves as the example.
+/// Summarizes the failed readings that have the same cause. `troubles` must not be empty: the first one serves as the example.
 fn summary_of_failed_readings(cause: &str, troubles: &[&Trouble]) -> Finding {
     let example = troubles[0];
     let how = if cause == "cluster" { "for a cluster".to_string() } else { format!("({cause})") };
@@ -92,7 +92,7 @@ fn summary_of_failed_readings(cause: &str, troubles: &[&Trouble]) -> Finding {
     Finding::warning("checks", message, &example.advice)
 }
 
-/// When the last backup was made. What is wrong with backups is among the troubles.
+/// Reports when the last backup was made. Problems with backups are reported by `check_troubles` instead.
 async fn check_backups(client: &Client) -> Result<Vec<Finding>, Error> {
     let status = match client.backup_status().await {
         Err(error) if error.status() == Some(404) => {

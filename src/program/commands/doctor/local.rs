@@ -1,4 +1,4 @@
-//! This machine, if no peer answers: its service, its settings, and all that a peer would examine itself.
+//! Examines this machine if no peer answers: the service, the settings, and everything that a running peer would check itself.
 
 use std::path::Path;
 
@@ -9,7 +9,7 @@ use crate::commands::setup::{DATA_LOST, MARK_FILE, SETTINGS_FILE, service};
 use crate::config::Config;
 use crate::diagnosis::Machine;
 
-/// `given` is a file with the settings of a peer that does not come from the package.
+/// Runs the local checks. `given` names the settings file of a peer that was not installed from the package.
 pub(super) async fn check(given: Option<&Path>) -> Vec<Finding> {
     let file = given.unwrap_or(Path::new(SETTINGS_FILE));
     let mut findings =

@@ -75,7 +75,7 @@ pub(crate) async fn run(at: &Where, format: Format, args: DoctorArgs) -> Done {
             (findings, failure.exit_status() == 1)
         }
     };
-    // A newer peer may know more checks.
+    // Unknown checks are sorted last. A newer peer may report some.
     findings
         .sort_by_key(|finding| CHECKS.iter().position(|check| *check == finding.check).unwrap_or(usize::MAX));
     let status = findings.iter().map(|finding| finding.status).max().unwrap_or(Status::Ok);

@@ -35,7 +35,7 @@ pub(super) struct Abilities {
     pub scripts: Option<bool>,
 }
 
-/// What one peer has said, and between which times of this machine.
+/// A peer's diagnosis, with the times on this machine's clock at which it was requested and received.
 struct Answer {
     diagnosis: Diagnosis,
     sent: Timestamp,
@@ -52,7 +52,8 @@ enum Readiness {
 
 pub(super) async fn check(at: &Where, client: &Client, mut all: Vec<Peer>) -> (Vec<Finding>, Abilities) {
     let mut of_apis = check_apis(at, &all).await;
-    // A peer that has just frozen still counts as alive for a moment. The wait for its API is longer than that.
+    // List the peers again, and repeat the check if their liveness has changed. A peer that has just frozen still counts as alive for a
+    // moment, which is over once the request to its API has timed out.
     if let Some(now) = client.peers().await.ok().filter(|now| liveness(now) != liveness(&all)) {
         of_apis = check_apis(at, &now).await;
         all = now;
@@ -156,7 +157,7 @@ fn check_member(peer: &Peer, runs: bool, readiness: Readiness, has_leader: bool)
         }
         findings.push(Finding::failed(CHECK, "is down or out of reach", advice));
     } else if !peer.alive && has_leader && readiness == Readiness::Ready {
-        // Only a leader makes a peer ready, and ours does not hear from it.
+        // A peer is only ready if it has a leader. Our leader does not hear from this peer, so it belongs to another control plane.
         let advice = format!(
             "if a backup was restored there, keep its data: the other peers must join it. Otherwise, unless it is just starting, \
              it has lost its data and was started with `bootstrap`: stop it, run `rscaler peers remove {name}`, and let it join \
@@ -276,7 +277,7 @@ fn check_clock(peer: &Peer, answer: Option<&Answer>) -> Finding {
     let Some(Answer { diagnosis, sent, received }) = answer else {
         return Finding::ok(CHECK, "agrees with the control plane's");
     };
-    // A right clock shows a time between the question and the answer, however long these took.
+    // If the peer's clock is correct, its time lies between our request and its answer, however long these took.
     let time = diagnosis.time.to_jiff();
     let ahead = time.duration_since(time.clamp(*sent, *received.max(sent)));
     if ahead.abs() > CLOCK_TOLERANCE {

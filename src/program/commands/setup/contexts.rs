@@ -26,7 +26,8 @@ pub(super) async fn save(context: &Context, replace: bool) {
     }
 }
 
-/// The file is written by a process of its owner, so that root never follows links in a user's home.
+/// Saves the context for one user. A child process that runs as this user writes the file, so that root never follows links in a user's
+/// home.
 async fn save_for(user: Option<&str>, context: &Context, replace: bool) -> Result<(), String> {
     let account = match user {
         Some(id) => Some(account(id).await?),

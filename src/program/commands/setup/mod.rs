@@ -230,11 +230,11 @@ impl Installation {
             _ = terminate.recv() => interrupted(),
         };
         let _ = fs::remove_file(self.path(FIRST_START_FILE));
-        // A peer with data runs on, because others may wait for it.
+        // Stop the service only if the peer has no data. A peer with data keeps running, because other peers may be waiting for it.
         if !is_taken(&config.data_dir) {
             service::systemctl(&["stop"]).await.map_err(Failure::Failed)?;
         }
-        // It may have got its data just before the stop.
+        // Check again, because the peer may have got its data just before it was stopped.
         if is_taken(&config.data_dir) {
             self.write(MARK_FILE, "This machine has had a peer, so `rscaler init` does not create another control plane unless you ask for it.\n")?;
             return done.map_err(|failure| {
@@ -254,15 +254,15 @@ impl Installation {
         durable::write(&file, variables.as_bytes())
             .with_context(|| format!("cannot write {}", file.display()))?;
         service::systemctl(&["enable"]).await.map_err(Failure::Failed)?;
-        // A peer without data may be between two failed starts.
+        // A peer without data is restarted, because its unit may be waiting between two failed starts.
         let verb = if first_start.is_empty() { "start" } else { "restart" };
         service::systemctl(&[verb, "--no-block"]).await.map_err(Failure::Failed)?;
         wait_for("the service to start", has_started).await??;
         Ok(fs::remove_file(&file)?)
     }
 
-    /// Waits until the peer is ready, and lets people in. It uses the address on which the peer listens, because the one for
-    /// clients may not be reachable from here.
+    /// Waits until the peer is ready, saves the contexts, and creates the first user if needed. It connects to the address on which the
+    /// peer listens, because the address for clients may not be reachable from here.
     async fn connect(&self, at: &Where, config: &Config, is_new: bool) -> Result<Welcome, Failure> {
         let url = crate::server::api_url(config);
         let ready = wait_for("the peer to be ready", async || {
@@ -278,7 +278,8 @@ impl Installation {
         });
         let local = ready.await??;
         let admin = as_admin(&local, config).await?;
-        // A configured certificate is renewed, may be readable only by the peer, and is valid only for the clients' address.
+        // If a certificate is configured, the saved context uses the URL for clients and does not name the certificate's file. That
+        // file gets renewed, may be readable only by the peer, and is valid only for that URL.
         let place = match config.api_tls {
             Some(_) => Context { api: url.clone(), ca: at.ca(), ..Context::default() },
             None => local,
@@ -334,7 +335,7 @@ fn parse(text: &str) -> Result<Config, Failure> {
     layers.read().map_err(|mistakes| Failure::Usage(mistakes.to_string()))
 }
 
-/// Fails while the start goes on. Then returns its result.
+/// Returns an error while systemd is still starting the unit. After that, returns `Ok` with the result of the start.
 async fn has_started() -> Result<Done, Failure> {
     if !service_property("Job").await?.is_empty() {
         return Err(Failure::Failed(service_property("StatusText").await?));
@@ -410,7 +411,8 @@ async fn furnish(client: &Client) -> Result<Furnished, Failure> {
     if !client.list::<Value>(Kind::User, None, 1).await?.is_empty() {
         return Ok(Furnished::default());
     }
-    // This comes before the plan, so that the key opens its first backup. Existing data may have a key, or peers that know none.
+    // Create the key before the plan, so that it opens the plan's first backup. A failure is only reported: an existing control plane
+    // may have a key already, or peers that are too old for one.
     let recovery_key = recovery_key::create(client, false).await;
     if let Err(failure) = &recovery_key {
         eprintln!("no recovery key was made: {}", failure.message().unwrap_or_default());

@@ -41,7 +41,7 @@ pub(crate) async fn property(name: &str) -> Result<String, String> {
 
 /// The end of the peer's log, without the lines of systemd. Empty if this user may not read it.
 pub(crate) async fn last_log_lines() -> String {
-    // The journal may not have read the last words of the peer yet. Only root may ask for that.
+    // Flush the journal, which may not have the peer's last lines yet. Only root may do that, so an error is ignored.
     let _ = run("journalctl", &["--sync"]).await;
     let arguments = ["--quiet", "--no-pager", "--output=cat", "--lines=3", "--identifier=rscaler"];
     run("journalctl", &arguments).await.unwrap_or_default()

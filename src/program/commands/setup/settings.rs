@@ -11,7 +11,8 @@ const DATA_DIR: &str = "/var/lib/rscaler";
 
 type Settings = Vec<(&'static str, String)>;
 
-/// The text of the settings, with what it lacks. `find_address` is called if neither the text nor `address` has one.
+/// Returns the text of the settings with the missing ones appended. `find_address` is called if neither the text nor `address` gives an
+/// address.
 pub(super) fn complete(
     text: &str,
     name: Option<&str>,

@@ -13,7 +13,7 @@ pub(super) struct Welcome {
     pub url: String,
     /// The file that they need to trust it.
     pub ca: Option<String>,
-    /// That of the first user, if it was created just now.
+    /// The password of the first user, if that user was created just now.
     pub password: Option<String>,
     /// The key for the backups, if it was made just now.
     pub recovery_key: Option<Identity>,
@@ -22,7 +22,7 @@ pub(super) struct Welcome {
 }
 
 impl Welcome {
-    /// `outcome` is a sentence about what was done.
+    /// Prints the summary. `outcome` is a sentence about what was done.
     pub(super) fn show(self, format: Format, outcome: &str) -> Done {
         let Welcome { url, ca, password, recovery_key, has_token } = self;
         let recovery_key = recovery_key.map(|key| key.expose());

@@ -69,7 +69,7 @@ pub(super) fn install(dir: &Path, names: &Names, keyring: &Keyring) -> anyhow::R
         }
         Some((kept, issuer)) => {
             if issuer == Issuer::Itself {
-                // With both, a client can change to this file before the old certificate is deleted.
+                // `ca.crt` gets both certificates, so that a client can switch to this file before the old certificate is deleted.
                 update(&trusted, &(authority.certificate_pem() + &kept.certificate_pem))?;
                 info!(
                     "the API keeps its self-signed certificate for the clients that trust it: give them {}, then delete {} and \
@@ -116,7 +116,7 @@ fn shown(
             let certificate_pem = format!("{}\n{}", own.certificate_pem, issued.certificate_pem);
             Certificate { certificate_pem, ..issued }
         }
-        // Somebody put it there in place of ours.
+        // An operator has replaced our certificate with their own, so it is served unchanged.
         Some((theirs, Issuer::Other)) => theirs.clone(),
     })
 }
