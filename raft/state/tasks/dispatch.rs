@@ -249,7 +249,7 @@ impl State {
         self.notify(Notice::Task(id));
     }
 
-    /// Removes a task that has ended from the queue.
+    /// Removes a task from the queue, and from the tasks that wait for their back-off to pass.
     pub(crate) fn unqueue(&mut self, id: TaskId) {
         let Some(not_before) = self.tasks.by_id.get(&id).map(|task| task.not_before) else { return };
         self.tasks.waiting.remove(&(not_before, id));
