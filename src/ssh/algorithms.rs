@@ -11,7 +11,7 @@ use russh::{AlgorithmKind, Preferred, cipher, compression, kex, mac};
 
 use super::endpoint::Endpoint;
 
-/// These take about a millisecond, so they are preferred.
+/// The key exchanges on elliptic curves. They take about a millisecond, so they are preferred.
 pub(super) const CURVES: [kex::Name; 6] = [
     kex::MLKEM768X25519_SHA256,
     kex::CURVE25519,
@@ -20,7 +20,7 @@ pub(super) const CURVES: [kex::Name; 6] = [
     kex::ECDH_SHA2_NISTP384,
     kex::ECDH_SHA2_NISTP521,
 ];
-/// Twice the size of a group takes eight times as long, so the largest ones come last.
+/// The Diffie-Hellman groups. The largest come last, because a group of twice the size takes eight times as long.
 const GROUPS: [kex::Name; 6] = [
     kex::DH_GEX_SHA256,
     kex::DH_G15_SHA512,
@@ -31,7 +31,7 @@ const GROUPS: [kex::Name; 6] = [
 ];
 const EXTENSIONS: [kex::Name; 2] =
     [kex::EXTENSION_SUPPORT_AS_CLIENT, kex::EXTENSION_OPENSSH_STRICT_KEX_AS_CLIENT];
-/// Processors have instructions for AES-GCM, so it costs a fraction of what ChaCha20 does.
+/// AES-GCM comes first: processors have instructions for it, so it costs a fraction of what ChaCha20 does.
 const CIPHERS: [cipher::Name; 6] = [
     cipher::AES_256_GCM,
     cipher::AES_128_GCM,
@@ -40,7 +40,7 @@ const CIPHERS: [cipher::Name; 6] = [
     cipher::AES_192_CTR,
     cipher::AES_128_CTR,
 ];
-/// The known attacks on SHA-1 don't affect its HMAC.
+/// HMAC-SHA1 is offered by default, because the known attacks on SHA-1 don't affect it.
 const MACS: [mac::Name; 6] = [
     mac::HMAC_SHA512_ETM,
     mac::HMAC_SHA256_ETM,

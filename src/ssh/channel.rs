@@ -17,7 +17,7 @@ const END_TIMEOUT_AFTER_EXIT: Duration = Duration::from_secs(1);
 /// would hang, too.
 const STUCK_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// The most output in one message. Limits of queues and of recordings count on it.
+/// The maximum output in one message. The limits of queues and of recordings rely on it.
 const DATA_BYTES_MAX: usize = 32 << 10;
 
 /// Reads the messages of a channel, with at most 32 KiB of output in each. The SSH library joins packets that
@@ -37,7 +37,7 @@ impl From<ChannelReadHalf> for ChannelReader {
 impl ChannelReader {
     /// The next message, or `None` if the channel is closed. Cancel safe.
     pub async fn wait(&mut self) -> Option<ChannelMsg> {
-        // The library's queue does not yield to other futures while it has messages.
+        // Yield to other futures now and then, because the library's queue does not while it has messages.
         tokio::task::coop::consume_budget().await;
         let mut message = match self.unread.take() {
             Some(message) => *message,

@@ -24,7 +24,7 @@ use rscaler_lease::awake::timeout;
 
 /// How long the server may take to open a channel or to answer a request.
 pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
-/// How often a session is opened again that the server has closed unasked. Dropbear 2022.82 to 2024.85 does that to a new
+/// The maximum number of attempts to open a session if the server closes it before answering. Dropbear 2022.82 to 2024.85 closes a new
 /// session whenever the program of another one ends.
 const SESSION_TRIES_MAX: usize = 20;
 /// How long it may take to run a script that ends another process.
@@ -267,7 +267,7 @@ impl Inner {
         let pause = orphans.hung_logins.record(error);
         tokio::spawn(async move {
             let ended = async {
-                // Without input, the login ends as soon as it gets on.
+                // Close stdin, so that the login ends as soon as it is no longer blocked.
                 let _ = session.writer().eof().await;
                 has_exited(&mut session).await
             };

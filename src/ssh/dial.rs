@@ -33,7 +33,7 @@ use rscaler_lease::awake::timeout;
 
 /// If there are more semaphores for hosts than this, those that are no longer used are removed.
 const HOSTS_SWEEP: usize = 1024;
-/// Enough for the usual answer to a check.
+/// The size of a connection's read buffer. It is enough for the usual answer to a check.
 const READ_BUFFER_BYTES: usize = 512;
 /// The maximum number of hosts that are remembered as silent.
 const SILENT_MAX: usize = 100_000;
@@ -163,8 +163,8 @@ impl Dialer {
         })
     }
 
-    /// Connects, and does it again if the key of a new host could not be recorded for a while. That takes a majority of the
-    /// peers, and no server waits in its handshake until they are back from a stall.
+    /// Calls `connect`. If the key of a new host could not be recorded, waits until recording works again, and retries. Recording needs
+    /// a majority of the peers, and a server would not wait in its handshake until they recover from a stall.
     pub(super) async fn once_recorded<T, F>(&self, connect: impl Fn() -> F) -> Result<T, Error>
     where
         F: Future<Output = Result<T, Error>>,
@@ -306,8 +306,8 @@ impl Dialer {
         let after = self.options.connect_timeout;
         match timeout(after, rscaler_sockets::connect(&endpoint.host, endpoint.port)).await {
             Ok(Ok(stream)) => {
-                // Otherwise small requests wait for the acknowledgement of the previous one. If this fails, the connection
-                // is only slower.
+                // Disable Nagle's algorithm, which makes a small request wait for the acknowledgement of the previous one. If this
+                // fails, the connection is only slower.
                 let _ = stream.set_nodelay(true);
                 Ok(stream)
             }
@@ -351,7 +351,8 @@ impl Dialer {
         client: Client,
     ) -> Result<client::Handle<Client>, Failed> {
         let after = self.options.login_timeout;
-        // The library reads the length of each packet and its rest separately. Larger reads bypass the buffer.
+        // Buffer the stream, because the library reads the length of each packet and its rest separately. Larger reads bypass the
+        // buffer.
         let stream = BufReader::with_capacity(READ_BUFFER_BYTES, stream);
         match timeout(after, handshake::connect(config, stream, client)).await {
             Ok(Ok(handle)) => Ok(handle),
@@ -394,7 +395,7 @@ fn handshake_error(endpoint: &Endpoint, error: russh::Error) -> Failed {
 /// The callbacks for the SSH library.
 pub(super) struct Client {
     host: HostPath,
-    /// Without its credentials.
+    /// A copy of the endpoint without its credentials and its jump host.
     endpoint: Endpoint,
     authorities: Vec<PublicKey>,
     recorded: Vec<String>,
@@ -442,7 +443,8 @@ impl client::Handler for Client {
                 certificates::check_host(certificate, &self.authorities, &self.endpoint, Timestamp::now());
             match (certified, &verdict) {
                 (Ok(()), _) => {
-                    // Without a record, anybody could later pose as this host, and be accepted as a new one.
+                    // Record the key of a certified host too. Otherwise anybody could later pose as this host, and be accepted as a new
+                    // one.
                     if let (Verdict::RecordFirst, Some(text)) = (&verdict, host_keys::record_form(&offered)) {
                         let _ = self.host_keys.record_first(&self.host, &text).await;
                     }
@@ -458,7 +460,7 @@ impl client::Handler for Client {
                     let offered = host_keys::describe(&offered);
                     return Err(self.refused(HostKeyError::Uncertified { host, offered, detail }));
                 }
-                // The policy decides about the key alone.
+                // No trusted authority has certified the host, so the policy judges its plain key below.
                 (Err(Uncertified::Foreign(_)), _) => {}
             }
         }

@@ -136,7 +136,7 @@ pub enum HostKeyError {
         /// The key that the server offered.
         offered: String,
     },
-    /// The endpoint trusts authorities, none of which vouches for the host, and its key is not trusted by itself either.
+    /// None of the endpoint's trusted authorities has validly certified the host, and its plain key is not trusted either.
     #[error("{host}: the host key {offered} is not trusted: {detail}")]
     Uncertified {
         /// The host that was connected to.

@@ -1,4 +1,4 @@
-//! Starts a session on a runtime that its key exchange can't harm.
+//! Starts an SSH session. A session with a slow key exchange runs on a separate runtime, so that it does not block other work.
 //!
 //! The SSH library computes each key exchange, also the hourly ones, in the future of the session, which it spawns on the current
 //! runtime. Diffie-Hellman with a large group takes up to a second without yielding. So this module first reads what the server
@@ -26,7 +26,7 @@ const OFFER_BYTES_MAX: usize = 16 * 1024;
 /// The number of the message with the offer (RFC 4253, 7.1).
 const KEXINIT: u8 = 20;
 
-/// Started at its first use.
+/// The runtime for sessions with a slow key exchange. It is started at its first use.
 static SLOW_RUNTIME: LazyLock<io::Result<Runtime>> = LazyLock::new(|| {
     Builder::new_multi_thread().worker_threads(2).thread_name("ssh-slow-kex").enable_all().build()
 });

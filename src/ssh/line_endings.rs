@@ -41,7 +41,8 @@ fn first_windows_line(script: &str) -> Option<usize> {
     (scanner.before == Some('\r')).then_some(start)
 }
 
-/// Where the rest of the script begins, if its lines end with CR alone. For a shell that is one line, and perhaps one comment.
+/// If the script ends with lines that are separated by CR alone, returns where they begin. A shell would read them as one line, and
+/// perhaps as one comment.
 fn first_cr_line(script: &str) -> Option<usize> {
     let text = script.trim_end_matches(['\r', '\n']);
     let start = text.rfind('\n').map_or(0, |at| at + 1);
@@ -52,7 +53,8 @@ fn first_cr_line(script: &str) -> Option<usize> {
     let mut scanner = Scanner::default();
     for (at, c) in text.char_indices() {
         if c == '\r' && scanner.quote.is_none() {
-            // Elsewhere it may be an argument, as in `tr -d <CR>` and `sed s/<CR>//`.
+            // A CR counts as a line break only in a comment or right after a word. Elsewhere it may be an argument, as in `tr -d <CR>`
+            // and `sed s/<CR>//`.
             let follows_word = scanner
                 .before
                 .is_some_and(|previous| previous.is_alphanumeric() || "'\")};".contains(previous));
@@ -65,7 +67,7 @@ fn first_cr_line(script: &str) -> Option<usize> {
     None
 }
 
-/// What a shell knows at a place in a script.
+/// Tracks quotes, escapes, comments and here-documents while a script is read character by character.
 #[derive(Default)]
 struct Scanner {
     quote: Option<char>,

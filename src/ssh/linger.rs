@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 use super::channel::{Event, Session};
 use super::connection::Inner;
 
-/// Most channels close sooner, and cost no ping.
+/// The delay before the first ping. Most channels close sooner, and so need no ping.
 const FIRST_PING_AFTER: Duration = Duration::from_millis(100);
 /// After so many answers in a row without a full packet, the server has no backlog. One or two may overtake output in a key exchange.
 const QUIET_PINGS: u32 = 4;

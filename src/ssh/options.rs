@@ -5,11 +5,11 @@ use std::time::Duration;
 /// Time limits and other limits of a [`Pool`](super::Pool). The defaults suit hundreds of nodes per peer and the default limits of OpenSSH.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// To open the TCP connection, directly or through a jump host.
+    /// The time limit for opening the TCP connection, directly or through a jump host.
     pub connect_timeout: Duration,
-    /// For the SSH handshake, and again for the login.
+    /// The time limit for the SSH handshake, and again for the login.
     pub login_timeout: Duration,
-    /// For a whole dial, including the wait for its turn and the dials of jump hosts.
+    /// The time limit for a whole dial, including the wait for its turn and the dials of jump hosts.
     pub dial_timeout: Duration,
     /// If a server was silent for this long, it is sent a keepalive request.
     pub keepalive_interval: Duration,
@@ -39,7 +39,7 @@ impl Default for Options {
             connect_timeout: Duration::from_secs(5),
             login_timeout: Duration::from_secs(15),
             dial_timeout: Duration::from_secs(30),
-            // Once between two readings at the usual interval of 10 s, not twice.
+            // With readings at the usual interval of 10 s, this sends one keepalive between two readings, not two.
             keepalive_interval: Duration::from_secs(6),
             keepalive_max: 3,
             idle_close: Duration::from_secs(15 * 60),

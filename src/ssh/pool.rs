@@ -194,7 +194,7 @@ impl Slot {
         let age = since.elapsed();
         let wait = if urgency == Urgency::Now { min } else { pause(relogins, min, max) };
         if age >= wait {
-            // A connection that has lasted much longer than any pause was good at first.
+            // Reset the count if the connection lasted much longer than the longest pause, because it then worked at first.
             self.relogins = if age > max * 2 { 0 } else { relogins };
             self.retire();
         }
@@ -343,7 +343,8 @@ impl Pool {
         }
     }
 
-    /// Says that no more counters are read on `node`. Unless they are again, its connection is closed soon after its last use.
+    /// Tells the pool that this peer no longer reads counters on `node`. Unless it reads them again, the connection is closed soon
+    /// after its last use.
     pub fn release(&self, node: &str) {
         if let Some(slot) = self.0.slots.lock().get_mut(&Key::Node(node.to_owned())) {
             slot.is_released = true;
@@ -551,7 +552,8 @@ impl Shared {
         Ok(Inner::new(endpoint.clone(), self.dialer.clone(), dialled, via, dial.orphans.clone()))
     }
 
-    /// Dials the nodes that have orphaned commands. Nobody else may do so: the counters of a node may be read by another peer.
+    /// Dials the hosts that have orphaned commands. Otherwise this peer might never connect to them again, because another peer may
+    /// read their counters.
     fn dial_for_orphans(self: &Arc<Self>) {
         let waiting: Vec<(Key, Arc<Endpoint>)> = (self.slots.lock().iter())
             .filter(|(_, slot)| slot.ready.is_none() && slot.orphans.has_commands())

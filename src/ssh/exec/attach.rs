@@ -30,7 +30,8 @@ impl Connection {
             fence::validate_token(token)?;
             let args = vec![format!("{token}@{epoch}")];
             let request = Request { args, timeout, ..Request::new(script::ATTACH) };
-            // It takes no place among the commands of the connection: those that read the marker need them.
+            // This does not count towards the connection's limit of commands, because the commands that read the marker need those
+            // slots.
             let deadline = Instant::now() + request.start_within;
             start::begin(Arc::clone(&self.inner), request, deadline).await
         })

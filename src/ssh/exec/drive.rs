@@ -25,7 +25,7 @@ const WAITING_PIECES_MAX: usize = 8 * 1024;
 /// How long reading stops for a full buffer, before output is dropped. This blocks everybody on the connection, so it only
 /// helps a caller that is late for a moment, not one that is always slow.
 const TIMEOUT: Duration = Duration::from_millis(200);
-/// The same within [`Request::patient_bytes`]. It outlasts a change of the leader.
+/// Replaces `TIMEOUT` for the first [`Request::patient_bytes`] of the output. It is longer than a change of leader takes.
 const PATIENT_TIMEOUT: Duration = Duration::from_secs(20);
 /// The maximum size of a piece of output.
 const PIECE_BYTES_MAX: usize = 32 * 1024;
@@ -131,7 +131,7 @@ impl Drive {
         session: &mut Session,
         send: &mpsc::Sender<OutputPiece>,
     ) -> Result<Finished, Error> {
-        // Each deadline is put off only once.
+        // The deadline that resulted from the last postponement. Each deadline is postponed only once.
         let mut put_off = None;
         let mut is_cancelled = false;
         loop {

@@ -15,7 +15,7 @@ use super::{CommandEnd, Request, Sudo, fence};
 const HELD_SECONDS: u32 = 600;
 /// How long a reader waits for the end of the output. The script has ended by then.
 const END_SECONDS: u32 = 10;
-/// The same for a copy, which is then taken as it is.
+/// How long a reader waits for the end of a copy (`Hold::is_copy`). After that, it reads what has been written so far.
 const COPY_END_SECONDS: u32 = 2;
 const TIMEOUT: Duration = Duration::from_secs(25);
 const GONE: i32 = 3;
@@ -26,14 +26,14 @@ const STILL_OPEN: i32 = 4;
 pub struct Hold {
     /// Names the command, like [`super::Fence::token`]. A further start replaces the output of the one before.
     pub token: String,
-    /// The node drops all output behind so many bytes.
+    /// The host keeps only this many bytes, and drops the rest of the output.
     pub bytes_max: usize,
-    /// Whether the output is sent, too. Then the user who has logged in holds it, the command runs even if it can't be held, and
-    /// a program in the background does not make it [`Held::StillOpen`].
+    /// Whether the output is also streamed to the peer. If so, the held copy belongs to the login user, the command runs even if no
+    /// copy can be held, and a background program does not cause [`Held::StillOpen`].
     pub is_copy: bool,
 }
 
-/// What a node has of the output of a command.
+/// The result of reading a command's held output from its host.
 #[derive(PartialEq, Eq)]
 pub enum Held {
     /// All of it, up to [`Hold::bytes_max`].
@@ -117,7 +117,8 @@ exec cat "$_d/whole""#
         self.for_each_directory(r#"rm -rf "$_d""#)
     }
 
-    /// Anybody can make a directory with such a name, so only the user's own count.
+    /// Returns shell code that runs `code` for each directory of this hold. It skips links and directories of other users, because
+    /// anybody can create one with such a name.
     fn for_each_directory(&self, code: &str) -> String {
         let name = self.name();
         format!(

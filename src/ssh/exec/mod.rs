@@ -85,7 +85,7 @@ pub struct Request {
     pub start_within: Duration,
     /// If stdout and stderr together exceed this number of bytes, the script is ended.
     pub output_bytes_max: u64,
-    /// So many bytes at the beginning of the output wait longer for a slow caller, before they are dropped.
+    /// This many bytes at the beginning of the output wait longer for a slow caller before they are dropped.
     pub patient_bytes: u64,
     /// Makes sure that the script runs only once.
     pub fence: Option<Fence>,
@@ -114,7 +114,7 @@ impl Request {
         }
     }
 
-    /// Such a user can write to no file of the user that has logged in.
+    /// The user that sudo runs the script as, if the request names one. That user can't write to the login user's files.
     fn other_user(&self) -> Option<&str> {
         self.sudo.as_ref()?.user.as_deref()
     }
@@ -239,7 +239,7 @@ impl Running {
         self.cancel.cancel();
     }
 
-    /// Cancels the command once all that it has to print now was read. For a command that only passes on the output of another.
+    /// Cancels the command once its pending output has been read. This is for a command that only relays the output of another.
     pub fn wind_down(&self) {
         self.wind_down.cancel();
     }

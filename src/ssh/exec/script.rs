@@ -32,7 +32,8 @@ const KEEP_PIPES: &str = r#"_k=/proc/$$/fd
 [ -p $_k/1 ] && [ -r $_k/1 ] && [ -p $_k/2 ] && [ -r $_k/2 ] && command exec 8<$_k/1 9<$_k/2 || _k=
 "#;
 
-/// Dropbear closes a session as soon as its shell ends. So the peer can't notice a program that still holds the output open.
+/// Under Dropbear, prints a warning if a background program still holds the output open. The peer can't notice that itself, because
+/// Dropbear closes a session as soon as its shell ends.
 const WARN_OF_BACKGROUND: &str = r#"if [ $_c = 0 ] && { read -r _g </proc/$PPID/comm; } 2>/dev/null && [ "$_g" = dropbear ]; then
     for _g in /proc/[0-9]*/fd/[12]; do
       case $_g in /proc/$$/*) continue;; esac
@@ -97,7 +98,8 @@ case $_t in *t*) set -- "$@" timeout -k {grace} {seconds};; esac
     let as_user = request.other_user().map_or_else(String::new, |user| format!("-H -u {user} "));
     let sudo = match &request.sudo {
         None => String::new(),
-        // The question has no terminal. If sudo wants one, only a real attempt tells.
+        // Skip the permission check (`sudo -l`) if sudo requires a terminal. The check would run without one, so only a real attempt
+        // shows whether sudo allows the command.
         Some(_) if request.only_asks_sudo && terminal != Terminal::No => String::new(),
         Some(_) if request.only_asks_sudo => {
             format!("sudo -S -p {ask} -l -- \"$@\" sh >/dev/null || {{ echo {NOT_ALLOWED} >&2; exit 1; }}\n")
@@ -126,8 +128,8 @@ case $_t in *t*) set -- "$@" timeout -k {grace} {seconds};; esac
         Terminal::No => {
             format!(r#"{own_group}{relay}"$@" sh -c {inner} sh {nonce} "{marker}" "$_t$_v $_u" "$_i""#)
         }
-        // A terminal of the session would echo the password, cut long lines and mix stdout with stderr. That of `script` is
-        // only there to be found: input and output pass it by.
+        // Get the terminal from `script`, and route input and output around it: sudo only needs it to exist. A terminal of the SSH
+        // session would echo the password, cut long lines and mix stdout with stderr.
         Terminal::Yes | Terminal::AfterRefusal => format!(
             r#"command -v script >/dev/null || echo {NO_SCRIPT} >&2
 {relay}_p={inner} _f={marker} _t="$_t$_v $_u" _i=$_i SHELL=/bin/sh script -qec "exec $* "'sh -c "$_p" sh {nonce} "$_f" "$_t" "$_i" \
@@ -206,7 +208,7 @@ pub(super) fn payload(request: &Request, nonce: &str, group: u32) -> String {
     }
     let mut wrapper = interpreter::wrap_command(&request.script);
     if request.other_user().is_some() {
-        // It may not be allowed to read the home of the user that has logged in.
+        // Change to that user's home, or to `/`, because it may not be allowed to read the login user's home.
         line.push_str("; cd 2>/dev/null || cd /");
         wrapper = wrapper.as_deref().map(interpreter::with_own_file);
     }
@@ -256,7 +258,7 @@ fn claim(fence: &Fence, nonce: &str, sweep: Sweep, terminal: Terminal) -> String
              </dev/null >/dev/null 2>&1\n"
         ),
     };
-    // The refusal has left the marker of this attempt as `aborted`.
+    // Delete this attempt's marker before the retry, because sudo's refusal has left it as `aborted`.
     let take_back = if terminal == Terminal::AfterRefusal { "rm -f \"$_f\"\n" } else { "" };
     format!(
         r#"_no() {{ printf '%s fenced %s %s\n' {nonce} "$1" "$2"; exit 125; }}
@@ -325,7 +327,8 @@ done
 echo end
 "#;
 
-/// Prints what is in the pipes of the command with the marker `$1`, until they are closed. Then lets its outer shell go.
+/// Prints what is in the pipes of the command with the marker `$1`, until they are closed. Then kills its outer shell, which only
+/// stayed to keep the pipes open.
 pub(super) const ATTACH: &str = r#"_u=$(id -u); _pid=
 { read -r _now </proc/sys/kernel/random/boot_id; } 2>/dev/null || exit 0
 for _o in "$HOME/.rscaler/$1" "/var/tmp/rscaler-$_u/$1" "/dev/shm/rscaler-$_u/$1"; do

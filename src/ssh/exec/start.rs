@@ -238,7 +238,7 @@ impl<'a> Dialogue<'a> {
             (said, None) => format!("the command could not be started ({exit}): {said}"),
         };
         if self.sudo_wants_terminal() || self.request.only_asks_sudo {
-            // A new login would not help, and would forget what sudo has said.
+            // Don't mark the connection as stale: a new login would not help, and sudo's remembered answer would be lost.
             return Error::Refused { host: self.inner.endpoint.address(), detail };
         }
         self.inner.refused(detail)

@@ -3,14 +3,15 @@
 use super::super::interpreter;
 use super::super::quote::word;
 
-/// It stands in front of the script's first line of code, so that errors keep their line numbers. Some shells lack the first two.
+/// The shell options for strict mode. They go on the script's first line of code, so that errors keep their line numbers. Some shells
+/// lack `pipefail` or `inherit_errexit`, so these two are optional.
 const OPTIONS: &str =
     "(set -o pipefail) 2>/dev/null && set -o pipefail; shopt -s inherit_errexit 2>/dev/null || :; set -eu; ";
 const SHELLS: [&str; 7] = ["sh", "bash", "dash", "ash", "ksh", "mksh", "zsh"];
-/// Linux takes an environment variable of at most 128 KiB.
+/// The largest script that is passed in an environment variable. Linux limits a variable to 128 KiB.
 const VARIABLE_BYTES_MAX: usize = 100 << 10;
 
-/// The strict form of a script. One for another interpreter than a shell stays as it is.
+/// Returns the strict form of a script. A script whose interpreter is not a shell is returned unchanged.
 pub(super) fn script(script: &str) -> String {
     if !script.starts_with("#!") {
         return in_bash_or_sh(script, "");
@@ -27,7 +28,8 @@ pub(super) fn script(script: &str) -> String {
     }
 }
 
-/// The script reaches bash in a variable: `ps` would show an argument, and a file needs a disk that is not full.
+/// Wraps a script so that it runs strictly: in bash if the host has it, otherwise in `sh`. Unless the script is too large, bash gets it
+/// in a variable, because `ps` would show an argument and a file needs free disk space.
 fn in_bash_or_sh(script: &str, flags: &str) -> String {
     if script.len() > VARIABLE_BYTES_MAX {
         return format!("#!/usr/bin/env bash\n{OPTIONS}{script}");

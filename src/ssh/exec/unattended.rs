@@ -19,7 +19,8 @@ use super::super::secret::Secret;
 use super::super::state::LastVerdict;
 use super::{Prepared, Request, Sudo};
 
-/// By host and user. A host counts the failures of all pools, also of those that only live for a test of the connection.
+/// The sudo state of each account, by host and user. It is global, because a host counts the failures of all pools together, including
+/// pools that exist only for a connection test.
 static ACCOUNTS: LazyLock<Mutex<Accounts>> = LazyLock::new(Mutex::default);
 
 type Accounts = HashMap<(HostPath, String), Arc<Account>>;

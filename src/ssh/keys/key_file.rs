@@ -9,7 +9,7 @@ use russh::keys::{self, Algorithm, PrivateKey};
 
 use super::pem_ciphers::{self, DecryptError};
 
-/// Opening a PuTTY key takes the memory that its file names. PuTTY's default is 8 MiB.
+/// The most memory that decrypting a PuTTY key may take. The key's file says how much it needs; PuTTY's default is 8 MiB.
 const PUTTY_MEMORY_KIB_MAX: u64 = 256 * 1024;
 
 /// Why a private key can't be used.
@@ -105,7 +105,7 @@ impl<'a> Pem<'a> {
     }
 }
 
-/// What a text without a private key is instead.
+/// Chooses the error for a text in which no private key block was found.
 fn what_else(text: &str) -> KeyError {
     if text.contains(" PRIVATE KEY-----") {
         KeyError::OneLine
@@ -139,7 +139,8 @@ fn openssh(data: &[u8], passphrase: Result<&str, KeyError>) -> Result<PrivateKey
     })
 }
 
-/// Finds the kind in the public key, which is near the start of the file and is not encrypted.
+/// Whether this is a FIDO security key. It looks at the type of the public key, which is near the start of the file and is not
+/// encrypted.
 fn is_security_key(data: &[u8]) -> bool {
     let start = &data[..data.len().min(128)];
     ["sk-ssh-ed25519@", "sk-ecdsa-sha2-"]
@@ -171,7 +172,7 @@ fn putty(text: &str, passphrase: Option<&str>) -> Result<PrivateKey, KeyError> {
         return Err(KeyError::Kind);
     }
     PrivateKey::from_ppk(text, passphrase.map(str::to_owned)).map_err(|error| match error {
-        // The library does not export the type of this error.
+        // Compare the message, because the library does not export the type of this error.
         ssh_key::Error::Ppk(error) if is_encrypted && error.to_string() == "incorrect MAC" => {
             KeyError::WrongPassphrase
         }

@@ -101,7 +101,7 @@ pub(crate) fn decrypt_pkcs8(der: &[u8], passphrase: &str) -> Result<Vec<u8>, Dec
             encryption.element()?.0,
             data.0,
         ),
-        // The library has this combination.
+        // The SSH library supports scrypt with AES, so let it decrypt the key.
         SCRYPT if cipher.name.starts_with("AES") => {
             let key = pkcs8::decode_pkcs8(der, Some(passphrase.as_bytes()))
                 .map_err(|_| DecryptError::WrongPassphrase)?;
@@ -116,7 +116,7 @@ fn derive(mut parameters: Der<'_>, passphrase: &str, key_bytes: usize) -> Result
     let salt = parameters.element()?.0;
     let rounds = number(parameters.element()?.0).and_then(NonZeroU32::new).ok_or(DecryptError::Damaged)?;
     if parameters.0.first() == Some(&INTEGER) {
-        // The length of the key, which follows from the cipher.
+        // Skip the length of the key, which follows from the cipher.
         parameters.element()?;
     }
     let hash = if parameters.0.is_empty() { HMAC_SHA1 } else { parameters.element()?.element()?.0 };
@@ -133,8 +133,8 @@ fn derive(mut parameters: Der<'_>, passphrase: &str, key_bytes: usize) -> Result
 }
 
 impl Cipher {
-    /// Decrypts the DER of a private key. The passphrase is judged by the first bytes, not by the padding at the end: so a file
-    /// that has lost lines is not blamed on it.
+    /// Decrypts the DER of a private key. A wrong passphrase is detected by the first bytes and not by the padding at the end, so that
+    /// a truncated file is reported as damaged.
     fn open(&self, key: &[u8], iv: &[u8], data: &[u8]) -> Result<Vec<u8>, DecryptError> {
         let mut data = data.to_vec();
         (self.decrypt)(key, iv, &mut data).ok_or(DecryptError::Damaged)?;

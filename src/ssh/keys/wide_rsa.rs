@@ -9,8 +9,8 @@ use russh::keys::ssh_key::private::RsaKeypair;
 use russh::keys::{Algorithm, HashAlg};
 use sha1::Sha1;
 
-/// This is slower, so other keys don't use it. A server can therefore tell that a key's primes differ in
-/// length, but not by how much.
+/// Signs `message` with such a key. This is slower than the library's signing, so other keys don't use it. From the timing, a server
+/// can therefore tell that a key's primes differ in length, but not by how much.
 pub(crate) fn sign(pair: &RsaKeypair, hash: Option<HashAlg>, message: &[u8]) -> Option<Signature> {
     let public = pair.public();
     let private = pair.private();

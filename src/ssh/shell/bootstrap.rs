@@ -75,7 +75,7 @@ printf '\036%s:%s:%s:%s\n' {nonce} $_m $$ "$_t"
 /// The script can't know the nonce: it runs in a subshell, before the shell has read the line with the nonce. The code is short
 /// because bash reads its stdin byte by byte.
 pub(super) fn check(script: Script<'_>, nonce: &str, remembered: &mut Remembered) -> String {
-    // Other line endings only make it shorter, so the secret is still within its bytes.
+    // Converting line endings only makes the text shorter, so the secret stays within the first `secret_bytes`.
     let text = &*line_endings::to_unix(script.text);
     if let Some(wrapper) = interpreter::wrap_check(text) {
         let text = remembered.assign("_i", text, script.secret_bytes);

@@ -45,8 +45,8 @@ pub(super) enum Started {
     NoShell(String),
 }
 
-/// Watches a parked shell. It is a waker and not a future of its own, because a shell is parked after every check and hardly
-/// ever has anything to say.
+/// Watches a parked shell for output or its end. It is a waker and not a spawned future, because a shell is parked after every check
+/// and hardly ever prints anything then.
 struct Listener {
     connection: Arc<Inner>,
     identity: Identity,

@@ -37,7 +37,8 @@ struct Refusal {
     /// How many attempts in a row were refused.
     count: u32,
     until: Instant,
-    /// The same time for people. It is computed once, so that the reason of a check does not change with each reading.
+    /// The wall-clock time of `until`, for messages. It is computed once, so that the reason of a check does not change with each
+    /// reading.
     next_try: NextTry,
 }
 
@@ -138,7 +139,7 @@ impl NextTry {
     }
 }
 
-/// One refusal may be an accident, such as that of a server which is just starting.
+/// The pause after `count` refusals in a row. There is none after the first, which may be temporary, as when a server is just starting.
 fn pause_after(count: u32) -> Duration {
     if count > 1 { backoff::pause(count - 1, PAUSE_MIN, PAUSE_MAX) } else { Duration::ZERO }
 }

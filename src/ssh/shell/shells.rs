@@ -62,7 +62,7 @@ impl Connection {
     }
 }
 
-/// Also returns the shell that has run the script, if the node has one.
+/// Runs a check. Also returns the kept shell that ran it, if the host has a POSIX shell.
 pub(super) async fn run(
     connection: &Connection,
     script: Script<'_>,
@@ -204,7 +204,7 @@ enum NewShell {
     Shell(Kept, OwnedSemaphorePermit),
     /// The node has no POSIX shell.
     Raw(OwnedSemaphorePermit),
-    /// The server has no session for it, so its place was given up. Other shells exist.
+    /// The server allows no further session, so the limit of shells was reduced by one. The check waits for one of the other shells.
     OneLess,
 }
 

@@ -39,7 +39,8 @@ struct TimedOutRun {
     session: u32,
     /// A time by the node's clock at which the session existed.
     session_tick: u64,
-    /// The kept shell that leads the session. A run as root has none, and that of a script that gave up is still in use.
+    /// The kept shell that leads the session, which must be killed. `None` for a run as root, which has no kept shell, and for a script
+    /// that gave up by itself, whose shell is still in use.
     shell: Option<Identity>,
     began: Instant,
     /// The same time by the node's clock, once it is known. The two clocks may drift apart during a long wait.

@@ -13,7 +13,7 @@ use super::super::sudo::Sudo;
 use super::hung_logins::HungLogins;
 use super::shell_identity::Identity;
 
-/// If there are more, the oldest are forgotten.
+/// How many shells, and how many commands, are remembered for a host. If there are more, the oldest are forgotten.
 const ORPHANS_MAX: usize = 64;
 
 /// A command that must be ended. Its marker tells where it runs ([`crate::exec::Fence`]).
@@ -36,7 +36,7 @@ pub struct Marked {
 pub(crate) struct Orphans {
     shells: Mutex<Vec<Identity>>,
     commands: Mutex<Vec<Marked>>,
-    /// These can only be waited for.
+    /// Logins that hang. They can't be killed, so the peer can only wait for them to end.
     pub(crate) hung_logins: HungLogins,
 }
 

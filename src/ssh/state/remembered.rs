@@ -75,7 +75,7 @@ impl Remembered {
         Some(index)
     }
 
-    /// `None` if the present script needs all pieces.
+    /// The index of the least recently used piece. `None` if the current script needs all pieces.
     fn least_recently_used(&self) -> Option<usize> {
         let of_others = self.pieces.iter().enumerate().filter(|(_, piece)| piece.last_use < self.scripts);
         of_others.min_by_key(|(_, piece)| piece.last_use).map(|(index, _)| index)
@@ -89,7 +89,7 @@ fn whole_lines(text: &str, bytes: usize) -> usize {
     line_end.map_or(text.len(), |at| last + at + 1)
 }
 
-/// The length of the first piece. It takes along a rest that is too short to be one.
+/// The length of the first piece of `text`. If the rest would be too short to be a piece, it is included.
 fn piece_bytes(text: &str) -> usize {
     let mut bytes = 0;
     // This search is several times quicker than that of `str::split`.

@@ -119,7 +119,7 @@ pub(crate) struct Parked {
 
 impl Drop for Parked {
     fn drop(&mut self) {
-        // The session refers to its listener, and that to the session.
+        // Break the reference cycle: the session refers to its listener, and the listener to the session.
         self.session.lock().take();
     }
 }

@@ -4,7 +4,7 @@
 /// for each test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Tools {
-    /// Only tested if it was needed, so `false` can also mean unknown.
+    /// Whether the host has `setsid -w`. This is only tested if it is needed, so `false` can also mean unknown.
     pub(crate) setsid: bool,
     pub(crate) timeout: bool,
     /// Whether `timeout` runs its command in its own process group. Then `setsid` is not needed for that.

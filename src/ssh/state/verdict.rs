@@ -7,7 +7,7 @@ use tokio::time::Instant;
 
 use crate::secret::Secret;
 
-/// Longer than the 15 minutes in which `pam_faillock` adds failures up.
+/// How long sudo's answer is remembered. This is longer than the 15 minutes over which `pam_faillock` counts failures.
 const VERDICT_LIFE: Duration = Duration::from_secs(60 * 60);
 
 /// What sudo has said within the last hour.
