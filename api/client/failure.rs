@@ -65,7 +65,7 @@ fn of_tls(error: &rustls::Error) -> Option<String> {
     }
 }
 
-/// What is said of the port where peers listen for each other.
+/// The advice for an address with the port on which peers listen for each other.
 const WRONG_PORT: &str = "this looks like the port for peers: give that of the API, 7700 by default";
 pub(super) const UNTRUSTED: &str =
     "its certificate is not trusted here, and no trusted authority has signed it";

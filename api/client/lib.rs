@@ -71,7 +71,7 @@ const ANSWER_MAX: Duration = Duration::from_secs(45);
 const BEGIN_MAX: Duration = Duration::from_secs(130);
 /// The most items that are requested at once.
 const PAGE_MAX: usize = 500;
-/// How often a proxy is asked, however little patience is left. It may choose another peer for each request.
+/// The minimum number of attempts through a proxy, even after the retry time is over. A proxy may choose another peer for each request.
 const PROXY_TRIES_MIN: usize = 3;
 const PAUSE_FIRST: Duration = Duration::from_millis(50);
 const PAUSE_MAX: Duration = Duration::from_secs(1);
@@ -432,7 +432,7 @@ impl Client {
         &self.endpoints
     }
 
-    /// Sends a request to one peer after the other, until one of them carries it out or refuses it, or until patience ends.
+    /// Sends a request to one peer after the other, until one of them carries it out or refuses it, or until the retry time is over.
     pub(crate) fn send(&self, call: Call) -> BoxFuture<'_, Result<Answer, Error>> {
         Box::pin(async move {
             let sent = self.send_patiently(call).await;
@@ -468,7 +468,8 @@ impl Client {
                     return Ok(Answer { response, from: index });
                 }
                 AttemptResult::Answered(response) => match refusal::read(endpoint, &call, response).await {
-                    // Only a peer can say what has become of an earlier try.
+                    // If an earlier attempt may have been carried out, its error is returned, because this answer is not from a peer
+                    // and says nothing about it.
                     Refusal::Final(error @ Error::Unexpected { .. }) => {
                         return Err(told.filter(Error::may_have_changed).unwrap_or(error));
                     }
@@ -500,7 +501,8 @@ impl Client {
                     Error::Unreachable(tried)
                 }
                 AttemptResult::Broken(why) => {
-                    // A peer that wakes from a stall closes the connections that have waited for it, and then answers again.
+                    // The retry time starts again, because a peer that recovers from a stall closes the connections that waited for it,
+                    // and then answers again.
                     if tries == 1 && begun.elapsed() < ANSWER_MAX {
                         deadline = Instant::now() + self.patience;
                     }
@@ -630,7 +632,7 @@ impl Client {
         }
     }
 
-    /// Sends a request that turns its connection into another one.
+    /// Sends a request that upgrades its connection to another protocol.
     pub(crate) async fn upgrade(&self, call: Call) -> Result<reqwest::Upgraded, Error> {
         let Answer { response, from } = self.send(call.clone()).await?;
         response.upgrade().await.map_err(|error| call.broken(&self.endpoints[from], chain(&error)))

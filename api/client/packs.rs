@@ -1,4 +1,5 @@
-//! The calls about packs. They are no methods of [`Client`], because the package `rscaler-api` would offer those to other programs.
+//! The calls about packs. They are not methods of [`Client`], because the package `rscaler-api` would then expose them to other
+//! programs.
 
 use rscaler_types::PackObject;
 

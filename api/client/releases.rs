@@ -1,4 +1,4 @@
-//! The calls about a cluster's releases. They are no methods of [`Client`], because the package `rscaler-api` would offer those
+//! The calls about a cluster's releases. They are not methods of [`Client`], because the package `rscaler-api` would then expose them
 //! to other programs.
 
 use rscaler_types::{Name, PromoteRequest, ReleaseEntry, ReleasePlan, RollbackRequest, RunStarted};

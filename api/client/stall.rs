@@ -1,4 +1,5 @@
-//! Tells a peer that stands still from one that works on a slow request. The system of such a peer still accepts connections.
+//! Distinguishes a stalled peer from one that works on a slow request. The operating system of a stalled peer still accepts
+//! connections.
 
 use std::time::Duration;
 

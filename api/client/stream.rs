@@ -285,9 +285,9 @@ impl Client {
     }
 
     /// Follows changes of these kinds of objects; without `kinds`, all changes but those of samples and output. With
-    /// `after`, the stream begins behind this log index. If a peer is lost, another one continues the stream. It ends
-    /// only with an error that a repeated request would meet again: the token was deleted, or its owner has too many
-    /// open streams.
+    /// `after`, the stream begins after this log index. If a peer is lost, another one continues the stream. It ends only with an
+    /// error, for example if no peer can be reached within the retry time, the token was deleted, or its owner has too many open
+    /// streams.
     pub fn watch(&self, kinds: &[&str], after: Option<u64>) -> WatchStream {
         let kinds = kinds.iter().map(|kind| (*kind).to_string()).collect();
         let watching = Watching { client: self.clone(), kinds, last: after, lines: None };

@@ -12,7 +12,7 @@ use unsafe_libyaml_norway as unsafe_sys;
 use super::Error;
 use super::tree::{Event, Position, Style, Token};
 
-/// libyaml compares each `%TAG` directive with all others, and copies it for each use.
+/// Limits the total length of `%TAG` directives, because libyaml compares each one with all others and copies it for each use.
 const TAG_DIRECTIVE_BYTES_MAX: usize = 1024;
 const LINE_BREAKS: [char; 5] = ['\n', '\r', '\u{85}', '\u{2028}', '\u{2029}'];
 

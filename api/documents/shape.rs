@@ -13,7 +13,7 @@ use rscaler_types::Resource;
 
 static KINDS: LazyLock<BTreeMap<Kind, Shape>> =
     LazyLock::new(|| Kind::ALL.into_iter().map(|kind| (kind, shape_of(kind))).collect());
-/// For a place that the schema does not have.
+/// The shape of a field that is not in the schema.
 static UNKNOWN: LazyLock<Shape> = LazyLock::new(Shape::default);
 static TEXT: LazyLock<Shape> = LazyLock::new(|| Shape { takes_text: true, ..Shape::default() });
 
@@ -112,12 +112,13 @@ struct Shape {
     takes_number: bool,
     /// Conditions on labels are a text in the schema, but may be written as a map.
     is_about_labels: bool,
-    /// The value for a parameter. `True` is the text `true` there, and an empty value might mean the default.
+    /// Whether this is the value of a parameter. `True` then becomes the text `true`, and an empty value stays null, because it might
+    /// mean the default.
     is_argument: bool,
     /// Variables of Ansible, at any depth. For Ansible, `yes` and `off` are booleans.
     is_of_ansible: bool,
     /// An empty field is not left out, because the object would then mean something else: a selector or a grant would hold
-    /// for more nodes.
+    /// for more hosts.
     keeps_empty_fields: bool,
     items: Option<Box<Shape>>,
     fields: BTreeMap<String, Shape>,
@@ -263,8 +264,8 @@ impl Shape {
         }
     }
 
-    /// A scalar without quotes. Where no text is wanted, a number stays one only if none of its digits are lost: a newer peer may
-    /// know the field, and want the text.
+    /// Converts a scalar without quotes. If the field takes no text, a number is converted only if it prints exactly as it was typed,
+    /// because a newer peer may know the field and need the original text.
     fn plain(&self, text: &str) -> Value {
         match text {
             _ if self.takes_text && !self.is_argument => text.into(),
@@ -285,7 +286,7 @@ fn has_type(types: &[Value], name: &str) -> bool {
 fn as_ansible_reads(node: &Node) -> Value {
     match &*node.content {
         _ if node.is_null() => Value::Null,
-        // `y` and `n` are texts there.
+        // Ansible reads `y` and `n` as texts, not as booleans.
         Content::Plain(text)
             if text.len() > 1
                 && let Some(flag) = parse_flag(text) =>

@@ -12,7 +12,7 @@ const TEXT_BYTES_MAX: usize = 1 << 20;
 /// Only this many odd spaces are suspected.
 const SUSPECTS_MAX: usize = 1024;
 
-/// For a text with a syntax error: the odd space with whose replacement the parser gets further.
+/// Finds the unusual space that has caused a syntax error: the first one whose replacement lets the parser get further.
 pub(super) fn behind_syntax_error(text: &str) -> Option<Error> {
     if text.len() > TEXT_BYTES_MAX {
         return None;
@@ -34,7 +34,8 @@ fn progress_with_plain_spaces(text: &str, end: usize) -> usize {
     progress(&(head.replace(is_odd, " ") + tail))
 }
 
-/// An odd space that has become part of an outermost key, or has made one text of a whole document. Neither is ever valid.
+/// Reports an unusual space that has become part of a top-level key, or has turned a whole document into one scalar. Neither is ever
+/// valid.
 pub(super) fn in_outline(document: &Node) -> Option<Error> {
     match &*document.content {
         Content::Map(fields) => {

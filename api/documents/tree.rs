@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use super::Error;
 
-/// No kind has fields that are nested more than a quarter as deep.
+/// The deepest nesting that is accepted. The fields of every kind need at most a quarter of it.
 pub(super) const DEPTH_MAX: usize = 32;
 /// Each value takes some hundred bytes of memory, even if its text is short. A value counts again for each alias of it.
 pub(super) const VALUES_MAX: usize = 1_000_000;
@@ -121,7 +121,7 @@ pub enum Token {
     ListStart,
     /// Its keys and values follow in turn.
     MapStart,
-    /// Of a list or a map.
+    /// The end of a list or a map.
     End,
 }
 
@@ -135,7 +135,7 @@ pub enum Style {
     Other,
 }
 
-/// Counted from 1.
+/// A line and a column in a text, both counted from 1.
 #[derive(Clone, Copy)]
 pub struct Position {
     /// The line.

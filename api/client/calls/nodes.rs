@@ -1,4 +1,4 @@
-//! Nodes: their state, host keys, connection, JVMs, and the last readings of counters on them.
+//! Hosts: their state, host keys, connection, JVMs, and the last readings of counters on them.
 
 use reqwest::header::{CONNECTION, UPGRADE};
 use reqwest::{Method, Upgraded};
@@ -16,7 +16,7 @@ use rscaler_types::{
 /// Which readings are searched for.
 #[derive(Clone, PartialEq, Debug, Default, Serialize)]
 pub struct CheckFilter {
-    /// Only on nodes of this cluster.
+    /// Only on hosts of this cluster.
     pub cluster: Option<Name>,
     /// Only of this counter.
     pub counter: Option<Name>,
@@ -27,17 +27,17 @@ pub struct CheckFilter {
 }
 
 impl Client {
-    /// The state of every node.
+    /// The state of every host.
     pub async fn node_states(&self) -> Result<Vec<NodeState>, Error> {
         self.read_list(Call::get("/api/v1/node-states"), ITEMS_MAX).await
     }
 
-    /// Takes a node out of service.
+    /// Takes a host out of service.
     pub async fn cordon(&self, node: &str, request: &Cordon) -> Result<NodeState, Error> {
         self.fetch(Call::post(node_path(node, "cordon")).json(request)?).await
     }
 
-    /// Ends the cordon of a node.
+    /// Ends the cordon of a host.
     pub async fn uncordon(&self, node: &str) -> Result<NodeState, Error> {
         self.fetch(Call::post(node_path(node, "uncordon"))).await
     }
@@ -47,7 +47,7 @@ impl Client {
         self.fetch(Call::get(format!("{}/follow", object_path(Kind::Cluster, cluster)))).await
     }
 
-    /// Deletes nodes that the doubted inventory of their cluster lacks.
+    /// Confirms the deletion of hosts that are missing from their cluster's inventory, if that deletion was held back.
     pub async fn accept_missing(&self, cluster: &str, request: &AcceptMissing) -> Result<FollowState, Error> {
         let call = Call::post(format!("{}/follow/accept", object_path(Kind::Cluster, cluster)));
         self.fetch(call.json(request)?).await
@@ -58,13 +58,13 @@ impl Client {
         self.read_list(Call::get("/api/v1/suggestions").query("cluster", cluster), ITEMS_MAX).await
     }
 
-    /// The same with the packs. Earlier releases refuse this.
+    /// Like `suggestions`, but includes the packs. Peers of earlier releases refuse this request.
     pub async fn suggestions_with_packs(&self, cluster: &Name) -> Result<Vec<Suggestion>, Error> {
         let call = Call::get("/api/v1/suggestions").query("cluster", cluster).query("packs", true);
         self.read_list(call, ITEMS_MAX).await
     }
 
-    /// Lets a peer connect to a node, step by step.
+    /// Lets a peer connect to a host, step by step.
     pub async fn test_connection(&self, node: &str) -> Result<ConnectionTest, Error> {
         self.fetch(Call::post(node_path(node, "test-connection"))).await
     }
@@ -74,43 +74,43 @@ impl Client {
         self.fetch(Call::post(node_path(node, "test-connection"))).await
     }
 
-    /// Reads a JVM of a node once, with a profile that need not be saved.
+    /// Reads a JVM of a host once, with a profile that need not be saved.
     pub async fn test_jvm(&self, node: &str, profile: &serde_json::Value) -> Result<JvmTest, Error> {
         self.fetch(Call::post(node_path(node, "test-jvm")).json(profile)?).await
     }
 
-    /// Opens a connection to an SSH server that leads to a node. `user` is the name with which the SSH client will log in.
+    /// Opens a connection to an SSH server that leads to a host. `user` is the name with which the SSH client will log in.
     pub async fn open_ssh(&self, node: &str, user: Option<&str>) -> Result<Upgraded, Error> {
         let call = Call::get(node_path(node, "ssh")).header(CONNECTION, "upgrade").header(UPGRADE, "ssh");
         self.upgrade(call.filter(&json!({"user": user}))?.streams()).await
     }
 
-    /// The SSH host keys that are recorded for a node.
+    /// The SSH host keys that are recorded for a host.
     pub async fn host_keys(&self, node: &str) -> Result<HostKeys, Error> {
         self.fetch(Call::get(node_path(node, "host-keys"))).await
     }
 
-    /// Replaces the SSH host keys that are recorded for a node.
+    /// Replaces the SSH host keys that are recorded for a host.
     pub async fn set_host_keys(&self, node: &str, keys: &HostKeys) -> Result<HostKeys, Error> {
         self.fetch(Call::new(Method::PUT, node_path(node, "host-keys")).json(keys)?).await
     }
 
-    /// Deletes the SSH host keys that are recorded for a node.
+    /// Deletes the SSH host keys that are recorded for a host.
     pub async fn forget_host_keys(&self, node: &str) -> Result<(), Error> {
         self.tell(Call::new(Method::DELETE, node_path(node, "host-keys"))).await
     }
 
-    /// The last reading of every counter on a node, also of counters that have not been read yet.
+    /// The last reading of every counter on a host, also of counters that have not been read yet.
     pub async fn checks(&self, node: &str) -> Result<Vec<Check>, Error> {
         self.read_list(Call::get(node_path(node, "checks")), ITEMS_MAX).await
     }
 
-    /// Last readings on all nodes, by node and counter; at most `most`.
+    /// Last readings on all hosts, by host and counter; at most `most`.
     pub async fn search_checks(&self, filter: &CheckFilter, most: usize) -> Result<Vec<Check>, Error> {
         self.read_list(Call::get("/api/v1/checks").filter(filter)?, most).await
     }
 
-    /// MBeans of a node's JVM whose names match `pattern`, at most `most`; their attributes have values if `values`.
+    /// MBeans of a host's JVM whose names match `pattern`, at most `most`; their attributes have values if `values`.
     pub async fn mbeans(
         &self,
         node: &str,
@@ -128,7 +128,7 @@ fn node_path(node: &str, rest: &str) -> String {
     format!("{}/{rest}", object_path(Kind::Node, node))
 }
 
-/// The table that sums up each node. `filter` has the parameters of the route.
+/// The table that sums up each host. `filter` has the parameters of the route.
 pub async fn node_summary(client: &Client, filter: &serde_json::Value) -> Result<NodeSummary, Error> {
     client.fetch(Call::get("/api/v1/node-summary").filter(filter)?).await
 }

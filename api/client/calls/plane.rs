@@ -59,7 +59,7 @@ impl Client {
         self.read_list(Call::get("/api/v1/usage"), ITEMS_MAX).await
     }
 
-    /// How many clusters and nodes there are.
+    /// How many clusters and hosts there are.
     pub async fn counts(&self) -> Result<Counts, Error> {
         self.fetch(Call::get("/api/v1/counts")).await
     }
@@ -117,7 +117,7 @@ impl Client {
         self.tell(Call::post(format!("/api/v1/peers/{id}/demote"))).await
     }
 
-    /// Gives a peer no new work: other peers collect from its nodes. Tasks that it already runs continue.
+    /// Gives a peer no new work: other peers collect from its hosts. Tasks that it already runs continue.
     pub async fn drain_peer(&self, id: u64) -> Result<(), Error> {
         self.tell(Call::post(format!("/api/v1/peers/{id}/drain"))).await
     }

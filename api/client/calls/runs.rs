@@ -19,7 +19,7 @@ pub struct RunFilter {
     pub state: Option<String>,
     /// Only runs that were started for this cluster.
     pub cluster: Option<String>,
-    /// Only runs on this node.
+    /// Only runs on this host.
     pub node: Option<Name>,
     /// Only runs that this trigger started.
     pub trigger: Option<Name>,
@@ -51,7 +51,7 @@ pub struct TaskFilter {
     pub run: Option<u64>,
     /// Only tasks in this state; `open` stands for all that have not ended.
     pub state: Option<String>,
-    /// Only tasks on this node.
+    /// Only tasks on this host.
     pub node: Option<Name>,
     /// Only tasks that this peer runs or ran last.
     pub peer: Option<u64>,
@@ -78,12 +78,12 @@ pub async fn search_runs_by_cause(
 }
 
 impl Client {
-    /// Runs a command or an action on every node of a cluster.
+    /// Runs a command or an action on every host of a cluster.
     pub async fn run_on_cluster(&self, cluster: &str, request: &RunRequest) -> Result<RunStarted, Error> {
         self.fetch(Call::post(format!("{}/run", object_path(Kind::Cluster, cluster))).json(request)?).await
     }
 
-    /// Runs a command or an action on a node.
+    /// Runs a command or an action on a host.
     pub async fn run_on_node(&self, node: &str, request: &RunRequest) -> Result<RunStarted, Error> {
         self.fetch(Call::post(format!("{}/run", object_path(Kind::Node, node))).json(request)?).await
     }
@@ -155,12 +155,12 @@ impl Client {
         self.fetch(Call::get(format!("/api/v1/runs/{id}/output")).filter(&json!({"search": search}))?).await
     }
 
-    /// Runs a command or an action on the nodes that the request chooses.
+    /// Runs a command or an action on the hosts that the request chooses.
     pub async fn run_on_nodes(&self, request: &RunRequest) -> Result<RunStarted, Error> {
         self.fetch(Call::post("/api/v1/nodes/run").json(request)?).await
     }
 
-    /// The nodes that a selector chooses now.
+    /// The hosts that a selector chooses now.
     pub async fn selected_nodes(
         &self,
         Selector { cluster, nodes, labels }: &Selector,

@@ -15,7 +15,7 @@ use rscaler_types::{
 };
 
 impl Client {
-    /// The samples of a counter on all nodes of a cluster.
+    /// The samples of a counter on all hosts of a cluster.
     pub async fn cluster_samples(
         &self,
         cluster: &str,
@@ -26,7 +26,7 @@ impl Client {
         self.fetch(Call::get(path).filter(query)?).await
     }
 
-    /// The samples of a counter on a node, or on one of its JVMs.
+    /// The samples of a counter on a host, or on one of its JVMs.
     pub async fn node_samples(
         &self,
         node: &str,
@@ -39,12 +39,12 @@ impl Client {
         self.fetch(Call::get(path).filter(query)?).await
     }
 
-    /// The series of a cluster's nodes, at most `most`; of all nodes if there is no `cluster`.
+    /// The series of a cluster's hosts, at most `most`; of all hosts if there is no `cluster`.
     pub async fn series(&self, cluster: Option<&str>, most: usize) -> Result<Vec<SeriesInfo>, Error> {
         self.read_list(Call::get("/api/v1/series").filter(&json!({"cluster": cluster}))?, most).await
     }
 
-    /// The nodes that have left a cluster and still have samples, at most `most`; those of all clusters if there is no `cluster`.
+    /// The hosts that have left a cluster and still have samples, at most `most`; those of all clusters if there is no `cluster`.
     pub async fn former_nodes(&self, cluster: Option<&str>, most: usize) -> Result<Vec<FormerNode>, Error> {
         self.read_list(Call::get("/api/v1/former-nodes").filter(&json!({"cluster": cluster}))?, most).await
     }

@@ -19,17 +19,17 @@ pub async fn launch_ec2(
 }
 
 impl Client {
-    /// How many nodes a cluster has and should have, and why.
+    /// How many hosts a cluster has and should have, and why.
     pub async fn scaling(&self, cluster: &str) -> Result<ClusterScaling, Error> {
         self.fetch(Call::get(format!("{}/scaling", object_path(Kind::Cluster, cluster)))).await
     }
 
-    /// Changes how many nodes a cluster should have.
+    /// Changes how many hosts a cluster should have.
     pub async fn scale(&self, cluster: &str, desired: u32) -> Result<ClusterScaling, Error> {
         self.resize(cluster, &Desired { desired, hold: None }).await
     }
 
-    /// Like [`Client::scale`], but the number can hold for a time.
+    /// Like [`Client::scale`], but the request can also keep the number fixed for a time.
     pub async fn resize(&self, cluster: &str, request: &Desired) -> Result<ClusterScaling, Error> {
         self.fetch(Call::post(format!("{}/scale", object_path(Kind::Cluster, cluster))).json(request)?).await
     }
@@ -46,7 +46,7 @@ impl Client {
         self.fetch(call.json(request)?).await
     }
 
-    /// Replaces the machine of one node.
+    /// Replaces the machine of one host.
     pub async fn replace_node(&self, node: &str) -> Result<ClusterScaling, Error> {
         self.fetch(Call::post(format!("{}/replace", object_path(Kind::Node, node)))).await
     }

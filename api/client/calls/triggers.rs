@@ -56,7 +56,7 @@ impl Client {
         self.fetch(Call::post(format!("/api/v1/incidents/{id}/close")).json(request)?).await
     }
 
-    /// What is wrong now, standing advice, and what was found to be well.
+    /// Returns the current problems, the standing advice, and the checks that found no problem.
     pub async fn troubles(&self) -> Result<Vec<Trouble>, Error> {
         self.read_list(Call::get("/api/v1/troubles").filter(&serde_json::json!({"all": "true"}))?, ITEMS_MAX)
             .await

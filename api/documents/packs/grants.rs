@@ -1,5 +1,5 @@
-//! What root can do on a host so that a login may read a server. Each script checks again, as root, that the server is one that
-//! root has set up, because any user of the host can start a process whose name and arguments the pack then reports.
+//! The scripts that root can run on a host to let a login read a server. Each script checks again, as root, that root has set up the
+//! server, because any user of the host can start a process whose name and arguments the pack then reports.
 
 use rscaler_types::ServiceGrant;
 
@@ -11,7 +11,8 @@ const GRANTS: [(&str, &str, &str); 4] = [
     ("haproxy", "a stats socket that can only read, and a reload", include_str!("grants/haproxy.sh")),
 ];
 
-/// `None` if the pack has no grant, or if the host has sent a name that is not plain.
+/// Returns the script that lets `login` read `server`. Returns `None` if the pack has no such script, or if a name that the host has
+/// sent is not safe to put into a shell script.
 pub fn for_server(pack: &str, server: &str, login: &str) -> Option<ServiceGrant> {
     let (_, title, script) = GRANTS.iter().find(|(known, ..)| *known == pack)?;
     if !is_plain(server, "_./@-") || !is_plain(login, "_.@-") {

@@ -36,7 +36,7 @@ const VERSION: &str = env!("CARGO_PKG_VERSION");
 pub struct Pack {
     /// Also the name of its counter and its dashboard.
     pub name: &'static str,
-    /// For people.
+    /// The name that is displayed to users.
     pub title: &'static str,
     yaml: &'static str,
     members: OnceLock<Vec<Member>>,
@@ -44,7 +44,7 @@ pub struct Pack {
 
 /// One document of a pack.
 pub struct Member {
-    /// For all clusters.
+    /// The document, which applies to all clusters.
     pub document: Value,
     /// The title of a trigger that is offered by itself.
     pub title: Option<String>,
@@ -56,9 +56,9 @@ pub struct Member {
 
 /// What the graph of a measure says about it.
 pub struct MeasureHeading {
-    /// A few words.
+    /// The short title of the graph.
     pub title: String,
-    /// Empty for a count.
+    /// The unit of the values. It is empty for a count.
     pub unit: String,
 }
 

@@ -5,7 +5,7 @@ use rscaler_types::Span;
 const JVM: &str = include_str!("jvm.yaml");
 const TOMCAT: &str = include_str!("tomcat.yaml");
 
-/// The documents, for the nodes of these clusters; for all nodes if there are none.
+/// Returns the documents for the hosts of these clusters, or for all hosts if `clusters` is empty.
 pub fn counters(tomcat: bool, interval: Span, clusters: &[String]) -> String {
     let all = ["*".to_string()];
     let clusters = if clusters.is_empty() { &all } else { clusters };

@@ -18,7 +18,7 @@ pub const BYTES_MAX: u64 = 512 << 20;
 pub const ENTRIES_MAX: usize = 50_000;
 /// The longest path, and the longest target of a link.
 const PATH_BYTES_MAX: usize = 1024;
-/// How much an archive may say about one entry. It is read into memory.
+/// The most bytes of headers for one entry. They are limited because they are read into memory.
 const HEADER_BYTES_MAX: u64 = 64 << 10;
 /// Through how many links a path may lead, as on Linux.
 const LINKS_IN_A_ROW_MAX: usize = 40;
@@ -35,7 +35,7 @@ pub struct Entry {
 }
 
 impl Entry {
-    /// Whether people count it as a file of their project. Directories are none, and neither are the files of git itself.
+    /// Returns whether the entry counts as a file of the project. Directories and everything in `.git` do not count.
     pub fn is_counted(&self) -> bool {
         self.kind != EntryKind::Directory && !self.path.iter().any(|part| part == ".git")
     }
@@ -111,7 +111,7 @@ pub fn check_size(entries: usize, bytes: u64) -> io::Result<()> {
     Ok(())
 }
 
-/// `None` for what is no part of the tree: the root itself, and remarks about the whole archive.
+/// Checks a tar entry and converts it. Returns `None` for the root directory and for global headers, which are not part of the tree.
 fn describe(stored: &tar::Entry<'_, impl Read>) -> io::Result<Option<Entry>> {
     let path: PathBuf = stored.path()?.components().filter(|part| *part != Component::CurDir).collect();
     let target = stored.link_name()?.unwrap_or_default().into_owned();

@@ -110,7 +110,7 @@ pub fn pack(root: &Path, entries: &[Entry]) -> io::Result<Vec<Vec<u8>>> {
 fn at(path: &Path) -> impl FnOnce(io::Error) -> io::Error + use<> {
     let path = path.display().to_string();
     move |error| match error.kind() {
-        // That is no fault of this file.
+        // The size limit is for the whole archive, so this error does not name the file.
         io::ErrorKind::QuotaExceeded => error,
         kind => io::Error::new(kind, format!("{path}: {error}")),
     }

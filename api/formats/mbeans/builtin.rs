@@ -105,7 +105,7 @@ impl Builtin {
         builtin
     }
 
-    /// What it needs.
+    /// Returns the request that reads the MBeans for these metrics.
     pub fn request(&self) -> &Request {
         &self.request
     }

@@ -35,11 +35,11 @@ pub struct Request {
 pub struct Selection {
     /// The name or the pattern.
     pub pattern: String,
-    /// Empty: all of them. Those that an MBean lacks are no mistake.
+    /// The attributes to read, or all if the list is empty. It is not an error if an MBean lacks one.
     pub attributes: Vec<String>,
 }
 
-/// What a JVM has told.
+/// A JVM's response to a request.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Answer {
     /// Each MBean once, with the first selection that matches it.
@@ -57,7 +57,7 @@ pub struct Answer {
 pub struct Mbean {
     /// The index of its [`Selection`].
     pub selection: usize,
-    /// With its keys in the order in which it was registered.
+    /// The MBean's name, with its keys in the order in which it was registered.
     pub name: String,
     /// Composite and tabular data is taken apart. Lists are left out.
     pub values: Vec<Value>,
@@ -72,7 +72,7 @@ pub struct Value {
     pub path: Vec<String>,
     /// Its own name.
     pub name: String,
-    /// As Java writes it. A date is a number of seconds.
+    /// The value as Java prints it. A date is a number of seconds.
     pub text: String,
     /// What the text stands for.
     pub kind: ValueKind,

@@ -35,7 +35,7 @@ fn translate(pattern: &str) -> String {
             Some('s') => out += r"[\t-\r ]",
             Some('S') => out += r"[^\t-\r ]",
             Some('h') => out += r"[\t ]",
-            // These would be the ends of a word.
+            // Java reads `\<` and `\>` as literal characters, but the crate `regex` reads them as word boundaries.
             Some(bracket @ ('<' | '>')) => out.push(bracket),
             Some('Q') => {
                 let (quoted, rest) = chars.as_str().split_once(r"\E").unwrap_or((chars.as_str(), ""));
@@ -96,7 +96,7 @@ impl Template {
 
     pub(crate) fn fill(&self, groups: &Captures<'_, str>) -> String {
         let mut text = String::new();
-        // No series with a longer text can be stored.
+        // Stops after 8 KiB, because a series with a longer text cannot be stored anyway.
         for piece in &self.0 {
             match piece {
                 _ if text.len() > 8 << 10 => break,

@@ -95,12 +95,12 @@ impl Rules {
         })
     }
 
-    /// What they need. `None` if there are none.
+    /// Returns the request that reads the MBeans for these rules, or `None` if there are no rules.
     pub fn request(&self) -> Option<&Request> {
         (!self.rules.is_empty()).then_some(&self.request)
     }
 
-    /// The metrics that they make of the answer, as far as that is done by `deadline`.
+    /// Applies the rules to the answer. If `deadline` passes, it returns the metrics so far and sets `trouble`.
     pub fn metrics(&self, answer: &Answer, deadline: Instant) -> Metrics {
         let mut families = BTreeMap::<String, Vec<Series>>::new();
         let mut trouble = answer.trouble.clone();
@@ -126,7 +126,7 @@ impl Rules {
         metrics
     }
 
-    /// What the first rule that matches makes of a value.
+    /// Converts a value to a series with the first rule that matches it.
     fn series(&self, placed: &Placed<'_>, deadline: Instant) -> Result<Option<Series>, String> {
         let mut line = placed.prefix();
         let value = placed.value;
@@ -220,7 +220,8 @@ impl<'a> Placed<'a> {
         prefix
     }
 
-    /// The first key is a part of the name, and the others are labels.
+    /// Returns the exporter's default name and labels. The value of the first key becomes part of the name, and the other keys become
+    /// labels.
     fn usual_name(&self, attribute: &str) -> (String, Vec<(String, String)>) {
         let first = self.keys.first().map(|(_, value)| *value);
         let path = self.value.path.iter().map(String::as_str);

@@ -22,7 +22,7 @@ pub const COMMAND: &str = "parse-script";
 const MEMORY_BYTES_MAX: u64 = 128 << 20;
 const STACK_BYTES_MAX: u64 = 8 << 20;
 const CPU_SECONDS_MAX: u64 = 2;
-/// Includes the wait for a turn.
+/// The time limit for one analysis, including the wait for a permit to start a child process.
 const TIMEOUT: Duration = Duration::from_secs(30);
 const CHILDREN_MAX: usize = 2;
 const CACHE_BYTES_MAX: u64 = 8 << 20;
@@ -34,7 +34,7 @@ type Analysis = Option<Arc<Usages>>;
 
 static PROGRAM: OnceLock<&'static str> = OnceLock::new();
 static TURNS: Semaphore = Semaphore::const_new(CHILDREN_MAX);
-/// The tasks of a step share one analysis, and the page asks for the list of troubles again and again.
+/// Caches analyses by the hash of the script, because the tasks of a step share one script and the web page polls the list of troubles.
 static CACHE: LazyLock<Cache<ScriptHash, Analysis, ByBytes>> =
     LazyLock::new(|| Cache::with_weighter(SCRIPTS_EXPECTED, CACHE_BYTES_MAX, ByBytes));
 
@@ -71,14 +71,15 @@ pub fn run() -> ExitCode {
         .map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS)
 }
 
-/// Failures that are not the script's fault are not remembered.
+/// Returns the cached analysis of a script, or analyses it. Failures that the script did not cause, such as an I/O error, are not
+/// cached.
 pub(crate) async fn analyse(script: &str) -> Analysis {
     let hash = digest(&SHA256, script.as_bytes()).as_ref().to_vec();
     if let Some(analysis) = CACHE.get(&hash) {
         return analysis;
     }
     let script = script.to_string();
-    // This goes on if the caller stops waiting. Otherwise a busy peer might never finish a slow script.
+    // The spawned task continues if the caller stops waiting. Otherwise a busy peer might never finish a slow script.
     let parsing = tokio::spawn(async move {
         tokio::time::timeout(TIMEOUT, CACHE.get_or_insert_async(&hash, analyse_anew(script))).await?
     });

@@ -22,7 +22,7 @@ pub enum Use {
     None,
     /// It reads the variable only after a test.
     Guarded,
-    /// The same, but the test itself stops a shell with `set -u`.
+    /// It reads the variable only after a test, but the test itself stops a shell with `set -u`.
     Tested,
     /// It stops on purpose, with `${name:?}`.
     Required,
@@ -50,7 +50,8 @@ pub struct Usage {
     pub if_empty: Use,
     /// Whether it falls back on a value of its own that is not empty, as with `${name:-/tmp}`.
     pub has_default: bool,
-    /// What release 0.3.0 found in both cases. A script that this let run may get a warning, but no refusal.
+    /// The result of release 0.3.0's analysis, for both the unset and the empty case. A script that this result allowed may get a
+    /// warning, but must not be refused.
     pub released: Use,
     /// Whether the script was not parsed, so that only its text was searched.
     pub is_guessed: bool,

@@ -11,7 +11,7 @@ use regex_lite::Regex;
 use crate::variables::QUERY_BYTES_MAX;
 
 pub(crate) const HOST_LABELS: [&str; 2] = ["node", "cluster"];
-/// Their results have only the labels of their `by`.
+/// The functions and aggregations whose results have only the labels in their `by` clause.
 const REDUCERS: [&str; 13] = [
     "sum",
     "avg",
@@ -48,7 +48,7 @@ enum Token<'a> {
     Close,
 }
 
-/// What stands between two parentheses.
+/// Describes the operands between one pair of parentheses.
 #[derive(Default)]
 struct Operands<'a> {
     /// The function or aggregation before the parentheses, and its clause.
@@ -58,7 +58,7 @@ struct Operands<'a> {
     has_whole: bool,
     /// Whether `on` names the labels to match.
     has_on: bool,
-    /// The lists of labels that decide the labels of the other operands, by their places.
+    /// The label lists of the `by` clauses that decide the labels of the other operands, keyed by their offset in the query.
     groupings: BTreeMap<usize, &'a str>,
 }
 
@@ -100,7 +100,7 @@ fn tokens(expr: &str) -> Vec<Token<'_>> {
     tokens.collect()
 }
 
-/// The groupings by `instance` whose results are matched with whole series.
+/// Finds the groupings by `instance` whose results are matched with series that still have all their labels.
 fn matched_groupings(tokens: Vec<Token<'_>>) -> BTreeMap<usize, &str> {
     let mut tokens = tokens.into_iter().chain([Token::Close]).peekable();
     let mut matched = BTreeMap::new();

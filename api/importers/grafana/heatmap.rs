@@ -37,7 +37,7 @@ fn has_buckets(target: &Value) -> bool {
 
 fn percentiles(target: &Value) -> Value {
     let buckets = text(&target["expr"]).trim();
-    // A line break ends a comment.
+    // If the query may end in a PromQL comment, a line break keeps the closing parenthesis out of that comment.
     let end = if buckets.contains('#') { "\n" } else { "" };
     let mut queries = Vec::new();
     for (share, legend) in PERCENTILES {

@@ -16,7 +16,7 @@ pub(crate) fn kind(panel: &Value) -> &str {
     }
 }
 
-/// `None` if it is of another type.
+/// Rewrites an old panel or a heatmap in the current format. Returns `None` if the panel needs no rewriting.
 pub(crate) fn upgrade(old: &Value, notes: &mut Notes) -> Option<Value> {
     let changed = match kind(old) {
         "graph" => graph(old, notes),
@@ -192,7 +192,7 @@ fn pie(old: &Value) -> Value {
 }
 
 fn table(old: &Value) -> Value {
-    // The first style that fits a column counts, but the last override.
+    // The order is reversed, because the first matching style wins in an old table, and the last matching override wins in a new one.
     let overrides: Vec<_> = list(&old["styles"]).iter().rev().map(column_override).collect();
     let is_reduced = old["transform"] == "timeseries_aggregations";
     let columns = if is_reduced { list(&old["columns"]) } else { &[] };

@@ -114,7 +114,7 @@ fn fit_queries(
 fn range(time: &Value, notes: &mut Notes) -> Option<Span> {
     let from = text(&time["from"]);
     let to = text(&time["to"]);
-    // For Grafana, `M` is a month.
+    // A range that ends in `M` is not converted, because `M` means months in Grafana.
     let back = from.strip_prefix("now-").filter(|back| to == "now" && !back.ends_with('M'));
     let range = back.and_then(|back| back.parse().ok());
     notes.add_if(

@@ -1,4 +1,4 @@
-//! Collects what was left out. What many panels have is told once.
+//! Collects notes about what the import left out. A note that applies to many panels is listed once, with the names of the panels.
 
 use std::collections::BTreeMap;
 

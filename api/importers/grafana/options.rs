@@ -14,12 +14,14 @@ use crate::notes::Notes;
 const DEPTH_MAX: usize = 8;
 const NAME_CHARS_MAX: usize = 60;
 
-/// A panel keeps the options of the types that it had before, and Grafana ignores them.
+/// The section with the options of all panel types. They need no note on a panel of another type, because a panel keeps the options of
+/// its earlier types and Grafana ignores them.
 const OF_OTHER_TYPES: &str = "other types";
 
 static RULES: LazyLock<Rules> = LazyLock::new(|| Rules::parse(include_str!("options.txt")));
 
-/// `what` is a section of `options.txt`, such as `variable`. `kind` chooses its more special rules.
+/// Adds a note for each option in `source` that is set and that the conversion does not know. `what` is a section of `options.txt`,
+/// such as `variable`. The rules of the section for `kind` take precedence.
 pub(crate) fn note_unknown(what: &str, kind: &str, source: &Value, notes: &mut Notes) {
     let special = format!("{what} {kind}");
     let shared = match what {
@@ -31,14 +33,14 @@ pub(crate) fn note_unknown(what: &str, kind: &str, source: &Value, notes: &mut N
     Search { sections: [&special, what, shared], noun, notes }.visit("", source, None, 0);
 }
 
-/// The options of a panel, of its fields and of its transformations. `kind` is its type in Grafana.
+/// Adds notes for the unknown options of a panel, of its fields and of its transformations. `kind` is the panel's type in Grafana.
 pub(crate) fn note_unknown_of_panel(kind: &str, source: &Value, notes: &mut Notes) {
     for transformation in
         list(&source["transformations"]).iter().filter(|transformation| transformation["disabled"] != true)
     {
         note_unknown("transformation", text(&transformation["id"]), transformation, notes);
     }
-    // Other types have become something else, which has its own note.
+    // A panel type without a section was converted to a different type, and already has a note that says so.
     if !RULES.sections.contains_key(format!("panel {kind}").as_str()) {
         return;
     }
@@ -47,7 +49,7 @@ pub(crate) fn note_unknown_of_panel(kind: &str, source: &Value, notes: &mut Note
         return;
     }
     note_unknown("defaults", kind, &source["fieldConfig"]["defaults"], notes);
-    // One with `__systemRef` is a saved click on the legend.
+    // An override with `__systemRef` is skipped, because it only records a click on the legend.
     for one in list(&source["fieldConfig"]["overrides"]).iter().filter(|rule| rule["__systemRef"].is_null()) {
         for property in list(&one["properties"]) {
             let option = Value::from_iter([(text(&property["id"]), property["value"].clone())]);
@@ -60,7 +62,7 @@ pub(crate) fn note_unknown_of_panel(kind: &str, source: &Value, notes: &mut Note
 #[derive(Clone, Copy)]
 enum Quiet {
     All,
-    /// These, with spaces between them.
+    /// Only the values in this space-separated list need no note.
     Only(&'static str),
     /// The option is not listed, so its default is taken to be off.
     Off,
@@ -123,7 +125,7 @@ struct Rule<'a> {
 }
 
 struct Search<'a> {
-    /// The first that lists a path decides.
+    /// The sections to search. The first section that lists a path decides its rule.
     sections: [&'a str; 3],
     noun: &'a str,
     notes: &'a mut Notes,

@@ -11,7 +11,7 @@ use crate::notes::Notes;
 use crate::queries::{self, Target};
 use crate::{fields, legacy, options, styles, table, units};
 
-/// The mean of so few seconds is meant as the present value.
+/// A panel other than a graph whose own time range is at most this long is taken to show the current value.
 const PRESENT_SECS: u64 = 300;
 const RANGE_SECS_MAX: u64 = 3660 * 86_400;
 
@@ -87,7 +87,7 @@ fn content(source: &Value, notes: &mut Notes) -> Result<Panel, String> {
             }
         }
     }
-    // Grafana draws a trend unless it is switched off, or there is only one point. That of a name would say nothing.
+    // Grafana draws a sparkline unless it is switched off or there is only one point. A panel that shows a name gets none.
     if source["type"] == "stat"
         && source["options"]["graphMode"] != "none"
         && panel.shows != Some(NumberContent::Name)
@@ -211,7 +211,7 @@ fn shows_states(source: &Value) -> bool {
 fn set_mappings(source: &Value, panel: &mut Panel, notes: &mut Notes) {
     let mappings = fields::mappings(&source["fieldConfig"]["defaults"], notes);
     if mappings.iter().all(is_plain_text) {
-        // The first mapping of a value counts.
+        // The order is reversed so that the first mapping of a value overwrites later ones.
         panel.texts = mappings
             .into_iter()
             .rev()
@@ -286,7 +286,7 @@ fn note_unsupported(source: &Value, notes: &mut Notes) {
     notes.add_if(source["alert"].is_object(), "the alert: make it a trigger with \"Alert on this\"");
 }
 
-/// Nearly every panel has Grafana's default "red from 80", whether it shows that or not.
+/// Returns whether Grafana displays the panel's thresholds. Nearly every panel has the default "red from 80", even if it is not shown.
 fn shows_thresholds(source: &Value, kind: PanelType) -> bool {
     let defaults = &source["fieldConfig"]["defaults"];
     match kind {

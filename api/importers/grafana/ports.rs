@@ -25,14 +25,14 @@ static IN_QUERIES: LazyLock<[Rewrite; 2]> = LazyLock::new(|| {
     ]
 });
 
-/// For the values of `instance`. If no group has matched, the whole value counts.
+/// Rewrites for the pattern of a variable over the label `instance`. If no group of a pattern matches, the whole value is used.
 static IN_FILTERS: LazyLock<[Rewrite; 2]> = LazyLock::new(|| {
     let takes_host = format!(r"^\^?(?:\({ANY_HOST}\):(?:{ANY_PORT})?|(?:{ANY_HOST})?:9100)\$?$");
     let takes_port = format!(r"^\^?(?:{ANY_HOST})?:\([^()]*\)\$?$");
     [(Regex::new(&takes_host).ok(), "${0}|^[^:]+$$"), (Regex::new(&takes_port).ok(), "^[^:]*:?(.*)")]
 });
 
-/// For the lines that a variable's query gives.
+/// Rewrites for the pattern that filters the result lines of a variable's query.
 static IN_RESULT_FILTERS: LazyLock<[Rewrite; 1]> = LazyLock::new(|| {
     let takes_host = format!(r#"^[^(]*instance=\\?"\({ANY_HOST}\):[^(]*$"#);
     [(Regex::new(&takes_host).ok(), r#"instance="([^:"]+)"#)]

@@ -10,7 +10,8 @@ use crate::json::{list, text};
 use crate::notes::Notes;
 use crate::{options, variables};
 
-/// Four readings of a counter with the usual interval. An `increase` over less may have no result.
+/// The minimum step for queries over `$__interval`: four readings at a counter's usual interval. An `increase` over a shorter window
+/// may have no result.
 const USUAL_STEP: Span = Span::secs(60);
 const STEP_SECS_MAX: u64 = 366 * 86_400;
 
@@ -88,7 +89,8 @@ pub(crate) fn all_mut(dashboard: &mut Dashboard) -> impl Iterator<Item = &mut St
     of_panels.chain(of_variables).filter(|expr| expr.len() <= variables::QUERY_BYTES_MAX)
 }
 
-/// A step may hold only one reading, which gives no rate. A rate means the same over a longer window.
+/// Replaces `$__interval` with `$__rate_interval` in rates. One step may hold only one sample, which gives no rate, and a longer window
+/// does not change what a rate means.
 fn with_rate_interval(expr: &str) -> String {
     let expr = expr.replace("[${__interval}]", "[$__interval]").replace("[$__auto]", "[$__interval]");
     match RATE_OVER_STEP.as_ref() {
@@ -99,7 +101,7 @@ fn with_rate_interval(expr: &str) -> String {
     }
 }
 
-/// Like Prometheus 3, a scrape stores `le="1"` as `le="1.0"`. Agents may send either.
+/// Makes a matcher such as `le="1"` also match `1.0`. A scrape stores `1.0`, as Prometheus 3 does, but agents may send either form.
 fn with_decimal_bounds(expr: &str) -> String {
     match WHOLE_BOUND.as_ref() {
         Some(bound) if expr.len() <= variables::QUERY_BYTES_MAX => {
@@ -119,7 +121,7 @@ pub(crate) fn step(source: &Value, targets: &[Target], sums_points: bool, notes:
         .unwrap_or_default();
     let given = written.parse().ok().filter(|Span(step)| (1..=STEP_SECS_MAX).contains(&step.as_secs()));
     if !has_window && !sums_points {
-        // A shorter one only tells Grafana how often samples come, which peers measure.
+        // Only a long minimum step gets a note. A short one only tells Grafana the sample interval, which peers measure themselves.
         let is_long = given.is_some_and(|step| step > USUAL_STEP);
         notes.add_if(is_long, format!("the minimum step `{written}`: the step follows the time range"));
         return None;
@@ -131,7 +133,7 @@ pub(crate) fn step(source: &Value, targets: &[Target], sums_points: bool, notes:
     given.max(has_window.then_some(USUAL_STEP))
 }
 
-/// `datasource` is the type of a panel whose queries have several.
+/// Returns whether a type of data source takes PromQL. A panel whose queries use several data sources has the type `datasource`.
 fn speaks_promql(store: &str) -> bool {
     store == "datasource"
         || store.contains("prometheus")

@@ -50,7 +50,7 @@ pub(crate) fn convert(source: &Value, notes: &mut Notes) -> Result<Vec<Dashboard
     Ok(rows)
 }
 
-/// A folded row contains its panels. Those of an open row are the ones below it.
+/// Groups the panels by row. A collapsed row contains its panels. The panels of an expanded row are those below it in the grid.
 fn of_grid(panels: &[Value]) -> Vec<Group<'_>> {
     let mut groups: Vec<Group<'_>> = Vec::new();
     for (at, panel) in placed(panels) {
@@ -63,7 +63,7 @@ fn of_grid(panels: &[Value]) -> Vec<Group<'_>> {
     groups
 }
 
-/// From top to bottom, without the copies that Grafana has made of repeated panels.
+/// Returns the panels and their positions from top to bottom, without the copies that Grafana has made of repeated panels.
 fn placed(panels: &[Value]) -> Vec<(PanelPosition, &Value)> {
     let originals = panels.iter().filter(|panel| panel["repeatPanelId"].is_null());
     let mut all: Vec<_> = originals.map(|panel| (position(&panel["gridPos"]), panel)).collect();
@@ -81,7 +81,8 @@ fn whole_number(value: &Value, default: u16) -> u16 {
     number(value).map_or(default, |number| number.round() as u16)
 }
 
-/// Before Grafana 5, a row had a height in pixels, and its panels had widths in twelfths.
+/// Places the panels of a row from before Grafana 5 on the grid. Such a row has a height in pixels, and its panels have widths in
+/// twelfths.
 fn of_spans(row: &Value) -> Group<'_> {
     let pixels = number(&row["height"]).or_else(|| text(&row["height"]).trim_end_matches("px").parse().ok());
     let h = ((pixels.unwrap_or(250.0) / LINE_PIXELS).ceil() as u16).clamp(3, PanelPosition::HEIGHT_MAX);
@@ -99,13 +100,14 @@ fn of_spans(row: &Value) -> Group<'_> {
     (row, panels)
 }
 
-/// An export for another instance contains the library panels that it uses.
+/// Returns the library panel that `panel` refers to if the export contains it, and otherwise `panel`. An export for another Grafana
+/// instance contains the library panels that it uses.
 fn from_library<'a>(source: &'a Value, panel: &'a Value) -> &'a Value {
     let model = &source["__elements"][text(&panel["libraryPanel"]["uid"])]["model"];
     if model.is_object() { model } else { panel }
 }
 
-/// With the data source "Dashboard", a panel shows the results of another panel.
+/// If the panel shows the results of another panel (the data source "Dashboard"), copies that panel's queries into it.
 fn with_shared_queries<'a>(panel: &'a Value, all: &[&Value]) -> Cow<'a, Value> {
     let id = &panel["targets"][0]["panelId"];
     let Some(other) = all.iter().find(|other| id.is_number() && other["id"] == *id) else {

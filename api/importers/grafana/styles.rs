@@ -61,7 +61,7 @@ fn style(given: &Value, kind: PanelType, notes: &mut Notes) -> SeriesStyle {
         draw: if has_values { None } else { fields::draw_style(custom) },
         negative: custom["transform"] == "negative-Y",
         dashed: custom["lineStyle"].is_object() && custom["lineStyle"]["fill"] != "solid",
-        // In the group `false`, a series is alone.
+        // Grafana does not stack a series whose stacking group is `false`.
         unstacked: custom["stacking"]["mode"] == "none" || custom["stacking"]["group"] == false,
         hidden: custom["hideFrom"]["viz"] == true,
         right_axis: custom["axisPlacement"] == "right",

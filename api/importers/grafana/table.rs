@@ -59,7 +59,7 @@ impl Column {
 #[derive(Default)]
 struct Table {
     columns: Vec<Column>,
-    /// For the labels that the panel does not mention. The first entry that fits counts.
+    /// The patterns for the labels that the panel does not mention. The first pattern that matches a label applies.
     patterns: Vec<TableColumn>,
     join: Vec<String>,
     group_by: Vec<String>,
@@ -193,7 +193,8 @@ impl Table {
             "filterFieldsByName" => self.filter(options, notes),
             "renameByRegex" => {
                 let Some(regex) = regex(&pattern(text(&options["regex"])), notes) else { return };
-                // `$1a` would be another group here than in JavaScript.
+                // Rewrites `$1` as `${1}`. JavaScript reads `$1a` as group 1 and the letter `a`, but Rust reads it as a group named
+                // `1a`.
                 let written = text(&options["renamePattern"]).to_string();
                 let template = (1..=9)
                     .fold(written, |template, n| template.replace(&format!("${n}"), &format!("${{{n}}}")));
@@ -247,7 +248,7 @@ impl Table {
             (Some(left), None) => format!("{left} {operator} {}", constant(right)?),
             (None, right) => format!("{} {operator} {}", constant(left)?, right?),
         };
-        // PromQL would calculate before the rows are grouped.
+        // A table that sums grouped rows is not converted, because PromQL would calculate the column before the rows are grouped.
         if self.columns.iter().any(|column| column.reduce == Some(Reduction::Sum)) {
             return None;
         }
@@ -342,7 +343,7 @@ impl Table {
         for column in &mut self.columns {
             column.hidden |= is_hidden(&column.fields).or(is_hidden(defaults)) == Some(true);
         }
-        // Of the copies of a label, one that is shown stands for all.
+        // Keeps one column for each label. If a join made copies of a label, a visible copy is preferred.
         self.columns.sort_by_key(|column| {
             (column.query, column.label.clone(), column.hidden, column.heading.is_empty())
         });
@@ -441,7 +442,7 @@ fn finished(column: Column, defaults: &Value, notes: &mut Notes) -> TableColumn 
     TableColumn { unit: fields::own_unit(&own, notes), decimals: fields::decimals(&own), thresholds, ..named }
 }
 
-/// `None` if the fields don't say it.
+/// Returns whether the field configuration hides a column, or `None` if it does not say.
 fn is_hidden(fields: &Value) -> Option<bool> {
     fields["custom"]["hidden"].as_bool().or(fields["custom"]["hideFrom"]["viz"].as_bool())
 }

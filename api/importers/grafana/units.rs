@@ -60,10 +60,10 @@ const UNITS: &[(&str, &[&str])] = &[
     ("hPa", &["pressurehpa", "pressurembar"]),
 ];
 
-/// How those of Grafana's units begin that we lack.
+/// The prefixes of the Grafana units that rscaler does not have.
 const FAMILIES: &str = "accF accG accM area conm conp flow force hex length mass pressure timeticks velocity";
 
-/// Like Grafana, it takes a word that it does not know as the unit itself.
+/// Converts a unit of Grafana to one of rscaler. As in Grafana, an unknown word is shown as the unit itself.
 pub(crate) fn convert(unit: &str, notes: &mut Notes) -> String {
     if let Some((ours, _)) = UNITS.iter().find(|(_, theirs)| theirs.contains(&unit)) {
         return (*ours).to_string();

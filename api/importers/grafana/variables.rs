@@ -78,7 +78,7 @@ fn variable(source: &Value, inputs: &[Value], notes: &mut Notes) -> Option<Dashb
     let current = &source["current"]["value"];
     let mut chosen: Vec<&str> = list(current).iter().chain([current]).filter_map(Value::as_str).collect();
     match text(&source["type"]) {
-        // There is only one.
+        // A variable that chooses a data source is dropped, because rscaler has only one data source.
         "datasource" => return None,
         "query" => {
             // The values that were chosen at the export name the author's own hosts, so they are dropped.
@@ -131,7 +131,8 @@ fn variable(source: &Value, inputs: &[Value], notes: &mut Notes) -> Option<Dashb
     Some(variable)
 }
 
-/// Grafana draws a panel once if its variable is gone, and the variable of a data source is gone here.
+/// Clears `repeat` on rows and panels if its variable does not exist, such as a dropped data source variable. They are then drawn once,
+/// as in Grafana.
 pub(crate) fn forget_unknown_repeats(dashboard: &mut Dashboard) {
     let variables = &dashboard.variables;
     for row in &mut dashboard.rows {

@@ -51,15 +51,15 @@ pub fn parse(text: &str) -> Result<Address, String> {
     if host.is_empty() || has_bare_colon(host) && !is_ip(host) && !host.contains('[') {
         return Err("write an address like `web01`, `ops@10.0.0.1:2222` or `[fd00::1]:22`".to_string());
     }
-    // As a name, `10.0.0.1-20` would be valid.
+    // `10.0.0.1-20` is meant as a range. It is refused here, because it would otherwise be taken for a name.
     if host.split_once('-').is_some_and(|(first, last)| is_ip(first) && last.parse::<u8>().is_ok()) {
         return Err("write a range of addresses like `10.0.0.[1:20]`".to_string());
     }
     Ok(Address { user: user.map(str::to_string), host: host.to_string(), port })
 }
 
-/// `10.0.0.1` for `10.0.0.1/24`, as tools that manage addresses write that of an interface. The address of a whole network,
-/// such as `10.0.0.0/24`, is no host, and stays as it is.
+/// Removes the prefix length from the address of an interface: `10.0.0.1/24` becomes `10.0.0.1`. The address of a whole network, such
+/// as `10.0.0.0/24`, is not a host and is returned unchanged.
 pub(super) fn without_prefix_length(text: &str) -> &str {
     let Some((ip, length)) = text.split_once('/') else { return text };
     let (bits, zeros) = match (ip.parse::<Ipv4Addr>(), ip.parse::<Ipv6Addr>()) {

@@ -8,7 +8,8 @@ use crate::host::{Host, check_count};
 use crate::notes::Notes;
 use crate::pasted::{check_hostname, content};
 
-/// Prometheus keeps such labels only for relabelling. NetBox and others say all about a host in them.
+/// The prefix of the labels that Prometheus keeps only for relabelling. They are imported without it, because NetBox and other tools
+/// describe a host in them.
 const META: &str = "__meta_";
 /// The most times that a host gets a label. A short text can give many labels to many targets.
 const ENTRIES_MAX: usize = 2_000_000;
@@ -80,12 +81,13 @@ fn host_of_url(target: &str) -> Option<String> {
     check_hostname(&host).is_ok().then_some(host)
 }
 
-/// A value that is too long for a label stays too long, but is not copied whole for each target.
+/// Truncates a value to just above the limit for labels. It is still refused later, but is not copied whole for each target.
 fn shortened(value: &str) -> &str {
     &value[..value.ceil_char_boundary(crate::host::LABEL_VALUE_BYTES_MAX + 1)]
 }
 
-/// Groups come in any order, so none of two values can be the first.
+/// Builds a host from the labels of its targets. A label with several values is left out, because target groups have no order that
+/// could decide between them.
 fn host(name: String, values: BTreeMap<String, BTreeSet<String>>, notes: &mut Notes) -> Host {
     let mut labels = Vec::new();
     for (key, values) in values {

@@ -117,7 +117,8 @@ impl Reader {
     }
 }
 
-/// Files that were joined have byte order marks in the middle. DOS ends a file with Ctrl-Z.
+/// Converts line endings to `\n`, and removes zero-width spaces, byte order marks and Ctrl-Z. Concatenated files have byte order marks
+/// in the middle, and DOS ends a file with Ctrl-Z.
 fn normalize(text: &str) -> String {
     text.replace("\r\n", "\n").replace('\r', "\n").replace(['\u{feff}', '\u{200b}', '\x1a'], "")
 }

@@ -49,7 +49,7 @@ pub struct Listed {
     pub hostname: String,
     /// The port of SSH.
     pub port: Option<u16>,
-    /// They leave room for one more.
+    /// The host's labels. There are fewer than `LABELS_MAX`, so that the caller can add one.
     pub labels: BTreeMap<String, String>,
 }
 
@@ -130,7 +130,7 @@ pub fn read(bytes: &[u8], choice: &Choice) -> Result<Answer, String> {
     Ok(answer)
 }
 
-/// OpenSSH turns an address into lower case, but not a name.
+/// Returns whether the host has no name other than its address. Case is ignored, because OpenSSH lowercases an address but not a name.
 fn is_named_by_address(host: &Host) -> bool {
     host.alias().is_none_or(|alias| alias.eq_ignore_ascii_case(&host.hostname))
 }
@@ -143,7 +143,8 @@ fn check_address(host: &Host) -> Result<(), &'static str> {
     check_hostname(&host.hostname)
 }
 
-/// The viewers of the cluster read these, and other groups may be other people's.
+/// Returns the remarks for one group without naming hosts of other groups. The cluster's viewers read the remarks, and other groups may
+/// belong to other people.
 fn remarks_for(group: &str, notes: &Notes) -> Vec<String> {
     let mut shown = Notes::default();
     for (subject, why) in notes.subjects_left_out() {
@@ -151,7 +152,8 @@ fn remarks_for(group: &str, notes: &Notes) -> Vec<String> {
             shown.leave_out(subject, why);
             continue;
         }
-        // An unreadable entry holds back deletions, so it is mentioned. Its reason, and a garbled name, may quote it.
+        // An unreadable entry is mentioned, because it blocks deletions. Its reason and a garbled name are not shown, because they may
+        // quote the entry.
         let place = match notes.kind_of(subject) {
             SubjectKind::Line => subject,
             SubjectKind::GarbledName => "An entry",

@@ -14,7 +14,7 @@ pub(super) const HOSTS_MAX: usize = 15_000;
 pub(super) const JUMPS_MAX: usize = 8;
 /// Why a host with more jump hosts is left out.
 pub(super) const TOO_MANY_JUMPS: &str = "its jump hosts form a loop, or there are more than 8 in a row";
-/// How the labels begin that say in which groups a host is.
+/// The prefix of the labels that name the groups of a host.
 pub const GROUP_LABEL: &str = "group.";
 /// The most labels of a host in the control plane.
 pub const LABELS_MAX: usize = 64;
@@ -130,7 +130,7 @@ impl Host {
         });
     }
 
-    /// Whether `hop` can mean this host, because it says nothing else about it.
+    /// Returns whether the jump host `hop` can be this host: it names no different port, user or key, and has no jump host of its own.
     fn agrees_with(&self, hop: &Host) -> bool {
         hop.port.is_none_or(|port| port == self.port_or_default())
             && (hop.login.user.is_none() || hop.login.user == self.login.user)
@@ -194,7 +194,7 @@ fn linked(host: &Host, listed: &BTreeMap<String, &Host>, depth: usize) -> Option
     let mut linked = host.clone();
     if let Some(hop) = linked.login.jump.take() {
         let named = listed.get(&hop.hostname.to_lowercase()).copied().filter(|named| named.agrees_with(&hop));
-        // A setting for all hosts also sends the jump host through itself.
+        // A jump host that is set for all hosts also applies to the jump host itself. That hop is dropped.
         if named != Some(host) {
             linked.login.jump = Some(Box::new(self::linked(named.unwrap_or(&hop), listed, depth + 1)?));
         }

@@ -11,7 +11,7 @@ use crate::{ansible, list, proxy, ssh_config, table};
 const HOSTS_MAX: usize = 500;
 const TEXT_BYTES_MAX: usize = 200_000;
 const HOSTNAME_BYTES_MAX: usize = 253;
-/// Lines of a key in Base64 would pass for host names.
+/// The prefixes by which a pasted key is recognized and refused. Its Base64 lines would otherwise be taken for host names.
 const KEY_STARTS: [&str; 4] = ["-----BEGIN ", "PuTTY-User-Key-File", "ssh-rsa ", "ssh-ed25519 "];
 /// Titles of columns that are also common names of hosts.
 const LIKELY_HOSTS: [&str; 4] = ["server", "node", "machine", "computer"];
@@ -98,7 +98,7 @@ pub(super) fn content(file: &File) -> impl Iterator<Item = (String, &str)> {
     lines.map(|(place, line)| (place, line.split('#').next().unwrap_or_default().trim_end()))
 }
 
-/// The header of a table may begin with `Host`, too.
+/// Returns whether the line begins a `Host` block of `ssh_config`, and is not a table header that begins with `Host`.
 fn begins_ssh_block(line: &str) -> bool {
     let (keyword, rest) = proxy::split_keyword(line);
     let is_header = rest.contains([',', ';', '|']) || line.split('\t').skip(1).any(table::is_known_title);
@@ -120,7 +120,8 @@ fn read_list(file: &File, wanted: Wanted<'_>, notes: &mut Notes) -> Result<Vec<(
             }
         }
     }
-    // Nobody looks at the hosts before they are added, and `Unauthorized` is a valid host name.
+    // A list of only bare words is refused, because it may be an error message. `Unauthorized` is a valid host name, and nobody reviews
+    // these hosts before they are added.
     if matches!(wanted, Wanted::Labels(_))
         && !hosts.is_empty()
         && hosts.iter().all(|(_, host)| is_bare_word(&host.hostname))

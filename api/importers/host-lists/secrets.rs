@@ -24,7 +24,7 @@ const SECRET_WORDS: [&str; 12] =
     ["pw", "pin", "psk", "auth", "salt", "hash", "dsn", "cred", "creds", "license", "otp", "mdp"];
 /// A run of so many letters and digits may be a token.
 const TOKEN_CHARS_MIN: usize = 20;
-/// Every private key in Base64 is longer.
+/// The longest text that is taken for the path of a key. Every private key in Base64 is longer.
 const PATH_BYTES_MAX: usize = 150;
 
 /// A key or a password that the user has to store. It has no `Debug`, so that no message can contain it.
@@ -45,7 +45,7 @@ pub enum Secret {
 }
 
 impl Secret {
-    /// What two secrets have in common if they are the same.
+    /// Returns a copy without `origin`, so that the same secret from two places compares equal.
     pub fn without_origin(&self) -> Secret {
         let mut secret = self.clone();
         if let Secret::Typed { origin, .. } | Secret::UnknownFile { origin, .. } = &mut secret {

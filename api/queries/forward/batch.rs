@@ -12,7 +12,7 @@ use rscaler_series::labelled::{read_set, read_target};
 /// Where series were measured. A name is empty if they have no such label.
 #[derive(Clone, Copy, Default)]
 pub struct Source<'a> {
-    /// The name of their node.
+    /// The name of their host.
     pub node: &'a str,
     /// The name of their cluster.
     pub cluster: &'a str,
@@ -20,7 +20,8 @@ pub struct Source<'a> {
     pub target: &'a str,
 }
 
-/// Which samples of a counter may share a request. Prometheus refuses a whole request for one sample, and a client may send anything.
+/// Decides which samples of a counter may share a request. Readings are kept apart from what clients send, because Prometheus refuses a
+/// whole request for one bad sample.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Lane {
     Readings,
@@ -37,8 +38,8 @@ pub struct Batch {
     slack_ms: u64,
     pub(crate) bytes: Vec<u8>,
     pub(crate) series: Vec<Series>,
-    /// How many samples were left out for labels that have one name once they are escaped, or a time in the future. A store might refuse
-    /// all others with them, and Prometheus also those of the next hours.
+    /// How many samples were left out because two of their labels have the same name after escaping, or because their time is in the
+    /// future. A store might refuse the whole request for them, and Prometheus also the samples of the next hours.
     pub(crate) invalid: u64,
     labels: Vec<u8>,
     samples: Vec<u8>,
@@ -54,13 +55,13 @@ pub(crate) struct Series {
 }
 
 impl Batch {
-    /// For samples that are expected within `slack_ms` of `now_ms`.
+    /// Creates an empty batch for samples whose times are expected to be within `slack_ms` of `now_ms`.
     pub fn new(now_ms: i64, slack_ms: u64) -> Batch {
         let (bytes, series, invalid, labels, samples) = Default::default();
         Batch { lane: Lane::Readings, now_ms, slack_ms, bytes, series, invalid, labels, samples }
     }
 
-    /// Marks it as what this client has sent.
+    /// Marks the batch as sent by this client, so that its samples share no request with readings.
     #[must_use]
     pub fn sent_by(self, client: &str) -> Batch {
         Batch { lane: Lane::Clients(client.bytes().fold(0, u8::wrapping_add) % CLIENT_LANES), ..self }

@@ -10,12 +10,12 @@ use rscaler_state::State;
 
 use crate::{Batch, LOOK_EVERY};
 
-/// Beyond this, further readings are not remembered. Their series then end without a marker.
+/// The most memory for remembered readings. Further readings are not remembered, so their series end without a stale marker.
 const BYTES_MAX: usize = 64 << 20;
-/// An entry without its labels.
+/// The estimated size of an entry without its labels.
 const ENTRY_BYTES: usize = 256;
 
-/// What a reading is of. The node is empty if that is a whole cluster.
+/// Identifies a reading: its counter, and the host or cluster that was read. `node` is empty for a reading of a whole cluster.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(crate) struct Key {
     pub(crate) counter: Name,
@@ -49,11 +49,11 @@ struct Remembered {
 }
 
 struct Reading {
-    /// The labels of each series after their length, compressed.
+    /// The labels of all series, each prefixed with its length, compressed with Snappy.
     labels: Box<[u8]>,
     /// When the next reading is due.
     due: Instant,
-    /// If there is no reading until then, another peer goes on with its series.
+    /// When this entry is forgotten. If no reading has come by then, another peer is assumed to continue its series.
     until: Instant,
 }
 

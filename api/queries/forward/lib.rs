@@ -61,13 +61,14 @@ impl Forwarder {
         self.with_routes(|routes| routes.by_counter.get(counter).cloned())
     }
 
-    /// Adds stale markers to a whole reading, for the series that the last one of this counter and source had, and it has not.
+    /// Adds a stale marker to `reading` for each series that it lacks and that the previous reading of this counter and source had.
+    /// `reading` must be complete.
     pub fn end_missing(&self, counter: &Name, source: Source<'_>, interval: Duration, reading: &mut Batch) {
         let key = Key { counter: counter.clone(), node: source.node.into(), cluster: source.cluster.into() };
         self.endings.mark(key, interval, reading);
     }
 
-    /// Ends the series of nodes that were removed or have moved, and of counters that are no longer read there.
+    /// Ends the series of hosts that were removed or have moved, and of counters that are no longer read there.
     fn end_unread(&self) {
         for key in self.endings.overdue() {
             if !self.handle.read(|state| key.is_read(state)) {
@@ -82,7 +83,8 @@ impl Forwarder {
         self.with_routes(|routes| routes.queues.clone())
     }
 
-    /// Looks for changes each time, so that no sample goes the wrong way after a start or a change.
+    /// Calls `read` with the current routes. It checks the configuration for changes on each call, so that no sample is routed by an
+    /// outdated one.
     fn with_routes<T>(&self, read: impl FnOnce(&Routes) -> T) -> T {
         let mut routes = self.routes.lock();
         if let Some(changed) =

@@ -17,7 +17,7 @@ pub(crate) const BYTES_MAX: usize = if cfg!(test) { 256 << 10 } else { 256 << 20
 const REQUEST_BYTES: usize = 1 << 20;
 
 pub(crate) struct Queue {
-    /// As it is configured now. What waits goes to the new address if that is corrected.
+    /// The store's current configuration. If its address is corrected, the waiting requests go to the new address.
     pub(crate) store: Mutex<Arc<RemoteStore>>,
     /// Tells the sender of a complete request.
     pub(crate) filled: Notify,
@@ -32,7 +32,7 @@ struct Open {
 
 #[derive(Default)]
 struct Inner {
-    /// The requests that are being filled: for each counter and lane the untimely samples, and the others.
+    /// The requests that are being filled, keyed by counter, lane, and whether their samples have the expected time.
     open: BTreeMap<(Arc<str>, Lane, bool), Open>,
     requests: VecDeque<Request>,
     status: Status,
@@ -52,7 +52,7 @@ pub(crate) struct Status {
     pub(crate) refused: u64,
     pub(crate) invalid: u64,
     pub(crate) retries: u64,
-    /// Of the complete requests that wait, and of the one that is being sent.
+    /// The compressed size of the complete requests that wait, and of the one that is being sent.
     pub(crate) bytes: usize,
     /// Why the last request has failed, if it has.
     pub(crate) failure: Option<String>,
@@ -132,7 +132,7 @@ impl Inner {
         for (_, open) in self.open.extract_if(.., |(counter, lane, _), _| is_meant(counter, *lane)) {
             let body = snap::raw::Encoder::new().compress_vec(&open.bytes).expect("Snappy takes up to 4 GiB");
             self.status.bytes += body.len();
-            // The vector has room for the worst case, which is many times its length.
+            // The body is copied, because the vector's capacity is for the worst case and may be many times its length.
             self.requests.push_back(Request { body: Bytes::copy_from_slice(&body), samples: open.samples });
         }
         while self.status.bytes > BYTES_MAX

@@ -33,7 +33,7 @@ const METRICS: [Metric; 5] = [
 ];
 
 impl Forwarder {
-    /// One for each store.
+    /// Returns one finding for each remote store.
     pub fn findings(&self) -> Vec<Finding> {
         self.queues().iter().map(|(name, queue)| finding(name, queue.status())).collect()
     }

@@ -14,7 +14,7 @@ use tracing::warn;
 use crate::Batch;
 use crate::queue::Queue;
 
-/// The way of one counter's series.
+/// Says which stores get the series of one counter, and which of its metrics the peers also store.
 #[derive(Default)]
 pub struct Route {
     counter: Arc<str>,

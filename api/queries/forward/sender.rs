@@ -31,16 +31,16 @@ pub(crate) struct Sender {
     name: Name,
     queue: Arc<Queue>,
     open: Opener,
-    /// With the certificates that it trusts.
+    /// The cached HTTP client, with the CA certificates that it was built for.
     client: Option<(Option<String>, Client)>,
     warned: Option<Instant>,
-    /// How many tries in a row have to be repeated.
+    /// How many attempts in a row have failed and were retried.
     failures: u32,
 }
 
 struct Failure {
     why: String,
-    /// The least pause before the next try. `None` if there must be none.
+    /// The minimum pause before the next attempt. `None` if the request must not be retried.
     retry_after: Option<Duration>,
 }
 
@@ -66,7 +66,8 @@ impl Sender {
                 self.queue.seal();
                 sealed = Instant::now();
             }
-            // Only those that wait now, or a busy lane could keep the samples of the others from being sealed.
+            // Sends only the requests that are complete now. Otherwise a busy lane could keep the samples of other lanes from being
+            // sealed.
             for _ in 0..self.queue.complete() {
                 let Some(request) = self.queue.pop() else { break };
                 self.deliver(&request).await;
@@ -88,7 +89,8 @@ impl Sender {
             self.queue.note_retry(why);
             self.failures = self.failures.saturating_add(1);
             sleep(varied_pause(self.failures, PAUSE_MIN, PAUSE_MAX).max(least)).await;
-            // Otherwise a request that the store can never take would cost all newer ones.
+            // If the queue has overflowed meanwhile, this request is dropped. Otherwise a request that the store never accepts would
+            // cause the loss of all newer ones.
             if self.queue.status().overflowed > overflowed {
                 return self.queue.overflow(request);
             }
@@ -124,7 +126,7 @@ impl Sender {
         if status.is_success() {
             return Ok(());
         }
-        // Whoever refuses credentials may repeat a part of them, which could not be masked.
+        // The body of a 401 or 403 is not quoted, because it may repeat a part of the credentials, which could not be masked.
         let is_of_login = matches!(status, StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN);
         let said = if is_of_login {
             "check the credentials and `tenant`".to_string()
@@ -145,25 +147,25 @@ impl Sender {
         }
         let tls =
             rscaler_trust::named(ca.as_ref().map(String::as_bytes)).map_err(|why| format!("`ca`: {why}"))?;
-        // A store that has taken the samples must not get them again because of a sloppy header.
+        // Malformed response headers are tolerated, so that samples that a store has accepted are not sent again.
         let builder = Client::builder()
             .http1_allow_spaces_after_header_name_in_responses(true)
             .http1_ignore_invalid_headers_in_responses(true)
             .tls_backend_preconfigured(tls)
-            // After most redirects the body is gone, and a page to log in would count as success.
+            // Redirects are not followed: most of them drop the body, and a login page would then count as success.
             .redirect(redirect::Policy::none())
             .timeout(REQUEST_TIMEOUT)
             .user_agent(concat!("rscaler/", env!("CARGO_PKG_VERSION")));
         Ok(self.client.insert((ca, builder.build().map_err(causes)?)).1.clone())
     }
 
-    /// A secret that was read from a file mostly ends with a line break.
+    /// Returns the text of a secret or a file without trailing line breaks, which a secret from a file usually has.
     fn text(&self, value: Option<&Value>) -> Result<Option<String>, String> {
         value.map(|value| Ok((self.open)(value)?.trim_end_matches(['\r', '\n']).to_string())).transpose()
     }
 }
 
-/// Without the URL, whose query may hold a key.
+/// Formats an error and its causes. The URL is left out, because its query string may contain a key.
 fn causes(error: reqwest::Error) -> String {
     errors::chain(&error.without_url())
 }

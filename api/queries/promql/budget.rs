@@ -120,7 +120,7 @@ impl Budget {
                 "the query reads more than {max} samples; select fewer series or a shorter time"
             )));
         }
-        // The store may have gone to the disk, even for no sample.
+        // Each series counts as some work, because the store may have read from disk even if it found no sample.
         self.work(samples + WORK_PER_CHECK / 64)
     }
 
@@ -154,7 +154,7 @@ impl Held<'_> {
         self.budget.work(bytes / 8)
     }
 
-    /// For a buffer that is used again and again.
+    /// Raises the held memory to `bytes` if it is less. This suits a buffer that is reused.
     pub(crate) fn grow_to(&mut self, bytes: usize) -> Result<()> {
         if bytes > self.bytes { self.grow(bytes - self.bytes) } else { Ok(()) }
     }

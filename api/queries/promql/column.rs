@@ -56,14 +56,14 @@ impl Grid {
 /// Two of them may have equal labels, if they have no step in common. Only [`Table`] puts such pieces together.
 pub(crate) struct Series<'a> {
     pub labels: &'a Labels,
-    /// Whether the name of the metric is to go. It goes at the end, so most series never need new labels.
+    /// Whether the metric name must be dropped. That is done only at the end, so most series never need new labels.
     pub drops_name: bool,
     pub values: &'a mut [f64],
 }
 
 pub(crate) type Sink<'a> = &'a mut dyn FnMut(Series<'_>) -> Result<()>;
 
-/// Something for each step.
+/// Holds one item for each step. Its memory counts against the budget.
 pub(crate) struct Column<'a, T = f64> {
     items: Vec<T>,
     _held: Held<'a>,
@@ -157,7 +157,7 @@ impl<'a, T> Groups<'a, T> {
             Grouping::Except(_) if names.is_empty() => self.key.extend(labels.packed().as_bytes()),
             _ => {
                 for (name, value) in labels.iter().filter(|(name, _)| self.grouping.has(name)) {
-                    // No text has the byte 0xFF.
+                    // 0xFF is a safe separator, because it never occurs in UTF-8.
                     for part in [name.as_bytes(), &[0xFF], value.as_bytes(), &[0xFF]] {
                         self.key.extend_from_slice(part);
                     }
@@ -172,7 +172,8 @@ impl<'a, T> Groups<'a, T> {
         Ok(self.index(labels)?.map(|index| &mut self.items[index]))
     }
 
-    /// The item of the group of a series. It may keep the labels of its group; they are paid for.
+    /// Returns the item of a series's group, and creates it if needed. The budget is charged enough for the item to keep a copy of the
+    /// group's labels.
     pub(crate) fn entry(&mut self, labels: &Labels, new: impl FnOnce() -> Result<T>) -> Result<&mut T> {
         if let Some(index) = self.index(labels)? {
             return Ok(&mut self.items[index]);
@@ -185,7 +186,7 @@ impl<'a, T> Groups<'a, T> {
     }
 }
 
-/// Finished series, with their last labels and each in one piece.
+/// Collects finished series under their final labels, and merges the pieces that have equal labels.
 pub(crate) struct Table<'a>(Groups<'a, (Labels, Column<'a>)>);
 
 impl<'a> Table<'a> {

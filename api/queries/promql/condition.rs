@@ -1,4 +1,5 @@
-//! A query as a condition. PromQL leaves out the series that fail a comparison, so one that passes would hide the others.
+//! Evaluates a query as a condition that every series must meet. PromQL drops the series that fail a comparison, so one series that
+//! passes would otherwise hide those that fail.
 
 use std::collections::BTreeSet;
 
@@ -26,7 +27,7 @@ type Values = Vec<(Labels, f64)>;
 
 impl Evaluator<'_> {
     pub(crate) fn judge(&self, expr: &Expr, grid: Grid) -> Result<Verdict> {
-        // A range still has the samples of a series that has ended.
+        // Checks that each required selector has a current series, because a range still has the samples of a series that has ended.
         for input in Inputs::of(expr)
             .selectors
             .into_iter()
@@ -62,7 +63,8 @@ impl Evaluator<'_> {
         })
     }
 
-    /// A rate that has no value yet would pass beside `or vector(0)`, and fail in a comparison with another metric.
+    /// Returns whether a rate's range has only one sample so far. Such a rate has no value, so it would wrongly pass beside `or
+    /// vector(0)`, and wrongly fail in a comparison with another metric.
     fn awaits_second_sample(&self, expr: &Expr, grid: Grid) -> Result<bool> {
         if self.budget.options.ranges_after_ms.is_none() {
             return Ok(false);
@@ -120,7 +122,7 @@ fn compared(vector: &Vector) -> Option<&Vector> {
     }
 }
 
-/// A division by zero has measured nothing.
+/// Drops NaN values, such as the result of `0 / 0`, because they are not measurements.
 fn measured(values: impl IntoIterator<Item = (Labels, f64)>) -> Values {
     values.into_iter().filter(|(_, value)| !value.is_nan()).collect()
 }
@@ -130,7 +132,8 @@ fn zeros(mut values: Values) -> Values {
     values
 }
 
-/// Those of `all` that are not among `others`. A join may have dropped or added labels, so only those count that both have.
+/// Returns the series of `all` that are not in `others`. If a join has dropped or added labels, only the labels that both sides have
+/// are compared.
 fn without(mut all: Values, others: &Values) -> Values {
     let (Some((one, _)), Some((other, _))) = (all.first().cloned(), others.first()) else { return all };
     let exact: BTreeSet<Labels> =

@@ -30,11 +30,11 @@ pub(crate) struct Evaluator<'a> {
     pub partial: OnceCell<String>,
     /// Takes note of the series that are read.
     pub survey: Option<&'a Survey>,
-    /// If there are any, columns have bounds for these cells instead of numbers.
+    /// If this is set, columns hold bounds for these cells instead of numbers.
     pub cells: Option<Cells>,
 }
 
-/// Different remarks on an answer.
+/// Collects the warnings or the infos of an answer, without duplicates.
 #[derive(Default)]
 pub(crate) struct Notes(pub RefCell<Vec<String>>);
 
@@ -265,7 +265,7 @@ impl<'a> Evaluator<'a> {
         })
     }
 
-    /// It is `None` if the pattern does not match.
+    /// Computes a label's value for `label_replace` or `label_join`. Returns `None` if the pattern does not match.
     fn new_value(&self, value: &NewValue, labels: &Labels) -> Result<Option<String>> {
         // Checked before the text is made, since each level of nesting can multiply its length.
         let admit = |bytes: usize| match Labels::TEXT_BYTES_MAX {

@@ -7,7 +7,7 @@ use rscaler_labels::Matcher;
 use crate::Options;
 use crate::expr::{Aggregation, At, Expr, Grouping, OverTime, Scalar, SetOp, Shift, Source, Vector};
 
-/// The selectors without whose samples a query loses results. Those under `absent` and after `unless` are none of them.
+/// The selectors whose samples a query needs for its results. Selectors under `absent` and after `unless` are not included.
 #[derive(Clone, Debug, Default)]
 pub struct Inputs {
     /// In the order of the query.
@@ -37,7 +37,8 @@ pub struct Input {
     pub kept_ms: i64,
     /// How much later they may begin to see one, because they look only at their steps.
     pub late_ms: i64,
-    /// A label of its series reaches a result only through all these joins and aggregations.
+    /// The groupings of the joins and aggregations around the selector. A label ties its series to a result only if all of them include
+    /// it.
     ties: Vec<Grouping>,
 }
 

@@ -9,7 +9,8 @@ use crate::graph::bounded;
 use crate::math::combine;
 use crate::{Error, Result};
 
-/// The series of the "one" side that have the same matching labels. There may be several, as long as they take turns.
+/// The series of the "one" side that have the same matching labels. There may be several, as long as no two have a value at the same
+/// step.
 struct Partners<'a> {
     series: Vec<Kept<'a>>,
     /// The steps at which one of them was matched.
@@ -98,7 +99,8 @@ impl<'a> Evaluator<'a> {
         })
     }
 
-    /// Until the matching starts, `matched` has the steps that the partners take.
+    /// Adds a series of the "one" side, and records the steps at which it clashes with another. Until the matching starts, `matched`
+    /// marks the steps at which a partner has a value.
     fn add_partner(
         &self,
         partners: &mut Partners<'a>,
@@ -146,7 +148,7 @@ fn check_clashes(join: &Join, clashes: &Clashes, values: &[f64]) -> Result<()> {
     )))
 }
 
-/// The labels of a result, and whether their name is still to go.
+/// Returns the labels of a result, and whether the metric name must still be dropped from them.
 fn result_labels(join: &Join, many: &Series, one: &Kept) -> (Labels, bool) {
     let copied = join.copied.as_deref().unwrap_or_default();
     if copied.is_empty() {

@@ -129,11 +129,11 @@ pub(crate) fn beyond_quantiles(share: f64) -> Option<f64> {
     (!(0.0..=1.0).contains(&share)).then_some(share * f64::INFINITY)
 }
 
-/// Reduces values to one, be they of one series or of one step.
+/// Reduces values to one. They are either the samples of one series or the values of several series at one step.
 pub(crate) trait Fold: Clone + Default {
     fn add(&mut self, value: f64);
 
-    /// Only after a value was added.
+    /// Returns the result. At least one value must have been added.
     fn result(&self) -> f64;
 
     fn of(values: &[f64]) -> f64 {
@@ -202,7 +202,7 @@ impl Fold for Mean {
     }
 }
 
-/// By Welford's method.
+/// Computes the population variance with Welford's method.
 #[derive(Clone, Default)]
 pub(crate) struct Variance {
     count: f64,

@@ -126,7 +126,7 @@ impl Windows<'_> {
             let (summary, work) = cursor.summary(self.samples, window, reading.unwrap_or(Reading::Gauge));
             self.budget.work(work)?;
             has_any |= summary.is_some();
-            // The others keep what they have made of the raw samples.
+            // Functions that need raw samples keep the result that they computed from those.
             if reading.is_some() {
                 *out =
                     summary.and_then(|summary| self.of_summary(function, &summary, end_ms)).unwrap_or(ABSENT);
@@ -184,7 +184,7 @@ impl Windows<'_> {
         Ok(())
     }
 
-    /// For functions that read the whole window at each step.
+    /// Like `slide`, for functions that read all samples of the window at each step. It counts that work against the budget.
     fn scan(
         &self,
         needed: usize,
@@ -276,7 +276,7 @@ impl Stretch {
     #[inline]
     fn apply(self, change: f64, counter: Option<f64>, divisor: f64) -> f64 {
         if let Some(first) = counter.filter(|first| change > 0.0 && *first >= 0.0) {
-            // A counter was never below zero.
+            // A counter cannot be negative, so it is not extrapolated back beyond the time at which it would have been zero.
             let since_zero = self.sampled * (first / change);
             if since_zero < self.before {
                 return change * Stretch { before: since_zero, ..self }.factor(divisor);
@@ -303,7 +303,7 @@ impl Events {
         Events { indexes: events.map(|(before, _)| before + 1).collect(), current: 0..0 }
     }
 
-    /// Those between two samples of the window. Windows must not move back.
+    /// Returns the events for which both samples are in the window. The window must not move back between calls.
     #[inline]
     fn within(&mut self, window: &Indexes<usize>) -> &[usize] {
         while self.indexes.get(self.current.start).is_some_and(|index| *index <= window.start) {

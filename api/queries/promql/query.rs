@@ -135,7 +135,7 @@ impl Query {
         Ok(paired.value == Value::Scalar(at_ms, 0.0))
     }
 
-    /// Takes the query for a condition that each series must meet at one time.
+    /// Evaluates the query as a condition that each series must meet at `at_ms`.
     ///
     /// # Errors
     /// As for [`Query::instant`]; also if the query yields neither a scalar nor a vector.

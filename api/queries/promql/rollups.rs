@@ -17,7 +17,7 @@ pub(crate) const PER_WINDOW_MIN: i64 = 5;
 /// A rollup has a trend if its values span at most this many times the way from its first to its last.
 const TREND_RANGE_MAX: f64 = 2.0;
 
-/// What a function takes the values for.
+/// How a function interprets the values of a rollup.
 #[derive(Clone, Copy, PartialEq)]
 pub(crate) enum Reading {
     Counter,
@@ -26,7 +26,7 @@ pub(crate) enum Reading {
     Samples,
 }
 
-/// `None` if the function needs every sample.
+/// Returns how a function interprets rollups, or `None` if it needs every raw sample.
 pub(crate) fn reading(function: OverTime) -> Option<Reading> {
     use OverTime as F;
     match function {
@@ -66,7 +66,7 @@ impl Caveat {
     }
 }
 
-/// What people must know if the function has met rollups.
+/// Returns the caveat to show if the function was evaluated over rollups.
 pub(crate) fn caveat(function: OverTime) -> Option<Caveat> {
     let name = match function {
         OverTime::Irate => return Some(Caveat::MeanRate),
@@ -164,7 +164,7 @@ fn join(one: Rollup, next: Rollup) -> Rollup {
 #[inline]
 fn clip(rollup: &Rollup, start_ms: i64, end_ms: i64, reading: Reading) -> Option<Rollup> {
     if rollup.is_estimated && reading == Reading::Counter {
-        // All that is known of a counter is how far it has come.
+        // An estimated rollup of a counter is used as one sample, because only its maximum tells how far the counter has come.
         return (rollup.last_ms <= end_ms).then(|| Rollup::of_sample(rollup.last_ms, rollup.max));
     }
     if rollup.first_ms > start_ms && rollup.last_ms <= end_ms {
@@ -187,12 +187,13 @@ fn clip(rollup: &Rollup, start_ms: i64, end_ms: i64, reading: Reading) -> Option
     part.increase *= share(to - from);
     let mut mean = rollup.sum / f64::from(rollup.count);
     let trend = (rollup.last - rollup.first).abs();
-    // Without a clear trend the extremes may be anywhere, and a peak is rather shown too long than not at all.
+    // The extremes are narrowed only if the rollup has a clear trend. Otherwise they may be anywhere in it, and it is better to show a
+    // peak for too long than to hide it.
     if reading == Reading::Gauge && trend.is_finite() && rollup.max - rollup.min <= trend * TREND_RANGE_MAX {
         part.min = rollup.min + (first.min(last) - rollup.first.min(rollup.last));
         part.max = rollup.max - (rollup.first.max(rollup.last) - first.max(last));
         mean = (mean + (first + last - rollup.first - rollup.last) / 2.0).max(part.min).min(part.max);
-        // A series such as `up` has no values in between.
+        // If the known values are whole numbers, the extremes are rounded, because a series such as `up` has no fractional values.
         if [rollup.first, rollup.last, rollup.min, rollup.max].iter().all(|value| value.fract() == 0.0) {
             (part.min, part.max) = (part.min.round(), part.max.round());
         }
@@ -210,7 +211,8 @@ fn value_at(rollup: &Rollup, share: f64, reading: Reading) -> f64 {
         Reading::Gauge if rollup.first == rollup.last => rollup.first,
         Reading::Gauge => rollup.first + (rollup.last - rollup.first) * share,
         Reading::Counter => {
-            // Below zero, it was before a reset.
+            // If counting back from the last value gives a negative one, this time was before a reset, so it counts forward from the
+            // first value.
             let counted_back = rollup.last - rollup.increase * (1.0 - share);
             if counted_back >= 0.0 { counted_back } else { rollup.first + rollup.increase * share }
         }

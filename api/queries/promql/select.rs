@@ -27,7 +27,7 @@ impl Evaluator<'_> {
         Grid { start_ms: start_ms - shift.offset_ms, step_ms, len: grid.len }
     }
 
-    /// The time up to which a selector or a range must not see samples. One that looks into the past on purpose has none.
+    /// Returns the time up to which a selector or a range must not see samples. There is none if it has `offset` or `@`.
     fn cutoff(&self, grid: Grid, shift: Shift) -> Option<i64> {
         if shift != Shift::default() {
             return None;
@@ -35,7 +35,8 @@ impl Evaluator<'_> {
         self.budget.options.ranges_after_ms.filter(|cutoff| *cutoff < grid.start_ms)
     }
 
-    /// The length of the windows that end at `ends`. To hide the samples before the cutoff is not enough: a rate would be too low.
+    /// Returns the length of the windows that end at `ends`, shortened to begin at the cutoff. If the earlier samples were only hidden,
+    /// a rate would be too low.
     pub(crate) fn length_ms(&self, range: &Range, ends: Grid) -> i64 {
         self.cutoff(ends, range.shift)
             .map_or(range.length_ms, |cutoff| range.length_ms.min(ends.end_ms() - cutoff))
@@ -117,7 +118,8 @@ impl Evaluator<'_> {
         }
     }
 
-    /// `reader` also gets the longer lookback of each series.
+    /// Selects series from the store and reads them one by one within the budget. `reader` gets the labels, the samples and the
+    /// additional lookback of each series.
     pub(crate) fn stored<'s>(
         &self,
         select: impl FnOnce(usize) -> std::result::Result<Box<dyn SeriesSet + 's>, StorageError>,
@@ -156,7 +158,7 @@ impl Evaluator<'_> {
         Ok(())
     }
 
-    /// Its steps are the multiples of `step_ms`, whatever the times of the query.
+    /// Evaluates a subquery. Its steps are the multiples of `step_ms`, regardless of the times of the outer query.
     fn subquery(
         &self,
         vector: &Vector,

@@ -11,7 +11,7 @@ static MATCHER: LazyLock<Option<Regex>> =
 /// Reads `FROM=TO`.
 ///
 /// # Errors
-/// What would be right.
+/// The text is not two job names with `=` between them. The message shows an example.
 pub fn job_names(text: &str) -> Result<(String, String), String> {
     let names = text.split_once('=').filter(|(from, to)| is_plain_name(from) && is_plain_name(to));
     names

@@ -26,7 +26,7 @@ pub struct Definition {
     pub annotations: BTreeMap<String, String>,
     /// How far in the past it is evaluated.
     pub offset_ms: i64,
-    /// With more results, it fails.
+    /// The most results that it may have. With more, the evaluation fails.
     pub limit: Option<usize>,
 }
 
@@ -43,13 +43,13 @@ pub struct Rule {
 /// One result of a rule.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Series {
-    /// With those of the rule, and `alertname` or the name of the recorded metric.
+    /// The labels of the result, including the rule's labels and either `alertname` or the name of the recorded metric.
     pub labels: Labels,
     /// What tells an alert from the others of its rule. It stays the same if a fixed label of the rule is changed.
     pub identity: Labels,
     /// The value of the expression.
     pub value: f64,
-    /// As the expression has given them.
+    /// The labels as the expression returned them, before the rule's labels were applied.
     own_labels: Labels,
 }
 
@@ -58,9 +58,10 @@ pub struct Series {
 pub struct Results {
     /// No two have the same labels.
     pub series: Vec<Series>,
-    /// If there are none, and the expression finds no series of its metrics and jobs at all: the first of these selectors.
+    /// The first selector whose metric and job have no series at all. It is set only if there are no results and no other selector has
+    /// series.
     pub unmatched: Option<String>,
-    /// What the query says if it has left out a part of its range.
+    /// The query's warning, if it has left out a part of its range.
     pub partial: Option<String>,
 }
 
@@ -76,12 +77,12 @@ impl Rule {
         Ok(Rule { definition, query, labels, annotations })
     }
 
-    /// What it was made of.
+    /// Returns the definition that the rule was built from.
     pub fn definition(&self) -> &Definition {
         &self.definition
     }
 
-    /// What its results depend on. The labels that the rule sets count as made.
+    /// Returns the inputs that its results depend on. The labels that the rule sets are added to `made_labels`.
     pub fn inputs(&self) -> Inputs {
         let mut inputs = self.query.inputs();
         inputs.selectors.iter_mut().for_each(|input| input.offset_ms += self.definition.offset_ms);
@@ -236,13 +237,14 @@ impl<'a> Observed<'a> {
         if self.has_matched.get() {
             return;
         }
-        // It is usual that no series has `code="500"`, but not that none has the metric or the job.
+        // Only the matchers of the metric and the job are checked. It is normal that no series has `code="500"`, but not that none has
+        // the metric or the job.
         let wider: Vec<Matcher> =
             matchers.iter().filter(|matcher| [NAME, "job"].contains(&matcher.name())).cloned().collect();
         let metric = wider.iter().find(|matcher| matcher.name() == NAME).and_then(Matcher::exact);
         let has_any = || select(&wider).map_or(true, |selected| !selected.labels().is_empty());
         match metric.filter(|metric| *metric != "ALERTS") {
-            // It has a series for each counter, whether or not that reads anything.
+            // This metric does not count as a match, because it has a series for each counter even if the counter reads nothing.
             Some("rscaler_counter_info") => {}
             Some(metric) if found.labels().is_empty() && !has_any() => {
                 let job = wider

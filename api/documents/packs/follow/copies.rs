@@ -1,5 +1,5 @@
-//! Objects without a reference to their pack. Their release promised that no upgrade changes them, so they get only the fixes of
-//! their scripts.
+//! Handles copies, which are objects without a reference to their pack. The releases that created them promised that no upgrade changes
+//! them, so they get only the fixes to their scripts.
 //!
 //! A counter gets today's script, with a second line such as `as_of=0.3.0` if it reads `${as_of}`. It then prints only
 //! that release's metrics.
@@ -21,7 +21,8 @@ pub(super) fn member_of(document: &Value) -> Option<&str> {
     document["labels"][label].as_str()
 }
 
-/// The shipped counter that an edited script has come from: that of which it lacks the fewest lines, if it has most of them.
+/// Returns the shipped counter that an edited script came from: the one with the fewest lines missing from the script. More than seven
+/// eighths of its lines must be present.
 pub(super) fn origin_of_script<'a>(editions: &'a [Edition], document: &Value) -> Option<&'a str> {
     let own: BTreeSet<&str> = document["script"].as_str()?.lines().collect();
     let mut similar = Vec::new();
@@ -43,7 +44,7 @@ pub(super) fn closest_edition(versions: &[(&Edition, Fields)], own: &Fields) -> 
     closest.map(|(position, _)| position)
 }
 
-/// Whether a field has a shipped value. The line `as_of` is no edit, and neither is the line break that an editor adds or drops.
+/// Returns whether a field has the shipped value. The line `as_of` and trailing whitespace, which editors add or drop, are ignored.
 pub(super) fn is_copy_of(own: Option<&Value>, shipped: Option<&Value>) -> bool {
     match (own, shipped) {
         (Some(Value::String(own)), Some(Value::String(shipped))) => {
@@ -64,7 +65,7 @@ pub(super) fn with_fixed_scripts(editions: &[Edition], document: &Value) -> Opti
     if document["kind"] == "counter" {
         fixed["script"] = fixed_script(editions, &document["script"])?.into();
     } else if document["job"].is_null() && !steps_of(document).is_empty() {
-        // A step that no edition has is a person's own, and then the whole trigger stays.
+        // If a step is in no edition, a user wrote it, and the whole trigger stays unchanged.
         let steps = steps_of(document).iter().map(|step| fixed_step(editions, member_of(document), step));
         fixed["steps"] = steps.collect::<Option<Value>>()?;
     }

@@ -6,7 +6,7 @@ use rscaler_model::pack_labels;
 use rscaler_types::Difference;
 use serde_json::Value;
 
-/// They say which object it is, and not what it does.
+/// The fields that identify an object. They are not compared with the pack.
 const IDENTITY: [&str; 5] = ["kind", "name", "version", "created", "updated"];
 
 /// The first lines of the scripts in a pack's steps. They tell these steps from a person's own.

@@ -31,7 +31,7 @@ use super::{FIRST_LINE, LABEL, TRIGGER_LABEL, VERSION};
 /// The kinds of objects that packs have.
 pub const KINDS: [Kind; 4] = [Kind::Counter, Kind::Trigger, Kind::Action, Kind::Dashboard];
 
-/// What an object becomes without being asked. `None` if it stays as it is.
+/// Returns the object after the update that needs no confirmation, or `None` if the object stays unchanged.
 pub fn automatic_update(name: &Name, object: &Object) -> Option<Object> {
     if is_pinned(&object.meta.labels) || !may_be_behind(object) {
         return None;
@@ -106,7 +106,8 @@ fn is_pinned(labels: &BTreeMap<String, String>) -> bool {
     labels.get(PINNED).is_some_and(|value| value == "true")
 }
 
-/// Spares most objects the comparison, and most peers the parsing of earlier editions.
+/// Checks cheaply whether the object may be outdated. Most objects then need no comparison, and most peers never parse the earlier
+/// editions.
 fn may_be_behind(object: &Object) -> bool {
     if object.meta.labels.contains_key(REFERENCE) {
         return !is_current(object);

@@ -32,7 +32,8 @@ fn reverted_in_document(editions: &[Edition], stored: &Value, replacement: &Valu
     behind.filter(|field| is_reverted(&stored, &replacement, field)).map(Field::pointer).collect()
 }
 
-/// `field` is one in which `replacement` lacks a change of its pack.
+/// Returns whether `replacement` undoes a fix that `stored` has in `field`. The caller passes only fields in which `replacement` lacks
+/// a change of its pack.
 fn is_reverted(stored: &Lineage<'_>, replacement: &Lineage<'_>, field: &Field) -> bool {
     let stored_value = stored.own.get(field);
     match (last_edition_with_value(stored, field), last_edition_with_value(replacement, field)) {

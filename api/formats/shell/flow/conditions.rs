@@ -35,7 +35,8 @@ impl Flow {
             [operator, word] if NEED_VALUE.contains(&operator) && word.starts_with('"') => {
                 self.has_value(word, known)
             }
-            // Without quotes, a comparison with a missing value is an error, and so is false whatever it asks.
+            // An unquoted variable on the left is excluded. If it has no value, the comparison is a syntax error, which is false for
+            // any operator.
             [left, "=" | "==", right] if !left.starts_with('$') => self.equals(left, right, known),
             [left, "!=", right] => self.equals(left, right, known).negated(),
             _ => self.operands(arguments, known),
@@ -143,7 +144,8 @@ impl Flow {
         }
     }
 
-    /// As in `if [ -n "$dir" ]; then d=$dir; else d=/tmp; fi`.
+    /// Marks a variable as having a default if it is copied to a variable that otherwise gets another value, as in `if [ -n "$dir" ];
+    /// then d=$dir; else d=/tmp; fi`.
     pub(super) fn defaults_of_copies(&mut self) {
         for (target, source) in std::mem::take(&mut self.copies) {
             if self.with_own_value.contains(&target) {
@@ -197,7 +199,7 @@ impl Probe {
     }
 }
 
-/// What `${name+x}` and `${name:+x}` ask for.
+/// Returns the fact that `${name+x}` or `${name:+x}` tests for.
 pub(super) fn fact_of(test: &ParameterTestType) -> Fact {
     match test {
         ParameterTestType::Unset => Fact::Set,

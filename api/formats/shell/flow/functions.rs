@@ -55,7 +55,7 @@ impl Flow {
     }
 
     pub(super) fn call(&mut self, name: &str, known: Known) -> Outcome {
-        // Taken out, so that a recursive call is not followed.
+        // The definitions are removed during the call, so that a recursive call is not followed.
         let Some(mut definitions) = self.functions.defined.remove(name) else { return Outcome::any(known) };
         let mut outcome = Outcome::unreachable();
         for function in &mut definitions {
@@ -66,7 +66,7 @@ impl Flow {
         outcome
     }
 
-    /// A function without a visible call may still run, as through `"$1"` or `retry deploy`.
+    /// Follows the functions that have no visible call. They may still run, for example through `"$1"` or `retry deploy`.
     pub(super) fn uncalled_functions(&mut self) {
         for name in Vec::from_iter(self.functions.defined.keys().cloned()) {
             let mut definitions = self.functions.defined.get_mut(&name).into_iter().flatten();

@@ -18,14 +18,14 @@ pub(super) enum Fact {
 pub(super) struct Known {
     facts: BTreeMap<String, Fact>,
     is_unreachable: bool,
-    /// After `set -e`.
+    /// Whether `set -e` is in effect.
     pub(super) exits_on_error: bool,
-    /// After `set +u`.
+    /// Whether `set +u` is in effect.
     pub(super) allows_unset: bool,
 }
 
 impl Known {
-    /// After `exit` and its like.
+    /// Returns the state of code that cannot be reached, such as the code after `exit`.
     pub(super) fn unreachable() -> Known {
         Known { is_unreachable: true, ..Known::default() }
     }
@@ -91,14 +91,14 @@ impl Outcome {
         self.failure.merge(other.failure);
     }
 
-    /// `&&`.
+    /// Returns the outcome of `self && next`.
     pub(super) fn and(self, next: impl FnOnce(Known) -> Outcome) -> Outcome {
         let mut outcome = next(self.success);
         outcome.failure.merge(self.failure);
         outcome
     }
 
-    /// `||`.
+    /// Returns the outcome of `self || next`.
     pub(super) fn or(self, next: impl FnOnce(Known) -> Outcome) -> Outcome {
         let mut outcome = next(self.failure);
         outcome.success.merge(self.success);

@@ -28,10 +28,10 @@ const DEPTH_MAX: usize = 16;
 /// By the name of the variable.
 pub(crate) type Usages = BTreeMap<String, Usage>;
 
-/// `None` if a part of the script can't be parsed.
+/// Returns how the script uses each variable, or `None` if a part of it cannot be parsed.
 pub(crate) fn analyse(script: &str) -> Option<Usages> {
     let mut flow = Flow::default();
-    // Hosts get the script with these line ends, too.
+    // Converts CRLF to LF, as is also done before a host gets the script.
     flow.script(&script.replace("\r\n", "\n"), &Known::default());
     flow.uncalled_functions();
     flow.quoted_texts();

@@ -19,7 +19,7 @@ const PASSIVE: &str = ": true false break continue exit return set shift unset c
     systemctl service rc-service supervisorctl journalctl nginx openresty apt apt-get dnf yum apk";
 /// Commands that run their other arguments as a command.
 const WRAPPERS: [&str; 9] = ["sudo", "doas", "command", "exec", "env", "nice", "nohup", "timeout", "xargs"];
-/// A program elsewhere may be a file that the script has written, whatever its name is.
+/// The directories whose programs are recognized by name. A program in another directory may be a file that the script has written.
 const SYSTEM_FOLDERS: [&str; 5] = ["/bin/", "/sbin/", "/usr/bin/", "/usr/sbin/", "/etc/init.d/"];
 
 #[derive(Default)]
@@ -86,7 +86,7 @@ impl Flow {
     /// Follows a word whose text goes to a variable, a function or the input of a command.
     pub(super) fn argument(&mut self, word: &str, known: &mut Known) {
         let text = self.word(word, known);
-        // As in `retry deploy`.
+        // An argument may name a function that is then called, as in `retry deploy`.
         self.call(&text, known.clone());
         self.quoted.add(text, known);
     }
@@ -111,7 +111,8 @@ impl Flow {
         }
     }
 
-    /// At the end of the script. The texts may be in any language, so they are searched and not parsed.
+    /// Counts the variables in quoted texts as read if some command may run those texts. It is called after the whole script was
+    /// followed. The texts may be in any language, so they are searched and not parsed.
     pub(super) fn quoted_texts(&mut self) {
         if !self.quoted.may_run {
             return;

@@ -116,7 +116,7 @@ impl Flow {
             AssignmentValue::Scalar(word) => {
                 self.argument(&word.value, known);
                 self.note_source(name, &word.value, known);
-                // As in `[ -n "$dir" ] || dir=/tmp`.
+                // Assigning a value to a variable that was tested gives it a default, as in `[ -n "$dir" ] || dir=/tmp`.
                 if self.tested.contains(name)
                     && known.fact(name) == Fact::Unknown
                     && !words::is_empty(&word.value)

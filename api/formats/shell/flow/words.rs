@@ -157,7 +157,7 @@ impl Flow {
         }
     }
 
-    /// The shell may skip an operand, so its assignments are not certain.
+    /// Follows the operand of an expansion, such as `x` in `${name:-x}`. Its assignments are discarded, because the shell may skip it.
     fn operand(&mut self, operand: Option<&str>, known: &Known) {
         self.document(operand.unwrap_or_default(), &mut known.clone());
     }
@@ -168,7 +168,7 @@ impl Flow {
         }
     }
 
-    /// Also follows the index of an array.
+    /// Returns the variable's name, or `None` for a positional or special parameter. It also follows the index of an array.
     fn name_of<'a>(&mut self, parameter: &'a Parameter, known: &mut Known) -> Option<&'a str> {
         match parameter {
             Parameter::Positional(_) | Parameter::Special(_) => None,

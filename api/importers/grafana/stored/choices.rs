@@ -145,7 +145,7 @@ impl Choices {
                 if among == Among::Present { present_values(&of, &variable.label, store) } else { None };
             Vec::from_iter(present.or_else(|| store.label_values(&matchers, &variable.label))?)
         };
-        // The browser knows more syntax, such as `(?!a)`. Then all values are tried.
+        // If the pattern does not compile, all label values are tried. It may still be valid in the browser, which also knows `(?!a)`.
         let pattern = RegexBuilder::new(&self.expand(&variable.pattern)?).size_limit(1 << 16).build();
         let Ok(pattern) = pattern else { return variable.query.is_empty().then_some(found) };
         let mut options = Vec::from_iter(found.iter().filter_map(|value| captured(&pattern, value)));
@@ -167,7 +167,8 @@ fn depends_on_any(variable: &DashboardVariable, open: &[&DashboardVariable]) -> 
     open.iter().any(|other| other.name != variable.name && parents.contains(&other.name))
 }
 
-/// The values of a label among the series that have not ended. On a removed host, all panels would seem empty.
+/// Returns the values of a label among the series that have not ended. Ended series are skipped, because all panels would seem empty if
+/// a removed host were chosen.
 fn present_values(selector: &str, label: &str, store: &dyn Store) -> Option<BTreeSet<String>> {
     let query = Query::parse(&format!("group by ({label}) ({selector})")).ok()?;
     let Value::Vector(_, series) = store.evaluate(&query).ok()? else { return None };

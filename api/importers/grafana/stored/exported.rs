@@ -17,7 +17,7 @@ const TOKEN: &str = r#",\s*["']\w+["']|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|`[^`]
 pub(crate) fn read_exported_labels(dashboard: &mut Dashboard, store: &dyn Store, notes: &mut Notes) {
     for label in HOST_LABELS {
         let Some(renaming) = Renaming::new(label, store) else { continue };
-        // Such a dashboard was written for series that have both labels.
+        // A dashboard that already uses the exported label was written for series that have both labels, so it is not changed.
         if queries::all_mut(dashboard).any(|expr| expr.contains(&renaming.exported)) {
             continue;
         }

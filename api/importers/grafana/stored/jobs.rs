@@ -73,12 +73,12 @@ fn job_or_placeholder(dashboard: &Dashboard, name: &str) -> String {
         .to_string()
 }
 
-/// `ALERTS` has series only while an alert fires.
+/// Returns whether a metric can be looked up in the store. `ALERTS` is excluded, because it has series only while an alert fires.
 fn is_plain(metric: &str) -> bool {
     metric != "ALERTS" && metric.chars().all(|c| c.is_ascii_alphanumeric() || "_:".contains(c))
 }
 
-/// Most exporters have these metrics, so they say nothing about which job is meant.
+/// Returns whether most exporters have this metric. Such a metric does not help to tell which job is meant.
 fn is_common(metric: &str) -> bool {
     metric == "up"
         || ["go_", "process_", "promhttp_", "scrape_"].iter().any(|prefix| metric.starts_with(prefix))
@@ -102,7 +102,8 @@ pub(super) fn metrics(dashboard: &Dashboard) -> BTreeSet<String> {
     all.into_iter().take(METRICS_MAX).collect()
 }
 
-/// The jobs that the dashboard asks for in vain. A metric that can't be looked up is not judged.
+/// Returns an offer for each job that the dashboard selects but that matches no stored series. Metrics that cannot be looked up are
+/// ignored.
 pub(super) fn offers(dashboard: &Dashboard, store: &dyn Store) -> Vec<JobOffer> {
     let mut stored = BTreeMap::new();
     for metric in metrics(dashboard) {
@@ -135,7 +136,7 @@ fn offer(asked: String, metrics: &BTreeSet<String>, stored: &BTreeMap<String, BT
     for job in metrics.iter().filter_map(|metric| stored.get(metric)).flatten() {
         *counts.entry(job).or_default() += 1;
     }
-    // A few shared metrics don't make a job the right one.
+    // A job is offered only if it has at least half of the metrics, because unrelated jobs may share a few.
     let best =
         counts.into_iter().max_by_key(|(_, count)| *count).filter(|(_, count)| 2 * count >= metrics.len());
     JobOffer { asked, stored: best.map(|(job, _)| job.clone()) }

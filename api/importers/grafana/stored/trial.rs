@@ -49,12 +49,12 @@ fn lacks_metric(store: &dyn Store, metric: &str) -> bool {
     has_series(store, &[Matcher::equal(NAME, metric)]) == Some(false)
 }
 
-/// With `or vector(0)`, a query has a result even if it selects nothing, but not a true one.
+/// Returns whether the query has a fallback such as `or vector(0)`, which gives a result even if no series matches.
 fn has_fallback(expr: &str) -> bool {
     expr.split_whitespace().collect::<String>().contains("vector(")
 }
 
-/// `None` if the query has a true value.
+/// Runs a query and explains why it gives no usable value. Returns `None` if it gives one that is not just its fallback.
 fn why_empty(written: &str, choices: &Choices, store: &dyn Store) -> Option<String> {
     let Some(expr) = choices.expand(written) else { return Some(NOT_TRIED.to_string()) };
     let result = Query::parse(&expr).and_then(|query| store.evaluate(&query));

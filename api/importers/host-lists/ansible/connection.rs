@@ -18,7 +18,8 @@ const KEY: &[&str] = &["ansible_private_key", "ansible_ssh_private_key"];
 const PASSPHRASE: &[&str] = &["ansible_private_key_passphrase", "ansible_ssh_private_key_passphrase"];
 const PASSWORD: &[&str] = &["ansible_password", "ansible_ssh_pass", "ansible_ssh_password"];
 const SUDO_PASSWORD: &[&str] = &["ansible_become_password", "ansible_become_pass", "ansible_sudo_pass"];
-/// Unlike the names above, all of these count. They are in the order of the command line.
+/// The variables with arguments for `ssh`, in the order of the command line. The lists above hold alternative names of one variable,
+/// but all of these are used together.
 const ARGUMENTS: &[&str] = &["ansible_ssh_args", "ansible_ssh_common_args", "ansible_ssh_extra_args"];
 
 /// The connection plugins that log in over SSH and run a shell.
@@ -26,7 +27,7 @@ const SSH_PLUGINS: [&str; 5] = ["ssh", "smart", "paramiko", "paramiko_ssh", "lib
 /// The options of `ssh` that have an effect on the documents.
 const OPTIONS: [&str; 6] =
     ["user", "port", "identityfile", "proxyjump", "proxycommand", "stricthostkeychecking"];
-/// How the other options begin that don't change which machine is reached.
+/// The prefixes of other options of `ssh` that do not change which machine is reached.
 const HARMLESS: [&str; 7] =
     ["userknownhostsfile", "identitiesonly", "forwardagent", "connect", "loglevel", "control", "serveralive"];
 
@@ -113,7 +114,8 @@ fn arguments(scope: &Scope<'_>, origin: Origin, notes: &mut Notes) -> Result<Arg
     }
     let arguments = Arguments::parse(words);
     for (option, _) in arguments.options.iter().filter(|(option, _)| !is_imported_option(option)) {
-        // Peers connect to a pasted host before anybody has read a document for it.
+        // A pasted host is left out if an ignored option may change its destination, because peers connect to it before anybody reviews
+        // a document for it.
         if origin == Origin::Pasted && !HARMLESS.iter().any(|start| option.starts_with(start)) {
             return Err("it needs options of ssh".to_string());
         }

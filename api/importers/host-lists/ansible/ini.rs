@@ -54,7 +54,7 @@ pub(super) fn read(file: &File, inventory: &mut Inventory, notes: &mut Notes) ->
                 }
             }
         };
-        // The hosts below a broken header would get the variables of the group above it.
+        // A malformed header is an error even in pasted text, because the hosts below it would get the variables of the previous group.
         if !matches!(file.origin, Origin::Pasted) || line.starts_with('[') {
             return Err(here(&malformed));
         }

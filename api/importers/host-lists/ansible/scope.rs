@@ -10,7 +10,7 @@ const TEXT_BYTES_MAX: usize = 16 << 10;
 
 pub(super) struct Scope<'a> {
     pub(super) host: &'a str,
-    /// A later one overrides an earlier one.
+    /// The sets of variables that apply to the host. A later set overrides an earlier one.
     pub(super) layers: Vec<&'a Variables>,
     /// The encrypted files that have variables for the host.
     pub(super) vaults: Vec<&'a str>,
@@ -91,19 +91,19 @@ impl Setting<'_> {
         Ok(text)
     }
 
-    /// It as a password. `None` if it is empty.
+    /// Returns the variable as a password, or `None` if it is empty.
     pub(super) fn password(&self) -> Option<Secret> {
         let identity = self.identity();
         (!identity.is_empty()).then(|| Secret::Typed { identity, origin: self.origin() })
     }
 
-    /// It as the path of a key.
+    /// Returns the variable as the path of a key file. If its value is not a usable path, it is treated as a key.
     pub(super) fn key_file(&self) -> Secret {
         let path = self.text().ok().filter(|path| !path.is_empty() && is_key_path(path));
         path.map_or_else(|| self.key(), Secret::File)
     }
 
-    /// It as a key.
+    /// Returns the variable as a private key, for which the user has to supply a file.
     pub(super) fn key(&self) -> Secret {
         Secret::UnknownFile { identity: self.identity(), origin: self.origin() }
     }

@@ -32,7 +32,7 @@ pub(super) struct Found {
 #[derive(Default)]
 pub(super) struct Sources {
     reader: Reader,
-    /// By their path without extension.
+    /// Caches the variables that were read, keyed by the path of their file without its extension.
     found: BTreeMap<PathBuf, Rc<Found>>,
 }
 
@@ -152,7 +152,7 @@ fn extension(path: &Path) -> &str {
     path.extension().and_then(|extension| extension.to_str()).unwrap_or_default()
 }
 
-/// In INI, no line begins with `---` or `{`, or with a name that ends in a colon.
+/// Returns whether the file begins like YAML and not like INI, for example with `---`, `{` or a name that ends in a colon.
 pub(crate) fn begins_like_yaml(file: &File) -> bool {
     let first = file.lines().find(|(_, line)| !line.starts_with(['#', ';']));
     let word = first.and_then(|(_, line)| line.split_whitespace().next());

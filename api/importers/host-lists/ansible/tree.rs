@@ -63,7 +63,7 @@ struct Loader<'a> {
     /// The line of the last event.
     line: usize,
     values: usize,
-    /// Each with the number of its values.
+    /// The anchored nodes by name, each with the number of values that it contains.
     anchors: BTreeMap<String, (Rc<Node>, usize)>,
 }
 
@@ -165,7 +165,8 @@ impl Loader<'_> {
     }
 }
 
-/// JSON has no tags. So Ansible wraps a text in a map if it is encrypted, or comes from a plugin such as `aws_ec2`.
+/// Returns a map node, or a scalar if the map only wraps a text. JSON has no tags, so Ansible wraps a text in a map if it is encrypted
+/// or comes from a plugin such as `aws_ec2`.
 fn of_map(entries: Vec<Entry>) -> Node {
     if let [only] = &entries[..]
         && let Node::Scalar(Value::Text(text)) = &*only.value
@@ -179,7 +180,7 @@ fn of_map(entries: Vec<Entry>) -> Node {
     Node::Map(entries)
 }
 
-/// Each key at its first position, with its last value.
+/// Removes repeated keys. Each key keeps its first position and gets its last value.
 fn last_values(entries: impl Iterator<Item = Entry>) -> Vec<Entry> {
     let mut positions = BTreeMap::new();
     let mut kept = Vec::new();

@@ -128,7 +128,7 @@ fn bare_name(node: &Node, line: usize) -> Option<Entry> {
     Some(Entry { key: name.as_str().into(), line, value })
 }
 
-/// The entries of a map, for which nothing or an empty text may stand.
+/// Returns the entries of a map. Null and an empty text count as an empty map, and any other value gives `None`.
 fn entries(node: &Node) -> Option<&[Entry]> {
     match node {
         Node::Map(entries) => Some(entries),

@@ -8,7 +8,7 @@ use crate::address::is_ip;
 use crate::files::Origin;
 use crate::notes::Notes;
 
-/// The most hosts times patterns that have to be tried for every host.
+/// Limits the work for one configuration: the patterns and options of each block, times the hosts that it is tried for.
 const COMPARISONS_MAX: usize = 50_000_000;
 
 /// The options of one host.
@@ -176,7 +176,7 @@ impl<'a> Lookup<'a> {
         Ok(())
     }
 
-    /// `None` if that depends on a command, or on the circumstances of one connection.
+    /// Evaluates a criterion of `Match`. Returns `None` if the result depends on a command or on the circumstances of one connection.
     fn holds(&self, criterion: &Criterion, pass: &Pass<'_>, host: &str, options: &Options) -> Option<bool> {
         let patterns = &criterion.patterns;
         let holds = match criterion.name.as_str() {

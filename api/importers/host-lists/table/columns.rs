@@ -1,6 +1,6 @@
 //! What the title of a column means. Case, blanks and punctuation don't matter: `IP-Address` is `ipaddress`.
 
-/// Titles for the name of a node, the best first.
+/// Titles for the name of a host, the best first.
 const NAMES: [&str; 13] = [
     "name",
     "nodename",
@@ -16,7 +16,7 @@ const NAMES: [&str; 13] = [
     "fqdn",
     "dnsname",
 ];
-/// Titles for the address of a node, the best first.
+/// Titles for the address of a host, the best first.
 const ADDRESSES: [&str; 29] = [
     "ansiblehost",
     "hostname",

@@ -5,7 +5,7 @@ use crate::address::is_ip;
 use crate::files::File;
 
 const SEPARATORS: [u8; 4] = *b",;\t|";
-/// The header is among so many first rows that are not empty.
+/// The header is searched for in this many non-empty rows at the start of the file.
 const TITLE_ROWS_MAX: usize = 20;
 
 /// A row that is not empty.
@@ -15,7 +15,7 @@ pub(super) struct Row {
     pub(super) cells: Vec<String>,
     /// The number of its cells, with the empty ones.
     pub(super) width: usize,
-    /// If so, the row has swallowed the ones after it.
+    /// Whether a quote in the row is not closed. The row then also contains the text of later rows.
     pub(super) has_open_quote: bool,
 }
 
@@ -129,7 +129,8 @@ fn is_closed_within_cell(row: &[u8], separator: u8) -> bool {
     false
 }
 
-/// After a blank, as in `web01, "Rack 1"`, a quote is no quote in CSV. People mean one.
+/// Removes the quotes around a cell. The CSV parser keeps quotes that follow a space, as in `web01, "Rack 1"`, but people mean them as
+/// quoting.
 fn unquoted(cell: &str) -> &str {
     let inner = cell.strip_prefix('"').and_then(|rest| rest.strip_suffix('"'));
     inner.filter(|inner| !inner.contains('"')).unwrap_or(cell)

@@ -12,7 +12,7 @@ use crate::expr::{Aggregation, Grouping, Operation, Scalar, Selector, SetOp, Vec
 use crate::math::Op;
 use crate::{Result, Samples};
 
-/// Stretches of time. Each ends at a step of the grid, and all are cut to `from_ms..=to_ms`.
+/// The time intervals for which bounds are computed. Each ends at a step of `ends`, and all are clipped to `from_ms..=to_ms`.
 #[derive(Clone, Copy)]
 pub(crate) struct Cells {
     pub(super) ends: Grid,
@@ -167,7 +167,8 @@ impl<'a> Evaluator<'a> {
         Ok(column)
     }
 
-    /// If the deciding side came or went within a cell, the extremes of the other side may have been filtered out.
+    /// Evaluates `and`, `or` or `unless` over bounds. If the deciding side appeared or disappeared within a cell, the extremes of the
+    /// other side may have been filtered out, so they do not count as reached.
     fn bounded_set(
         &self,
         left: &Vector,
@@ -185,7 +186,7 @@ impl<'a> Evaluator<'a> {
                 let Some(bounds) = Bounds::read(lanes) else { continue };
                 *known = Some(known.map_or(bounds.presence, |known| known.either(bounds.presence)));
                 if op == SetOp::Or && bounds.presence != Presence::Always {
-                    // For the rest of the cell, it stands for the right side.
+                    // For the rest of the cell, the right side supplies the values, so the limits are unknown.
                     Bounds::write(Some(Bounds { reached: bounds.reached, ..Bounds::UNKNOWN }), lanes);
                 }
             }
@@ -206,7 +207,8 @@ impl<'a> Evaluator<'a> {
         })
     }
 
-    /// Takes the series at the end of each cell for all of it. That suits one that changes seldom, as the top five at a fixed time do.
+    /// Evaluates a vector at the end of each cell, and uses that value for the whole cell. That suits a vector that rarely changes,
+    /// such as the top five at a fixed time.
     fn sampled(&self, vector: &Vector, cells: Cells, sink: Sink) -> Result<()> {
         let mut column = self.column(cells.lanes(), ABSENT)?;
         let plain = Evaluator::new(self.storage, self.budget, self.start_ms, self.end_ms);
@@ -335,7 +337,8 @@ impl CellReader<'_> {
         if is_empty && carried.is_none() {
             return None;
         }
-        // The sample before the cell holds until the next one. But it is an extreme of its own cell.
+        // The last sample before the cell holds until the next one, so it widens the limits. But it normally counts as reached only in
+        // its own cell.
         let limits = carried.map_or(sampled, |(_, value)| sampled.hull(Interval::point(value)));
         if limits == Interval::EMPTY {
             return Some(Bounds::UNKNOWN);
@@ -344,7 +347,8 @@ impl CellReader<'_> {
         Some(Bounds { limits, reached, presence })
     }
 
-    /// A rollup begins at a round time, so it belongs to the cell after that time. A sample at that time belongs to the point there.
+    /// Skips the data before the cell that begins after `after_ms`. A rollup that begins exactly then belongs to this cell, but a raw
+    /// sample at that time belongs to the previous one.
     fn skip_to(&mut self, after_ms: i64) {
         let Samples { times, values, rollups } = self.samples;
         while let Some(rollup) = rollups.get(self.rollup).filter(|rollup| rollup.last_ms < after_ms) {
@@ -360,7 +364,7 @@ impl CellReader<'_> {
     }
 }
 
-/// The times at which a series came or went within a cell.
+/// Hashes the times at which a series appeared or disappeared within a cell.
 struct Breaks {
     lookback_ms: i64,
     /// The time of the last sample, unless the series has ended.

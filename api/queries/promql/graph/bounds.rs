@@ -42,7 +42,7 @@ impl Interval {
         self.apply(Op::Add, other)
     }
 
-    /// All that the operator can make of one number from each.
+    /// Returns an interval that contains every result of the operator for one number from each interval.
     pub(super) fn apply(self, op: Op, other: Interval) -> Interval {
         let are_points = self.low == self.high && other.low == other.high;
         match op {
@@ -72,7 +72,8 @@ impl Interval {
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub(super) enum Presence {
     Always,
-    /// For a part of it. Series that are read together come and go together, and have the same hash of these times.
+    /// It had a value for a part of the time. The hash is of the times at which it appeared and disappeared, so series that are read
+    /// together have the same hash.
     Partly(u32),
     /// Perhaps never.
     Unknown,
@@ -155,7 +156,8 @@ impl Bounds {
         self.presence != Presence::Unknown || self.reached != Interval::EMPTY
     }
 
-    /// `function` of two series, at the times when both have a value. The dip and the peak of each meet all that the other may have been.
+    /// Returns the bounds of `function` of two series, for the times when both have a value. The minimum and the maximum of each series
+    /// are combined with the whole range that the other may have had.
     pub(super) fn combine(self, other: Bounds, function: impl Fn(Interval, Interval) -> Interval) -> Bounds {
         let mut reached = Interval::EMPTY;
         if other.presence.covers(self.presence) {
@@ -216,7 +218,8 @@ impl Bounds {
         Some(Bounds { reached, presence: Presence::Unknown, ..self })
     }
 
-    /// What the series may have added to an aggregation while the other had a value.
+    /// Returns the range that this series may have contributed to an aggregation while `other` had a value. It includes `neutral` if
+    /// this series may have been absent.
     fn limits_beside(self, other: Bounds, neutral: f64) -> Interval {
         if self.presence.covers(other.presence) {
             self.limits

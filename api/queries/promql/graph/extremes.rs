@@ -34,7 +34,7 @@ pub(super) fn options_after(began: Instant, options: &Options) -> Options {
     let now = Instant::now();
     let left = options.deadline.map_or(TIME_MAX, |deadline| deadline.saturating_duration_since(now) / 2);
     let allowed = left.min(TIME_MAX);
-    // It reads the same samples as the points, so it would only waste that time.
+    // The search is skipped if the points alone took longer than it may take, because it reads the same samples.
     let is_hopeless = now - began > allowed;
     Options { deadline: Some(if is_hopeless { now } else { now + allowed }), ..options.clone() }
 }
@@ -46,7 +46,7 @@ pub(super) struct Search<'a> {
     pub interval_ms: i64,
     pub storage: &'a dyn Storage,
     pub options: Options,
-    /// What the points took.
+    /// What the evaluation of the points has read. The following fields also describe that evaluation.
     pub survey: &'a Survey,
     pub series_read: u64,
     pub samples_read: u64,
@@ -94,7 +94,8 @@ impl Search<'_> {
         Ok(is_exact)
     }
 
-    /// A cell holds whole rollups, or else the extremes of one series could meet those of another from outside the cell.
+    /// Divides the range into cells. A cell holds whole rollups, or else the extremes of one series could be combined with those of
+    /// another from outside the cell.
     fn cells(&self) -> Cells {
         let GraphQuery { start_ms: from_ms, end_ms: to_ms, step_ms, .. } = *self.graph;
         let (cell_ms, origin_ms) = if from_ms < self.storage.raw_since_ms() {
@@ -108,7 +109,7 @@ impl Search<'_> {
         Cells { ends: Grid { start_ms: first_ms, step_ms: cell_ms, len }, from_ms, to_ms }
     }
 
-    /// The time of which only rollups are left, and the time after it.
+    /// Splits the range into the part that is evaluated over rollups and the later part that is evaluated over raw samples.
     fn parts(&self) -> Vec<Part> {
         let GraphQuery { start_ms, end_ms, .. } = *self.graph;
         let fastest_ms = self.survey.fastest_ms.get().unwrap_or(self.graph.step_ms);
@@ -124,7 +125,7 @@ impl Search<'_> {
         if start_ms >= raw_since_ms {
             return vec![raw];
         }
-        // Only between two rollups are the values of all series from the same time.
+        // The steps lie on the boundaries of rollups, because only there are the values of all series from the same time.
         let rolled_up = Part { shortest_ms: FIVE_MINUTES_MS, unit_ms: FIVE_MINUTES_MS, origin_ms: 0, ..raw };
         let split_ms = raw_since_ms.saturating_add(2 * FIVE_MINUTES_MS);
         if split_ms >= end_ms {
@@ -182,7 +183,8 @@ impl Search<'_> {
         Ok(survey.resolution_ms(step_ms))
     }
 
-    /// A window of `$__interval` gets the length of that of a rate if it has room, because a short step may hold no sample.
+    /// Returns the values of the variables for a shorter step. `$__interval` gets the length of a rate's window, up to the graph's
+    /// step, because a short step may hold no sample.
     fn values(&self, step_ms: i64) -> Values {
         let window_ms = rate_window_ms(step_ms, self.interval_ms);
         Values { step_ms: window_ms.min(self.graph.step_ms), window_ms }
@@ -221,7 +223,7 @@ fn are_exact(values: &[f64]) -> bool {
     true
 }
 
-/// A graph can't show infinity.
+/// Replaces infinite ends with those of the empty interval, because a graph cannot show infinity.
 fn finite(Interval { low, high }: Interval) -> Interval {
     Interval {
         low: if low.is_finite() { low } else { Interval::EMPTY.low },

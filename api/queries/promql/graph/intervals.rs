@@ -8,13 +8,13 @@ use rscaler_labels::{Labels, Matcher, NAME, is_stale};
 use super::rate_window_ms;
 use crate::{Input, Options, Samples, Storage};
 
-/// The interval of series of which nothing is known.
+/// The interval that is assumed for series whose interval cannot be measured.
 pub(super) const USUAL_INTERVAL_MS: i64 = 15_000;
 /// The widths of rollups.
 pub(super) const FIVE_MINUTES_MS: i64 = 300_000;
 const HOUR_MS: i64 = 3_600_000;
 
-/// Most series show their interval in this much time before the end of the range.
+/// The interval is first measured in this much time before the end of the range, which is enough for most series.
 const RECENT_MS: i64 = 20 * 60_000;
 /// The others are read from this long before its start, which is enough for hourly samples.
 const EARLIER_MS: i64 = 3 * HOUR_MS;
@@ -131,7 +131,7 @@ fn interval_ms(samples: &Samples, gaps_min: usize) -> Option<i64> {
     Some(gaps[(gaps.len() - 1) / 2])
 }
 
-/// Samples come a little early or late, and that must not change a window with each refresh.
+/// Rounds an interval, so that jitter in the sample times does not change a window with each refresh.
 fn rounded(interval_ms: i64) -> i64 {
     let unit_ms = match interval_ms {
         ..12_500 => 1000,

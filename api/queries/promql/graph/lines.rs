@@ -67,7 +67,8 @@ impl Lines {
             while self.times.get(first).is_some_and(|time| *time <= after_ms) {
                 first += 1;
             }
-            // A rollup may be longer than a step. Its extremes are rather shown too long than in the wrong step.
+            // A rollup may be longer than a step. Its extremes are added to every step that it overlaps, so that the step in which they
+            // occurred has them.
             for (time, reached) in self.times[first..].iter().zip(&mut reached[first..]) {
                 *reached = reached.hull(values);
                 if *time >= until_ms {

@@ -87,7 +87,7 @@ impl GraphQuery<'_> {
         let probe = Probe { storage, options, start_ms: self.start_ms, end_ms: self.end_ms };
         let interval_ms = probe.slowest_ms(&template.windowed()?);
         if self.start_ms == self.end_ms {
-            // A single value must not become the mean of hours because somebody has zoomed out.
+            // The step is capped for this window, so that a single value does not become the mean of hours when the user zooms out.
             let window_ms = rate_window_ms(self.step_ms.min(USUAL_INTERVAL_MS), interval_ms);
             let answer = template.query(self.step_ms, window_ms)?.instant(storage, self.end_ms, options)?;
             return Ok(Graph {
@@ -102,7 +102,7 @@ impl GraphQuery<'_> {
         }
         let mut step_ms = self.step_ms;
         if step_ms < USUAL_INTERVAL_MS {
-            // More points than samples would draw stairs.
+            // The step grows to the sample interval, because more points than samples would be drawn as a staircase.
             step_ms = step_ms.max(probe.slowest_ms(&template.inputs()?).min(USUAL_INTERVAL_MS));
         }
         GraphQuery { step_ms, ..*self }.range(&template, interval_ms, storage, options)
@@ -161,7 +161,8 @@ impl GraphQuery<'_> {
         })
     }
 
-    /// A time that the steps meet. Long steps lie on round times, or else each refresh would draw another line.
+    /// Returns the time to which the steps are aligned. Long steps are aligned to round times, so that a refresh does not change the
+    /// line.
     fn origin_ms(&self) -> i64 {
         if self.step_ms > USUAL_INTERVAL_MS { 0 } else { self.end_ms }
     }
@@ -177,7 +178,7 @@ impl GraphQuery<'_> {
     }
 }
 
-/// `$__rate_interval`. It leaves out no sample between two steps, and survives a failed reading.
+/// Returns `$__rate_interval`. The window covers every sample between two steps, and still has enough samples if one reading fails.
 fn rate_window_ms(step_ms: i64, interval_ms: i64) -> i64 {
     (step_ms + interval_ms).max(4 * interval_ms)
 }

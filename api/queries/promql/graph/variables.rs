@@ -6,7 +6,8 @@ use regex::{Captures, Regex};
 
 use crate::{Input, Query, Result};
 
-/// Strings and comments match as a whole, so that nothing within them does.
+/// Matches the variables, and the functions whose results grow with their window. Strings and comments match as a whole, so that
+/// nothing inside them is replaced.
 static PARTS: LazyLock<Regex> = LazyLock::new(|| {
     let skipped = r#""(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|`[^`]*`|#.*"#;
     let total = r"\b(?<total>increase|delta|sum_over_time|count_over_time|changes|resets)\s*\(";

@@ -27,7 +27,7 @@ const PARTS_MAX: usize = 8;
 pub struct Measure {
     /// Its PromQL.
     pub expr: String,
-    /// The same, without the series that `and` or `unless` leave out whatever their value.
+    /// `expr` with its `and` and `unless` clauses that drop series regardless of their values.
     pub watched: String,
     /// Empty if the expression compares nothing.
     pub limits: Vec<Limit>,
@@ -140,7 +140,7 @@ fn parts_of(tokens: Tokens<'_>) -> Vec<Part<'_>> {
         }
         (Some(binary), _) if binary.operator.is_any(&["and", "unless"]) => of_guarded(&binary),
         (Some(binary), _) if binary.is_filter() => vec![of_comparison(&binary)],
-        // As in `(up == 0) * on (node) group_left (role) roles`.
+        // In arithmetic such as `(up == 0) * on (node) group_left (role) roles`, the first operand with a selector has the measure.
         (Some(Binary { left, right, .. }), _) => {
             relabelled(parts_of(if syntax::selectors(left).is_empty() { right } else { left }))
         }
@@ -152,7 +152,7 @@ fn parts_of(tokens: Tokens<'_>) -> Vec<Part<'_>> {
     if found.iter().any(Part::is_compared) { found } else { vec![Part::of(tokens)] }
 }
 
-/// For parts whose series get other labels before they become results.
+/// Marks parts whose series get other labels before they become results.
 fn relabelled(mut parts: Vec<Part<'_>>) -> Vec<Part<'_>> {
     parts.iter_mut().for_each(|part| part.labels_results = false);
     parts
@@ -188,7 +188,7 @@ fn of_comparison<'a>(binary: &Binary<'a>) -> Part<'a> {
     } else {
         (binary.left, comparison.symbol, binary.right)
     };
-    // As in `10 < t < 30`.
+    // The measure may itself be a comparison, as in `10 < t < 30`.
     let inner = Binary::of(syntax::bare(measure)).filter(Binary::is_filter);
     let mut part = inner.map_or_else(|| Part::of(measure), |inner| of_comparison(&inner));
     part.limits.push((op, bound));

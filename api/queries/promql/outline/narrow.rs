@@ -73,7 +73,7 @@ pub fn selector_texts(query: &str) -> Result<Vec<&str>> {
 /// # Errors
 /// If the query is not valid.
 pub fn of_alert(query: &str, labels: &BTreeMap<&str, &str>, names: Option<&[&str]>) -> Result<String> {
-    // This only saves reading the whole fleet.
+    // The matcher is only an optimization: it avoids reading the series of all hosts.
     let of_place = match labels.get_key_value("node").or(labels.get_key_value("cluster")) {
         Some((name, value)) if keeps_hosts_apart(query)? => {
             within(query, &format!("{name}={}", quoted(value)))?

@@ -29,7 +29,7 @@ enum Unit {
     Hundredfold,
 }
 
-/// Empty if it is not known. `declared` gives the unit of a metric that has one.
+/// Returns the unit of a query, or an empty string if it is unknown. `declared` returns the unit that a metric declares, if any.
 pub fn unit_of(query: &str, declared: &dyn Fn(&str) -> Option<String>) -> String {
     let Ok(Expr::Vector(vector)) = prepare::parse(query) else { return String::new() };
     if let Unit::Named(name) = of_vector(&vector, declared) { name } else { String::new() }

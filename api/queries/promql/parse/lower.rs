@@ -15,7 +15,7 @@ use crate::expr::{
 use crate::math::Op;
 use crate::{Error, Result, bad, experimental};
 
-/// Each may take milliseconds and a megabyte to compile.
+/// The most regular expressions in a query. Each may take milliseconds and a megabyte to compile.
 const PATTERNS_MAX: usize = 64;
 
 pub(crate) struct Lowering<'a> {

@@ -30,7 +30,7 @@ pub fn with_values(query: &str, value_of: impl Fn(&str) -> Option<Result<String,
                 None if new.is_empty() && !name.is_empty() => {
                     return bad(format!("`${name}` is no parameter and no earlier result, or it is secret"));
                 }
-                // As in the name of a Java class.
+                // Any other `$` is kept, because it may be part of a value such as the name of a Java class.
                 None => new.extend(["$", part]),
             }
         }

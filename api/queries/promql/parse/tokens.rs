@@ -4,7 +4,7 @@ use promql_parser::util::unquote_string;
 
 use crate::{Error, Result, bad, parse_duration_ms};
 
-/// Room for patterns with the names of some thousand hosts, as Grafana makes them.
+/// The longest query. It leaves room for the patterns with some thousand host names that Grafana generates.
 pub(crate) const BYTES_MAX: usize = 128 << 10;
 const TOKENS_MAX: usize = 10_000;
 /// The parser, the evaluator and `Drop` all recurse over the tree. This depth fits a stack of 2 MiB without optimisation.
@@ -134,7 +134,7 @@ fn string(rest: &str, quote: u8) -> Result<(Kind, &str), String> {
             };
             return Ok((Kind::String(unquote_string(text).map_err(why)?), text));
         }
-        // `unquote_string` would panic.
+        // A backslash before a non-ASCII character is refused here, because `unquote_string` would panic on it.
         if byte == b'\\' && quote != b'`' && bytes.next().is_some_and(|(_, escaped)| !escaped.is_ascii()) {
             return Err(r"unknown escape sequence; write a backslash as \\".to_string());
         }

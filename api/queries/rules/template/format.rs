@@ -114,7 +114,7 @@ fn one(spec: &Spec<'_>, verb: char, value: &Value) -> Result<String, String> {
         _ => return Ok(format!("%!{verb}({}={})", value.type_name(), plain.0)),
     };
     let text = if "EGX".contains(verb) && !text.contains(['I', 'N']) { text.to_uppercase() } else { text };
-    // With `v`, a plus asks for the names of fields.
+    // In `%+v`, the plus asks Go for field names and not for a sign, so it is dropped.
     let flags = &if verb == 'v' { spec.flags.replace('+', "") } else { spec.flags.to_string() };
     Ok(padded(&Spec { flags, ..*spec }, text, matches!(value, Value::Int(_) | Value::Float(_))))
 }

@@ -201,7 +201,8 @@ fn args(all: &[Value]) -> Result<Value, String> {
     )))
 }
 
-/// Unless it `always_spaces`, a blank comes only between two values that are no texts.
+/// Joins the values. With `always_spaces`, a space separates all of them. Otherwise it separates only two values of which neither is a
+/// text.
 fn print(all: &[Value], always_spaces: bool) -> Result<String, String> {
     let mut out = Bounded::default();
     for (position, value) in all.iter().enumerate() {

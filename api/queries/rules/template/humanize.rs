@@ -71,7 +71,7 @@ pub(super) fn go_duration(seconds: f64) -> String {
     }
 }
 
-/// Prometheus keeps only the milliseconds.
+/// Converts seconds since the Unix epoch to a time. As in Prometheus, it is truncated to milliseconds.
 pub(super) fn to_time(seconds: f64) -> Result<Timestamp, String> {
     let nanos = Some(seconds * 1e9).filter(|nanos| nanos.abs() < i64::MAX as f64);
     let time = nanos.and_then(|nanos| Timestamp::from_millisecond(nanos as i64 / 1_000_000).ok());
@@ -82,7 +82,7 @@ pub(super) fn time(time: Timestamp) -> String {
     time.strftime("%Y-%m-%d %H:%M:%S%.f +0000 UTC").to_string()
 }
 
-/// Go's layouts are written as one certain time would look: `2006-01-02 15:04`.
+/// Formats a time with a layout of Go. A layout shows how Go's reference time would be written, such as `2006-01-02 15:04`.
 pub(super) fn time_as(time: Timestamp, layout: &str) -> String {
     const PARTS: [(&str, &str); 25] = [
         ("January", "%B"),

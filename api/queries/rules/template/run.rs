@@ -178,7 +178,7 @@ impl<'a> Run<'a> {
         let mut arguments = Vec::new();
         for operand in operands {
             let value = self.command(std::slice::from_ref(operand), dot, None)?;
-            // These two look no further than they have to.
+            // `and` and `or` short-circuit: they stop at the first argument that decides the result.
             if function == "and" && !value.is_true() || function == "or" && value.is_true() {
                 return Ok(value);
             }

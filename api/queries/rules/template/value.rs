@@ -22,7 +22,8 @@ pub(super) enum Value {
     /// One result of `query`, with the fields `Labels` and `Value`.
     Sample(Labels, f64),
     Samples(Rc<[(Labels, f64)]>),
-    /// The fields of the alert, or what `args` makes. Its values are no such maps, so printing it is bounded.
+    /// The fields of the alert, or the result of `args`. That function limits how deeply maps nest, which bounds the work of printing
+    /// one.
     Map(Rc<BTreeMap<String, Value>>),
     Time(Timestamp),
     /// In seconds.
@@ -77,7 +78,7 @@ impl Value {
         if let Value::Text(text) = self { Ok(text) } else { Err(self.is_no("text")) }
     }
 
-    /// A text counts if it is a number.
+    /// Returns the value as a number. A text is parsed.
     pub(super) fn number(&self) -> Result<f64, String> {
         match self {
             Value::Int(number) => Ok(*number as f64),
@@ -148,7 +149,7 @@ impl Value {
         })
     }
 
-    /// `None` if one of them is NaN. Go refuses to compare a float with a whole number; here that works.
+    /// Compares two values. Returns `None` if one is NaN, or if only one is nil. Unlike in Go, a float can be compared with an integer.
     pub(super) fn compare(&self, other: &Value) -> Result<Option<Ordering>, String> {
         match (self, other) {
             (Value::Text(one), Value::Text(other)) => Ok(Some(one.cmp(other))),
