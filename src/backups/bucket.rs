@@ -25,7 +25,7 @@ const PARTS_OF_A_SIZE: usize = 2_000;
 const PARTS_MAX: usize = 10_000;
 /// How long a signed request is valid.
 const SIGNED_FOR: Duration = Duration::from_secs(900);
-/// The keys of an instance's role are valid for at least five minutes.
+/// For how long keys are cached. This is safe, because the keys of an instance's role are valid for at least five minutes.
 const KEYS_KEPT_FOR: Duration = Duration::from_secs(120);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a part may take, or the service may be silent.
@@ -84,9 +84,10 @@ impl Bucket {
     ) -> anyhow::Result<Bucket> {
         let http = Client::builder()
             .tls_backend_preconfigured(rscaler_trust::named(ca).map_err(|why| anyhow!("`ca`: {why}"))?)
-            // S3 redirects to another region, for which the signature is not valid.
+            // Redirects are not followed, because S3 redirects to another region, for which the signature is not valid.
             .redirect(redirect::Policy::none())
-            // Gateways in front of a store send sloppy headers. A backup is read back, so they can hide no damage.
+            // Malformed headers are tolerated, because gateways in front of a store send them. Reading the backup back still detects
+            // damage.
             .http1_allow_obsolete_multiline_headers_in_responses(true)
             .http1_allow_spaces_after_header_name_in_responses(true)
             .http1_ignore_invalid_headers_in_responses(true)
@@ -129,7 +130,7 @@ impl Bucket {
                     let answer = text(response).await.unwrap_or_default();
                     (refusal(status, &answer), may_pass(status, &answer))
                 }
-                // The URL has the signature, and every viewer can read why a backup has failed.
+                // The URL is removed from the error: it contains the signature, and every viewer can read why a backup has failed.
                 Err(error) => (error.without_url().into(), true),
             };
             if !may_pass || tried == TRIES {
@@ -139,7 +140,8 @@ impl Bucket {
         }
     }
 
-    /// The library's own request has `uploads=1`. AWS's clients send no value, and some services take only that.
+    /// The signed URL that starts a multipart upload. The library's own has `uploads=1`, but AWS's clients send no value, and some
+    /// services accept only that.
     fn create_url(&self, keys: &Credentials, key: &str) -> Url {
         rusty_s3::signing::sign(
             &SystemTime::now().try_into().unwrap_or_default(),
@@ -174,7 +176,7 @@ impl Bucket {
             }
         }
         tags.push(self.upload_part(key, id, tags.len() + 1, part.freeze()).await?);
-        // This answer begins before the work is done, so it can have status 200 and an error.
+        // The body is checked for an error, because S3 sends the status 200 before it has completed the upload.
         let mut tried = 0;
         loop {
             tried += 1;

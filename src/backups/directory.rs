@@ -22,7 +22,7 @@ use crate::store::Destination;
 
 /// A tenth of the disk stays free for the samples that come before the next backup, but no more than this.
 const SPARE_BYTES_MAX: u64 = 10 << 30;
-/// Nor more than so many times the backup: to refuse a small one would save nothing.
+/// The spare space is also at most this many times the size of the backup, because refusing a small backup would save nothing.
 const SPARE_BACKUPS_MAX: u64 = 100;
 const PARTIAL: &str = ".partial";
 const READ_BYTES: usize = 1 << 20;
@@ -50,7 +50,8 @@ impl Directory {
     async fn prepare(&self) -> anyhow::Result<Option<String>> {
         let mut warning = None;
         if let Some(last) = &self.last {
-            // Otherwise the backups would go on below the mount point of a disk that is missing.
+            // A vanished directory is not created again. Its disk may be unmounted, and backups would then be written below the mount
+            // point.
             if !self.path.starts_with(&self.own.0) && !fs::try_exists(&self.path).await? {
                 bail!("the directory of the last backup is gone: mount its disk, or create it again");
             }
@@ -95,7 +96,7 @@ impl Directory {
         let mut older = self.names.among(self.list("").await?);
         let mut needless = 0;
         older.pop();
-        // The newest file may never have been read back.
+        // The last good backup is kept too, because the newest file may never have been verified.
         older.retain(|name| self.last.as_ref().is_none_or(|last| last.location != self.location(name)));
         for name in &older {
             if lack > 0 {
@@ -124,7 +125,7 @@ impl Destination for Directory {
         mut pieces: BoxStream<'_, io::Result<Bytes>>,
     ) -> anyhow::Result<Option<String>> {
         let warning = self.prepare().await?;
-        // Before any is deleted, there must be room for one like the last.
+        // Room for a backup of the last one's size is made first. If that is impossible, this fails before any backup is deleted.
         let mut deleted = self.make_room(0, self.last.as_ref().map_or(0, |last| last.bytes)).await?;
         let partial = Partial(self.path.join(format!("{name}{PARTIAL}")));
         let file = fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(&partial.0).await;

@@ -22,7 +22,8 @@ pub(crate) fn is_due(plan: &BackupPlan, progress: &BackupProgress, now: Timestam
 
 /// Whether one of the plan's times has come since `last`.
 fn has_time_since(plan: &BackupPlan, last: Timestamp, now: Timestamp) -> bool {
-    // The clock was set back, or this peer does not know the time zone. A backup too many does less harm than none.
+    // A backup is also due if the clock was set back, and once a day if this peer does not know the time zone. An extra backup does
+    // less harm than none.
     let Ok(calendar) = Calendar::new(&plan.times) else { return now.since(last) >= rscaler_model::DAY };
     last > now || calendar.after(last).next().is_some_and(|next| next <= now)
 }

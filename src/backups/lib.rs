@@ -54,7 +54,7 @@ pub struct Maker {
     pub source: Source,
     /// The id of the control plane.
     pub control_plane: String,
-    /// Plans that name no destination use its directory `backups`.
+    /// The peer's data directory. Plans that name no destination use its subdirectory `backups`.
     pub data_dir: PathBuf,
     /// The free space that the peer needs on its disk.
     pub needed_bytes: Box<dyn Fn() -> u64 + Send + Sync>,
@@ -120,7 +120,8 @@ impl Maker {
             let plan = plan_of(state, name)?;
             let progress = state.backup_progress(name);
             let is_ours = match progress.begun {
-                // An entry may have been applied although its answer was lost.
+                // A backup that this session has begun is resumed, because its entry may have been applied although the answer was
+                // lost.
                 Some((begun_by, _)) => begun_by == maker,
                 None => leads && !state.is_plane_paused() && due::is_due(plan, &progress, state.clock().wall),
             };
@@ -136,7 +137,7 @@ impl Maker {
         self.handle.submit(Actor::Peer(maker.peer), Command::Backup(change)).await.map(drop)
     }
 
-    /// Outlasts a change of the leader.
+    /// Retries until the change is applied or rejected, so that a change of the leader does not lose it.
     async fn submit_until_answered(&self, maker: Executor, change: BackupChange) -> Result<(), SubmitError> {
         loop {
             match self.submit(maker, change.clone()).await {

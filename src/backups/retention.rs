@@ -55,12 +55,12 @@ pub(crate) fn obsolete(
     obsolete
 }
 
-/// The name of a backup has whole seconds.
+/// Rounds a time down to whole seconds, as in the name of a backup.
 fn as_named(time: Timestamp) -> Timestamp {
     Timestamp(time.0 - time.0.rem_euclid(1000))
 }
 
-/// A peer that does not know the time zone makes one backup a day.
+/// The calendar of a plan. It falls back to once a day if this peer does not know the time zone.
 fn calendar(times: &Times) -> Calendar {
     Calendar::new(times).unwrap_or(Calendar::Every(DAY_MS))
 }
@@ -83,7 +83,7 @@ fn of_past_times(plan: &BackupPlan, now: Timestamp) -> Expiries {
     just_before.zip(expiries).collect()
 }
 
-/// Release 0.3.0 kept the backups from before an edit until the old plan would have replaced them.
+/// Extends the expiries of the backups from before an edit until the old plan would have replaced them, as release 0.3.0 did.
 fn extend_for(expiries: &mut Expiries, earlier: &EarlierPlan) {
     let replaced = expiry(&earlier.times, earlier.keep, earlier.edited);
     let last = as_named(earlier.last_backup);

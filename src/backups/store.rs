@@ -29,7 +29,7 @@ pub(crate) trait Destination: Send + Sync {
         pieces: BoxStream<'_, io::Result<Bytes>>,
     ) -> anyhow::Result<Option<String>>;
     async fn read(&self, name: &str) -> anyhow::Result<Pieces>;
-    /// Names that include all that begin with `start`.
+    /// Lists at least the names that begin with `start`. The result may have others too.
     async fn list(&self, start: &str) -> anyhow::Result<Vec<String>>;
     async fn delete(&self, name: &str) -> anyhow::Result<()>;
 }
@@ -61,7 +61,7 @@ pub(crate) async fn store(
     let warning = destination.write(&name, pieces.boxed()).await;
     let warning = warning.with_context(|| format!("cannot write {location}"))?;
     if let Err(error) = read_back(destination, &name, written).await {
-        // Nobody must take it for a good one, and it must not push one out.
+        // The backup is deleted, so that it is not mistaken for a good one and does not cause a good one to be deleted.
         let _ = destination.delete(&name).await;
         return Err(error.context(format!("cannot read {location} back")));
     }
@@ -70,7 +70,8 @@ pub(crate) async fn store(
     Ok(StoredBackup { location, bytes, warning: warning.or(left_over) })
 }
 
-/// Reads again if reading breaks off, because that says nothing about the backup.
+/// Checks that the stored backup has the digest of what was written. A failed read is retried, because it says nothing about the
+/// backup.
 async fn read_back(destination: &dyn Destination, name: &str, written: Hasher) -> anyhow::Result<()> {
     let mut read = stored_digest(destination, name).await;
     for _ in 1..READS_MAX {

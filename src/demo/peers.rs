@@ -120,7 +120,8 @@ impl Peers {
         let log = log.with_context(|| format!("could not write {}", peer.log.display()))?;
         peer.log_from = log.metadata().map_or(0, |data| data.len());
         let mut command = Command::new(program);
-        // The user's environment variables are meant for the command line or for other peers.
+        // The user's `RSCALER_` variables are removed, except those for the log. They are meant for the command line or for other
+        // peers.
         for (key, _) in std::env::vars_os() {
             let key_bytes = key.as_encoded_bytes();
             if key_bytes.starts_with(b"RSCALER_") && !key_bytes.starts_with(b"RSCALER_SERVER_LOG") {
@@ -130,7 +131,7 @@ impl Peers {
         command.env(SOCKET_VARIABLE, &self.demo);
         command.args(arguments(&peer.record, start)).arg("--data-dir").arg(&peer.data);
         if let Start::Join { token, .. } = start {
-            // An environment variable, because all users of this machine can see arguments.
+            // The token is passed in an environment variable, because all users of this machine can see arguments.
             command.env("RSCALER_SERVER_JOIN_TOKEN", token);
         }
         command.stdin(Stdio::piped()).stdout(log.try_clone()?).stderr(log);

@@ -44,7 +44,7 @@ const ADDRESSES_TIMEOUT: Duration = Duration::from_secs(15);
 const RESTART_TIMEOUT: Duration = Duration::from_secs(15);
 /// How long peers may take to stop. The last ones have no majority any more and can't close their sessions.
 const STOP_TIMEOUT: Duration = Duration::from_secs(15);
-/// The same if the directory is deleted anyway.
+/// How long peers may take to stop if the directory is temporary, and their data is deleted anyway.
 const STOP_TIMEOUT_TEMPORARY: Duration = Duration::from_secs(2);
 /// How long a new peer may take to become a voter.
 const VOTERS_TIMEOUT: Duration = Duration::from_secs(30);

@@ -16,7 +16,7 @@ use super::seed::RELEASE;
 /// The bad release waits for the good one, to which it then rolls back.
 const SCRIPT: [(u64, Scene); 3] =
     [(2, Scene::Release("1.0")), (20, Scene::Release(BAD_VERSION)), (45, Scene::Overload)];
-/// The demo answers no other request meanwhile.
+/// How long the request that starts a release may take. The demo answers no other request meanwhile.
 const START_TIMEOUT: Duration = Duration::from_secs(10);
 const OVERLOAD: f64 = 0.95;
 
@@ -37,7 +37,7 @@ impl Scenes {
         Scenes { left: SCRIPT.map(|(seconds, scene)| (now + Duration::from_secs(seconds), scene)).into() }
     }
 
-    /// For a demo that is continued. Its user may have changed everything.
+    /// A demo that is continued has no scenes, because its user may have changed everything.
     pub(super) fn none() -> Scenes {
         Scenes { left: VecDeque::new() }
     }

@@ -138,7 +138,7 @@ impl Story {
         let peer = event.peer.map(|peer| self.name(peer)).unwrap_or_default();
         let message = event.text.clone();
         let (tag, text) = match event.kind {
-            // Their broad type is that of their host or cluster.
+            // Incidents are matched by `fact.kind`, because their `kind` is only that of their host or cluster.
             _ if event.fact.kind == "incident-opened" => (Tag::Firing, message),
             _ if event.fact.kind == "incident-ended" => (Tag::Trigger, message),
             EventType::TriggerFired => (Tag::Firing, message),

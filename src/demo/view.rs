@@ -106,7 +106,7 @@ async fn look_at(client: &Client, seen: Option<u64>) -> anyhow::Result<(View, Op
     let (events, newest) = new_events(client, seen).await.context("could not ask for events")?;
     let series = client.series(Some(CLUSTER), ITEMS_MAX).await.context("could not ask for series")?;
     let triggers = triggers(client).await.context("could not ask for triggers")?;
-    // The user may have deleted it.
+    // An error is ignored, because the user may have deleted the cluster.
     let scaling = client.scaling(SCALED_CLUSTER).await.ok();
     let scaled = scaling.and_then(|scaling| Some((scaling.actual, scaling.rules.first()?.value?)));
     let finished =

@@ -19,7 +19,7 @@ pub(super) const DELETED: [&str; 2] = ["LoadBalancerNotFound", "TargetGroupNotFo
 /// Codes which mean that it does not know one of the targets.
 pub(super) const UNKNOWN_TARGET: [&str; 2] = ["InvalidInstance", "InvalidTarget"];
 
-/// By what each target group knows its targets. A group can't change that.
+/// Caches whether each target group identifies its targets by instance id or by IP address. A group can't change that.
 #[derive(Default)]
 pub(super) struct TargetKinds(Mutex<BTreeMap<String, TargetKind>>);
 
@@ -51,7 +51,8 @@ impl Ec2 {
         Ok(wanted)
     }
 
-    /// What a group calls an instance. `None` if that is an address, and the instance has ended and lost it.
+    /// The id of an instance as a target of this group. `None` if the group uses IP addresses, and the instance has ended and lost its
+    /// address.
     async fn target_in(&self, group: &str, instance: &str) -> Result<Option<String>, ProviderError> {
         if self.target_kind(group).await? == TargetKind::Instance {
             return Ok(Some(instance.to_string()));
@@ -73,7 +74,7 @@ impl Ec2 {
             failure(&format!("describe {}", called(&Balancer::TargetGroup(group.to_string()))), error)
         }) {
             Ok(answer) => answer,
-            // Groups of instances work without the permission to ask this.
+            // If the request is refused, instance ids are assumed, so that such groups work without this permission.
             Err(ProviderError::Refused(_)) => return Ok(TargetKind::Instance),
             Err(error) => return Err(error),
         };

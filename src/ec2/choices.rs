@@ -1,4 +1,4 @@
-//! What the state has to know to choose among the instance types and subnets of a profile.
+//! Looks up the zones of a profile's subnets, which the replicated state needs to choose among instance types and subnets.
 
 use std::collections::BTreeMap;
 

@@ -18,7 +18,7 @@ use rscaler_cloud::{AccountKeys, ProviderError};
 /// How long the SDK waits for an answer. Then it asks again, at most twice.
 pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(4);
-/// A `credential_process` may wait for a person, who is not there.
+/// Limits the wait for credentials, because a `credential_process` may wait for input that never comes.
 const CREDENTIALS_TIMEOUT: Duration = Duration::from_secs(20);
 /// What CloudTrail shows as the user of an assumed role.
 const SESSION_NAME: &str = "rscaler";
@@ -30,7 +30,7 @@ pub(super) struct Clients {
     /// For target groups.
     pub(super) groups: aws_sdk_elasticloadbalancingv2::Client,
     pub(super) auto_scaling: aws_sdk_autoscaling::Client,
-    /// The clients keep to it by themselves, except for the bucket of launches.
+    /// The clients apply this rate limit automatically. Only the token for a launch must be taken by the caller.
     pub(super) rate_limit: Arc<RateLimit>,
 }
 
@@ -41,7 +41,7 @@ impl Clients {
         answer_timeout: Duration,
     ) -> Result<Clients, ProviderError> {
         let http = http::client();
-        // Unlike a timeout for the attempt, that for reading does not count the wait for a token of the rate limit.
+        // A read timeout is used instead of an attempt timeout, so that the wait for a token of the rate limit does not count.
         let timeouts = TimeoutConfig::builder()
             .connect_timeout(CONNECT_TIMEOUT)
             .read_timeout(answer_timeout)
@@ -150,7 +150,7 @@ async fn try_credentials(config: &SdkConfig) -> Result<Credentials, String> {
 const FORM: &str = r#"JSON: {"access_key_id": "...", "secret_access_key": "..."}"#;
 
 fn keys(text: &str) -> Result<Credentials, ProviderError> {
-    // The parser's own message may quote the text.
+    // The parser's error is dropped, because it may quote the secret.
     let keys: AccountKeys = serde_json::from_str(text)
         .map_err(|_| ProviderError::Refused(format!("the `credentials` of an EC2 profile are {FORM}")))?;
     Ok(Credentials::new(keys.access_key_id, keys.secret_access_key, keys.session_token, None, "ec2-profile"))

@@ -41,7 +41,7 @@ where
     E: ProvideErrorMetadata + Error + 'static,
 {
     match &error {
-        // A web server, or a proxy on the way.
+        // A client error without a code of AWS comes from some other web server, or from a proxy on the way.
         SdkError::ServiceError(refusal)
             if error.code().is_none() && refusal.raw().status().is_client_error() =>
         {

@@ -1,4 +1,4 @@
-//! How load balancers find their targets.
+//! Reads the health of targets from their load balancers.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -25,11 +25,11 @@ pub(super) struct Ports {
     pub(super) attributes: BTreeMap<Option<u16>, TargetAttributes>,
 }
 
-/// The standing of targets by their ids. `None` if the request was refused because one of them is unknown.
+/// The health of targets by their ids. `None` if the request was refused because one of them is unknown.
 pub(super) type Standings = Result<Option<BTreeMap<String, TargetState>>, ProviderError>;
 
 impl Ec2 {
-    /// Shares its request with other callers.
+    /// Reads the health of one target. The request is shared with other callers that ask the same load balancer.
     pub(super) async fn standing(&self, registration: &Registration) -> Result<TargetState, ProviderError> {
         let Registration { balancer, target } = registration;
         let batch = Arc::clone(self.reads.health.lock().entry(balancer.clone()).or_default());
@@ -54,7 +54,7 @@ impl Ec2 {
             };
             let port = target.port().and_then(|port| u16::try_from(port).ok());
             let id = target.id().unwrap_or_default();
-            // A registration may name a zone only for an address.
+            // The zone is kept only for an IP target, because AWS accepts it in no other registration.
             let availability_zone =
                 if id.parse::<IpAddr>().is_ok() { target.availability_zone.clone() } else { None };
             let quic_server_id = target.quic_server_id.clone();
@@ -65,7 +65,7 @@ impl Ec2 {
         Ok(Some(all))
     }
 
-    /// Without `ids`, those of all registered targets.
+    /// Reads the health of these targets, or of all registered targets if `ids` is empty.
     pub(super) async fn standings(&self, balancer: &Balancer, ids: Vec<String>) -> Standings {
         match balancer {
             Balancer::Classic(name) => {

@@ -20,7 +20,7 @@ use super::rate_limit::{Bucket, RateLimit};
 /// A client that obeys `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`. The SDK's default client does, too, but needs a second
 /// cryptography library.
 pub(super) fn client() -> SharedHttpClient {
-    // The SDK asks for a connector before each request, and a connector holds the open connections.
+    // Connectors are cached by their timeouts, because the SDK asks for one before each request, and each holds its open connections.
     let made: Mutex<HashMap<[Option<Duration>; 2], SharedHttpConnector>> = Mutex::default();
     http_client_fn(move |settings, components| {
         let connector = |proxy| {

@@ -11,8 +11,8 @@ use super::look::is_over;
 use super::{Ec2, TOKEN, tag_filter};
 use rscaler_cloud::{LaunchResult, Launched, Order, ProviderError};
 
-/// Codes that mean: not this type in this subnet and market, or not now. Quotas are among them, because they are per group of
-/// families and per market, and a smaller type may still fit.
+/// Codes which mean that this instance type is not available now in this subnet and market. Quota errors are included, because quotas
+/// are per group of families and per market, and a smaller type may still fit.
 const NO_CAPACITY: [&str; 13] = [
     "InstanceLimitExceeded",
     "InsufficientCapacity",
@@ -47,7 +47,8 @@ impl Ec2 {
     /// # Errors
     /// `Unknown` if the chosen zone may be at fault, and `Busy` if another zone would not help.
     pub(super) async fn launch_once(&self, order: &Order) -> Result<LaunchResult, ProviderError> {
-        // Lists fail while any zone of the region is down. That must not stop launches in the other zones.
+        // A failed lookup is ignored. Listing fails while any zone of the region is down, and that must not stop launches in the
+        // others.
         if order.is_repeated
             && let Ok(Some(launched)) = self.ordered(&order.token).await
         {
@@ -87,7 +88,7 @@ impl Ec2 {
                 });
             }
         };
-        // In these cases, there is an instance.
+        // Both idempotency errors mean that the order already has an instance, so it is looked up.
         self.ordered(&order.token).await?.map(LaunchResult::Made).ok_or(missing)
     }
 
@@ -113,7 +114,7 @@ pub(super) fn launched(instance: &Instance) -> Option<Launched> {
     })
 }
 
-/// Keeps the SDK from repeating a launch that fails for want of capacity: another type is available sooner.
+/// Keeps the SDK from retrying a launch that fails for lack of capacity, because trying another instance type is faster.
 #[derive(Debug)]
 pub(super) struct NoRetryWithoutCapacity;
 

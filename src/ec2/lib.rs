@@ -176,13 +176,13 @@ impl Provider for Ec2 {
         let Err(error) = self.clients.ec2.terminate_instances().instance_ids(instance).send().await else {
             return Ok(());
         };
-        // An instance that EC2 does not know has no tags, so a policy that depends on tags refuses it.
+        // A refusal may also mean that EC2 does not know the instance: it then has no tags, so a policy that depends on tags refuses.
         let is_unknown = error.code() == Some(NOT_FOUND)
             || (is_forbidden(&error) && self.instance(instance).await == Ok(None));
         if !is_unknown {
             return Err(failure(&format!("terminate {instance}"), error));
         }
-        // If the instance is new, EC2 will know it soon, and it must not be left running.
+        // An unknown instance counts as terminated only after some time. It may be new, and must then not be left running.
         self.missing.is_gone(instance).then_some(()).ok_or_else(|| {
             ProviderError::Busy(format!(
                 "EC2 does not know {instance}: either it is new, or it was deleted long ago"
@@ -192,7 +192,7 @@ impl Provider for Ec2 {
 
     async fn is_protected(&self, instance: &str) -> bool {
         let request = self.clients.ec2.describe_instance_attribute().instance_id(instance);
-        // Without an answer, the refusal of the deletion tells it.
+        // If this read fails, the instance counts as unprotected. A refused termination then reveals the protection.
         let answer = request.attribute(InstanceAttributeName::DisableApiTermination).send().await;
         answer.ok().and_then(|answer| answer.disable_api_termination?.value) == Some(true)
     }

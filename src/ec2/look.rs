@@ -54,7 +54,8 @@ impl Ec2 {
         let ask = |latest| self.clients.ec2.get_console_output().instance_id(instance).latest(latest).send();
         let refused = |error| failure(&format!("show the console of {instance}"), error);
         let mut answer = ask(true).await.map_err(refused);
-        // Older kinds of instances only have the output of some minutes ago. With which code they say so is not documented.
+        // Older instance types refuse `latest`, and only have the output of some minutes ago. The error code is not documented, so any
+        // refusal is retried without it.
         if let Err(ProviderError::Refused(_)) = answer {
             answer = ask(false).await.map_err(refused);
         }

@@ -28,7 +28,8 @@ pub struct ClusterUse {
     pub host_keys: Vec<(Name, String)>,
 }
 
-/// What the machines of a profile have got from its versions so far. They need the permissions for it until they are gone.
+/// The load balancers and spot instances that existing machines use, perhaps from earlier versions of the profile. The policy must keep
+/// the permissions for them until those machines are gone.
 #[derive(Default)]
 pub struct InUse {
     balancers: BTreeSet<Balancer>,
@@ -81,7 +82,7 @@ struct Draft<'a> {
 }
 
 impl Draft<'_> {
-    /// AWS can't limit these to resources.
+    /// Allows the read actions on all resources of the region, because AWS can't limit them to single resources.
     fn reads(&mut self) {
         let profile = self.profile;
         let has_template = profile.launch_template.is_some();
@@ -97,7 +98,7 @@ impl Draft<'_> {
                 "autoscaling:DescribeAutoScalingInstances",
                 has_scaling_groups || self.in_use.clusters.is_followed,
             ),
-            // A load balancer makes some reads in the name of who registers a target, or asks about one.
+            // Some of the EC2 reads are made by a load balancer, on behalf of the caller that registers a target or asks about one.
             ("ec2:DescribeAccountAttributes", has_classic),
             ("ec2:DescribeClassicLinkInstances", has_classic || has_scaling_groups),
             ("ec2:DescribeImages", true),
@@ -142,7 +143,7 @@ impl Draft<'_> {
         made.extend(profile.spot.then(|| self.arn("ec2", "spot-instances-request/*")));
         let mut tagged = made.clone();
         if let Some(template) = &profile.launch_template {
-            // An ARN has no room for the name of a template.
+            // An ARN can only contain the id of a template, so a template that is given by name needs a wildcard.
             let id = if template.starts_with("lt-") { template.as_str() } else { "*" };
             used.push(self.arn("ec2", &format!("launch-template/{id}")));
             used.push(format!("arn:{}:ec2:{}::snapshot/*", self.partition(), profile.region));
@@ -218,7 +219,7 @@ impl Draft<'_> {
         }
     }
 
-    /// The ARNs of the classic load balancers and of the target groups that only machines still have.
+    /// The ARNs of the classic load balancers and the target groups that are no longer configured, but still have machines registered.
     fn former_balancers(&self) -> (Vec<String>, Vec<String>) {
         let mut classic = Vec::new();
         let mut groups = Vec::new();
@@ -247,7 +248,7 @@ impl Draft<'_> {
         let profile = self.profile;
         let partition = self.partition();
         if let Some(instance_profile) = &profile.instance_profile {
-            // With the right to pass any role, the peers could get the permissions of each of them.
+            // Only one role may be passed. With the right to pass any role, the peers could get the permissions of each of them.
             let name = instance_profile.rsplit('/').next().unwrap_or(instance_profile);
             let role = format!("arn:{partition}:iam::*:role/{name}");
             let mut services = vec!["ec2.amazonaws.com"];
@@ -314,7 +315,8 @@ impl Draft<'_> {
         json!({"StringEquals": {control_plane: owners, profile: self.name.as_str()}})
     }
 
-    /// The account is left open: it is not known here, and a shared subnet belongs to another one.
+    /// Builds an ARN with a wildcard for the account, because the account is not known here, and a shared subnet belongs to another
+    /// one.
     fn arn(&self, service: &str, resource: &str) -> String {
         format!("arn:{}:{service}:{}:*:{resource}", self.partition(), self.profile.region)
     }

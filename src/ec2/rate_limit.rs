@@ -9,7 +9,7 @@ use std::time::Duration;
 use rscaler_model::Ec2Profile;
 use tokio::time::Instant;
 
-/// Other clouds don't publish their limits. They get so many times the calls that AWS gets.
+/// The rate limit for other clouds is this many times that for AWS. They don't publish their limits.
 const ELSEWHERE: u32 = 4;
 
 /// The region, the endpoint if it is not one of AWS, and the account if a role names it. Profiles without a role count as one account.
@@ -63,7 +63,7 @@ pub(super) struct Bucket {
     size: u32,
     /// The time in which one token comes back.
     refill: Duration,
-    /// When all tokens are back. The lock is the queue.
+    /// When the bucket is full again. Callers queue on this lock, which is fair.
     full_at: tokio::sync::Mutex<Instant>,
 }
 

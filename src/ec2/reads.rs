@@ -40,7 +40,7 @@ impl Ec2 {
         let (shared, is_shared) = self.reads.instances.read(id, |ids| self.instances_by_id(ids)).await;
         match &*shared {
             Ok(found) => Ok(found.get(id).cloned()),
-            // One instance in a zone that fails lets the whole request fail.
+            // The instance is read again alone, because one instance in a failing zone makes the whole shared request fail.
             Err(unread) if is_shared && !unread.is_throttled => {
                 let alone = self.instances_by_id(vec![id.to_string()]).await;
                 alone.map(|mut found| found.remove(id)).map_err(|unread| unread.error)

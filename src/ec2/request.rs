@@ -78,7 +78,8 @@ impl Ec2 {
         Ok(request)
     }
 
-    /// Always says whether tokens are needed, because some images require them by default. The rest is as in the template.
+    /// Always sets whether IMDS tokens are required, because some images require them by default. The other options come from the
+    /// template.
     fn metadata_options(&self, template: Template<'_>) -> InstanceMetadataOptionsRequest {
         let tokens =
             if self.profile.metadata_tokens { HttpTokensState::Required } else { HttpTokensState::Optional };

@@ -49,7 +49,7 @@ impl Ec2 {
         let listed: BTreeMap<&str, &Instance> =
             list.iter().flatten().filter_map(|instance| Some((instance.instance_id()?, instance))).collect();
         let balanced = self.balanced(machines).await;
-        // While a zone fails, EC2 answers only requests that name instances of other zones.
+        // Each zone is read separately, because while one zone fails, EC2 answers only requests that name instances of other zones.
         let mut zones: BTreeMap<&str, Vec<&Watched>> = BTreeMap::new();
         for machine in machines {
             zones.entry(&machine.zone).or_default().push(machine);
@@ -139,7 +139,8 @@ impl Ec2 {
 
     fn registered(&self, machine: &Watched) -> Vec<Registration> {
         machine.registered.clone().unwrap_or_else(|| {
-            // Earlier releases only knew targets that are instances.
+            // Earlier releases stored no registrations. They always registered by instance id, so the profile's load balancers are
+            // assumed.
             let classic = self.profile.load_balancers.iter().cloned().map(Balancer::Classic);
             let all = classic.chain(self.profile.target_groups.iter().cloned().map(Balancer::TargetGroup));
             all.map(|balancer| Registration { balancer, target: machine.instance.clone() }).collect()
@@ -183,7 +184,7 @@ fn impairment(status: &InstanceStatus) -> Option<&'static str> {
     checks.into_iter().find(|(result, _)| *result == Some(&SummaryStatus::Impaired)).map(|(_, why)| why)
 }
 
-/// A scheduled event after which the instance will not run. It survives reboots and maintenance.
+/// Describes a scheduled event after which the instance will not run. Reboots and maintenance don't count, because it survives them.
 fn planned_end(status: &InstanceStatus) -> Option<String> {
     status.events().iter().find_map(|event| {
         let code = event

@@ -90,7 +90,7 @@ impl Ec2 {
             is_in_standby = matches!(lifecycle(&group, id), Lifecycle::EnteringStandby | Lifecycle::Standby);
             observed.groups.entry(name.clone()).or_insert(Some(sizes(&group)));
         }
-        // A group does not notice the end of an instance in standby.
+        // EC2 is asked too, because an Auto Scaling group does not notice that an instance in standby has ended.
         let is_alive = self.instance(id).await?.is_some_and(|instance| {
             !matches!(
                 state_of(&instance),
@@ -165,7 +165,7 @@ impl Ec2 {
         })
     }
 
-    /// Others may have registered these hosts, with any port. Only the list of all targets shows that.
+    /// Lists all targets of the group to find these hosts, because other tools may have registered them with any port.
     async fn read_all_ports(
         &self,
         arn: &str,
@@ -186,7 +186,7 @@ impl Ec2 {
                 _ if kind == TargetKind::Address || is_address_listed => address,
                 _ => Some(host.instance.clone()),
             };
-            // A terminated instance has lost its address, and another instance may have it now.
+            // An instance without an address is skipped: it was terminated, and another instance may have its address now.
             let Some(target) = target else { continue };
             let Ports { states: ports, attributes } = match &listed {
                 Some(all) => all.get(&target).cloned().unwrap_or_default(),

@@ -22,7 +22,7 @@ impl Ec2 {
     pub(super) async fn template(&self) -> Result<Option<ResponseLaunchTemplateData>, ProviderError> {
         match self.template_version().await {
             Ok(version) => Ok(version.and_then(|version| version.launch_template_data)),
-            // A template without network interfaces works without this permission.
+            // The launch continues without this permission, because only a template with network interfaces must be read.
             Err(error) if is_forbidden(&error) => Ok(None),
             Err(error) => Err(match failure("describe the launch template", error) {
                 ProviderError::Unknown(why) => ProviderError::Busy(why),
@@ -92,7 +92,8 @@ pub(super) fn public_ip(profile: &Ec2Profile, template: Template<'_>) -> Result<
             "EC2 does not accept `public_ip`, because the launch template {obstacle}: change the template, or leave it to the subnet"
         )),
         (Some(wanted), None) => Ok(Some(wanted)),
-        // Only `address` asks for one. That must not get in the way where the subnet gives one by itself, as default subnets do.
+        // In the next three cases `public_ip` is not set, and only `address` may imply a public address. None is requested, so that the
+        // launch still works if the subnet assigns one, as default subnets do.
         (None, Some(_)) => Ok(None),
         (None, None) if profile.launch_template.is_some() && template.is_none() => Ok(None),
         (None, None) if profile.subnets.is_empty() && interfaces == 0 => Ok(None),
@@ -100,8 +101,8 @@ pub(super) fn public_ip(profile: &Ec2Profile, template: Template<'_>) -> Result<
     }
 }
 
-/// The network interfaces of a request. If there are none, the subnet and the security groups go beside them; EC2 refuses a
-/// mixture of both forms, also if one half comes from the template.
+/// The network interfaces of a request. If there are none, the caller sets the subnet and the security groups on the request itself.
+/// EC2 refuses a mixture of both forms, also if one half comes from the template.
 ///
 /// # Errors
 /// As for [`public_ip`].

@@ -32,12 +32,12 @@ fn replicated(host: &HostPath) -> rscaler_model::HostPath {
     rscaler_model::HostPath(host.hops().to_vec())
 }
 
-/// The first node, by name, that is this host.
+/// The first host, in order of names, that is reached by this path.
 fn node_at(state: &State, path: &rscaler_model::HostPath) -> Option<Name> {
     identity::hosts_at(state, path).min().cloned()
 }
 
-/// A node that is this host, and has yet to show which machine it is.
+/// A host that is reached by this path, and that still waits to be identified by its host key.
 fn unidentified_at<'a>(state: &'a State, path: &'a rscaler_model::HostPath) -> Option<&'a Name> {
     identity::hosts_at(state, path).find(|name| identity::awaits_key(state, name))
 }

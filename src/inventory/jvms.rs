@@ -20,7 +20,7 @@ use rscaler_ssh::{Endpoint, Secret};
 const CACHED_MAX: usize = 50_000;
 /// The name of the JDK's agent in its RMI registry.
 const AGENT: &str = "jmxrmi";
-/// Where a port is looked for over SSH, because the connection starts at the node.
+/// The default address of a JVM that is reached over SSH. It is the loopback, because the forwarded connection starts on the host.
 const LOOPBACK: &str = "127.0.0.1";
 
 /// Why there is no address for a JVM.
@@ -136,7 +136,8 @@ impl JvmTargets {
         self.handle.read(|state| state.node(node).map(|node| node.jvms.clone()).unwrap_or_default())
     }
 
-    /// Whether MBeans can be read over this profile. One that does not exist fails later, with its own reason.
+    /// Whether MBeans can be read over this profile. It is true for a missing profile, so that the read fails later with the right
+    /// reason.
     pub fn has_jmx(&self, jvm: &Name) -> bool {
         self.handle.read(|state| state.jvm_profile(jvm).is_none_or(|profile| profile.transport.has_jmx()))
     }
@@ -176,7 +177,7 @@ impl JvmTargets {
             Err((transport, _)) => *transport,
         };
         let endpoint = transport.uses_ssh().then(|| self.targets.endpoint(node)).transpose()?;
-        // Most JVMs are read without that password, so it is no fault here if it is missing.
+        // A missing sudo password is not an error here, because most JVMs are read without it.
         let login = endpoint.map(|endpoint| (endpoint, self.targets.sudo_password(node).ok().flatten()));
         let parts = match parts {
             Ok(parts) => parts,

@@ -1,4 +1,4 @@
-//! Which node a script means by a host, and whether it may reach that node.
+//! Resolves an address in a script to a host of the inventory, and checks whether the script may reach that host.
 
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
@@ -93,7 +93,8 @@ impl<'a> Reach<'a> {
     }
 }
 
-/// The node with this name, whatever the port. Or else those with this hostname, among which the port and then the user choose.
+/// Returns the host with this name, whatever the port. Otherwise returns the hosts with this hostname, narrowed down by the port and
+/// then by the user.
 fn nodes_at(state: &State, address: &Address) -> Vec<Name> {
     let host = plain(&address.host);
     if let Some(name) = Name::new(&host.to_ascii_lowercase()).ok().filter(|name| state.node(name).is_some()) {

@@ -66,7 +66,7 @@ struct Hop<'a> {
     name: Name,
     /// Who logs in.
     login: &'a SshProfile,
-    /// How the server is reached and known.
+    /// The host's own profile, which gives the default port, the jump host and the policy for host keys.
     profile: &'a SshProfile,
 }
 
@@ -91,7 +91,7 @@ impl Targets {
         Targets { handle, login: None, made: Mutex::default() }
     }
 
-    /// The same for the tasks of an action, which may name the profile to log in with.
+    /// Returns the targets for the tasks of an action. If the action names an SSH profile, they log in with that profile.
     pub fn for_action(self: &Arc<Self>, action: &Action) -> Arc<Targets> {
         match &action.ssh_profile {
             None => Arc::clone(self),
@@ -137,7 +137,7 @@ impl Targets {
             Look::Make(origin, parts) => (origin, parts),
         };
         let endpoint = open_all(node, parts, &self.handle.keyring())?;
-        // Its origin lacks the node's own profile.
+        // An endpoint with another login is not cached: `origin` omits the host's own profile, so a change of that would go unnoticed.
         if self.login.is_some() {
             return Ok(endpoint);
         }
@@ -260,7 +260,7 @@ fn login_of<'s>(
     Ok((login.clone(), state.ssh_profile(login).ok_or_else(|| TargetError::NoLogin(login.clone()))?))
 }
 
-/// The path to the node: first the node itself, at which `login` counts, then its jump hosts.
+/// The path to the host: first the host itself, then its jump hosts. `login` applies only to the host itself.
 fn way<'a>(
     state: &'a State,
     node: &Name,

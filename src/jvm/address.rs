@@ -47,7 +47,7 @@ pub enum Route {
     RmiOverSsh(Arc<SshHost>, Agent),
     /// A Jolokia agent at this URL.
     Jolokia(String),
-    /// The same, from the node.
+    /// A Jolokia agent at this URL, reached over the host's SSH connection.
     JolokiaOverSsh(Arc<SshHost>, String),
     /// The hsperfdata file of the node's process that matches this text.
     Hsperfdata(Arc<SshHost>, String),

@@ -22,7 +22,7 @@ pub struct Identity {
 }
 
 impl Jvms {
-    /// Takes at most `limit`.
+    /// Reads the built-in metrics once to find the version of Java and whether Tomcat runs. Takes at most `limit`.
     ///
     /// # Errors
     /// [`Fault`], if the JVM has yielded no metric.

@@ -172,7 +172,7 @@ impl Child {
         self.swept = now;
         self.defined.retain(|id, (target, asked)| {
             let is_used = target.strong_count() > 0 && now.duration_since(*asked) < IDLE;
-            // Requests need room in the queue, too. The other targets wait for the next sweep.
+            // A sweep fills at most half of the queue, to leave room for requests. The remaining targets wait for the next sweep.
             let has_room = self.frames.capacity() > FRAMES_MAX / 2;
             is_used || !has_room || self.frames.try_send(Frame::Forget { target: *id }.encode()).is_err()
         });

@@ -88,7 +88,7 @@ enum Line {
     },
     Jolokia(Box<Jolokia>),
     Hsperfdata(Hsperfdata),
-    /// It is impossible, for this reason.
+    /// The JVM can't be reached, for this reason.
     None(Fault),
 }
 
@@ -349,7 +349,7 @@ impl Line {
         }
     }
 
-    /// A second dump shows which threads are busy now. A JVM that is slow to answer is not asked for it.
+    /// Takes two thread dumps, whose difference shows which threads are busy now. The second is skipped if the JVM was slow to answer.
     async fn dump_threads(&self, limit: Duration) -> Result<String, Fault> {
         let began = Instant::now();
         let first = self.threads(limit).await?;
@@ -391,7 +391,8 @@ impl Jvm {
             let groups = group(&items, &self.line);
             let began = Instant::now();
             let answered = self.ask(&groups, limit).await;
-            // Slow MBeans are read last, or beside the others. The time that they take must not distort the others' rates.
+            // Values get the time at which the request began, unless it had to connect first. Slow MBeans are read last or in parallel,
+            // and their delay must not distort the rates of the others.
             let was_connected = std::mem::replace(&mut self.queue.lock().is_connected, answered.is_ok());
             let at = if was_connected { began } else { Instant::now() };
             let answered = clean(&mut self.secrets.lock(), answered);
@@ -412,7 +413,8 @@ impl Jvm {
     }
 }
 
-/// Readings are harmless. So if the child ends, they are sent to the next one if there is time.
+/// Sends a read, and repeats it once if the child was unavailable and half of the time is left. That is safe, because reads change
+/// nothing.
 async fn ask_twice(
     java: &Java,
     target: &Arc<Target>,
@@ -542,7 +544,7 @@ fn pick(answer: &wire::GroupAnswer, wanted: usize, at: Instant) -> Result<Readin
             Some(Err(fault)) => match &mut readings.faults {
                 Some((_, count)) => *count += 1,
                 none => {
-                    // Of the MBeans of a pattern, the user has to know which one it is.
+                    // The message gets the name of the instance, so that the user knows which MBean of the pattern has failed.
                     let is_named = fault.text.contains(&format!("={name}")) || name.is_empty();
                     let text =
                         if is_named { fault.text.clone() } else { format!("{fault} (instance `{name}`)") };

@@ -37,7 +37,7 @@ fn serve(libjvm: &Path, port: u16) -> Result<(), String> {
     ]);
     let vm = embed::start(libjvm, options)?;
     thread::spawn(|| {
-        // The program that started this one is gone.
+        // Standard input ends when the parent process is gone, and this process then exits too.
         let _ = std::io::copy(&mut std::io::stdin().lock().take(u64::MAX), &mut std::io::sink());
         std::process::exit(0);
     });

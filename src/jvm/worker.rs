@@ -247,7 +247,8 @@ impl Worker {
         let mut shared = self.shared.lock();
         loop {
             if let Some(job) = shared.work.begin() {
-                // Several requests may have counted on this thread before it woke up, and this one may take long.
+                // Another thread is started if needed: several requests may have relied on this idle thread, and this job may take
+                // long.
                 self.add_thread_if_needed(&mut shared);
                 return Some(job);
             }

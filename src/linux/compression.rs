@@ -12,8 +12,8 @@ use memchr::memmem;
 use crate::output::LAST_LINE;
 use crate::{Error, OUTPUT_BYTES_MAX};
 
-/// What the script prints between this and [`END`] is compressed. `gzip` waits for all processes that have this output, so one
-/// that may be beyond killing must not get it.
+/// The script compresses what it prints between this and [`END`]. `gzip` waits for all processes that hold its input open, so a process
+/// that may hang and ignore signals must not inherit this output.
 pub(crate) const BEGIN: &str = "sections() {\n";
 pub(crate) const END: &str = "}
 unset GZIP
@@ -26,7 +26,7 @@ const MAGIC: &[u8] = b"\x1f\x8b\x08";
 
 /// The output as it is without `gzip`. If the compressed part is damaged, it is left out.
 pub(crate) fn inflate(output: &[u8]) -> Result<Cow<'_, [u8]>, Error> {
-    // A text file may contain any bytes.
+    // Output with a plain last line is not searched for the gzip header, because a text file in it may contain those bytes.
     let is_plain = output.ends_with(LAST_LINE.as_bytes());
     let mut inflated = Cow::from(output);
     if !is_plain && let Some(start) = memmem::find(output, MAGIC) {

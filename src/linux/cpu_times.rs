@@ -14,7 +14,8 @@ const RESTART_SECONDS: f64 = 3.0;
 pub struct CpuTimes(Vec<f64>);
 
 impl CpuTimes {
-    /// Raises each time that has stepped back to its last value. `stored` gives that value if this has not seen the last reading.
+    /// Raises each CPU time that has decreased to its previous value. If the previous reading is not in memory, `stored` supplies that
+    /// value.
     pub fn hide_steps_back(
         &mut self,
         samples: &mut [(Labels, f64)],

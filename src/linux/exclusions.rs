@@ -6,7 +6,8 @@ use crate::Options;
 
 /// The host's ends of the links of containers: of Docker, Podman and LXC, of Calico and Cilium, and of the clouds' Kubernetes.
 const CONTAINER_DEVICES: [&str; 2] = ["veth.*", "(cali|lxc|azv|eni|gke)[0-9a-f]{8,}"];
-/// Docker's and Podman's own are always left out, as in node_exporter.
+/// Mount points of container runtimes. The storage mounts of Docker and Podman are not listed, because they are always left out, as in
+/// node_exporter.
 const CONTAINER_MOUNTS: [&str; 2] = [
     "/var/lib/(kubelet/pods|containerd|lxcfs)(/.*)?",
     "/(var/)?run/(k3s/)?(containerd|containers|docker|netns)(/.*)?",

@@ -11,15 +11,16 @@ use crate::samples::Samples;
 const NAMED_MAX: usize = 3;
 /// How many readings in a row must have found no mount that hangs, before the timer is left out.
 pub(crate) const STREAK_MIN: u32 = 20;
-/// With longer intervals, one lost reading could be enough for an alert.
+/// The timer stays on if readings are further apart than this, because one lost reading could then be enough for an alert.
 const INTERVAL_MAX_MS: i64 = 35_000;
 /// How long the script's timer waits for the mounts.
 const TIMER: Duration = Duration::from_secs(1);
 
-/// Whether all mounts keep answering. The script then asks local file systems without a timer, which saves the host four processes.
+/// Tracks whether all mounts have answered in the recent readings. If so, the script queries local file systems without a timer, which
+/// saves the host four processes.
 #[derive(Default, Debug)]
 pub(crate) struct Mounts {
-    /// The scripts since the last reading. A script that hangs has no output, so only this shows it.
+    /// How many scripts were generated since the last reading. A script that hangs has no output, so only this count reveals it.
     scripts: AtomicU32,
     streak: u32,
     read_ms: i64,
@@ -33,7 +34,7 @@ impl Mounts {
         }
     }
 
-    /// Without the timer, a slow mount shows only in the time that the whole script takes.
+    /// Turns the timer back on if the script was slow. Without the timer, the script's duration is the only sign of a slow mount.
     pub(crate) fn note_duration(&mut self, duration: Duration) {
         if duration > TIMER {
             self.streak = 0;
@@ -63,7 +64,7 @@ pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples<'_>) {
             sizes.insert(point, size);
         }
     }
-    // An answer may have come at the last moment.
+    // A mount that has reported its size does not count as hanging: its answer may have come just as the timer expired.
     hanging.retain(|point| !sizes.contains_key(point.as_str()) && !samples.exclusions.has_mount(point));
 
     let mounts = output.text("mounts");
@@ -89,7 +90,8 @@ pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples<'_>) {
             samples.add("filesystem_avail_bytes", &labels, available * block);
             samples.add("filesystem_files", &labels, files);
             samples.add("filesystem_files_free", &labels, files_free);
-            // Different file systems are called `tmpfs`. Directories with quotas are of one device, and have their own sizes.
+            // Mounts are duplicates if they have the same device and size; directories with quotas share a device but differ in size.
+            // Unrelated file systems share names such as `tmpfs`, so for those the free blocks and inodes must match too.
             let filling = (!is_named_uniquely).then_some([free, files_free].map(f64::to_bits));
             let first = *first_places.entry((name, blocks.to_bits(), filling)).or_insert(place);
             samples.add("filesystem_duplicate", &labels, (first != place && free < blocks).then_some(1.0));
@@ -99,7 +101,7 @@ pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples<'_>) {
         }
     }
 
-    // A disk is often mounted several times, and one place is enough.
+    // A disk is reported as not watched only if none of its mount points could be measured.
     let closed: BTreeSet<_> = unmeasured
         .into_iter()
         .filter(|(device, _)| !measured.contains(device))

@@ -9,7 +9,7 @@ pub(crate) struct Group {
     pub(crate) name: &'static str,
     /// Shell patterns. One process prints the files of all groups, unless they may block.
     pub(crate) files: &'static str,
-    /// Whether its files are answered by drivers, which ask their devices.
+    /// Whether reading its files may block, because a driver has to query a device for them.
     pub(crate) may_block: bool,
     /// Shell code that prints parts of files with counters. It runs directly after the quick files are read.
     pub(crate) excerpts: &'static str,
@@ -116,12 +116,13 @@ const NETCLASS: &str = "sys/class/net/*/addr_assign_type sys/class/net/*/address
     sys/class/net/*/netdev_group sys/class/net/*/operstate sys/class/net/*/speed sys/class/net/*/statistics/rx_nohandler
     sys/class/net/*/tx_queue_len sys/class/net/*/type";
 
-/// A container with its own `/proc/meminfo` sees the cache of the whole machine, which is no part of its memory.
+/// Prints the size of the ZFS cache, except in a container with its own `/proc/meminfo`. Such a container sees the cache of the whole
+/// machine, which is not part of its memory.
 const ZFS_CACHE: &str =
     "if [ -r proc/spl/kstat/zfs/arcstats ] && ! grep -q ' /proc/meminfo ' proc/self/mounts; then
     section arcstats; grep -E '^(size|c_min|c_max) ' proc/spl/kstat/zfs/arcstats
 fi";
-/// The fields that node_exporter has. The others would be two fifths of a reading's bytes.
+/// Prints only the fields that node_exporter has. The others would be two fifths of a reading's bytes.
 const VMSTAT: &str = "section vmstat; grep -E '^(oom_kill|pgpg|pswp|pg[a-z_]*fault)' proc/vmstat";
 
 /// Where the link `device` of each chip leads. `cd` finds that without a process for each.
@@ -133,8 +134,8 @@ const HWMON_DEVICES: &str = r#"(
 
 // Processes and sockets can be many, so the host counts them.
 
-/// For each state, the processes and their threads, unless the login sees only its own. `cat` goes on if a process has ended, which awk
-/// would not.
+/// Counts the processes and threads in each state, unless the login sees only its own processes. `cat` reads the files because, unlike
+/// awk, it continues if a process has ended.
 const PROCESSES: &str = r#"section processes
     [ -r proc/1/stat ] && cat proc/[0-9]*/stat | awk 'sub(/.*\) /, "") && NF > 30 { count[$1]++; threads[$1] += $18 }
         END { for (state in count) print state, count[state], threads[state] }'"#;

@@ -1,4 +1,5 @@
-//! What the readings of one host remember of each other. A peer that takes the host over restores it from the stored series.
+//! The state that is carried from one reading of a host to the next. A peer that takes the host over restores it from the stored
+//! series.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -23,9 +24,9 @@ pub struct History {
 /// A series that the counter has stored for the host.
 #[derive(Clone, Debug)]
 pub struct StoredSeries {
-    /// They may include those of the target.
+    /// The labels of the series, which may include the labels of the target.
     pub labels: Labels,
-    /// Whether the last reading has had it.
+    /// Whether the last reading included this series.
     pub is_live: bool,
     /// The times in ms and the values of its last samples, the newest last. It has no stale markers.
     pub samples: Vec<(i64, f64)>,
@@ -34,7 +35,7 @@ pub struct StoredSeries {
 /// What [`History::restored`] needs of the series of a metric.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Needed {
-    /// When it was last there, with any value.
+    /// Only the time of its last sample is needed, not the value.
     Time,
     /// Its last sample, also if the series has ended.
     Sample,
@@ -53,17 +54,17 @@ impl History {
         }
     }
 
-    /// Takes the present labels of the host, which say which units are gone for good.
+    /// Notes the host's current labels, which mark the units that were removed on purpose.
     pub fn note_labels(&mut self, labels: &BTreeMap<String, String>) {
         self.units.required.note_labels(labels);
     }
 
-    /// Takes how long the host has needed for the last script.
+    /// Notes how long the last script took on the host.
     pub fn note_duration(&mut self, duration: Duration) {
         self.mounts.note_duration(duration);
     }
 
-    /// Goes on where the stored readings have ended.
+    /// Rebuilds the history from the stored series, so that the next reading continues from them.
     pub fn restored(stored: &[StoredSeries], now_ms: i64) -> History {
         History {
             units: Units::restored(stored, now_ms),

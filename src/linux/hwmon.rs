@@ -19,7 +19,7 @@ pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples<'_>) {
     for (folder, files) in &chips {
         let chip = chip_name(folder, files);
         let name = files.text("name");
-        // One device may have several chips.
+        // One device may have several chips. The chip's name or folder is then appended to keep the label unique.
         let is_unique = |name| uses.get(&(chip.clone(), name)) == Some(&1);
         let chip = if is_unique(None) {
             chip.clone()

@@ -108,7 +108,7 @@ pub struct Reading {
 /// Why an output yields no reading.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
-    /// The host has another system, which calls itself so.
+    /// The host runs another operating system, whose name is given.
     #[error("the node runs {0}, but a counter of type `linux` needs Linux")]
     NotLinux(String),
     /// The script did not run.

@@ -98,7 +98,7 @@ pub(crate) fn netstat(output: &Output<'_>, samples: &mut Samples<'_>) {
 }
 
 fn add_netstat(protocol: &str, field: &str, word: &str, samples: &mut Samples<'_>) {
-    // The length limits the work for a line with many fields.
+    // Long protocol names are skipped, to limit the work for a line with many fields.
     if protocol.len() < 32 && is_wanted(protocol, field) {
         samples.add(&format!("netstat_{protocol}_{field}"), &[], number(word));
     }

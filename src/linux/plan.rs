@@ -41,7 +41,7 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// Compiles the patterns. A list with a wrong one excludes nothing.
+    /// Compiles the patterns and prepares the script. A list of exclusions that contains an invalid pattern excludes nothing.
     pub fn new(options: Options) -> Plan {
         let exclusions = Exclusions::new(&options);
         let groups: Vec<_> =
@@ -97,7 +97,7 @@ impl Plan {
     /// If the host is not Linux, or the output is too long or incomplete. The history is then unchanged.
     pub fn read(&self, output: &[u8], history: &mut History, now_ms: i64) -> Result<Reading, Error> {
         let output = &*compression::inflate(output)?;
-        // The strict check is several times quicker.
+        // `from_utf8` is tried first, because it is several times faster than the lossy conversion.
         let text = str::from_utf8(output).map_or_else(|_| String::from_utf8_lossy(output), Into::into);
         let output = Output::split(&text)?;
         let mut samples = Samples::new(&self.exclusions);
@@ -147,7 +147,7 @@ fn beginning(groups: &[&Group], options: &Options) -> String {
     let mut print_files = format!("head -n 50000 {}\n", files.join(" "));
     print_files.extend(groups.iter().map(|group| code(group.excerpts)));
     if !slow.is_empty() {
-        // If they were read after a wait for a driver, rates would be wrong.
+        // The quick files are read first and printed later. If they were read after a wait for a driver, rates would be wrong.
         script += &format!("quick=$({print_files})\n");
         print_files = "printf '%s\\n' \"$quick\"\n".to_string();
         script += &code(include_str!("apart.sh"));
@@ -176,7 +176,7 @@ pub(crate) fn code(source: &str) -> String {
     lines.flat_map(|line| [line, "\n"]).collect()
 }
 
-/// One word of the shell.
+/// Quotes a text so that the shell reads it as one literal word.
 pub(crate) fn quoted(text: &str) -> String {
     format!("'{}'", text.replace('\'', r"'\''"))
 }

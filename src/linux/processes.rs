@@ -19,7 +19,7 @@ const TICKS_PER_SECOND: f64 = 100.0;
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct Process {
     program: String,
-    /// Its number and its start, because numbers are used again.
+    /// Its PID and its start time, because PIDs are reused.
     id: (u64, u64),
     /// For each of [`MODES`].
     seconds: [f64; 2],
@@ -37,14 +37,14 @@ fn as_kept(program: &str) -> &str {
     &program[..program.floor_char_boundary(NAME_BYTES)]
 }
 
-/// `cat` goes on if a process has ended.
+/// Returns the shell code that prints `/proc/PID/stat` for these programs. It uses `cat`, which continues if a process has ended.
 pub(crate) fn commands(programs: &[String]) -> String {
     if programs.is_empty() {
         return String::new();
     }
     let patterns =
         words(programs.iter().flat_map(|program| ["-e".to_string(), format!(" ({}) ", as_kept(program))]));
-    // The `gzip` that compresses this output has the same parent.
+    // The `gzip` that compresses this output must not be counted. It is recognised by its parent process.
     let has_gzip = programs.iter().any(|program| program == "gzip");
     let but_own = if has_gzip { r#" | grep -v " (gzip) . $parent ""# } else { "" };
     format!(
@@ -113,7 +113,7 @@ struct Stat<'a> {
     pid: u64,
     name: &'a str,
     is_zombie: bool,
-    /// From the state on.
+    /// The fields after the name, beginning with the state (field 3).
     fields: Vec<&'a str>,
 }
 
@@ -148,7 +148,8 @@ pub struct ProcessTimes {
 }
 
 impl ProcessTimes {
-    /// Sets the CPU times of a reading. They go on from `stored` if this has not seen the last one, and otherwise from zero.
+    /// Sets the CPU counters of a reading to the running totals. A total that is not in memory yet starts at the value from `stored`,
+    /// or at zero if there is none.
     pub fn accumulate(&mut self, reading: &mut Reading, stored: impl Fn(&Labels) -> Option<f64>) {
         let before = self
             .seen

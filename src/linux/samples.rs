@@ -23,7 +23,7 @@ const VALUE_BYTES_MAX: usize = 4096;
 
 pub(crate) struct Samples<'a> {
     pub(crate) exclusions: &'a Exclusions,
-    /// The last device, and whether it is left out. Its samples follow each other.
+    /// Caches whether the last device is excluded, because the samples of a device follow each other.
     device: (String, bool),
     pub(crate) metadata: Vec<Metadata>,
     pub(crate) processes: Vec<Process>,
@@ -32,7 +32,7 @@ pub(crate) struct Samples<'a> {
     metric: String,
     buffer: String,
     seen: HashSet<Labels, RandomState>,
-    /// These two include duplicates, so that they also limit the work.
+    /// How many samples and label bytes were added. Both include duplicates, so that their limits also bound the work.
     offered: usize,
     bytes: usize,
     /// Whether the current group has found anything, and whether a limit cost it samples.

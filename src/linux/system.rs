@@ -152,7 +152,7 @@ pub(crate) fn pressure(output: &Output<'_>, samples: &mut Samples<'_>) {
         for (share, mut words) in rows(text) {
             let state = match share {
                 "some" => "waiting",
-                // For the whole system the kernel does not define it, and prints zeros.
+                // `full` is skipped for the CPU: the kernel does not define it for the whole system, and prints zeros.
                 "full" if resource != "cpu" => "stalled",
                 _ => continue,
             };

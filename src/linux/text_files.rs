@@ -7,7 +7,7 @@ use crate::output::{Output, number, quote};
 use crate::plan::quoted;
 use crate::samples::{SAMPLES_MAX, Samples};
 
-/// Where Debian's package of node_exporter has them, and where its own example does.
+/// The default directories: that of Debian's package of node_exporter, and that of node_exporter's own example.
 const DIRECTORIES: [&str; 2] =
     ["/var/lib/prometheus/node-exporter", "/var/lib/node_exporter/textfile_collector"];
 
@@ -45,7 +45,7 @@ pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples<'_>) {
         first_trouble = Some("text files are left out: their file system does not answer".to_string());
     }
     samples.add("textfile_scrape_error", &[], f64::from(first_trouble.is_some() || closed.is_some()));
-    // Nobody has asked for the usual directories.
+    // An unreadable default directory gets no message, because the user has not asked for it.
     if let Some(directory) = closed.filter(|directory| !DIRECTORIES.contains(directory)) {
         samples.trouble(format!("text files are left out: the login may not read {}", quote(directory)));
     }

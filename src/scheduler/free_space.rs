@@ -12,10 +12,11 @@ use tracing::debug;
 const EVERY: Duration = Duration::from_millis(500);
 /// The clock counts as stopped if it has not advanced for this long.
 const STOPPED_AFTER: Duration = Duration::from_secs(3);
-/// How long deleting goes on after its last cause. It must end, because its entries take from the reserve, too.
+/// For how long deletion continues after the last change that may let samples expire. It must end, because its log entries also use up
+/// the reserved disk space.
 const LASTS: Duration = Duration::from_secs(600);
 
-/// What lets more samples expire when it changes.
+/// The values whose change may let more samples expire.
 #[derive(PartialEq)]
 struct Causes {
     limits: KeepLimits,

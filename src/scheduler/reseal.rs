@@ -23,7 +23,7 @@ const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 type Key = (Kind, Name);
 
-/// A present or a kept object, with its number from [`State::holders_of_sealed_values`].
+/// A current object or one that is kept for an undo, with its number from [`State::holders_of_sealed_values`].
 #[derive(PartialEq, Debug)]
 struct Holder {
     kind: Kind,

@@ -14,7 +14,8 @@ use tracing::warn;
 const PAUSE: Duration = Duration::from_secs(5);
 /// A pause is at least this many times as long as the measurement before it, which looks at all blocks.
 const PAUSE_FACTOR: u32 = 100;
-/// While this many bytes are left below the limit, a measurement holds for [`VALID`]: samples don't grow that fast.
+/// While more than this many bytes are left below the limit, a measurement is reused for [`VALID`], because samples don't grow that
+/// fast.
 const FAR_BYTES: u64 = 1 << 30;
 const VALID: Duration = Duration::from_secs(120);
 
@@ -40,7 +41,7 @@ pub(crate) async fn run(handle: Handle) {
         let Some(before) = cut.and_then(|cut| handle.read(|state| state.effective_cut(cut))) else {
             continue;
         };
-        // If this fails or is refused, the next measurement comes to it again.
+        // If this fails or is refused, it is tried again after the next measurement.
         if let Err(error) = handle.submit(Actor::System, Command::CutSamples { before, keep_bytes }).await {
             warn!(%error, "samples stay above `keep_bytes` for now");
         }

@@ -93,12 +93,12 @@ fn schedules(state: &State) -> Vec<Schedule> {
     found
 }
 
-/// The last time of each schedule that has come, in the order of the times, and the next one that has not.
+/// Returns the latest due time of each schedule, sorted by time, and the earliest time that is not due yet.
 fn plan(schedules: &[Schedule], now: Timestamp) -> (Vec<(Timestamp, &Schedule)>, Option<Timestamp>) {
     let mut due = Vec::new();
     let mut next = None;
     for schedule in schedules {
-        // The API has checked it, but with the time zones that its peer knows.
+        // An invalid schedule is skipped. The API has validated it, but on a peer that may know other time zones.
         let Ok(cron) = Cron::new(&schedule.cron, &schedule.time_zone) else { continue };
         let mut last = None;
         let mut at = cron.next(schedule.last);

@@ -18,7 +18,7 @@ const WAIT_MAX: Duration = Duration::from_secs(10);
 /// The shortest wait. The replicated clock moves in steps, so a time may be a moment away.
 const WAIT_MIN: Duration = Duration::from_millis(200);
 
-/// An enabled schedule, as far as its times depend on it.
+/// The parts of an enabled schedule that determine its next time.
 #[derive(PartialEq)]
 struct Position {
     version: (u64, u64),
@@ -66,7 +66,7 @@ fn is_of_schedules(notice: &Notice) -> bool {
 }
 
 fn positions(state: &State) -> Vec<(Name, Position)> {
-    // The times of a pause count as missed.
+    // No schedule is due while the control plane is paused. The times that pass meanwhile count as missed.
     if state.is_plane_paused() {
         return Vec::new();
     }

@@ -41,7 +41,7 @@ const RETRY_PAUSE: Duration = Duration::from_millis(50);
 /// The longest that an unhurried command waits for the next write.
 pub fn write_interval(state: &State) -> Duration {
     let quiet = EVERY * TICKS_IN_QUIET_WRITE;
-    // If the leader changes, its last ticks may be committed twice.
+    // The deadline must be more than two intervals away, because the last ticks may be committed twice if the leader changes.
     let is_far = until_deadline(state).is_none_or(|until| until > quiet * 2);
     if is_far && only_monitors(state) { quiet } else { EVERY }
 }
@@ -69,7 +69,7 @@ pub(crate) async fn run(handle: Handle, term: u64, wall: WallClock) {
             continue;
         }
         let answer = handle.submit_within(TIMEOUT, None, Actor::System, tick).await;
-        // One that has failed must not be tried again after later ones.
+        // Pending unhurried ticks are cancelled, so that a failed one is not retried after later ticks.
         unhurried.shutdown().await;
         is_steady = answer.is_ok();
         match answer {

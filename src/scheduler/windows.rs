@@ -1,5 +1,5 @@
-//! Enters into the log when each maintenance window that recurs is open now, or next. Only the leader does this, because peers may
-//! know different rules for time zones.
+//! Writes the current or next opening of each recurring maintenance window to the replicated log. Only the leader does this, because
+//! peers may know different rules for time zones.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -54,7 +54,7 @@ pub(super) async fn run(handle: Handle) {
                 break;
             }
             planned.insert(name, (version, now..until));
-            // The leader's ticks share this thread.
+            // Yield after each window, so that the leader's ticks on this thread are not delayed.
             tokio::task::yield_now().await;
         }
         sleep(LOOK_EVERY).await;

@@ -18,7 +18,7 @@ pub(crate) struct Address {
     pub(crate) port: u16,
     /// Host and port as they were written.
     pub(crate) authority: String,
-    /// With the query.
+    /// The path, including the query.
     pub(crate) path: String,
 }
 
@@ -41,7 +41,7 @@ impl Address {
             }
     }
 
-    /// Its errors don't quote the URL, which may hold a secret.
+    /// Parses a URL. The errors don't quote it, because it may hold a secret.
     pub(crate) fn parse(url: &str) -> Result<Address, Error> {
         if url.len() > URL_BYTES_MAX {
             return Err(invalid_url(&format!("is longer than {URL_BYTES_MAX} bytes")));
@@ -101,7 +101,7 @@ fn invalid_url(why: &str) -> Error {
     Error::Url(format!("the URL {why}"))
 }
 
-/// Only host and port, because a path may hold a secret.
+/// Shows only the host and the port, because a path may hold a secret.
 impl fmt::Display for Address {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Address { host, port, .. } = self;

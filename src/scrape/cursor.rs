@@ -1,4 +1,4 @@
-//! The words of the text formats.
+//! Reads the tokens of the Prometheus and OpenMetrics text formats.
 
 use std::borrow::Cow;
 
@@ -75,12 +75,12 @@ impl<'a> Cursor<'a> {
         Some(if has_escapes { Cow::Owned(unescape(text, true)) } else { Cow::Borrowed(text) })
     }
 
-    /// Counted from 1. It reads all that came before, so it is only for errors.
+    /// The number of the current line, counted from 1. It scans all earlier text, so use it only for errors.
     pub(crate) fn line_number(&self) -> usize {
         self.body.bytes().take(self.body.len() - self.rest.len()).filter(|byte| *byte == b'\n').count() + 1
     }
 
-    /// The error that something else comes next.
+    /// Builds the error that `what` was expected here, and quotes what was found instead.
     #[cold]
     pub(crate) fn expected(mut self, what: &str) -> Error {
         let found = match self.peek() {
@@ -91,7 +91,8 @@ impl<'a> Cursor<'a> {
         Error::Parse(format!("line {}: expected {what}, but found {found}", self.line_number()))
     }
 
-    /// `is_taken` must treat all bytes beyond ASCII alike.
+    /// Consumes bytes while `is_taken` accepts them. It must treat all non-ASCII bytes alike, or the text could be split within a
+    /// character.
     #[inline]
     fn take_while(&mut self, is_taken: impl Fn(u8) -> bool) -> &'a str {
         self.take(self.rest.bytes().position(|byte| !is_taken(byte)).unwrap_or(self.rest.len()))

@@ -18,7 +18,7 @@ use crate::{BODY_BYTES_MAX, Error, Expectation, Stream};
 /// The most that is read at once, and so the most that the headers may have.
 const BUFFER_BYTES_MAX: usize = 64 << 10;
 const HEADERS_MAX: usize = 1000;
-/// How the media types begin whose bodies need not end.
+/// The prefixes of media types whose bodies may never end.
 const STREAM_TYPES: [&str; 7] = [
     "text/event-stream",
     "multipart/x-mixed-replace",
@@ -66,7 +66,7 @@ pub(crate) async fn exchange(
         .max_buf_size(BUFFER_BYTES_MAX)
         .max_headers(HEADERS_MAX)
         .title_case_headers(true)
-        // Browsers take such answers, so the site is up for its users.
+        // Malformed headers are tolerated. Browsers accept them, so the site is up for its users.
         .allow_obsolete_multiline_headers_in_responses(true)
         .allow_spaces_after_header_name_in_responses(true)
         .ignore_invalid_headers_in_responses(true);
@@ -116,7 +116,8 @@ async fn read(
         let data = match frame {
             Ok(_) if !purpose.keeps_body() => continue,
             Ok(frame) => frame.into_data().unwrap_or_default(),
-            // Small servers end a body by closing the connection, without the last message of TLS.
+            // A body without a declared length may end abruptly, because small servers close the connection without TLS's
+            // `close_notify`.
             Err(error) if !is_framed && is_unexpected_end(&error) => break,
             Err(error) => return Err(failed(address, &error)),
         };

@@ -9,7 +9,7 @@ use rscaler_labels::Metadata;
 use crate::Format;
 use crate::cursor::unescape;
 
-/// Further families have no metadata. Their samples still count.
+/// The most families whose metadata is kept. The samples of further families are still read.
 const FAMILIES_MAX: usize = 100_000;
 
 /// A longer help or unit is cut.
@@ -24,7 +24,7 @@ pub(crate) struct Families<'a>(HashMap<Cow<'a, str>, Family<'a>, RandomState>);
 #[derive(Default)]
 pub(crate) struct Family<'a> {
     pub(crate) kind: Option<&'a str>,
-    /// Still escaped.
+    /// The help text, which is still escaped.
     pub(crate) help: &'a str,
     pub(crate) unit: &'a str,
     is_kept: bool,
@@ -49,7 +49,7 @@ impl<'a> Families<'a> {
         }
     }
 
-    /// Those of which a series is kept, ordered by name.
+    /// Returns the metadata of the families that have a kept series, ordered by name.
     pub(crate) fn into_metadata(self, format: Format) -> Vec<Metadata> {
         let kept = self.0.into_iter().filter(|(_, family)| family.is_kept);
         let mut metadata: Vec<_> = kept

@@ -50,7 +50,7 @@ pub struct Scraped {
     pub scraped: usize,
     /// The families of the kept series, as far as the exporter describes them, ordered by name.
     pub metadata: Vec<Metadata>,
-    /// The ascending indexes of the samples with `instance=""`. A Pushgateway says so that they are not its own.
+    /// The ascending indexes of the samples with `instance=""`. A Pushgateway uses that to mark samples that are not its own.
     pub without_instance: Vec<usize>,
 }
 
@@ -142,7 +142,7 @@ struct Parser<'a> {
 }
 
 impl<'a> Parser<'a> {
-    /// Reads a line, or says that there is none left.
+    /// Reads one line. Returns false if there is none left.
     fn line(&mut self) -> Result<bool, Error> {
         self.padding();
         match self.at.peek() {
@@ -210,7 +210,7 @@ impl<'a> Parser<'a> {
         Ok(())
     }
 
-    /// The type of a family, or else those that the format has.
+    /// Returns the type of a family. The error lists the types that the format allows.
     fn kind(&self, text: &'a str) -> Result<&'a str, &'static str> {
         match (text, self.is_text) {
             ("counter" | "gauge" | "histogram" | "summary", _)

@@ -142,7 +142,8 @@ fn lacking(text: &str) -> String {
     format!("the answer does not contain {}", excerpt(text))
 }
 
-/// A failed handshake keeps no certificates, so this makes another that accepts any. It sends no request.
+/// Reads the expiry of an untrusted certificate with a second handshake that accepts any, because a failed handshake keeps no
+/// certificates. It sends no request.
 async fn expiry_of_untrusted(dial: &impl Dial, address: &Address) -> Option<Expiry> {
     let stream = dial.dial(&address.host, address.port).await.ok()?;
     Tls::shared(&Trust::Anybody).handshake(address, stream).await.ok()?.1

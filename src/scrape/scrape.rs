@@ -1,4 +1,4 @@
-//! From the answer of an exporter to its samples.
+//! Fetches the answer of an exporter, decompresses it, and parses its samples.
 
 use std::io::Read;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use crate::parse::{body_too_large, parse_while};
 use crate::target::Trail;
 use crate::{BODY_BYTES_MAX, Dial, Error, Format, Scraped, Target, excerpt, parse};
 
-/// A larger body would keep other futures waiting.
+/// A larger body is parsed on a blocking thread, so that it does not delay other futures.
 const INLINE_BYTES_MAX: usize = 64 << 10;
 
 impl Target {
@@ -52,7 +52,7 @@ impl Target {
         let header = |name| head.headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();
         let format = Format::of_content_type(header(CONTENT_TYPE));
         let is_packed = is_gzip(header(CONTENT_ENCODING))?;
-        // A small packed body may hold a large one.
+        // A compressed body is never parsed inline, because it may be large once it is decompressed.
         if !is_packed && body.len() <= INLINE_BYTES_MAX {
             return parse(&body, format, &*keep, samples_max);
         }
@@ -82,7 +82,7 @@ fn is_gzip(encoding: &str) -> Result<bool, Error> {
     }
 }
 
-/// Stops one byte beyond the limit, for which the parser refuses the body.
+/// Decompresses at most one byte more than the limit, so that the body can then be refused as too large.
 fn gunzip(packed: &[u8]) -> Result<Vec<u8>, Error> {
     let mut body = Vec::new();
     let read = MultiGzDecoder::new(packed).take(BODY_BYTES_MAX as u64 + 1).read_to_end(&mut body);

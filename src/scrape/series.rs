@@ -40,7 +40,7 @@ pub fn split_series<'a>(
     Ok((metric, at.line()))
 }
 
-/// Returns the name of the metric, and adds to `labels`. After an error, `at` is at the wrong place.
+/// Returns the name of the metric, and adds to `labels`. After an error, `at` points to the mistake.
 #[inline]
 pub(crate) fn read<'a>(
     at: &mut Cursor<'a>,
@@ -84,7 +84,7 @@ fn read_braces<'a>(
             let lacking =
                 if at.peek() == Some(b'"') { Expected::ClosingQuote } else { Expected::OpeningQuote };
             let value = at.quoted(dialect == Dialect::Text).ok_or(lacking)?;
-            // With the name of the metric, this many exceed the limit already.
+            // Further labels are not stored, because these and the name of the metric already exceed the limit.
             if is_script || labels.len() < LABELS_MAX {
                 labels.push((name, value));
             }

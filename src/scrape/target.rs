@@ -26,7 +26,7 @@ const ACCEPT: &str = "application/openmetrics-text;version=1.0.0;escaping=allow-
     text/plain;version=0.0.4;q=0.3,\
     */*;q=0.2";
 
-/// What proves to a target who asks.
+/// The credentials that are sent to a target.
 #[derive(Clone)]
 pub enum Credentials {
     /// Nothing.
@@ -44,8 +44,9 @@ pub enum Credentials {
 
 /// A URL to scrape or to probe. It keeps no connection, and is cheap to make and to clone.
 ///
-/// A target must not steer its reader elsewhere. So a scrape follows redirects only on the same host, and credentials go only to
-/// the scheme, host and port of the URL. A probe keeps nothing of an answer, and follows them as a browser would.
+/// A target must not be able to send the peer to other servers. So a scrape follows redirects only on the same host, and credentials go
+/// only to the scheme, host and port of the URL. A probe keeps nothing of an answer, so it also follows redirects to other hosts,
+/// except to loopback and link-local addresses. It may go from one loopback address to another.
 #[derive(Clone)]
 pub struct Target {
     address: Address,
@@ -55,7 +56,7 @@ pub struct Target {
     pub(crate) timeout: Duration,
 }
 
-/// What the requests for a URL have met. It is of use also if they fail.
+/// What was learned during the requests for a URL. It is filled in even if they fail.
 #[derive(Default)]
 pub(crate) struct Trail {
     /// The status of the last answer.
@@ -90,7 +91,8 @@ impl Target {
         Ok(Target { address, headers, tls, timeout })
     }
 
-    /// Sends a header as it sends credentials, in place of a usual one of that name.
+    /// Adds a header that replaces a default one of that name. Like credentials, it is sent only to the scheme, host and port of the
+    /// URL.
     ///
     /// # Errors
     /// The name or the value can't be sent.
@@ -111,7 +113,7 @@ impl Target {
         self.address.port
     }
 
-    /// The last answer.
+    /// Requests the URL, follows the redirects that are allowed, and returns the last answer.
     pub(crate) async fn get(
         &self,
         dial: &impl Dial,

@@ -25,9 +25,9 @@ pub enum Trust {
 /// When the certificates of a server end, in Unix seconds.
 #[derive(Clone, Copy)]
 pub(crate) struct Expiry {
-    /// The first end of all that it sends.
+    /// The earliest expiry among all certificates that the server sends.
     pub(crate) earliest: i64,
-    /// The same without expired ones that the handshake has done without, such as an old cross-certificate.
+    /// The earliest expiry without the expired certificates that the handshake did not need, such as an old cross-certificate.
     pub(crate) needed: i64,
 }
 
@@ -67,7 +67,8 @@ impl Tls {
             Trust::Anybody => rscaler_trust::anybody(),
         };
         let mut config = built.map_err(|error| Error::Tls(error.to_string()))?;
-        // A resumed session shows the certificate of an earlier day. And through SSH, many hosts have the name 127.0.0.1.
+        // Sessions are not resumed, because a resumed one would report an old certificate. Also, through SSH many hosts share the name
+        // 127.0.0.1.
         config.resumption = Resumption::disabled();
         Ok(Arc::new(config))
     }

@@ -192,7 +192,8 @@ impl Fleet {
         let host_key = keys::load_or_make(&self.dir.join("host-keys").join(name))?;
         let public_key = host_key.public_key().clone();
         let listen = |source| Error::Listen { name: name.to_owned(), source };
-        // Peers go on with the ports that they know. If another host had one of them now, they would report a wrong host key.
+        // The host reuses its earlier port if that is free, because the peers still connect to it. If another host had that port now,
+        // they would report a wrong host key.
         let either = [sandbox.port(), 0].map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
         let listener = TcpListener::bind(either.as_slice()).await.map_err(listen)?;
         let addr = listener.local_addr().map_err(listen)?;

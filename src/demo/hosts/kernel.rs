@@ -9,12 +9,13 @@ use super::figures::Figures;
 
 /// How the script of such a counter begins. It names all files relative to this directory.
 const AT_ROOT: &str = "cd / || exit\nexec 2>/dev/null\nexport LC_ALL=C\nsection()";
-/// The same for the host's directory. Its file system is not mounted, so `stat` can't be asked for the size, and its clock is always in sync. The script
-/// avoids functions if BusyBox's variable is set. There is no single quote here, because the script arrives within them.
+/// Replaces that beginning, so that the script reads the host's directory. It also fakes `stat`, because the simulated file system is
+/// not mounted, and `perl`, so that the clock is always in sync. BusyBox's variable is unset, because the script avoids functions if it
+/// is set. This must contain no single quote, because the script arrives within single quotes.
 const AT_HOME: &str = "cd || exit\nexec 2>/dev/null\nexport LC_ALL=C\n\
     stat() { cat proc/statfs; }\nperl() { echo value: 0; }\nunset BB_ASH_VERSION\nsection()";
 
-/// A pack would find the services of this machine.
+/// Replaces the first line of a pack's script and ends it, because it would otherwise find the services of the real machine.
 const NO_SERVICE: &str = "echo \"# ABSENT\"; exit";
 
 /// The number of blocks of 4 KiB that the file system has.

@@ -40,7 +40,7 @@ pub(super) fn spawn(host: &str, home: &Path, command: Option<&[u8]>) -> io::Resu
         .env("SHELL", "/bin/sh")
         .env("TMPDIR", home.join("tmp"))
         .env("RSCALER_DEMO_HOST", host)
-        // Puppet's fact `home`.
+        // Facter turns this variable into the Puppet fact `home`.
         .env("FACTER_home", home)
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())

@@ -44,7 +44,7 @@ pub(super) fn folders() -> impl Iterator<Item = String> {
         .flat_map(|service| [format!("proc/{}", service.pid), format!("sys/fs/cgroup/{}", service.cgroup)])
 }
 
-/// Their paths relative to the host's directory, and their content.
+/// The files of the processes and cgroups: their paths relative to the host's directory, and their content.
 pub(super) fn files(figures: &Figures) -> impl Iterator<Item = (String, String)> {
     SERVICES.iter().flat_map(|service| {
         let Service { pid, program, cgroup, cpu, .. } = service;

@@ -103,7 +103,7 @@ impl Session {
         let ended = async {
             tokio::select! {
                 status = child.wait() => report(channel, handle, status.ok()).await,
-                // Only until the process was waited for. After that, its id may belong to another process.
+                // Signals are forwarded only until the process is reaped, because its id may then belong to another process.
                 () = obeyed => {}
             }
         };
@@ -117,7 +117,7 @@ impl Session {
     /// whose output is closed dies as soon as it prints something.
     async fn hang_up(&mut self, leader: Pid, mut outputs: Outputs) {
         signal_group(leader, Signal::HUP);
-        // A stopped process would not react.
+        // SIGCONT follows, because a stopped process would not react to SIGHUP.
         signal_group(leader, Signal::CONT);
         let mut no_stdout = tokio::io::sink();
         let mut no_stderr = tokio::io::sink();

@@ -23,7 +23,8 @@ pub const GROUP_TAG: &str = "aws:autoscaling:groupName";
 pub(super) const LIMITS_TAG: &str = "rscaler:moved-limits";
 /// The most ids that DescribeAutoScalingInstances takes.
 const IDS_MAX: usize = 50;
-/// Without a route to Auto Scaling, both requests of a reading of a followed tag must end within its minute.
+/// Limits the wait if there is no route to Auto Scaling. One reading of a followed tag makes two such requests, and must end within a
+/// minute.
 const MEMBERS_TIMEOUT: Duration = Duration::from_secs(20);
 
 impl Ec2 {
@@ -220,7 +221,8 @@ pub(super) fn is_suspended(group: &AutoScalingGroup, process: &str) -> bool {
     group.suspended_processes().iter().any(|suspended| suspended.process_name() == Some(process))
 }
 
-/// A group does not list the instances of its warm pool, nor those that it has terminated.
+/// The state of an instance in a group. It is `Inactive` if the group does not list it, as for instances in the warm pool and
+/// terminated ones.
 pub(super) fn lifecycle(group: &AutoScalingGroup, instance: &str) -> Lifecycle {
     let member = group.instances().iter().find(|member| member.instance_id() == Some(instance));
     match member.and_then(|member| member.lifecycle_state()) {

@@ -10,10 +10,10 @@ use aws_sdk_ec2::types::Instance;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-/// By the id of the instance. `None` if it was in service at the first read of its group.
+/// When each instance entered service, by its id. `None` if it was already in service at the first read of its group.
 type Entries = BTreeMap<String, Option<Instant>>;
 
-/// By the name of the group.
+/// The times at which instances entered service, by the name of their group.
 #[derive(Default)]
 pub(crate) struct ServiceTimes(Mutex<BTreeMap<String, Entries>>);
 

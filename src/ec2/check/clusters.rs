@@ -79,7 +79,7 @@ async fn check_groups(ec2: &Ec2, used: &ClusterUse) -> Vec<Finding> {
     groups.extend(ec2.groups_of_untagged(&used.instances).await.unwrap_or_default().into_values());
     let mut findings = Vec::new();
     for group in &groups {
-        // A failure of this read has its own finding.
+        // A failed read is not reported here, because the check of the permission has its own finding.
         if let Ok(found) = ec2.auto_scaling_group(group).await {
             findings.push(finding(format!("Auto Scaling group {group}"), judge_group(found.as_ref())));
             if let Some(found) = &found {
@@ -124,7 +124,7 @@ fn fate_of_unhealthy_hosts(group: &AutoScalingGroup) -> &'static str {
     }
 }
 
-/// The load balancers of a group that no cluster names.
+/// Checks the load balancers of an Auto Scaling group that no cluster names.
 async fn check_other_balancers(ec2: &Ec2, used: &ClusterUse, group: &AutoScalingGroup) -> Vec<Finding> {
     let mut findings = Vec::new();
     for balancer in balancers_of(group) {

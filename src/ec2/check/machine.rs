@@ -1,4 +1,4 @@
-//! Checks what an instance is made of.
+//! Checks the launch template, the image, the disks and the key pair of a profile.
 
 use aws_sdk_ec2::types::{
     Image, ImageState, InstanceInterruptionBehavior, ResponseLaunchTemplateData, SpotInstanceType,
@@ -43,7 +43,7 @@ impl Ec2 {
         let mut findings = Vec::new();
         let mut image = None;
         match profile.image_id.as_deref().or_else(|| template?.image_id()) {
-            // Only RunInstances knows this form.
+            // An SSM parameter can't be checked here, because only RunInstances resolves this form.
             Some(id) if id.starts_with("resolve:ssm:") => {
                 findings.push(finding(
                     format!("image_id {id}"),
@@ -73,7 +73,7 @@ impl Ec2 {
     }
 }
 
-/// What a template says that keeps a cluster from growing or shrinking. It completes "version 3 ...".
+/// Returns the first setting of a template that keeps a cluster from growing or shrinking. The text completes "version 3 ...".
 fn flaw(profile: &Ec2Profile, template: &ResponseLaunchTemplateData) -> Option<&'static str> {
     let spot = template.instance_market_options().and_then(|market| market.spot_options());
     let is_persistent = spot.is_some_and(|spot| {

@@ -28,7 +28,7 @@ const ALLOWED: &str = "DryRunOperation";
 pub fn check(ec2: &Ec2) -> BoxFuture<'_, Vec<Finding>> {
     Box::pin(async move {
         let what = "ec2:DescribeInstances";
-        // A read shows harmlessly whether the API knows dry runs. Some imitations of EC2 carry them out.
+        // A dry run of a read shows without risk whether the API supports dry runs. Some imitations of EC2 really execute them.
         let has_dry_runs = match ec2.clients.ec2.describe_instances().dry_run(true).send().await {
             // Without an answer of EC2, or with keys that it does not accept, nothing else can be checked, either.
             Err(error) if matches!(error.code(), None | Some("AuthFailure" | "RequestExpired")) => {
@@ -77,7 +77,7 @@ where
 {
     let verdict = match answer {
         Ok(answer) => judge(answer).unwrap_or_else(|| Err("does not exist in this region".to_string())),
-        // Launches work without the permission.
+        // A missing permission to describe it does not fail the check, because launches work without it.
         Err(error) if is_forbidden(&error) => Ok(format!("not checked: {}", reason(&error))),
         Err(error) if error.code().is_some() => Err(reason(&error)),
         Err(error) => Err(failure("describe it", error).to_string()),

@@ -72,7 +72,8 @@ impl Ec2 {
             ids.extend(primary.and_then(|interface| interface.subnet_id()));
         }
         let mut site = LaunchSite::default();
-        // A template that can't be read may name a subnet.
+        // Without subnets, instances go to the default VPC. That is not assumed if the template can't be read, because it may name a
+        // subnet.
         if ids.is_empty() && (template.is_some() || profile.launch_template.is_none()) {
             let is_default = Filter::builder().name("default-for-az").values("true").build();
             let answer = self.clients.ec2.describe_subnets().filters(is_default).send().await;

@@ -15,7 +15,7 @@ use crate::template::Template;
 use crate::{Ec2, IN_SERVICE, PROFILE, tag_filter};
 use rscaler_cloud::Order;
 
-/// Stands for an instance if none was terminated lately.
+/// An instance id that does not exist. Checks use it if there is no recently terminated instance to try a request on.
 pub(super) const NO_INSTANCE: &str = "i-00000000000000000";
 const LAUNCH: &str = "ec2:RunInstances";
 /// The smallest page that EC2 allows.
@@ -74,7 +74,8 @@ impl Ec2 {
         let tagged = self.clients.ec2.create_tags().resources(instance).tags(tag).dry_run(true).send().await;
         let console = self.clients.ec2.get_console_output().instance_id(instance).dry_run(true).send().await;
         let ended = self.clients.ec2.terminate_instances().instance_ids(instance).dry_run(true).send().await;
-        // That is how the policy of `rscaler ec2 policy` answers for an instance without its tags.
+        // The policy of `rscaler ec2 policy` refuses all three for an instance without its tags, so three refusals suggest such a
+        // policy.
         let is_tied_to_tags = tagged.as_ref().is_err_and(is_forbidden)
             && console.as_ref().is_err_and(is_forbidden)
             && ended.as_ref().is_err_and(is_forbidden);
@@ -134,7 +135,7 @@ impl Ec2 {
     async fn terminated_instance(&self) -> Option<String> {
         let is_over = Filter::builder().name("instance-state-name").values("terminated").build();
         let listed = self.list(vec![is_over, tag_filter(PROFILE, self.name.as_str())]).await.ok()?;
-        // An API that ignores dry runs may ignore filters, too.
+        // The state is checked again here, because an API that ignores dry runs may ignore filters too.
         listed.into_iter().find(is_terminated)?.instance_id
     }
 }

@@ -64,7 +64,7 @@ impl<'a> Counters<'a> {
         let mut counters = Counters::default();
         for index in 0..count {
             let length = file.size(offset)?;
-            // The JVM counts a new entry before it writes it.
+            // The last entry may still be empty, because the JVM counts a new entry before it writes it.
             if length == 0 && index + 1 == count {
                 break;
             }
@@ -94,7 +94,7 @@ impl<'a> Counters<'a> {
         Some(())
     }
 
-    /// A size, a count or a time, so a negative one is none.
+    /// The number with this name. A negative one counts as missing, because all are sizes, counts or times.
     pub(super) fn number(&self, name: &str) -> Option<f64> {
         self.numbers.get(name.as_bytes()).filter(|number| **number >= 0).map(|number| *number as f64)
     }

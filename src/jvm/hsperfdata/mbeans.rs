@@ -70,7 +70,7 @@ impl Collector {
             Some("ParNew:CMS") => Some(Collector::Cms),
             Some("GarbageFirst") => Some(Collector::G1),
             _ if first.starts_with("Shenandoah") => Some(Collector::Shenandoah),
-            // The ZGC of Java 11 names itself nowhere.
+            // ZGC is recognised by the name of its space, because in Java 11 no counter names it.
             None if counters.text("sun.gc.generation.1.space.0.name") == Some("space") => Some(Collector::Z),
             _ => None,
         }
@@ -152,7 +152,7 @@ impl Mbeans<'_> {
     }
 
     fn version_and_start_time(&mut self) {
-        // Since Java 9 the JVM has the version of its runtime.
+        // Since Java 9, the version of the VM equals that of the runtime.
         let version = if self.java > 8 { "java.vm.version" } else { "java.version" };
         let mut values = Vec::new();
         for (key, stored) in [("java.runtime.version", version), ("java.vm.vendor", "java.vm.vendor")] {
@@ -176,7 +176,7 @@ impl Mbeans<'_> {
             Collector::G1 => ["G1 Young Generation", "G1 Old Generation", "G1 Concurrent GC"],
             Collector::Z if self.space(0, 0).is_some() => ["ZGC Minor Pauses", "", "ZGC Major Pauses"],
             Collector::Z => ["", "", "ZGC Pauses"],
-            // Its counters mix pauses with the work beside the application.
+            // Shenandoah is left out, because its counters mix pauses with concurrent work.
             Collector::Shenandoah => ["", "", ""],
         };
         for (index, name) in names.into_iter().enumerate().filter(|(_, name)| !name.is_empty()) {
@@ -186,7 +186,7 @@ impl Mbeans<'_> {
         }
     }
 
-    /// G1 adds a few bytes to each capacity, so that none is 0.
+    /// Reads a capacity and rounds it down to whole KiB, because G1 adds a few bytes to each so that none is 0.
     fn capacity(&self, name: &str) -> Option<f64> {
         self.counters.number(name).map(|bytes| bytes - bytes % 1024.0)
     }
@@ -256,7 +256,8 @@ impl Mbeans<'_> {
             }
             _ => {}
         }
-        // The thread that kept the ticks and Eden up to date is gone since Java 25. The heap is then as full as a collection has left it.
+        // Since Java 25, no thread updates the ticks and Eden's usage between collections. Eden's usage is then left out, except with
+        // G1, and the heap's usage is that after the last collection.
         let is_eden_current =
             collector == Collector::G1 || self.counters.number("sun.os.hrt.ticks").is_some();
         self.pool(names[0], is_eden_current.then_some(eden.used), eden);
@@ -284,7 +285,8 @@ impl Mbeans<'_> {
         self.whole_heap(None, old.committed + young.map_or(0.0, |young| young.committed), old.max);
     }
 
-    /// These are written at each collection, and are 0 before the first. Their `maxCapacity` is address space, and no limit.
+    /// Adds the metaspace pools. Their counters are written at each collection, and are 0 before the first. `maxCapacity` is left out,
+    /// because it is reserved address space and not a limit.
     fn metaspace(&mut self) {
         for (name, counter) in
             [("Metaspace", "metaspace"), ("Compressed Class Space", "compressedclassspace")]

@@ -68,7 +68,7 @@ impl Hsperfdata {
         let mut facts = facts.split(' ').map(|word| word.parse::<u64>().ok());
         let pid = facts.next().flatten().unwrap_or_default();
         self.last_pid.store(pid, Ordering::Relaxed);
-        // No JVM has 0 of these, so the login was not allowed to count.
+        // A 0 counts as missing. No JVM has 0 of these, so it means that the login was not allowed to read the value.
         let mut next = || facts.next().flatten().filter(|number| *number > 0).map(|number| number as f64);
         let process = Process { cpu_ticks: next(), virtual_bytes: next(), files: next(), files_max: next() };
         let bytes = BASE64_STANDARD
@@ -97,7 +97,7 @@ impl Hsperfdata {
             }
             match self.run_as_root(script, password, limit).await {
                 Ok(ran) => {
-                    // The login can see by itself that a JVM is still down.
+                    // After a failure the next run starts without root, because the login can see by itself that a JVM is still down.
                     needs_root.store(ran.end == CheckEnd::Exited(0), Ordering::Relaxed);
                     ran.judge(limit)
                 }
@@ -193,7 +193,7 @@ fn ssh_fault(error: &Error) -> Fault {
     Fault::new(FaultKind::Unreachable, SshFailure(&error.to_string()).to_string())
 }
 
-/// A login whose password was refused needs the right one, and not the rule that the script advises.
+/// If sudo has refused the password, replaces the script's advice to add a sudo rule with the advice to fix the password.
 fn with_refusal(fault: Fault, why: &str) -> Fault {
     if fault.kind != FaultKind::Authentication || !why.contains("password") {
         return fault;
@@ -202,13 +202,13 @@ fn with_refusal(fault: Fault, why: &str) -> Fault {
     Fault::new(fault.kind, format!("only root may read the hsperfdata file, and {why}. {remedy}"))
 }
 
-/// Parts the output from the key in its last line, if it has one.
+/// Splits the output from the key in its last line, if it has one.
 fn split_allowed(printed: &str) -> (&str, &str) {
     let parts = printed.trim_end().rsplit_once("# ALLOWED ");
     parts.filter(|(_, key)| key.len() <= KEY_BYTES_MAX && !key.contains('\n')).unwrap_or((printed, ""))
 }
 
-/// The script gets its own text, to run it again as root.
+/// Builds the script. It keeps its own text in a variable, so that it can run itself again as root.
 fn script(process: &str, task: &str) -> String {
     let lines = [SUDO, include_str!("origin.sh"), include_str!("choose.sh"), task]
         .into_iter()

@@ -56,7 +56,8 @@ impl Jolokia {
         Ok(json!({"matched": matched, "mbeans": mbeans, "next": next}))
     }
 
-    /// The descriptions of MBeans, or `None` for those that have gone. If one spoils the POST, each is asked for alone.
+    /// The descriptions of MBeans, or `None` for those that are gone. If one may have made the whole POST fail, each is requested
+    /// alone.
     pub(super) async fn descriptions(
         &self,
         names: &[&str],

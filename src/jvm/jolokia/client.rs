@@ -63,7 +63,7 @@ impl Client {
         Ok(Client { url: url.clone(), tls, through, idle: Mutex::default() })
     }
 
-    /// Only connecting has a time limit, which is at most `limit`. Cancel safe.
+    /// Sends a request and waits for the head of the answer. Only connecting has a time limit, which is at most `limit`. Cancel safe.
     pub(super) async fn send(
         &self,
         mut request: Request<Full<Bytes>>,
@@ -155,7 +155,7 @@ impl Client {
             .map_err(io::Error::other)?;
         let mut driver = JoinSet::new();
         driver.spawn(async move {
-            // Its errors also reach the request.
+            // The error is ignored here, because the request gets it too.
             let _ = connection.await;
             drop(ssh);
         });

@@ -57,7 +57,8 @@ pub(super) struct Jolokia {
     described: Mutex<Described>,
 }
 
-/// Refuses an answer that would take many times its own size of memory once it is parsed. Marks within texts count, too.
+/// Refuses an answer that would take many times its own size of memory once it is parsed. The estimate also counts brackets and commas
+/// within strings.
 fn check_parts(body: &[u8]) -> Result<(), Fault> {
     if memchr::memchr2_iter(b'{', b'[', body).count() > ANSWER_PARTS_MAX {
         return Err(too_many(ANSWER_PARTS_MAX, "objects and lists"));
@@ -116,7 +117,7 @@ impl Jolokia {
         let origin = self.target.origin().ascii_serialization();
         match self.send(requests, Some(&origin), limit.saturating_sub(began.elapsed())).await {
             Err(fault) if fault.kind == FaultKind::Authentication => {
-                // The agent's policy may be another by the next request.
+                // The next request is tried without `Origin` again, because the agent's policy may have changed by then.
                 self.wants_origin.store(false, Ordering::Relaxed);
                 let hint = match refuses_origin(&fault) {
                     true => {
@@ -232,7 +233,7 @@ impl Jolokia {
     }
 }
 
-/// A part of a path. Slashes separate the parts.
+/// Escapes one part of a Jolokia path, in which slashes separate the parts.
 fn escaped(part: &str) -> String {
     part.replace('!', "!!").replace('/', "!/")
 }

@@ -12,7 +12,7 @@ pub(super) enum Form {
     Open,
     /// Its type is `Object`, as that of the gauges of Kafka and Cassandra. It is read as text, which calls no getter.
     Undeclared,
-    /// By the one getter that leaves it alone.
+    /// It is an atomic value, which is read through the one getter that does not change it.
     Atomic,
     /// A map or a list. Its entries are read as text.
     Entries,
@@ -27,7 +27,7 @@ pub(super) struct Part<'a> {
     pub(super) attributes: Vec<String>,
 }
 
-/// How an attribute of this Java type is read for metrics, if it is.
+/// How an attribute of this Java type is read for metrics. `None` if it is not read.
 pub(super) fn form(declared: &str) -> Option<Form> {
     let primitive = ["boolean", "byte", "short", "int", "long", "float", "double"];
     let boxed = ["Boolean", "Byte", "Short", "Integer", "Long", "Float", "Double", "String", "Number"];

@@ -1,4 +1,4 @@
-//! Reads attributes, so that one that spoils a request costs only its own samples.
+//! Reads attributes, so that one that makes a request fail loses only its own samples.
 //!
 //! An agent fails a whole POST if one name in it is malformed, or if one value hangs, is too large or can't be written as JSON.
 //! It does not say which. So everything in such a POST becomes a suspect, and a suspect is read alone until that succeeds.
@@ -50,7 +50,7 @@ impl Jolokia {
                 }
             }
         }
-        // The answers for the others must be handed out before their callers stop waiting.
+        // Suspects get an earlier deadline, so that the other answers are returned before their callers stop waiting.
         let deadline = began + limit * 3 / 4;
         let together = async {
             let fault = match self.post_groups(groups, &trusted, began + limit).await {
@@ -90,7 +90,8 @@ impl Jolokia {
     ) -> Answers {
         let each: Vec<_> = some.iter().map(|at| self.read_alone(groups, *at, deadline, time_min)).collect();
         let results: Vec<_> = stream::iter(each).buffer_unordered(POSTS_AT_ONCE).collect().await;
-        // If the whole JVM stands still, no attribute is to blame, and all must be read again as soon as it goes on.
+        // A timeout counts against an attribute only if the agent still answers. If the whole JVM is paused, all attributes must be
+        // read again as soon as it resumes.
         let blames =
             results.iter().any(|(_, had_time, result)| *had_time && result.as_ref().is_err_and(is_late))
                 && self.post(&[json!({"type": "version"})], time_min / 4).await.is_ok();
@@ -99,7 +100,8 @@ impl Jolokia {
         for (at, had_time, result) in results {
             match result {
                 Ok(answer) => {
-                    // A pattern stays a suspect: an MBean that can be read by its name may still spoil it.
+                    // A pattern stays a suspect, because an MBean that can be read by its name may still make a read of the pattern
+                    // fail.
                     if !is_pattern(&groups[at].0) {
                         suspects.remove(&key(&groups[at]));
                     }

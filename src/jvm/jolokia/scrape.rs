@@ -24,7 +24,7 @@ pub(super) struct Gathered {
 }
 
 impl Jolokia {
-    /// The selections of a request either all name their attributes, or none does.
+    /// Reads the values that a request selects. Either all of its selections must name their attributes, or none.
     pub(crate) async fn scrape(&self, request: &Request, limit: Duration) -> Result<Answer, Fault> {
         let deadline = Instant::now() + limit;
         let mut gathered = Gathered::default();

@@ -23,14 +23,14 @@ const REMEMBERED: Duration = Duration::from_secs(600);
 #[derive(Default)]
 pub(super) struct Described {
     by_name: HashMap<String, Arc<Attributes>>,
-    /// Many MBeans have the same attributes.
+    /// Each distinct list of attributes is stored once, because many MBeans have the same.
     distinct: HashSet<Arc<Attributes>>,
     until: Option<Instant>,
 }
 
 type Attributes = Vec<(String, Form)>;
 
-/// Without those that the JMX exporter leaves out for their size.
+/// The attributes to read from an MBean, without those that the JMX exporter leaves out for their size.
 fn attributes(mbean: &str, description: &Value) -> Attributes {
     let all = description["attr"]
         .as_object()
@@ -128,7 +128,7 @@ impl Jolokia {
         parts
     }
 
-    /// A POST that fails is tried in halves, and a request that fails one attribute at a time.
+    /// Reads the parts. A failed POST is retried in halves, and a failed request is retried one attribute at a time.
     async fn read_parts(
         &self,
         parts: Vec<Part<'_>>,
@@ -150,7 +150,7 @@ impl Jolokia {
                             Err(fault) if fault.kind != FaultKind::Missing && part.attributes.len() > 1 => {
                                 later.extend(part.each())
                             }
-                            // As over RMI: many MBeans have attributes that always throw.
+                            // The error is ignored, as over RMI, because many MBeans have attributes that always throw.
                             Err(_) => {}
                         }
                     }

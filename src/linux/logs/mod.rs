@@ -94,7 +94,7 @@ struct Progress {
     /// One number for each of [`Log::parts`]. It is empty before the first reading.
     position: Vec<u64>,
     unread_bytes: Option<f64>,
-    /// Stands for the sizes and times of the files, if they were read to their end.
+    /// A fingerprint of the sizes and times of the files. It is set only if they were read to their end.
     stamp: Option<u64>,
 }
 
@@ -111,7 +111,7 @@ impl Logs {
         script.push_str(&COMMON);
         script.extend(logs.iter().any(|log| !log.file.is_empty()).then_some(FILE.as_str()));
         script.extend(logs.iter().any(|log| log.file.is_empty()).then_some(JOURNAL.as_str()));
-        // The time may not be enough for all, so they take turns at being the first.
+        // The logs take turns at being read first, because the time may not be enough for all of them.
         for log in logs.iter().cycle().skip(self.readings % logs.len()).take(logs.len()) {
             let (options, pattern) =
                 log.pattern.strip_prefix("(?i)").map_or(("-cE", &*log.pattern), |rest| ("-ciE", rest));
@@ -130,7 +130,7 @@ impl Logs {
         }
     }
 
-    /// Returns the series of the positions.
+    /// Adds the samples of each log, and returns the series that store the positions in the logs.
     pub(crate) fn read(
         &mut self,
         output: &Output<'_>,
@@ -186,7 +186,7 @@ fn position_at(log: &Log, parts: &[&StoredSeries], at_ms: i64) -> Option<Vec<u64
 }
 
 impl Progress {
-    /// Takes a line `read`. `None` for any other.
+    /// Adds the matches of a `read` line to the count and stores its position. Returns `None` for any other or a malformed line.
     fn advance(&mut self, log: &Log, line: &str) -> Option<()> {
         let mut words = line.strip_prefix("read ")?.split(' ');
         let matches = words.next()?.parse::<u32>().ok()?;

@@ -1,4 +1,5 @@
-//! The units of logs that a host does not have. The journal takes a misspelt name for a unit without messages.
+//! Finds the units that a counter's logs name but the host does not have. The journal can't reveal them, because it treats a misspelt
+//! name as a unit without messages.
 
 use std::collections::BTreeMap;
 
@@ -23,7 +24,7 @@ impl AbsentUnits {
         if self.asked_ms.is_some_and(|at_ms| (0..ASK_EVERY_MS).contains(&(now_ms - at_ms))) {
             return Vec::new();
         }
-        // A pattern may match nothing for a good reason.
+        // Patterns are not checked, because it may be correct that one matches nothing.
         logs.iter().map(|log| &log.unit).filter(|name| !name.is_empty() && !name.contains('*')).collect()
     }
 

@@ -42,10 +42,11 @@ const ASKED_MAX: usize = 16;
 const PROBLEMS_MAX: usize = 50;
 /// As many as one reading can show.
 const FAILURES_MAX: usize = 2 * answer::SHOWN_MAX;
-/// For how long a problem or a failure has the value 0 after its end. The mere lack of a series ends no alert while another group
-/// has trouble.
+/// For how long a problem or a failure is reported with the value 0 after its end. A series that just disappears would not end its
+/// alert while another group has trouble.
 const LINGER_MS: i64 = 5 * MINUTE_MS;
-/// A timer may also start a service that is meant to go on running.
+/// A failed job counts as recovered once its service has been active for this long, because a timer may also start a service that never
+/// exits.
 const JOB_MS_MAX: i64 = 15 * MINUTE_MS;
 
 static SCRIPT: LazyLock<String> = LazyLock::new(|| code(include_str!("systemd.sh")));
@@ -72,24 +73,24 @@ impl Problem {
 #[derive(Clone, Copy, Debug)]
 struct Finding {
     holds: bool,
-    /// Its last sign, or its end.
+    /// When the problem was last seen, or when it ended.
     at_ms: i64,
 }
 
 #[derive(Default, Debug)]
 pub(crate) struct Units {
-    /// What `systemd.sh` has said at the last list, and when. `None` if the next reading must list the units.
+    /// The stamp that `systemd.sh` printed when it last listed the units, and the time. `None` if the next reading must list them.
     listed: Option<(String, i64)>,
     /// Whether the patterns in `units` have matched so few that the script needs no call to limit them.
     has_few_members: bool,
     failed: BTreeSet<String>,
     /// The units that have failed lately, each with its type and the last time at which it was seen so.
     failures: BTreeMap<String, (String, i64)>,
-    /// Each with the time from which on it is asked about.
+    /// The inactive units, each with the time at which it is due to be queried.
     inactive: BTreeMap<String, i64>,
     /// Hashes of the cgroup of each service, and of its first process.
     processes: BTreeMap<u64, u64>,
-    /// The services that have another first process, and were not asked about yet.
+    /// The services whose first process has changed, and that have not been queried since.
     changed: BTreeSet<String>,
     restarts: BTreeMap<String, Restarts>,
     problems: BTreeMap<(String, Problem), Finding>,
@@ -189,7 +190,8 @@ impl Units {
                 self.failed.remove(unit.name);
             }
         }
-        // The names would make the script long.
+        // The next reading lists the units again if this answer was incomplete, or if naming all failed units would make the script
+        // long.
         if self.failed.len() > ASKED_MAX || !answer.is_whole() {
             self.listed = None;
         }
@@ -220,12 +222,13 @@ impl Units {
         self.failed =
             list.lines().filter_map(|line| line.strip_prefix("failed ")).map(str::to_string).collect();
         let inactive: BTreeSet<_> = list.lines().filter_map(|line| line.strip_prefix("inactive ")).collect();
-        // The first list may have thousands, which must not delay a unit that stops later.
+        // Units of the first list are queried after those that stop later, because the first list may have thousands.
         let first_due_ms = if self.inactive.is_empty() { i64::MIN + 1 } else { i64::MIN };
         self.inactive.retain(|name, _| inactive.contains(name.as_str()));
         for name in inactive {
             if !self.inactive.contains_key(name) {
-                // Of the others, it only matters that they want nothing to run.
+                // Only services and timers are queried. Other inactive units are recorded only to know that their `Wants` have no
+                // effect.
                 let is_watched = name.ends_with(".service") || name.ends_with(".timer");
                 self.inactive.insert(name.to_string(), if is_watched { first_due_ms } else { i64::MAX });
             }
@@ -279,7 +282,8 @@ impl Units {
         self.update(name, Problem::Stopped, now_ms, |_| Some(expected == Expected::Yes));
     }
 
-    /// `verdict` gets the time since the last sign of the problem, if that holds. It says whether it holds now, if it can tell.
+    /// Updates one problem of a unit. `verdict` gets the time since the problem was last seen, or `None` if it is not open. It returns
+    /// whether the problem exists now, or `None` to change nothing.
     fn update(
         &mut self,
         name: &str,

@@ -1,4 +1,4 @@
-//! The listed units that have run on a host, and so are missed there if they disappear.
+//! Tracks which listed units have run on a host, so that it counts as a fault if one of them disappears.
 //!
 //! The host can't tell that once the unit's file is gone. So each reading stores it as a series, from which the next peer learns it.
 
@@ -10,13 +10,13 @@ use crate::history::StoredSeries;
 use crate::samples::Samples;
 
 pub(crate) const HAS_RUN: &str = "systemd_unit_has_run";
-/// Begins the label of a host that says that a unit is gone for good.
+/// The prefix of the host label that marks a unit as removed on purpose.
 const GONE_LABEL: &str = "unit-gone.";
 
 /// Units are known by their entries in `units`, because an entry may be an alias, which disappears with its unit.
 #[derive(Default, Debug)]
 pub(crate) struct RequiredUnits {
-    /// Each with its type.
+    /// The units that have run, each with its type.
     have_run: BTreeMap<String, String>,
     /// The units that were active in the last stored reading, which may be that of a release without [`HAS_RUN`].
     were_active: BTreeMap<String, String>,
@@ -61,7 +61,7 @@ impl RequiredUnits {
     ) {
         let before = std::mem::take(&mut self.have_run);
         let were_active = std::mem::take(&mut self.were_active);
-        // The units of a pattern come and go.
+        // Patterns are skipped, because it is normal that the units which match them appear and disappear.
         for entry in listed.iter().filter(|entry| !entry.contains('*')) {
             let name = short(entry);
             let kind = match shown.values().find(|unit| unit.is_named_by(entry)) {
@@ -74,7 +74,7 @@ impl RequiredUnits {
         for (name, kind) in &self.have_run {
             samples.add(HAS_RUN, &[("unit", name), ("type", kind)], 1.0);
         }
-        // A series that merely ends would look like that of a host that is down.
+        // A unit that is no longer required gets a final 0. If its series just ended, that would look like a host that is down.
         for (name, kind) in before.iter().filter(|(name, _)| !self.have_run.contains_key(*name)) {
             samples.add(HAS_RUN, &[("unit", name), ("type", kind)], 0.0);
         }

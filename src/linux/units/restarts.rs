@@ -14,7 +14,8 @@ const QUIET_MS_MIN: i64 = 2 * MINUTE_MS;
 const ENDS: &str = "timeout 1 journalctl --quiet --no-pager --output=cat --boot --lines=200 _PID=1 \
     MESSAGE_ID=7ad2d189f7e94e70a38c781354912448 MESSAGE_ID=d9b373ed55a64feb8242e02dbe79a49c";
 
-/// Once a service runs again, only the journal knows how its last run has ended.
+/// Adds a query of the journal for these services to the script. Once a service runs again, only the journal knows how its last run
+/// ended.
 pub(super) fn ask_journal<'a>(services: impl Iterator<Item = &'a String>, script: &mut String) {
     let matches = words(services.map(|name| format!("UNIT={name}")));
     if !matches.is_empty() {
@@ -22,7 +23,8 @@ pub(super) fn ask_journal<'a>(services: impl Iterator<Item = &'a String>, script
     }
 }
 
-/// One success does not make up for several crashes. False if the journal was not asked, or is closed to the login.
+/// Whether the last run of a service succeeded, and at most one of the three runs before it crashed. False if the journal was not
+/// queried, or the login may not read it.
 fn ends_well(ends: &str, service: &str) -> bool {
     let messages = ends.lines().rev().filter_map(|line| line.strip_prefix(service)?.strip_prefix(": "));
     let mut crashes = messages.map(|message| message.starts_with("Failed"));
@@ -32,7 +34,7 @@ fn ends_well(ends: &str, service: &str) -> bool {
 /// The restarts of one service.
 #[derive(Default, Debug)]
 pub(super) struct Restarts {
-    /// What systemd has said last. Before version 235, it does not count.
+    /// The last value of `NRestarts`. `None` before systemd 235, which does not count restarts.
     pub(super) count: Option<f64>,
     started: Option<f64>,
     /// When the last restarts were noticed, the oldest first.
@@ -67,7 +69,7 @@ impl Restarts {
         self.count = count;
         self.started = started;
         self.seen_ms = now_ms;
-        // A terminal's service is restarted after each logout.
+        // These cases are not crash loops. That includes a getty, which is restarted after each logout.
         if gained < 0.0
             || unit.state == "inactive"
             || unit.waits_after_success()
@@ -83,7 +85,7 @@ impl Restarts {
         let crashes = self.noticed_ms.len() + usize::from(self.is_waiting);
         match (gained > 0.0, self.is_waiting) {
             (false, false) => ServiceChange::Nothing,
-            // A service that systemd has given up is told as failed.
+            // A service that systemd no longer restarts is reported as failed instead.
             _ if unit.state == "failed" => ServiceChange::Nothing,
             (true, true) if was_waiting => ServiceChange::Loop,
             _ if crashes >= LOOP_RESTARTS => ServiceChange::Loop,
@@ -97,7 +99,8 @@ impl Restarts {
         (2 * pause_ms).clamp(QUIET_MS_MIN, WINDOW_MS)
     }
 
-    /// Restarts are noticed as a difference, which must not span more than the window.
+    /// Whether the service was seen within the window. Restarts are computed as a difference of counts, which must not span more than
+    /// that.
     pub(super) fn is_current(&self, now_ms: i64) -> bool {
         now_ms - self.seen_ms < WINDOW_MS
     }

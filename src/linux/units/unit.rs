@@ -19,7 +19,7 @@ pub(super) struct Unit<'a> {
 #[derive(PartialEq, Debug)]
 pub(super) enum Expected {
     Yes,
-    /// That may change without the unit itself changing, as at the end of the boot.
+    /// Not now, but that may change without the unit itself changing, as at the end of the boot.
     NotYet,
     No,
 }
@@ -32,7 +32,7 @@ impl<'a> Unit<'a> {
         Some(Unit { text, name: property(text, "Id")?, state })
     }
 
-    /// It is empty if this systemd does not know it.
+    /// The value of a property. It is empty if this version of systemd does not have the property.
     pub(super) fn get(self, name: &str) -> &'a str {
         property(self.text, name).unwrap_or_default()
     }
@@ -63,12 +63,12 @@ impl<'a> Unit<'a> {
         self.get("SubState") == "auto-restart" && self.get("Result") != "success"
     }
 
-    /// Such as a worker that is started again for each round of its work.
+    /// Whether it has exited successfully and waits for its restart, like a worker that is started again for each round of its work.
     pub(super) fn waits_after_success(self) -> bool {
         self.get("SubState") == "auto-restart" && self.get("Result") == "success"
     }
 
-    /// Debian masks the unit of a package that is removed but not purged.
+    /// Whether the unit is missing or masked. Debian masks the unit of a package that is removed but not purged.
     pub(super) fn is_removed(self) -> bool {
         matches!(self.get("LoadState"), "not-found" | "masked")
     }
@@ -89,13 +89,15 @@ impl<'a> Unit<'a> {
         }
     }
 
-    /// `ConditionResult` is also `no` before the first attempt to start.
+    /// Whether a condition prevented its start. The timestamp is checked because `ConditionResult` is also `no` before the first
+    /// attempt.
     fn is_skipped(self) -> bool {
         self.get("ConditionResult") == "no" && self.number("ConditionTimestampMonotonic") > Some(0.0)
             || self.get("Result") == "exec-condition"
     }
 
-    /// Such as Debian's `e2scrub_reap` and Ubuntu's `dmesg`, which don't say `Type=oneshot`.
+    /// Whether it is a service of the distribution that exited successfully soon after its start. Examples are Debian's `e2scrub_reap`
+    /// and Ubuntu's `dmesg`, which don't say `Type=oneshot`.
     fn has_done_boot_job(self) -> bool {
         ["/lib/", "/usr/lib/"].iter().any(|folder| self.get("FragmentPath").starts_with(folder))
             && matches!(self.get("Type"), "simple" | "exec" | "idle")
@@ -133,7 +135,8 @@ impl<'a> Unit<'a> {
             ["WantedBy", "RequiredBy"].into_iter().flat_map(|property| self.get(property).split_whitespace());
         let is_wanted = property(self.text, "WantedBy").is_none() || wanting.any(|name| !is_inactive(name));
         let is_queued = !matches!(self.get("Job"), "" | "0");
-        // A job that was enabled after the boot has not run either.
+        // A oneshot unit that has not run counts only if a unit that it requires has failed. It may just have been enabled after the
+        // boot.
         let is_missed = !is_oneshot || self.get("Requires").split(' ').any(has_failed);
         if is_wanted && is_missed && !is_queued { Expected::Yes } else { Expected::NotYet }
     }

@@ -15,14 +15,14 @@ use crate::samples::Samples;
 
 /// How many cgroups have series.
 pub(super) const SHOWN_MAX: usize = 36;
-/// This many of the largest by CPU, and by memory, take the place of others.
+/// This many top consumers of CPU, and as many of memory, are the leaders. They may replace other cgroups that have series.
 const LEADERS: usize = 5;
-/// How many places they take at one look, at most.
+/// The most cgroups that leaders replace in one run of `look.sh`.
 const REPLACED_MAX: usize = 2;
-/// Below these, the order is noise.
+/// A cgroup that uses less than these minimums is not a leader, because the ranking of such small values is noise.
 const LEADER_CORES_MIN: f64 = 0.01;
 const LEADER_BYTES_MIN: f64 = 16.0 * 1024.0 * 1024.0;
-/// For how long the series of a cgroup go on after it is gone. A unit that restarts has none in between.
+/// For how long the series of a cgroup continue after it is gone, because a unit has no cgroup while it restarts.
 const LINGER_MS: i64 = 5 * MINUTE_MS;
 const CONTAINER: &str = "container/";
 const UNIT: &str = "unit/";
@@ -77,7 +77,7 @@ impl Line<'_> {
     }
 }
 
-/// Whole hundredths take less room in the store.
+/// Converts to seconds and rounds down to hundredths, which take less room in the store.
 fn as_seconds(microseconds: f64) -> f64 {
     (microseconds / 1e4).floor() / 100.0
 }
@@ -175,7 +175,7 @@ impl Cgroups {
             if !self.all.contains_key(&key) {
                 self.all.insert(key.clone(), Cgroup::default());
             }
-            // Two users may have containers of the same name.
+            // Only the first cgroup with a name counts in each scan. Two users may have containers of the same name.
             if let Some(cgroup) =
                 self.all.get_mut(&key).filter(|cgroup| cgroup.looks == 0 || cgroup.seen_ms != now_ms)
             {
@@ -207,7 +207,7 @@ impl Cgroups {
         {
             leader.led_ms = now_ms;
         }
-        // The leaders come first, and those whose places can best be taken come last.
+        // The leaders come first, and the best candidates for replacement come last.
         ranked.sort_by(|(_, one), (_, other)| {
             let by_cores =
                 if one.led_ms == now_ms { other.cores.total_cmp(&one.cores) } else { Ordering::Equal };
@@ -217,7 +217,8 @@ impl Cgroups {
         let mut replaced = 0;
         for at in 0..ranked.len() {
             let (key, cgroup) = &ranked[at];
-            // A container was already there at the look that has asked for its name.
+            // A new container need not wait for a second scan, because it already existed at the scan that led to the query for its
+            // name.
             let has_lasted = is_first || cgroup.looks > 1 || key.starts_with(CONTAINER) || cgroup.uses_much();
             let may_replace = cgroup.led_ms == now_ms && replaced < REPLACED_MAX;
             let is_wanted = cgroup.is_shown || has_lasted && (shown < SHOWN_MAX || may_replace);

@@ -13,9 +13,9 @@ const SHORT_ID: usize = 12;
 #[derive(PartialEq, Debug)]
 pub(super) enum Owner<'a> {
     Unit(&'a str),
-    /// A container whose cgroup has its name.
+    /// A container whose name is in the path of the cgroup.
     Named(&'a str),
-    /// A container of which it has the id.
+    /// A container whose id is in the path of the cgroup.
     Id(&'a str),
 }
 

@@ -1,7 +1,7 @@
 //! Who uses a host's CPU and memory: the groups `programs` and `cgroups`.
 //!
-//! To look at all processes costs more than the rest of a reading. So `look.sh` runs with every fourth reading, and earlier if the
-//! host has become more or less busy. The readings in between repeat its gauges, and read only the CPU times of cgroups.
+//! A scan of all processes, called a look here, costs more than the rest of a reading. So `look.sh` runs with every fourth reading, and
+//! earlier if the host has become more or less busy. The readings in between repeat its gauges, and read only the CPU times of cgroups.
 
 mod budget;
 mod cgroups;
@@ -28,7 +28,7 @@ const CGROUP_MEMORY: &str = "cgroup_memory_bytes";
 
 const TICKS_PER_SECOND: f64 = 100.0;
 const LOOK_EVERY: u32 = 4;
-/// In the long run, no more than one of this many readings looks.
+/// On average, `look.sh` runs at most once in this many readings.
 const LOOK_AT_MOST_EVERY: u32 = 3;
 
 static LOOK: LazyLock<String> = LazyLock::new(|| code(include_str!("look.sh")));
@@ -144,7 +144,8 @@ impl Usage {
         else {
             return;
         };
-        // The time of the boot wavers by a second.
+        // The previous scan is discarded after a reboot. The comparison has a tolerance, because the reported boot time varies by a
+        // second.
         let before = before
             .filter(|before| before.uptime < uptime && (before.moment.booted - moment.booted).abs() < 5.0);
         let elapsed = before.as_ref().map(|before| uptime - before.uptime);

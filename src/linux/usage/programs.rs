@@ -7,9 +7,9 @@ use crate::output::{number, quote};
 use crate::samples::Samples;
 
 const SHOWN: usize = 5;
-/// Stands for the programs that use much, once the names of the day are used up.
+/// The name under which programs with a high usage are summed, once the daily limit of new names is reached.
 const OTHERS: &str = "(others)";
-/// `look.sh` lists no more.
+/// The most processes that `look.sh` lists.
 const PROCESSES_MAX: usize = 20_000;
 
 #[derive(Default, Debug)]
@@ -85,7 +85,7 @@ impl Programs {
                 largest.push((OTHERS.to_string(), value));
             }
         }
-        // The order of the series then changes less often.
+        // Sorting by name makes the order of the series change less often.
         largest.sort_unstable_by(|one, other| one.0.cmp(&other.0));
         largest
     }
