@@ -42,7 +42,7 @@ pub(crate) async fn run(consensus: Arc<RaftEngine>) {
                 has_given_up = true;
                 continue;
             }
-            match repair_block(&consensus, key).await {
+            match mend(&consensus, key).await {
                 Ok(from) => {
                     info!(block = ?key, %from, "replaced a damaged block of samples")
                 }
@@ -59,7 +59,7 @@ pub(crate) async fn run(consensus: Arc<RaftEngine>) {
 
 /// Asks one peer after the other. Peers seal and merge blocks at different times, so some of them may not have this
 /// block.
-async fn repair_block(consensus: &RaftEngine, key: BlockKey) -> Result<PeerId, String> {
+async fn mend(consensus: &RaftEngine, key: BlockKey) -> Result<PeerId, String> {
     let mut others = consensus.member_ids();
     others.remove(&consensus.local);
     let mut reason = "there are no other peers".to_string();
@@ -72,7 +72,7 @@ async fn repair_block(consensus: &RaftEngine, key: BlockKey) -> Result<PeerId, S
                 continue;
             }
         };
-        match consensus.snapshots.blocks().repair_block(key, bytes).await {
+        match consensus.snapshots.blocks().mend(key, bytes).await {
             Ok(true) => return Ok(other),
             Ok(false) => reason = format!("peer {other} has a different block with this id"),
             Err(error) => return Err(error.chain()),
