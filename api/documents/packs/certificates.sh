@@ -40,9 +40,14 @@ has_nothing() {
         }
     }' /proc/[0-9]*
 }
+fail() { printf '%s\n' "$1" >&2; exit 1; }
 has_port_file=
-for file in /etc/rscaler-host/tls-ports "${HOME-}/.rscaler/tls-ports"; do [ ! -e "$file" ] || has_port_file=1; done
-if has_nothing 2>/dev/null; then echo '# ABSENT' && exit; fi
+for file in /etc/rscaler-host/tls-ports "${HOME-}/.rscaler/tls-ports"; do
+    [ -e "$file" ] || continue
+    [ -r "$file" ] || fail "ports are named in $file: let the login read it"
+    has_port_file=1
+done
+if has_nothing 2>/dev/null; then echo '# ABSENT'; exit; fi
 
 listeners() {
     cat /proc/net/if_inet6 /proc/net/tcp /proc/net/tcp6 | awk '
@@ -442,12 +447,9 @@ report() {
 }
 
 for tool in awk cat date grep head id sed sort timeout tr wc; do
-    command -v $tool >/dev/null || { echo "certificates are looked for with $tool: install it" >&2 && exit 1; }
+    command -v $tool >/dev/null || fail "certificates are looked for with $tool: install it"
 done
-[ -r /proc/net/tcp ] || { echo 'ports are looked for in /proc/net/tcp: let the login read it' >&2 && exit 1; }
-for file in /etc/rscaler-host/tls-ports "${HOME-}/.rscaler/tls-ports"; do
-    [ ! -e "$file" ] || [ -r "$file" ] || { echo "ports are named in $file: let the login read it" >&2 && exit 1; }
-done
+[ -r /proc/net/tcp ] || fail 'ports are looked for in /proc/net/tcp: let the login read it'
 chosen=$({
     listeners
     grep -hs . /etc/rscaler-host/tls-ports "${HOME-}/.rscaler/tls-ports" | sed 's/#.*//; s/^/named /; 200q'
@@ -455,7 +457,7 @@ chosen=$({
     [ "${only_look-}" ] || { owners; socket_units; }
 } 2>/dev/null | choose)
 ports=$(printf '%s\n' "$chosen" | sed -n 's/^ask //p' | sort -n)
-[ -z "$ports" ] || command -v openssl >/dev/null || { echo 'certificates are read with openssl: install it' >&2 && exit 1; }
+[ -z "$ports" ] || command -v openssl >/dev/null || fail 'certificates are read with openssl: install it'
 # Why to find nothing would prove nothing. A person who has named the ports has said which there are.
 doubt=
 [ "$has_port_file${as_of-}" ] || doubt=$(printf '%s\n' "$chosen" |

@@ -4,8 +4,9 @@ nl='
 '
 engines_max=8 containers_max=300
 
-is_ignored() { case $nl${RSCALER_SERVERS-}$nl in *"$nl$1 ignore$nl"*) ;; *) return 1 ;; esac }
-has_remembered_containers() { case ${RSCALER_SERVICES-} in *"server=\"$engine/"*) ;; *) return 1 ;; esac }
+contains() { case $1 in *"$2"*) ;; *) return 1 ;; esac }
+is_ignored() { contains "$nl${RSCALER_SERVERS-}$nl" "$nl$1 ignore$nl"; }
+has_remembered_containers() { contains "${RSCALER_SERVICES-}" "server=\"$engine/"; }
 is_installed() { if [ "$kind" = docker ]; then command -v dockerd || [ -d /snap/docker ]; else command -v podman; fi >/dev/null; }
 
 # report STATE TEXT: each engine is a server in `rscaler services`.
@@ -82,7 +83,7 @@ read_engine() {
         status=$?
         case $status:$inspected in 0:* | 124:* | 143:*) break ;; *[Nn]'o such '*) ;; *) break ;; esac
     done
-    [ "$status" = 0 ] || { unread "$(failure "$status" "$inspected")" && return; }
+    [ "$status" = 0 ] || { unread "$(failure "$status" "$inspected")"; return; }
     events=$(list_events) || report partial "the events of $title are not read: $(failure $? "$events")"
     report up
     echo "container_engine_up{engine=\"$engine\"} 1"
@@ -124,6 +125,7 @@ judge() {
         if (/"timeNano":/) return number("timeNano") / 1e9
         return match($0, /:[0-9][0-9][.][0-9]+/) ? time + substr($0, RSTART + 3, RLENGTH - 3) : time
     }
+    function optional_label(key, value) { return value == "" ? "" : "," key "=\"" value "\"" }
     function add(name) { if (!(name in status)) { status[name] = "removed"; names[++count] = name } }
     function put(metric, value, more) { printf "container_%s{%s%s} %.0f\n", metric, labels, more, value }
 
@@ -201,17 +203,19 @@ judge() {
         }
     }
     # Fills `starter`, by the name of a container, or by the folder of a Compose project and its service, if any.
-    function read_command(unit, command, word, count, at, verb, folder, file, services) {
+    function read_command(unit, command, word, count, at, verb, folder, file, services, step) {
         gsub(/=/, " ", command)
         count = split(substr(command, index(command, "docker")), word, " ")
         for (at = 1; at <= count; at++) {
-            if (verb == "" && word[at] ~ /^(run|start|up|exec)$/) verb = word[at]
-            else if (verb == "" && file == "" && word[at] ~ /^(-f|--file)$/) { file = word[++at]; if (!sub(/\/[^\/]*$/, "", file)) file = "." }
-            else if (verb == "" && word[at] == "--project-directory") file = word[++at]
-            else if (verb == "run" && word[at] == "--name") { starter[word[at + 1]] = unit; return }
-            else if (verb == "start" && word[at] !~ /^-/) starter[word[at]] = unit
-            else if (verb == "up" && word[at] ~ /^(-t|--timeout|--pull|--scale|--exit-code-from|--wait-timeout)$/) at++
-            else if (verb == "up" && word[at] !~ /^-/) services = services " " word[at]
+            # The verb so far, if there is one, and the word.
+            step = verb ":" word[at]
+            if (step ~ /^:(run|start|up|exec)$/) verb = word[at]
+            else if (step ~ /^:(-f|--file)$/ && file == "") { file = word[++at]; if (!sub(/\/[^\/]*$/, "", file)) file = "." }
+            else if (step == ":--project-directory") file = word[++at]
+            else if (step == "run:--name") { starter[word[at + 1]] = unit; return }
+            else if (step ~ /^start:[^-]/) starter[word[at]] = unit
+            else if (step ~ /^up:(-t|--timeout|--pull|--scale|--exit-code-from|--wait-timeout)$/) at++
+            else if (step ~ /^up:[^-]/) services = services " " word[at]
         }
         if (verb != "up") return
         folder = (file ~ /^\// ? file : folder_of[unit] "/" file) "/"
@@ -235,8 +239,9 @@ judge() {
     }
     function find_unit(name) {
         if (name in starter) unit[name] = starter[name]
-        else if (name in project && (project[name] service[name]) in starter) unit[name] = starter[project[name] service[name]]
-        else if (name in project && project[name] in starter) unit[name] = starter[project[name]]
+        else if (!(name in project)) return
+        else if ((project[name] service[name]) in starter) unit[name] = starter[project[name] service[name]]
+        else if (project[name] in starter) unit[name] = starter[project[name]]
     }
     # Whether systemd is to keep the unit running.
     function is_service(unit) { return unit in link && !is_job[unit] }
@@ -309,10 +314,9 @@ judge() {
     # With `ended`, only the error is remembered. `old_error` is the length of the error that it had while it ran.
     # The packs of servers get `published` and `id`, to learn in which container a server runs.
     function remember(name, state, more) {
-        if (unit[name] != "") more = ",unit=\"" unit[name] "\""
-        if (state != "") more = more ",state=\"" state "\""
+        more = optional_label("unit", unit[name]) optional_label("state", state)
         if (old_error[name]) more = more ",old_error=\"" old_error[name] "\""
-        if (published[name] != "") more = more ",published=\"" published[name] "\""
+        more = more optional_label("published", published[name])
         if (name in restarts) more = more ",id=\"" substr(ids[name], 1, 12) "\""
         print "service_info{server=\"" engine "/" name "\"" more "} 1"
     }
@@ -332,8 +336,10 @@ judge() {
         printf "%s", kills[name]
         if (is_stopped) put("exit_info", 1, ",state=\"stopped\",reason=\"" why_stopped(name) "\"")
         else if (exits[name] || name in kill) put("exit_info", 1, ",state=\"past\",reason=\"" last_exit(name) "\"")
-        if (status[name] == "running") put("start_time_seconds", started[name])
-        if (health[name] ~ /healthy/ && status[name] == "running") put("health_state", health[name] == "healthy")
+        if (status[name] == "running") {
+            put("start_time_seconds", started[name])
+            if (health[name] ~ /healthy/) put("health_state", health[name] == "healthy")
+        }
         if (limit[name]) put("spec_memory_limit_bytes", limit[name])
         if (!is_wanted) return
         if (name in restarts) put("restarts_total", restarts[name])
@@ -427,8 +433,7 @@ report_asleep() {
 read_engines() {
     seen=' ' count=0
     for candidate in $(list_engines); do
-        if ! choose "$candidate" || is_ignored "$engine"; then continue; fi
-        case $seen in *" $engine "*) continue ;; esac
+        if ! choose "$candidate" || is_ignored "$engine" || contains "$seen" " $engine "; then continue; fi
         seen="$seen$engine " count=$((count + 1))
         if [ "${only_look-}" ]; then
             echo "# FOUND $engine"
@@ -482,18 +487,18 @@ has_engine() {
     set -- /run/user/*/docker.sock
     command -v podman || command -v dockerd || [ -S /run/docker.sock ] || [ -S "$1" ]
 }
-has_engine >/dev/null || [ "${RSCALER_SERVICES-}" ] || { echo '# ABSENT' && exit; }
+has_engine >/dev/null || [ "${RSCALER_SERVICES-}" ] || { echo '# ABSENT'; exit; }
 if [ ! -r /proc/1/comm ]; then
     echo "/proc hides the processes of other users: mount it with gid=GROUP, add $(id -un) to that group, and run rscaler test-connection HOST" >&2
     exit 1
 fi
 for tool in awk grep head id sed sort timeout; do
-    command -v $tool >/dev/null || { echo "containers are looked for with $tool: install it" >&2 && exit 1; }
+    command -v $tool >/dev/null || { echo "containers are looked for with $tool: install it" >&2; exit 1; }
 done
 find_processes
 has_stored=
 ! has_stored_containers || has_stored=1
-[ "$processes$has_stored${RSCALER_SERVICES-}" ] || { echo '# ABSENT' && exit; }
+[ "$processes$has_stored${RSCALER_SERVICES-}" ] || { echo '# ABSENT'; exit; }
 host_kills='' uptime=''
 [ "${only_look-}" ] || count_host_kills
 read_engines | count_other_kills | awk '

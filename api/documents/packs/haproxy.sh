@@ -6,14 +6,14 @@ is_server() { case $args in *' -c '* | *' -v'*) return 1 ;; esac }
 
 # The server is its first configuration file. The label `server` is for the servers of its backends.
 locate() {
-    option ' -f ' && server=$value || server=/etc/haproxy/haproxy.cfg
+    if option ' -f '; then server=$value; else server=/etc/haproxy/haproxy.cfg; fi
     resolve
 }
 
 has_address() { text_of "$server" | grep -qE "^[[:space:]]*bind[[:space:]]+(\*|0\.0\.0\.0|$bare_host)?:$port([[:space:]]|\$)"; }
 
 print_stats() {
-    case $answer in *'# pxname'*) ;; *) return 1 ;; esac
+    contains "$answer" '# pxname' || return
     printf '%s\n' "$answer" | awk -F , -v own="config=\"$server\"" -v server="$server" '
         function put(name, labels, value) { if (value ~ /^[0-9.]+$/) print "haproxy_" name "{" own labels "} " value }
         function plain(text) { gsub(/[^A-Za-z0-9_.:-]/, "_", text); return "\"" text "\"" }
@@ -85,7 +85,7 @@ measure() {
         if ! after ' -f ' " $rest" || ! is_path "$value"; then break; fi
         rest=${rest#*-f }
     done
-    [ $# != 0 ] || { unread "can't be read: let $(id -un) read that file" && return; }
+    [ $# != 0 ] || { unread "can't be read: let $(id -un) read that file"; return; }
     socket=
     # shellcheck disable=SC2013 # These paths have no spaces.
     for path in $(text_of "$@" | awk '$1 == "stats" && $2 == "socket" { gsub(/"|^unix@/, "", $3); print $3 }'); do

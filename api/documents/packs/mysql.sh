@@ -91,7 +91,11 @@ END
 }
 
 # Sets $value to that of the row $1 in the answer.
-row() { case $answer in *"$nl$1$tab"*) value=${answer#*"$nl$1$tab"} value=${value%%"$nl"*} ;; *) value= ;; esac; [ "$value" ]; }
+row() {
+    rest_of_line "$1$tab" "$answer"
+    value=$rest_of_line
+    [ "$value" ]
+}
 
 # A handshake without a login would count towards max_connect_errors. So the server tells the dates, and the file tells the names.
 certificate() {
@@ -108,7 +112,7 @@ certificate() {
 }
 
 measure() {
-    find_client || { unread "can't be read: install the client mariadb or mysql" && return; }
+    find_client || { unread "can't be read: install the client mariadb or mysql"; return; }
     is_ours=
     if [ "$address" ]; then
         guard_port || return
@@ -124,7 +128,7 @@ measure() {
     else
         socket=$(readlink -f "$server") || socket=$server
         guard_socket "$socket" || return
-        would_wake "$socket" && unread "is not read, because a connection would start $activated" && return
+        if would_wake "$socket"; then unread "is not read, because a connection would start $activated"; return; fi
         set -- --protocol=socket --socket="$socket"
         is_trusted "$socket" && is_ours=1
     fi
@@ -175,7 +179,7 @@ measure() {
                 if (is_strange || !n) exit 1
                 put("replica_stopped_channels", "", stopped + 0)
                 put("replica_lag_seconds", "", lag + 0)
-            }' || { partial "answers in a form that is not understood. Remove the options for the output from ~/.my.cnf" && return; }
+            }' || { partial "answers in a form that is not understood. Remove the options for the output from ~/.my.cnf"; return; }
         ;;
     esac
     case $code:$answer in

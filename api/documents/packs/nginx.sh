@@ -2,7 +2,7 @@
 pack=nginx title=nginx prefix=nginx label=server clients='nginx openresty'
 usual_port=80 address_example=http://127.0.0.1:PORT/stub_status
 
-is_server() { case $args in 'nginx: master process'*) ;; *) return 1 ;; esac }
+is_server() { [ "$args" != "${args#'nginx: master process'}" ]; }
 
 # The server is its configuration file.
 locate() {
@@ -68,7 +68,7 @@ upstreams() {
 }
 
 print_status() {
-    case $answer in *'Active connections:'*) ;; *) return 1 ;; esac
+    contains "$answer" 'Active connections:' || return
     printf '%s\n' "$answer" | awk -v own="{server=\"$server\"} " '
         function put(name, value) { if (value ~ /^[0-9]+$/) print "nginx_" name own value }
         /^Active/ && !pages++ { put("up", 1); put("connections_active", $3) }
@@ -97,7 +97,7 @@ measure() {
         page_certificate
         return
     fi
-    [ -f "$server" ] || { unread "can't be read: $(id -un) finds no such file, or its path has a space" && return; }
+    [ -f "$server" ] || { unread "can't be read: $(id -un) finds no such file, or its path has a space"; return; }
     upstreams
     found="include $server" pages='' hidden='' foreign=''
     for depth in 1 2 3 4 last; do
@@ -127,7 +127,7 @@ END
     answer='' tried=0
     for page in $pages; do
         url=${page#*=} authority=${page#*://}
-        is_own "${authority%%/*}" || { foreign=$url && continue; }
+        is_own "${authority%%/*}" || { foreign=$url; continue; }
         tried=$((tried + 1))
         # A reload starts new workers, and so ends a pause.
         workers=
@@ -157,7 +157,7 @@ END
     # nginx has answered with something else, or does not listen there until its next reload, or the client has a problem with TLS.
     ?:[0-35-8]:* | ?:22:* | ?:63:* | *'Connection refused'* | *certificate* | *'wrong version'* | *' alert '*)
         case $secret:$answer in
-        :*'error: 401'* | :*'Authentication Failed'*) unread "wants a login at $url: $(naming "$server" "$with_login")" && return ;;
+        :*'error: 401'* | :*'Authentication Failed'*) unread "wants a login at $url: $(naming "$server" "$with_login")"; return ;;
         esac
         split_address "$url"
         unread "shows no status at $url. Reload it, or allow $bare_host there: ${answer%%<*}" ;;

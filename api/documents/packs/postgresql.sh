@@ -18,20 +18,19 @@ locate() {
     elif option config_file= && is_file "$value"; then
         server=$(text_of "$value" | awk -F "[ \t='#]+" '$1 == "port" { port = $2 } END { print port }')
         # ALTER SYSTEM may have set another port, or the file was edited after the start.
-        case $server in '' | *[!0-9]*) ;; *) is_listening "$server" || expected=$server server= ;; esac
+        if is_number "$server" && ! is_listening "$server"; then expected=$server server=; fi
     fi
     if [ -z "$server" ] && [ "$1" = others ]; then
         while read -r path; do
             port=${path##*.}
-            case $port in '' | *[!0-9]*) continue ;; esac
-            case $running in *" $port "*) continue ;; esac
-            if [ "$port" -lt "${server:-65536}" ] && may_own "$path"; then server=$port; fi
+            if is_number "$port" && ! was_visited "$port" && [ "$port" -lt "${server:-65536}" ] && may_own "$path"; then server=$port; fi
         done <<END
 $(awk '$4 == "00010000" && /\.s\.PGSQL\./ { print substr($0, index($0, " " $8) + 1) }' /proc/net/unix)
 END
         server=${server:-$expected}
     fi
-    case $server in '') return 1 ;; *[!0-9]*) unknown "its port is not a number" ;; esac
+    [ "$server" ] || return 1
+    is_number "$server" || unknown "its port is not a number"
 }
 
 has_address() { listens_at_address; }
@@ -108,7 +107,7 @@ measure() {
     [ "$is_ours" ] || passwords=/nonexistent
     repeat_refusal && return
     # A session that waits for a locked catalog while it starts has no time limit yet, and does not notice that its client is gone.
-    has_child "^postgres: .* $database [^ ]+ (startup|authentication) waiting" && down "does not answer: a login waits for a lock" && return
+    if has_child "^postgres: .* $database [^ ]+ (startup|authentication) waiting"; then down "does not answer: a login waits for a lock"; return; fi
     # Debian's /usr/bin/psql is a Perl program that costs more than the rest of the reading.
     for psql in /usr/lib/postgresql/*/bin/psql /usr/pgsql-*/bin/psql /usr/local/pgsql/bin/psql psql; do [ -x "$psql" ] && break; done
     set -- "$psql" -XAtqw -h "$bare_host" -p "$port" -d "$database" -v ON_ERROR_STOP=1 -v VERBOSITY=verbose ${account:+"--username=$account"}

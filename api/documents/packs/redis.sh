@@ -8,7 +8,7 @@ is_server() { case $args in *'[sentinel]'* | *--sentinel* | *--version* | *" -v 
 locate() {
     server=${args#* }
     case $server in
-    unixsocket:*) server=${server#*:} server=${server%"${server##*[! ]}"} server=${server% \[cluster\]} && resolve && return ;;
+    unixsocket:*) server=${server#*:} server=${server%"${server##*[! ]}"} server=${server% \[cluster\]}; resolve && return ;;
     esac
     server=${server%% *}
     case $server in
@@ -32,7 +32,7 @@ guess() {
         server=
         if option ' --unixsocket ' || after ' --unixsocket ' "$settings"; then server=$value; fi
     fi
-    case $server in /* | 127.0.0.1:*) case $running in *" $server "*) ;; *) return 0 ;; esac ;; esac
+    case $server in /* | 127.0.0.1:*) was_visited "$server" || return 0 ;; esac
     unknown "its address is not known. Start it with set-proc-title yes"
 }
 
@@ -107,7 +107,7 @@ measure() {
     case $address:$server in
     :/*) guard_socket "$server" || return ;;
     :*)
-        is_own "$server" || { unread "is not read: that is no IP address of this host" && return; }
+        is_own "$server" || { unread "is not read: that is no IP address of this host"; return; }
         port=${server##*:} host=${server%:*} bare_host=${server%:*}
         ;;
     esac

@@ -2,14 +2,14 @@
 # It reads the lists of packages that the host has, and downloads nothing. With $only_names it prints the security updates instead of series.
 export LC_ALL=C
 PATH=$PATH:/usr/sbin:/sbin
-fail() { printf '%s\n' "$1" >&2 && exit 1; }
+fail() { printf '%s\n' "$1" >&2; exit 1; }
 newest() { stat -c "$@" 2>/dev/null | sort -n | tail -n 1; }
 has() { command -v "$1" >/dev/null; }
 # An upgrade of rscaler must not make the check fail.
 incomplete() { [ "${as_of-}" ] || printf '# INCOMPLETE %s\n' "$1"; }
 # After these, a count of 0 means nothing, and is left out.
-misses_security() { incomplete "$1" && security_min=1; }
-misses_updates() { misses_security "$1" && updates_min=1; }
+misses_security() { incomplete "$1"; security_min=1; }
+misses_updates() { misses_security "$1"; updates_min=1; }
 # apt and dnf pass over such a file with a warning.
 need_readable() {
     for file; do
@@ -27,7 +27,7 @@ source_without_list() {
         awk '{ for (n = split($2, part, "/"); n; n--) sub(/_[^_]*$/, "", $1); sub(/\/\/.*@/, "//", $3) } !seen[$1]++ { print $1, $3, $4 }' |
         while read -r prefix source; do
             set -- "/var/lib/apt/lists/${prefix##*/}"_*
-            [ -e "$1" ] || { printf '%s\n' "$source" && break; }
+            [ -e "$1" ] || { printf '%s\n' "$source"; break; }
         done
 }
 
@@ -145,7 +145,7 @@ installed_at() {
 for manager in apt-get dnf yum zypper apk pacman tdnf microdnf rpm-ostree emerge xbps-install ''; do
     if has "$manager" && { [ "$manager" != apt-get ] || [ -s /var/lib/dpkg/status ]; }; then break; fi
 done
-[ "$manager" ] || { echo '# ABSENT' && exit; }
+[ "$manager" ] || { echo '# ABSENT'; exit; }
 [ -z "${only_look-}" ] || exit 0
 for tool in awk grep sort stat tail timeout tr; do has $tool || fail "updates are looked for with $tool: install it"; done
 updates='' security='' refreshed='' updates_min=0 security_min=0
@@ -154,7 +154,7 @@ apt-get) ask_apt ;;
 dnf | yum) ask_dnf_or_yum ;;
 *) misses_updates "the updates of $manager are not counted: this pack knows apt, dnf and yum" ;;
 esac
-[ -z "${only_names-}" ] || { printf '%s\n' "$security" && exit; }
+[ -z "${only_names-}" ] || { printf '%s\n' "$security"; exit; }
 
 count=$(lines "$updates")
 [ "$count" -lt $updates_min ] || printf '%s\nnode_updates_pending %s\n' "$by_origin" "$count"

@@ -85,8 +85,8 @@ has_storage() {
 # shellcheck disable=SC2034 # Only readings use $needs_root.
 find_way() {
     way=self needs_root=''
-    program=$(command -v "$kind") || { obstacle="install the command $kind" && return 1; }
-    if [ "$kind" = docker ] && [ "$uid" = 0 ] && [ ! -S "$socket" ]; then obstacle="let it listen on $socket" && return 1; fi
+    program=$(command -v "$kind") || { obstacle="install the command $kind"; return 1; }
+    if [ "$kind" = docker ] && [ "$uid" = 0 ] && [ ! -S "$socket" ]; then obstacle="let it listen on $socket"; return 1; fi
     if [ "$uid" = "$login" ] || { [ "$engine" = docker ] && [ -w "$socket" ]; }; then
         :
     elif [ "$login" = 0 ] && [ "$gid" ]; then
@@ -103,7 +103,7 @@ find_way() {
         return 1
     fi
     # Podman would create it.
-    [ "$kind" = docker ] || has_storage || { obstacle="their storage is not $storage. Name it in storage.conf" && return 1; }
+    [ "$kind" = docker ] || has_storage || { obstacle="their storage is not $storage. Name it in storage.conf"; return 1; }
 }
 
 # Runs a command of the engine. Its errors are part of the output.

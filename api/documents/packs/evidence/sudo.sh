@@ -14,7 +14,7 @@ is_sudo_paused() { [ "${RSCALER_PAUSED-}" ] && case $RSCALER_PAUSED in *"$(sudo_
 # If sudo hides them, as with listpw=always, only trying tells. The caller then reports a refusal with `sudo_refused USE`.
 may_sudo() {
     [ "$(id -u)" != 0 ] && command -v sudo >/dev/null && ! has_packaged_sudoers || return 1
-    if is_sudo_paused "$1"; then sudo_refused "$1" && return 1; fi
+    if is_sudo_paused "$1"; then sudo_refused "$1"; return 1; fi
     shift
     list_sudo_rules
     [ -z "$sudo_rules" ] || needs_no_password "$@"
@@ -27,7 +27,7 @@ can_sudo() {
     shift
     may_sudo "$1" "$@" || return 1
     # shellcheck disable=SC2086 # There may be several.
-    [ "$sudo_rules" ] || sudo -n "$1" $sudo_probe >/dev/null 2>&1 || { sudo_refused "$1" && return 1; }
+    [ "$sudo_rules" ] || sudo -n "$1" $sudo_probe >/dev/null 2>&1 || { sudo_refused "$1"; return 1; }
 }
 
 # Whether $sudo_rules allow a command without a password.

@@ -1,6 +1,6 @@
 # shellcheck shell=sh disable=SC2154 # grants.rs sets $server and $login.
 set -eu
-case $(stat -Lc %U "$server") in root | mysql) ;; *) echo "neither root nor mysql owns $server" >&2 && exit 1 ;; esac
+case $(stat -Lc %U "$server") in root | mysql) ;; *) echo "neither root nor mysql owns $server" >&2; exit 1 ;; esac
 client=$(command -v mariadb || command -v mysql)
 # Nothing goes into the binary log: a replica may lack the plugin, and must get no transactions of its own.
 sql() { HOME=/root "$client" --protocol=socket --socket="$server" -Ne "SET sql_log_bin = 0; $1"; }

@@ -18,7 +18,7 @@ is_published_at_address() {
         # One wait for each container would use up the time of the reading.
         [ $? != 124 ] || has_engine_hung=1
     fi
-    case $published in *end) ;; *) doubt="$doubt or $alias" && return 1 ;; esac
+    case $published in *end) ;; *) doubt="$doubt or $alias"; return 1 ;; esac
     case $bare_host in *:*) any=:: ;; *) any=0.0.0.0 ;; esac
     for inner in $(listeners 0.0.0.0 | sed 's/.*://'); do
         printf '%s\n' "$published" | tr -d '[]' | grep -qxF -e "$inner/tcp -> $bare_host:$port" -e "$inner/tcp -> $any:$port" && return
@@ -47,7 +47,7 @@ END
 # Whether a person has ignored $server under the name that it had in the last reading.
 is_ignored_as_alias() {
     was_named && after "$label=\"" "$(printf '%s\n' "$RSCALER_SERVICES" | grep -F "found=\"$server\"")" || return 1
-    case $nl${RSCALER_SERVERS-}$nl in *"$nl$value ignore$nl"*) ;; *) return 1 ;; esac
+    contains "$nl${RSCALER_SERVERS-}$nl" "$nl$value ignore$nl"
 }
 # Leaves the server $pid to its $alias, which gets its unit and its container, as if the last reading had noted them.
 hand_over() {

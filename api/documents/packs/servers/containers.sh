@@ -18,11 +18,21 @@ list_containers() {
         names=$names$(grep -oE '"id":"[0-9a-f]{64}","names":\["[^"]+' "$list" | awk -F '"' '{ print $4, $8 }')$nl
     done
 }
+# Sets $obstacle if the list of containers can't show that a server has stopped.
+find_list_obstacle() {
+    list_containers
+    if [ "$has_engine_failed" ]; then
+        obstacle='Docker does not answer'
+    elif [ "$has_nameless" ] && [ -z "$has_engine" ]; then
+        obstacle="$(id -un) may not list containers. Name its published port: $(naming "$address_example")"
+    fi
+}
 is_removed() {
     list_containers
-    [ "$has_engine" ] && [ -z "$has_engine_failed" ] || return 1
-    case $names in *" ${server#*/}$nl"*) return 1 ;; esac
+    [ "$has_engine" ] && [ -z "$has_engine_failed" ] && ! contains "$names" " ${server#*/}$nl"
 }
+# shellcheck disable=SC3013 # dash, bash and BusyBox have -ef.
+has_host_network() { [ "/proc/$pid/net/tcp" -ef /proc/net/tcp ]; }
 # Sets $address to the port $1 of the container's own address, if that is on a bridge of this host.
 find_bridge_address() {
     # shellcheck disable=SC2046 # These are its gateway and its address.
@@ -45,16 +55,14 @@ find_watched() { after " $1=" "${RSCALER_CONTAINERS-}" && container=$value; }
 locate_contained() {
     id=$(grep -soE '[0-9a-f]{64}' "/proc/$pid/cgroup") id=${id##*"$nl"} is_fleeting=''
     # Any user can make namespaces, with any addresses in them. Only root's engines make cgroups outside the users' slices.
-    is_roots=$id
-    if grep -qs ':/user.slice/' "/proc/$pid/cgroup"; then is_roots=; fi
-    [ -z "$is_roots" ] || container_uid=$(process_uid)
+    is_roots=
+    if [ "$id" ] && ! grep -qs ':/user.slice/' "/proc/$pid/cgroup"; then is_roots=1 container_uid=$(process_uid); fi
     if [ "${has_plain_port-}" ]; then
         wanted=$usual_port
         if option ' --port=' || option ' --port ' || option ' -p ' || option ' port=' || after : "${args#* }"; then
             case $value in *[!0-9]*) ;; *) wanted=$value ;; esac
         fi
-        # shellcheck disable=SC3013 # dash, bash and BusyBox have -ef.
-        if [ "/proc/$pid/net/tcp" -ef /proc/net/tcp ] && listens_on "$wanted"; then
+        if has_host_network && listens_on "$wanted"; then
             server=$listener address=$listener
             # To ask Docker costs as much as the rest of the reading.
             if after 'container="' "$(repeat_memory)"; then container=$value; else name_container; fi
@@ -87,7 +95,7 @@ find_monitor() {
         # shellcheck disable=SC2046 # These are its parent, its user, and its number of namespaces.
         set -- $(awk '/^(PPid|Uid):/ { print $2 } /^NSpid:/ { print NF - 1 }' "/proc/$monitor/status" 2>/dev/null)
         [ $# = 3 ] || return 1
-        [ "$3" != 1 ] || { monitor_uid=$2 && return; }
+        [ "$3" != 1 ] || { monitor_uid=$2; return; }
         monitor=$1
     done
     return 1
@@ -99,9 +107,12 @@ ask_podman() {
 $(getent passwd "$monitor_uid")
 END
     storage=$home/.local/share
-    [ "$monitor_uid" != 0 ] || storage=/var/lib
     set -- env -i PATH="$PATH" HOME="$home"
-    [ "$monitor_uid" = 0 ] || [ ! -d "/run/user/$monitor_uid" ] || set -- "$@" XDG_RUNTIME_DIR="/run/user/$monitor_uid"
+    if [ "$monitor_uid" = 0 ]; then
+        storage=/var/lib
+    elif [ -d "/run/user/$monitor_uid" ]; then
+        set -- "$@" XDG_RUNTIME_DIR="/run/user/$monitor_uid"
+    fi
     case $(id -u) in "$monitor_uid") ;; 0) set -- setpriv --reuid "$monitor_uid" --regid "$gid" --init-groups "$@" ;; *) return 1 ;; esac
     # shellcheck disable=SC2016 # The owner's shell expands these.
     timeout 2 "$@" sh -c 'grep -qsF "$1" "$2"/containers/storage/*-containers/*containers.json && cd / && exec podman --remote=false port "$1"' \
@@ -120,8 +131,7 @@ ask_proxies() {
 }
 # Prints a line `PORT/tcp -> ADDRESS:PORT` for each way from this host into the container of $pid. It fails if the login can't tell.
 list_published() {
-    # shellcheck disable=SC3013 # dash, bash and BusyBox have -ef.
-    if [ "/proc/$pid/net/tcp" -ef /proc/net/tcp ]; then
+    if has_host_network; then
         [ "$(held_sockets)" ] && listeners 0.0.0.0 | sed 's|.*:\(.*\)|\1/tcp -> &|'
     elif ! find_monitor; then
         return 1

@@ -9,13 +9,16 @@
 # With $only_look nothing is contacted. With $as_of only the series of release 0.3.0 are printed.
 running=' ' new_units=' ' count=0 entry='' is_optional='' is_contained='' doubt=''
 
+was_visited() { contains "$running" " $1 "; }
+# Notes that this reading has dealt with $server.
+count_server() { running="$running$server " count=$((count + 1)); }
 # An ignored server is missed again once it is no longer ignored.
 keep_in_mind() { repeat_memory && count=$((count + 1)); }
 
 # Reads the $server of a process, unless it is ignored or was read already.
 visit() {
-    is_plain "$server" || { unknown "its path or address may only have the characters A-Z a-z 0-9 _ . / : @ + -" && return; }
-    case $running in *" $server "*) return ;; esac
+    is_plain "$server" || { unknown "its path or address may only have the characters A-Z a-z 0-9 _ . / : @ + -"; return; }
+    was_visited "$server" && return
     running="$running$server "
     is_ignored && { keep_in_mind; return; }
     count=$((count + 1))
@@ -36,7 +39,7 @@ visit() {
         [ -z "$is_contained" ] || is_optional=1
         unread "is not read: the limit is 16 servers on a host"
     elif [ "$is_contained" ]; then measure_contained; else measure; fi
-    [ "$state" != up ] || echo "# SERVER $server up -"
+    report_if_up
     is_optional=$is_job
     if [ -z "$entry" ] && ! is_known; then
         # A server that is starting may not show its address yet. So a guess is remembered only once something answers there.
@@ -46,6 +49,8 @@ visit() {
     remember 2>/dev/null
 }
 
+# Whether $server is an address. A path, a container or a mere port is not.
+is_address() { case $server in /* | container/*) return 1 ;; esac; ! is_number "$server"; }
 # Reads the server at the address $1.
 visit_address() {
     server=$1 address=$1 state=up credentials='' is_guess=''
@@ -62,7 +67,7 @@ visit_address() {
     else
         measure
     fi
-    [ "$state" != up ] || echo "# SERVER $server up -"
+    report_if_up
 }
 # All at once, so that those which don't answer can't use up the time of the reading.
 visit_addresses() {
@@ -75,15 +80,13 @@ visit_addresses() {
 hidden_processes="/proc hides the processes of other users: mount it with gid=GROUP, add the login to that group, and run rscaler test-connection $this_host"
 # Reports $server, which should run and was not found.
 miss() {
-    running="$running$server " count=$((count + 1))
+    count_server
     remember_named
-    case $server in container/*) list_containers ;; esac
-    if [ ! -r /proc/1/comm ]; then
-        unread "can't be seen: $hidden_processes"
-    elif [ "$has_engine_failed" ] && [ "$server" != "${server#container/}" ]; then
-        unread "can't be seen: Docker does not answer"
-    elif [ "$has_nameless" ] && [ -z "$has_engine" ] && [ "$server" != "${server#container/}" ]; then
-        unread "can't be seen: $(id -un) may not list containers. Name its published port: $(naming "$address_example")"
+    obstacle=
+    case $server in container/*) find_list_obstacle ;; esac
+    [ -r /proc/1/comm ] || obstacle=$hidden_processes
+    if [ "$obstacle" ]; then
+        unread "can't be seen: $obstacle"
     else
         down "is not running. If it is gone for good: rscaler services ignore $this_host $pack:$server"
     fi
@@ -112,7 +115,7 @@ for round in named others contained; do
             locate_contained
             [ "$container" ] || find_watched "$(printf %.12s "$id")"
         else
-            locate $round || { left="$left $pid" && continue; }
+            locate $round || { left="$left $pid"; continue; }
         fi
         [ -z "$server" ] || visit
     done
@@ -123,11 +126,10 @@ pid='' is_optional='' is_contained='' grant='' container='' container_uid='' dou
 set --
 while read -r server entry; do
     [ "$server" ] || continue
-    case $running in *" $server "*) continue ;; esac
+    was_visited "$server" && continue
     [ "$entry" != ignore ] || continue
-    # A path, a container or a mere port is no address.
-    case $server in /* | container/*) miss && continue ;; *[!0-9]*) ;; *) miss && continue ;; esac
-    running="$running$server " count=$((count + 1))
+    is_address || { miss; continue; }
+    count_server
     if [ $# -lt 32 ]; then set -- "$@" "$server"; else unread "is not read: the limit is 32 addresses on a host"; fi
 done <<END
 ${RSCALER_SERVERS-}
@@ -142,11 +144,11 @@ done
 while read -r known; do
     after "$label=\"" "$known" || continue
     server=$value
-    case $running in *" $server "*) continue ;; esac
+    was_visited "$server" && continue
     case $known in *'found="'*) is_ignored && keep_in_mind && continue ;; esac
     if is_gone "$known"; then :; elif is_ignored; then keep_in_mind; else miss; fi
 done <<END
 ${RSCALER_SERVICES-}
 END
-if [ $count = 0 ] && [ "$programs" ] && [ ! -r /proc/1/comm ] && find_client; then echo "$hidden_processes" >&2 && exit 1; fi
+if [ $count = 0 ] && [ "$programs" ] && [ ! -r /proc/1/comm ] && find_client; then echo "$hidden_processes" >&2; exit 1; fi
 [ $count != 0 ] || echo '# ABSENT'

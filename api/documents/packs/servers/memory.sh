@@ -4,10 +4,11 @@ find_link() {
     for link in /etc/systemd/system/*.wants/"$1" /run/systemd/generator*/*.wants/"$1"; do
         is_plain "$link" && [ -e "$link" ] && return
     done
-    link= && return 1
+    link=
+    return 1
 }
-is_known() { case ${RSCALER_SERVICES-} in *"$label=\"$server\""*) ;; *) return 1 ;; esac }
-was_named() { case ${RSCALER_SERVICES-} in *"found=\"$server\""*) ;; *) return 1 ;; esac }
+is_known() { contains "${RSCALER_SERVICES-}" "$label=\"$server\""; }
+was_named() { contains "${RSCALER_SERVICES-}" "found=\"$server\""; }
 # Sets $start to the second after the boot at which the process $1 began.
 find_start() {
     read -r start 2>/dev/null <"/proc/$1/stat" || return
@@ -16,10 +17,9 @@ find_start() {
     start=$((${20} / 100))
 }
 has_timer() {
-    for folder in /etc/systemd/system /run/systemd/transient /usr/lib/systemd/system /lib/systemd/system; do
+    for folder in /etc/systemd/system /run/systemd/transient /usr/lib/systemd/system /lib/systemd/system /etc/systemd/system/*.wants; do
         [ -e "$folder/${1%.service}.timer" ] && return
     done
-    for timer in /etc/systemd/system/*.wants/"${1%.service}.timer"; do [ -e "$timer" ] && return; done
     grep -qsxF "Unit=$1" /etc/systemd/system/*.wants/*.timer
 }
 # Sets $unit from the cgroup of the process. For a server that a job of a timer or of cron has started, it also sets $is_optional.
@@ -78,7 +78,7 @@ is_gone() {
     if after 'link="' "$1"; then
         [ -e "$value" ] || return 0
         # Debian's postgresql.service starts the units of all clusters.
-        case $value in *.service.wants/*) value=${value%.wants/*} && ! find_link "${value##*/}" && return ;; esac
+        case $value in *.service.wants/*) value=${value%.wants/*}; find_link "${value##*/}" || return 0 ;; esac
     fi
     after 'name="' "$1" || return
     # The unit has another port now, or is masked.

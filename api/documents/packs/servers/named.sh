@@ -1,15 +1,15 @@
 # shellcheck shell=sh disable=SC2034,SC2154 # One part of a script; see main.sh.
 # Sets $entry to the number of the entry that names $server, or to `ignore`.
 find_entry() {
-    entry=$nl${RSCALER_SERVERS-}
-    case $entry in *"$nl$server "*) entry=${entry#*"$nl$server "} entry=${entry%%"$nl"*} ;; *) entry= ;; esac
+    rest_of_line "$server " "${RSCALER_SERVERS-}"
+    entry=$rest_of_line
 }
-is_ignored() { find_entry && [ "$entry" = ignore ]; }
+is_ignored() { find_entry; [ "$entry" = ignore ]; }
 # Sets the options of a server from $entry. A secret reaches a client only in its environment or through a pipe.
 read_entry() {
     unset secret
     account='' secret='' tls='' own_ca='' own_owner='' own_seconds='' seconds=5
-    case $entry in '' | *[!0-9]*) return 0 ;; esac
+    is_number "$entry" || return 0
     eval "account=\${rscaler_user_$entry-} secret=\${rscaler_password_$entry-} tls=\${rscaler_tls_$entry-}"
     eval "own_ca=\${rscaler_ca_$entry-} own_owner=\${rscaler_owner_$entry-} own_seconds=\${rscaler_timeout_$entry-}"
     seconds=${own_seconds:-5}
@@ -61,7 +61,7 @@ is_trusted_port() {
     why='' uid=''
     for uid in $(port_owners); do
         owner=$(id -un "$uid" 2>/dev/null)
-        is_trusted_user "$uid" "$owner" || { why="the user ${owner:-$uid} listens on its port" && return 1; }
+        is_trusted_user "$uid" "$owner" || { why="the user ${owner:-$uid} listens on its port"; return 1; }
     done
     [ "$uid" ]
 }

@@ -5,10 +5,11 @@ report() {
     [ -z "$is_optional" ] || state=found
     printf '# SERVER %s %s %s %s\n' "$server" "$state" "${grant:--}" "$title $server ${2%%"$nl"*}"
 }
+report_if_up() { [ "$state" != up ] || echo "# SERVER $server up -"; }
 partial() { report partial "$1"; }
-down() { echo "${prefix}_up{$label=\"$server\"} 0" && report down "$1"; }
+down() { echo "${prefix}_up{$label=\"$server\"} 0"; report down "$1"; }
 # It runs, so it is not down, but nothing says that it works.
-unread() { echo "${prefix}_up{$label=\"$server\"} NaN" && report unreadable "${doubt:+is not read, unless it is ${doubt# or }. It }$1"; }
+unread() { echo "${prefix}_up{$label=\"$server\"} NaN"; report unreadable "${doubt:+is not read, unless it is ${doubt# or }. It }$1"; }
 this_host=${RSCALER_NODE:-HOST}
 offer_grant() { grant=$(id -un); }
 # Prints the command that names the server $1, with the options $2.
@@ -19,8 +20,7 @@ login_key() { echo "$server,$pid,$(stat -Lc %z%s -- "$credentials" 2>/dev/null |
 refused() { printf '# REFUSED %s %s %s\n' "$(login_key)" "${grant:--}" "${1%%"$nl"*}" && unread "$1"; }
 # Whether the peer pauses the attempts with the key $1. Sets $note to the text of the refusal.
 is_paused() {
-    note=$nl${RSCALER_PAUSED-}
-    case $note in *"$nl$1 "*) note=${note#*"$nl$1 "} note=${note%%"$nl"*} ;; *) return 1 ;; esac
+    rest_of_line "$1 " "${RSCALER_PAUSED-}" && note=$rest_of_line
 }
 # Whether something still listens at $address. A server without an address has a process, which the reading has just found.
 still_listens() {
