@@ -12,7 +12,7 @@ use rscaler_model::{
 };
 use rscaler_promql::{Error, Query, Value};
 use rscaler_querier::Querier;
-use rscaler_querier::evidence::Vanished;
+use rscaler_querier::measured::Vanished;
 use rscaler_querier::results::{Key, key, place};
 use rscaler_series::{KeyRef, VALUE_MAX};
 use rscaler_state::State;

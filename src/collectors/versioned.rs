@@ -8,7 +8,7 @@ use rscaler_promql::Inputs;
 use rscaler_state::{ActiveAlert, State};
 
 use crate::read_result::ReadResult;
-use crate::rules::evidence::{self, EvaluationTimes, LastSeen, Unmeasured};
+use crate::rules::unmeasured::{self, EvaluationTimes, LastSeen, Unmeasured};
 
 rscaler_state::versioned_rules! {
     // Whether the warning of a reading means that series are missing.
@@ -19,9 +19,9 @@ rscaler_state::versioned_rules! {
     fn wrong_answer(state: &State, status: u16) -> Answer = |_, status| Answer::Error(status);
     fn partial_health(state: &State, why: String) -> RuleHealth = |_, why| RuleHealth::Partial(why);
     fn may_stay_unmeasured(state: &State, active: &ActiveAlert, times: &EvaluationTimes) -> bool
-        = evidence::may_stay_unmeasured;
+        = unmeasured::may_stay_unmeasured;
     fn last_seen(state: &State, active: &ActiveAlert, times: &EvaluationTimes) -> LastSeen
-        = evidence::last_seen;
+        = unmeasured::last_seen;
     fn mark_unmeasured(state: &State, alert: &Alert, gap: &Unmeasured) -> Option<Alert>
-        = evidence::mark_unmeasured;
+        = unmeasured::mark_unmeasured;
 }

@@ -17,7 +17,7 @@ use rscaler_series::Owner;
 use rscaler_state::State;
 
 pub use crate::evaluated::Evaluated;
-use crate::evidence::reach_ms;
+use crate::measured::reach_ms;
 use crate::read::Part;
 use crate::results::{host_of_instance, locate, nodes_named};
 use crate::select::Selection;

@@ -10,7 +10,7 @@ use rscaler_model::{Name, Sign, Timestamp, rounded};
 use rscaler_promql::{Options, Query, Verdict};
 use rscaler_state::State;
 
-use crate::signs::{FreshnessRule, LOG_LAG, Question};
+use crate::measured::freshness::{FreshnessRule, LOG_LAG, Question};
 use crate::{Owner, Querier};
 
 const TIMEOUT: Duration = Duration::from_secs(30);

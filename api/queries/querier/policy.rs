@@ -10,8 +10,8 @@ use rscaler_promql::{Query, Value};
 use rscaler_state::State;
 
 use crate::Querier;
+use crate::measured::freshness::{FreshnessRule, Question};
 use crate::results::locate;
-use crate::signs::{FreshnessRule, Question};
 
 /// How many results are looked up while the state is locked.
 const AT_ONCE: usize = 1024;

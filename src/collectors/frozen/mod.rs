@@ -5,7 +5,7 @@ use rscaler_model::{Phase, level};
 use rscaler_planners::opinions::Answer;
 
 use super::versioned::{Rules, TODAY};
-use crate::rules::evidence::{LastSeen, Unmeasured};
+use crate::rules::unmeasured::{LastSeen, Unmeasured};
 
 pub(super) fn rules(level: u16) -> &'static Rules {
     match level {

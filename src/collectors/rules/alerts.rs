@@ -15,8 +15,8 @@ use rscaler_state::causes::Reachability;
 use rscaler_state::limits::ALERTS_BYTES;
 use rscaler_state::{ActiveAlert, State};
 
-use super::evidence::TriggerEvaluation;
 use super::series::{ALERTS, AT_ONCE};
+use super::unmeasured::TriggerEvaluation;
 use crate::schedule::hash;
 use crate::versioned;
 

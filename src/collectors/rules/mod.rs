@@ -9,9 +9,9 @@
 //! is pending or fires, so another peer can go on at any time.
 
 mod alerts;
-pub(crate) mod evidence;
 mod group;
 mod series;
+pub(crate) mod unmeasured;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -9,9 +9,10 @@ use rscaler_model::{Counter, CounterSource, Kind, Name, SeriesId};
 use rscaler_promql::{Input, Inputs, Need, Query, Samples, SeriesSet, Storage, StorageError};
 use rscaler_state::State;
 
+use super::partial_readings;
 use crate::read::{Part, Selected};
 use crate::select::Selection;
-use crate::{LOOKBACK_MS, Querier, bounds, reading_parts};
+use crate::{LOOKBACK_MS, Querier, bounds};
 
 /// The most nested recording rules through which a result is traced back.
 const RULES_DEEP_MAX: usize = 4;
@@ -220,7 +221,7 @@ impl Facts {
         let definition = state.counter(&counter)?;
         let interval_ms = definition.interval.as_millis() as i64;
         let delay_ms = interval_ms + definition.timeout.as_millis() as i64 + QUEUED_MS_MAX;
-        let may_be_unmeasured = state.is_unmeasured(id) && !reading_parts::is_gone(state, &counter, id);
+        let may_be_unmeasured = state.is_unmeasured(id) && !partial_readings::is_gone(state, &counter, id);
         Some(Facts {
             counter,
             interval_ms,

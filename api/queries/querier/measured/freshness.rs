@@ -9,7 +9,7 @@ use rscaler_model::{CounterSource, DAY, Name, SeriesId, Sign, Timestamp};
 use rscaler_promql::{Input, Inputs, Need, StorageError};
 use rscaler_state::State;
 
-use crate::evidence::reach_ms;
+use crate::measured::reach_ms;
 use crate::results::locate;
 use crate::select::Selection;
 use crate::{LOOKBACK_MS, Querier, bounds};

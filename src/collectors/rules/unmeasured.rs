@@ -10,7 +10,7 @@ use rscaler_model::{
 };
 use rscaler_promql::{Input, Inputs, Query};
 use rscaler_querier::Querier;
-use rscaler_querier::evidence::Vanished;
+use rscaler_querier::measured::Vanished;
 use rscaler_rules::Rule;
 use rscaler_state::{ActiveAlert, State};
 
