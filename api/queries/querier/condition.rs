@@ -10,7 +10,7 @@ use rscaler_model::{Name, Sign, Timestamp, rounded};
 use rscaler_promql::{Options, Query, Verdict};
 use rscaler_state::State;
 
-use crate::measured::freshness::{FreshnessRule, LOG_LAG, Question};
+use crate::measured::{FreshnessQuery, FreshnessRule, LOG_LAG};
 use crate::{Owner, Querier};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -74,14 +74,17 @@ fn evaluate(
     let query = Query::parse(expression).map_err(|error| error.to_string())?;
     // Check how fresh the readings are before the evaluation, so that a reading that arrives meanwhile is not counted without being
     // evaluated.
-    let question = Question {
+    let freshness_query = FreshnessQuery {
         cluster: &cluster,
         at,
         nodes: &BTreeSet::from([node.clone()]),
-        freshness_rule: if since.is_some() { FreshnessRule::Strict } else { FreshnessRule::AllSeries },
+        rule: if since.is_some() { FreshnessRule::Strict } else { FreshnessRule::AllSeries },
     };
-    let sign =
-        querier.signs(&query.inputs(), &question).map_err(|error| error.to_string())?.of_nodes.remove(node);
+    let sign = querier
+        .freshness(&query.inputs(), &freshness_query)
+        .map_err(|error| error.to_string())?
+        .of_nodes
+        .remove(node);
     let options = Options { ranges_after_ms: since.map(|since| (since + LOG_LAG).0), ..querier.options() };
     let verdict = query.judge(&querier, at.0, &options).map_err(|error| error.to_string())?;
     Ok((sign.unwrap_or(Sign::Measured(at)), verdict))

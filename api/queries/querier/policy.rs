@@ -10,7 +10,7 @@ use rscaler_promql::{Query, Value};
 use rscaler_state::State;
 
 use crate::Querier;
-use crate::measured::freshness::{FreshnessRule, Question};
+use crate::measured::{FreshnessQuery, FreshnessRule};
 use crate::results::locate;
 
 /// How many results are looked up while the state is locked.
@@ -32,7 +32,7 @@ pub fn read<'a>(
     let mut signs = BTreeMap::new();
     for (purpose, expression) in expressions {
         let querier = querier().within(cluster);
-        let measured = measure_with_signs(handle, &querier, cluster, (purpose, expression), at);
+        let measured = measure_with_freshness(handle, &querier, cluster, (purpose, expression), at);
         let measured = measured.map(|(values, found)| {
             signs.extend((!found.is_empty()).then_some((purpose, found)));
             values
@@ -60,7 +60,7 @@ fn truncated(text: &str) -> String {
 
 type ByNode<T> = BTreeMap<Option<Name>, T>;
 
-fn measure_with_signs(
+fn measure_with_freshness(
     handle: &Handle,
     querier: &Querier,
     cluster: &Name,
@@ -77,13 +77,13 @@ fn measure_with_signs(
         return Ok((values, ByNode::new()));
     }
     let inputs = Query::parse(expression).map_err(|error| error.to_string())?.inputs();
-    let freshness_rule = match purpose {
+    let rule = match purpose {
         Purpose::Rule(_) => FreshnessRule::AnySeries,
         Purpose::Unhealthy => FreshnessRule::Reading,
         Purpose::Busy => FreshnessRule::AllSeries,
     };
-    let question = Question { cluster, at, nodes: &nodes, freshness_rule };
-    let before = querier.signs(&inputs, &question).map_err(|error| error.to_string())?;
+    let freshness_query = FreshnessQuery { cluster, at, nodes: &nodes, rule };
+    let before = querier.freshness(&inputs, &freshness_query).map_err(|error| error.to_string())?;
     let values = measure(handle, querier, cluster, (purpose, expression), at)?;
     if is_rule {
         let silent =
@@ -92,7 +92,7 @@ fn measure_with_signs(
         return Ok((values, silent.map(|(node, sign)| (Some(node), sign)).chain(sampled).collect()));
     }
     // Check the readings again and keep the weaker result, because a reading may have arrived or failed during the evaluation.
-    let after = querier.signs(&inputs, &question).map_err(|error| error.to_string())?.of_nodes;
+    let after = querier.freshness(&inputs, &freshness_query).map_err(|error| error.to_string())?.of_nodes;
     let both = before
         .of_nodes
         .into_iter()

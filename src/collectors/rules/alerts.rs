@@ -100,8 +100,8 @@ pub(super) fn compare(
             news.present.push((id, Arc::new(alert)));
         }
     }
-    let evidence = TriggerEvaluation { handle, querier, name, expression, rule, at };
-    let unmeasured = evidence.find_unmeasured(&known, results.is_empty())?;
+    let evaluation = TriggerEvaluation { handle, querier, name, expression, rule, at };
+    let unmeasured = evaluation.find_unmeasured(&known, results.is_empty())?;
     // A sample may have arrived between the evaluation and the check of its inputs. So the rule is evaluated again before an alert
     // changes for lack of a result.
     let mut returned = BTreeSet::new();

@@ -1,4 +1,6 @@
-//! Finds the alerts whose result is missing only because nothing was measured. They stay active: only evidence ends an alert.
+//! Finds the alerts whose result is missing only because nothing was measured. They stay active, because only a measurement ends an
+//! alert. [`rscaler_querier::measured`] decides whether their series were measured. This module adds the rules for alerts: how long
+//! one may wait, and what happens after an edit of its trigger.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -91,13 +93,13 @@ impl TriggerEvaluation<'_> {
             .querier
             .find_unmeasured(&inputs, (self.at.0, 0), &vanished)
             .map_err(|error| error.to_string())?;
-        let is_blind = seen.iter().any(|last_seen| last_seen.may_be_lost)
-            && self.is_blind(&inputs, has_no_results, times.is_first.then_some(times.edited))?;
+        let has_unmatched_input = seen.iter().any(|last_seen| last_seen.may_be_lost)
+            && self.has_unmatched_input(&inputs, has_no_results, times.is_first.then_some(times.edited))?;
         let mut kept = BTreeMap::new();
         for (((id, active), seen), series) in candidates.into_iter().zip(seen).zip(missing) {
             if let Some(series) = series {
                 kept.insert(*id, Unmeasured { since: seen.at, missing: describe(&series, &active.alert) });
-            } else if is_blind && seen.may_be_lost && active.phase.is_active() {
+            } else if has_unmatched_input && seen.may_be_lost && active.phase.is_active() {
                 kept.insert(*id, Unmeasured { since: times.edited, missing: None });
             }
         }
@@ -105,7 +107,7 @@ impl TriggerEvaluation<'_> {
     }
 
     /// Whether the expression, or a side of an `or` in it, matches nothing. `edited` is set at the first evaluation after an edit.
-    fn is_blind(
+    fn has_unmatched_input(
         &self,
         inputs: &Inputs,
         has_no_results: bool,
@@ -190,10 +192,10 @@ fn describe(series: &Labels, alert: &Alert) -> Option<String> {
 
 /// A firing alert waits for a reading without a limit. A pending one begins anew after a long pause.
 pub(crate) fn may_stay_unmeasured(_: &State, active: &ActiveAlert, times: &EvaluationTimes) -> bool {
-    active.alert.unmeasured_since.is_none_or(|since| outlasts_gap(active.phase, since, times))
+    active.alert.unmeasured_since.is_none_or(|since| survives_gap(active.phase, since, times))
 }
 
-fn outlasts_gap(phase: Phase, since: Timestamp, times: &EvaluationTimes) -> bool {
+fn survives_gap(phase: Phase, since: Timestamp, times: &EvaluationTimes) -> bool {
     phase.is_active() || times.now.since(since) <= times.hold.max(PAUSE_MAX)
 }
 
@@ -241,7 +243,7 @@ mod tests {
                 edited: since,
                 is_first: false,
             };
-            assert_eq!(outlasts_gap(phase, since, &times), stays, "{phase:?} {hold} {gap}");
+            assert_eq!(survives_gap(phase, since, &times), stays, "{phase:?} {hold} {gap}");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Finds out whether and when the hosts of a cluster were measured for an expression. See [`Sign`].
+//! Finds out whether and when each host of a cluster was measured for an expression. The answer for a host is a [`Sign`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
@@ -9,7 +9,8 @@ use rscaler_model::{CounterSource, DAY, Name, SeriesId, Sign, Timestamp};
 use rscaler_promql::{Input, Inputs, Need, StorageError};
 use rscaler_state::State;
 
-use crate::measured::reach_ms;
+use super::recording_rules::TracedInputs;
+use super::{Coverage, PartialReading, SeriesStatus, reach_ms, series_status};
 use crate::results::locate;
 use crate::select::Selection;
 use crate::{LOOKBACK_MS, Querier, bounds};
@@ -18,19 +19,17 @@ use crate::{LOOKBACK_MS, Querier, bounds};
 const REMEMBERED: Duration = DAY;
 /// After so many intervals a sample is no longer current, and a source that fails has stopped.
 const INTERVALS: u32 = 3;
-/// The most nested recording rules through which samples are traced back.
-const RULES_DEEP_MAX: usize = 4;
 /// How many series of one reading are looked at. They are written together.
 const SERIES_MAX: usize = 256;
 /// How far the time of the log, which moves in ticks, may be behind that of a sample.
 pub(crate) const LOG_LAG: Duration = Duration::from_secs(1);
 
-/// Which nodes are asked about, and how strictly.
-pub(crate) struct Question<'a> {
+/// The nodes whose freshness is wanted, and the rule by which it is judged.
+pub(crate) struct FreshnessQuery<'a> {
     pub(crate) cluster: &'a Name,
     pub(crate) at: Timestamp,
     pub(crate) nodes: &'a BTreeSet<Name>,
-    pub(crate) freshness_rule: FreshnessRule,
+    pub(crate) rule: FreshnessRule,
 }
 
 /// What shows that a node was measured.
@@ -47,8 +46,9 @@ pub(crate) enum FreshnessRule {
     Reading,
 }
 
+/// How fresh the inputs of an expression are.
 #[derive(Default)]
-pub(crate) struct Signs {
+pub(crate) struct Freshness {
     /// A node is missing if nothing says that it should have a series.
     pub(crate) of_nodes: BTreeMap<Name, Sign>,
     /// Since when all series of the selector that changes fastest have had a sample.
@@ -57,14 +57,14 @@ pub(crate) struct Signs {
     slowest: Duration,
 }
 
-impl Signs {
-    /// Merges `sign` with the one that the node already has. The weaker one stays, unless any sample is enough evidence and both are
+impl Freshness {
+    /// Merges `sign` with the one that the node already has. The weaker one stays, unless any sample is enough and both are
     /// measurements: then the newer one stays.
-    fn add(&mut self, node: &Name, sign: Sign, freshness_rule: FreshnessRule) {
+    fn add(&mut self, node: &Name, sign: Sign, rule: FreshnessRule) {
         let known = self.of_nodes.entry(node.clone()).or_insert(sign);
         *known = match (*known, sign) {
             (Sign::Measured(one), Sign::Measured(other))
-                if matches!(freshness_rule, FreshnessRule::AnySeries | FreshnessRule::Reading) =>
+                if matches!(rule, FreshnessRule::AnySeries | FreshnessRule::Reading) =>
             {
                 Sign::Measured(one.max(other))
             }
@@ -73,112 +73,163 @@ impl Signs {
     }
 }
 
-/// The node that some series are about, and the counter and the place that have them.
-type Source = (Option<Name>, Name, String);
+/// Identifies series that are read together.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Source {
+    /// The node that the series are about.
+    node: Option<Name>,
+    counter: Name,
+    /// The place at which they are stored.
+    place: String,
+}
+
+type Sources = BTreeMap<Source, Vec<SeriesId>>;
 
 impl Querier {
-    pub(crate) fn signs(&self, inputs: &Inputs, question: &Question<'_>) -> Result<Signs, StorageError> {
-        let mut signs = self.signs_within(inputs, question, RULES_DEEP_MAX)?;
-        signs.of_nodes.values_mut().for_each(|sign| *sign = on_clock_of_log(*sign));
-        Ok(signs)
-    }
-
-    fn signs_within(
+    /// Says for each node of `query` whether and when the series that `inputs` select were measured.
+    pub(crate) fn freshness(
         &self,
         inputs: &Inputs,
-        question: &Question<'_>,
-        depth: usize,
-    ) -> Result<Signs, StorageError> {
-        let mut signs = Signs::default();
+        query: &FreshnessQuery<'_>,
+    ) -> Result<Freshness, StorageError> {
+        let mut freshness = self.freshness_of(&TracedInputs::outermost(inputs), query)?;
+        freshness.of_nodes.values_mut().for_each(|sign| *sign = on_clock_of_log(*sign));
+        Ok(freshness)
+    }
+
+    fn freshness_of(
+        &self,
+        traced: &TracedInputs,
+        query: &FreshnessQuery<'_>,
+    ) -> Result<Freshness, StorageError> {
+        let mut freshness = Freshness::default();
         // Ignore `ALERTS`: it has series only while an alert fires, and alerts already make their own check for missing samples before
         // they end.
-        let selectors: Vec<_> = inputs
+        let selectors: Vec<_> = traced
+            .inputs
             .selectors
             .iter()
             .filter(|input| input.matchers.iter().all(|matcher| matcher.value() != "ALERTS"))
             .collect();
         if selectors.is_empty() {
-            for node in question.nodes {
-                signs.add(node, Sign::Measured(question.at), question.freshness_rule);
+            for node in query.nodes {
+                freshness.add(node, Sign::Measured(query.at), query.rule);
             }
         }
-        let counts_readings = question.freshness_rule == FreshnessRule::Reading;
+        let counts_readings = query.rule == FreshnessRule::Reading;
         let mut has_sources = selectors.is_empty();
         for input in selectors {
-            let mut sources = self.sources(&input.matchers, question)?;
+            let mut sources = self.sources(&input.matchers, query)?;
             if sources.is_empty() && counts_readings {
-                sources = self.sources(&whole_metric(input), question)?;
+                sources = self.sources(&whole_metric(input), query)?;
             } else if sources.is_empty() && !input.is_alternative {
-                return Ok(Signs::default());
+                return Ok(Freshness::default());
             }
             has_sources |= !sources.is_empty();
-            let mut lags = BTreeMap::new();
-            for counter in sources.keys().map(|(_, counter, _)| counter).collect::<BTreeSet<_>>() {
-                let interval =
-                    self.step(|state| state.counter(counter).map(|definition| definition.interval))?;
-                signs.slowest = signs.slowest.max(interval.unwrap_or_default());
-                // The sample of a rule is younger than those from which it was computed.
-                if question.freshness_rule != FreshnessRule::AnySeries
-                    && depth > 0
-                    && let Some((inner, mut lag_ms)) = self.inputs_of_rule(counter, (inputs, input), 0)
-                {
-                    let behind = self.signs_within(&inner, question, depth - 1)?;
-                    for (node, sign) in &behind.of_nodes {
-                        if sign.measured().is_none() {
-                            signs.add(node, *sign, question.freshness_rule);
-                        }
-                    }
-                    if question.freshness_rule == FreshnessRule::Strict {
-                        lag_ms += inner.selectors.iter().map(range_ms).max().unwrap_or(0);
-                    }
-                    lags.insert(counter, behind.slowest + Duration::from_millis(lag_ms.unsigned_abs()));
-                }
-            }
-            let mut oldest = None;
-            let mut lacking = question.nodes.clone();
-            for (source @ (node, counter, _), series) in &sources {
-                if node.as_ref().is_some_and(|node| !question.nodes.contains(node)) {
-                    continue;
-                }
-                let sign = match self.step(|state| sign_of(state, source, series, question))? {
-                    Some(Sign::Measured(at)) => {
-                        Sign::Measured(at - lags.get(counter).copied().unwrap_or_default())
-                    }
-                    Some(other) => other,
-                    None => continue,
-                };
-                oldest = [oldest, sign.measured()].into_iter().flatten().min();
-                if let Some(node) = node {
-                    lacking.remove(node);
-                    signs.add(node, sign, question.freshness_rule);
-                }
-            }
-            signs.sampled = signs.sampled.max(oldest);
-            // For hosts that lack the series, use the result of the counter's last reading, because a series may exist only while there
-            // is work.
-            let own = sources.keys().filter(|(node, ..)| node.is_some()).map(|(_, counter, _)| counter);
-            for counter in own.collect::<BTreeSet<_>>() {
-                for node in &lacking {
-                    let sign = self.step(|state| sign_of_reading(state, counter, node, question.at))?;
-                    if let Some(sign) = sign.filter(|sign| counts_readings || sign.measured().is_some()) {
-                        signs.add(node, sign, question.freshness_rule);
-                    }
-                }
-            }
+            let lags = self.add_inputs_of_rules(&mut freshness, traced, input, &sources, query)?;
+            let without_series = self.add_sources(&mut freshness, &sources, &lags, query)?;
+            self.add_last_readings(&mut freshness, &sources, &without_series, query)?;
         }
         if counts_readings && !has_sources {
-            for node in question.nodes {
+            for node in query.nodes {
                 if let Some(sign) =
-                    self.step(|state| sign_without_series(state, inputs, node, question.at))?
+                    self.step(|state| freshness_without_series(state, &traced.inputs, node, query.at))?
                 {
-                    signs.add(node, sign, question.freshness_rule);
+                    freshness.add(node, sign, query.rule);
                 }
             }
         }
-        Ok(signs)
+        Ok(freshness)
     }
 
-    /// The first metric of an expression that has had no series lately, whatever its other labels are.
+    /// Notes the intervals of the sources' counters. For counters that are rules, it adds the nodes on which their inputs were not
+    /// measured, and returns how much older than a rule's sample its inputs may be.
+    fn add_inputs_of_rules<'a>(
+        &self,
+        freshness: &mut Freshness,
+        outer: &TracedInputs,
+        selector: &Input,
+        sources: &'a Sources,
+        query: &FreshnessQuery<'_>,
+    ) -> Result<BTreeMap<&'a Name, Duration>, StorageError> {
+        let mut lags = BTreeMap::new();
+        for counter in sources.keys().map(|source| &source.counter).collect::<BTreeSet<_>>() {
+            let interval = self.step(|state| state.counter(counter).map(|definition| definition.interval))?;
+            freshness.slowest = freshness.slowest.max(interval.unwrap_or_default());
+            if query.rule == FreshnessRule::AnySeries {
+                continue;
+            }
+            let Some(inner) = self.trace_rule(outer, selector, counter) else { continue };
+            let of_inputs = self.freshness_of(&inner, query)?;
+            for (node, sign) in &of_inputs.of_nodes {
+                if sign.measured().is_none() {
+                    freshness.add(node, *sign, query.rule);
+                }
+            }
+            // Only the lag of this one rule counts here.
+            let mut lag_ms = inner.lag_ms - outer.lag_ms;
+            if query.rule == FreshnessRule::Strict {
+                lag_ms += inner.inputs.selectors.iter().map(range_ms).max().unwrap_or(0);
+            }
+            lags.insert(counter, of_inputs.slowest + Duration::from_millis(lag_ms.unsigned_abs()));
+        }
+        Ok(lags)
+    }
+
+    /// Adds the freshness of each source to its node. Returns the nodes for which no source has an answer.
+    fn add_sources(
+        &self,
+        freshness: &mut Freshness,
+        sources: &Sources,
+        lags: &BTreeMap<&Name, Duration>,
+        query: &FreshnessQuery<'_>,
+    ) -> Result<BTreeSet<Name>, StorageError> {
+        let mut oldest = None;
+        let mut without_series = query.nodes.clone();
+        for (source, series) in sources {
+            if source.node.as_ref().is_some_and(|node| !query.nodes.contains(node)) {
+                continue;
+            }
+            let sign = match self.step(|state| freshness_of_source(state, source, series, query))? {
+                Some(Sign::Measured(at)) => {
+                    Sign::Measured(at - lags.get(&source.counter).copied().unwrap_or_default())
+                }
+                Some(other) => other,
+                None => continue,
+            };
+            oldest = [oldest, sign.measured()].into_iter().flatten().min();
+            if let Some(node) = &source.node {
+                without_series.remove(node);
+                freshness.add(node, sign, query.rule);
+            }
+        }
+        freshness.sampled = freshness.sampled.max(oldest);
+        Ok(without_series)
+    }
+
+    /// For nodes that lack the series, adds the result of the counter's last reading, because a series may exist only while there is
+    /// work.
+    fn add_last_readings(
+        &self,
+        freshness: &mut Freshness,
+        sources: &Sources,
+        nodes: &BTreeSet<Name>,
+        query: &FreshnessQuery<'_>,
+    ) -> Result<(), StorageError> {
+        let counts_failures = query.rule == FreshnessRule::Reading;
+        let of_nodes = sources.keys().filter(|source| source.node.is_some());
+        for counter in of_nodes.map(|source| &source.counter).collect::<BTreeSet<_>>() {
+            for node in nodes {
+                let sign = self.step(|state| freshness_of_reading(state, counter, node, query.at))?;
+                if let Some(sign) = sign.filter(|sign| counts_failures || sign.measured().is_some()) {
+                    freshness.add(node, sign, query.rule);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// The first metric of an expression that has had no series for a day, whatever its other labels are.
     pub(crate) fn unknown_metric(&self, inputs: &Inputs, at: Timestamp) -> Option<String> {
         inputs.selectors.iter().find_map(|input| {
             let metric = input
@@ -192,33 +243,28 @@ impl Querier {
         })
     }
 
-    /// The series that a selector has found lately. Those of nodes that have left tell only that their counter has such series.
-    fn sources(
-        &self,
-        matchers: &[Matcher],
-        question: &Question<'_>,
-    ) -> Result<BTreeMap<Source, Vec<SeriesId>>, StorageError> {
+    /// The series that a selector finds within the last day. Those of nodes that have left show only that their counter has such series.
+    fn sources(&self, matchers: &[Matcher], query: &FreshnessQuery<'_>) -> Result<Sources, StorageError> {
         let matchers = bounds::in_both_spellings(matchers);
         let mut found = BTreeMap::<[String; 3], (Labels, Vec<SeriesId>)>::new();
-        Selection::new(self, &matchers, (question.at - REMEMBERED).0, question.at.0).visit_all(
-            &mut |series| {
-                let (_, ids) = found
-                    .entry(["node", "instance", "job"].map(|name| series.label(name).to_string()))
-                    .or_insert_with(|| (Labels::new(series.labels()), Vec::new()));
-                ids.push(series.id);
-                Ok(ControlFlow::Continue(()))
-            },
-        )?;
-        let mut sources = BTreeMap::<Source, Vec<SeriesId>>::new();
+        Selection::new(self, &matchers, (query.at - REMEMBERED).0, query.at.0).visit_all(&mut |series| {
+            let (_, ids) = found
+                .entry(["node", "instance", "job"].map(|name| series.label(name).to_string()))
+                .or_insert_with(|| (Labels::new(series.labels()), Vec::new()));
+            ids.push(series.id);
+            Ok(ControlFlow::Continue(()))
+        })?;
+        let mut sources = Sources::new();
         for (labels, ids) in found.into_values() {
             self.step(|state| {
-                let (node, _) = locate(state, &labels, |cluster| cluster == question.cluster);
+                let (node, _) = locate(state, &labels, |cluster| cluster == query.cluster);
                 let node = node.or_else(|| Name::new(labels.get("node")).ok());
                 // New series have greater ids, and old ones are the first to end.
                 for id in ids.into_iter().rev().take(SERIES_MAX) {
                     let Some(key) = state.series().key(id) else { continue };
                     let Ok(counter) = Name::new(&key.counter) else { continue };
-                    sources.entry((node.clone(), counter, key.node.to_string())).or_default().push(id);
+                    let source = Source { node: node.clone(), counter, place: key.node.to_string() };
+                    sources.entry(source).or_default().push(id);
                 }
             })?;
         }
@@ -240,7 +286,7 @@ fn whole_metric(input: &Input) -> Vec<Matcher> {
 }
 
 /// The result of the last reading of a counter on a node. `None` if no peer has tried.
-fn sign_of_reading(state: &State, counter: &Name, node: &Name, at: Timestamp) -> Option<Sign> {
+fn freshness_of_reading(state: &State, counter: &Name, node: &Name, at: Timestamp) -> Option<Sign> {
     let (_, check) = state.checks_of(node).find(|(of, _)| *of == counter)?;
     if check.failure.is_none() {
         last_reading(state, counter, node.as_str(), at).map(Sign::Measured)
@@ -256,15 +302,15 @@ fn sign_of_reading(state: &State, counter: &Name, node: &Name, at: Timestamp) ->
 
 /// Decides whether a host was measured if no host has any metric of the expression. Unless the expression names a counter, any counter
 /// that reads an application could be the source, so all of them must agree.
-fn sign_without_series(state: &State, inputs: &Inputs, node: &Name, at: Timestamp) -> Option<Sign> {
+fn freshness_without_series(state: &State, inputs: &Inputs, node: &Name, at: Timestamp) -> Option<Sign> {
     let host = state.node(node)?;
-    let mut signs = Vec::new();
+    let mut of_counters = Vec::new();
     for (name, counter) in state.counters_of(&host.cluster) {
         let mut matchers = inputs.selectors.iter().flat_map(|input| &input.matchers);
         if matchers
             .any(|matcher| [NAME, "job"].contains(&matcher.name()) && matcher.exact() == Some(name.as_str()))
         {
-            return sign_of_reading(state, name, node, at);
+            return freshness_of_reading(state, name, node, at);
         }
         let reads_application = matches!(
             counter.source,
@@ -275,15 +321,15 @@ fn sign_without_series(state: &State, inputs: &Inputs, node: &Name, at: Timestam
             && !counter.is_read_on_clusters()
             && state.measures(counter, host)
         {
-            signs.push(sign_of_reading(state, name, node, at));
+            of_counters.push(freshness_of_reading(state, name, node, at));
         }
     }
-    let signs: Vec<Sign> = signs.into_iter().collect::<Option<_>>()?;
-    let good = signs.iter().filter(|sign| sign.measured().is_some()).count();
-    if good > 0 && good < signs.len() {
+    let of_counters: Vec<Sign> = of_counters.into_iter().collect::<Option<_>>()?;
+    let good = of_counters.iter().filter(|sign| sign.measured().is_some()).count();
+    if good > 0 && good < of_counters.len() {
         return None;
     }
-    signs.into_iter().reduce(Sign::weaker)
+    of_counters.into_iter().reduce(Sign::weaker)
 }
 
 /// Moves the time of a measurement back by `LOG_LAG`, so that a reading from just before the end of a step does not appear to follow it.
@@ -291,34 +337,37 @@ fn on_clock_of_log(sign: Sign) -> Sign {
     sign.measured().map_or(sign, |at| Sign::Measured(at - LOG_LAG))
 }
 
-/// `None` if these series are not expected any more.
-fn sign_of(
+/// Combines the statuses of the series of one source. Returns `None` if these series are not expected any more.
+fn freshness_of_source(
     state: &State,
-    (_, name, place): &Source,
+    Source { counter: name, place, .. }: &Source,
     series: &[SeriesId],
-    question: &Question<'_>,
+    query: &FreshnessQuery<'_>,
 ) -> Option<Sign> {
-    let at = question.at;
+    let at = query.at;
     let counter = state.counter(name)?;
     if state.former_node(place).is_some() {
         return None;
     }
     let store = state.series();
     let lookback = Duration::from_millis(if counter.is_labelled() { LOOKBACK_MS.unsigned_abs() } else { 0 });
-    let current = series
-        .iter()
-        .filter(|id| !state.is_target_down(**id))
-        .filter_map(|id| store.live_at(*id))
-        .map(Timestamp);
-    let current = current.filter(|last| at.since(*last) <= (counter.interval * INTERVALS).max(lookback));
-    if let Some(oldest) = current.min() {
+    let max_age = (counter.interval * INTERVALS).max(lookback);
+    let status = |id, coverage| series_status(state, id, coverage, PartialReading::CountsAsFailed);
+    let current_samples = series.iter().filter_map(|id| {
+        let last = Timestamp(store.live_at(*id)?);
+        let is_current =
+            at.since(last) <= max_age && status(*id, Coverage::Sufficient) == SeriesStatus::Current;
+        is_current.then_some(last)
+    });
+    if let Some(oldest) = current_samples.min() {
         return Some(Sign::Measured(seen_by(at, oldest, counter.interval)));
     }
-    if !series.iter().any(|id| state.is_unmeasured(*id)) {
+    if series.iter().all(|id| status(*id, Coverage::Insufficient) == SeriesStatus::Ended) {
         return last_reading(state, name, place, at).map(Sign::Measured);
     }
+    // The source was not measured. It has stopped if its readings keep failing although the host answers.
     // A strict step waits only until a second reading has had time to arrive, because the balancers need time too.
-    let max_silence = if question.freshness_rule == FreshnessRule::Strict {
+    let max_silence = if query.rule == FreshnessRule::Strict {
         counter.interval * 3 / 2
     } else {
         counter.interval * INTERVALS

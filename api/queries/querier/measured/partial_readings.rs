@@ -1,6 +1,6 @@
 //! Finds out whether a series has ended in a part of a reading that succeeded, although another part has failed.
 //!
-//! The evidence is in the reading's other series. If a counter drops these, its whole reading counts as failed.
+//! The reading's other series, such as `up`, show which parts succeeded. If a counter drops these, its whole reading counts as failed.
 
 use rscaler_model::{CounterSource, Name, SeriesId};
 use rscaler_series::labelled::{read_set, write_set};
@@ -27,7 +27,7 @@ const LINUX_GROUPS: &[(&str, &[&str])] = &[
 ];
 
 /// Whether a series has ended, and the last reading has read the part that would contain it.
-pub(crate) fn is_gone(state: &State, counter: &Name, id: SeriesId) -> bool {
+pub(super) fn has_ended_in_successful_part(state: &State, id: SeriesId) -> bool {
     let store = state.series();
     let Some(key) = store.key(id) else { return false };
     let Some((ended_ms, _)) = store.latest(id) else { return false };
@@ -35,9 +35,10 @@ pub(crate) fn is_gone(state: &State, counter: &Name, id: SeriesId) -> bool {
         return false;
     }
     let series = EndedSeries { store, key: key.parts(), ended_ms };
-    match state.counter(counter).map(|counter| &counter.source) {
+    let Ok(counter) = Name::new(&key.counter) else { return false };
+    match state.counter(&counter).map(|counter| &counter.source) {
         Some(CounterSource::Linux(_)) => series.was_read_on_linux(),
-        Some(CounterSource::Jvm(_) | CounterSource::Ssh(_)) => series.was_server_read(state, counter),
+        Some(CounterSource::Jvm(_) | CounterSource::Ssh(_)) => series.was_server_read(state, &counter),
         _ => false,
     }
 }

@@ -1,27 +1,23 @@
-//! Decides whether a result has really ended or was only not measured, by looking at the series that it was computed from.
+//! Decides whether an alert may end. Its result has vanished, and that counts only if the series behind the result were measured.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::ops::ControlFlow;
-use std::time::Duration;
 
 use rscaler_labels::{Labels, NAME, is_stale};
-use rscaler_model::{Counter, CounterSource, Kind, Name, SeriesId};
-use rscaler_promql::{Input, Inputs, Need, Query, Samples, SeriesSet, Storage, StorageError};
+use rscaler_model::{Name, SeriesId};
+use rscaler_promql::{Input, Inputs, Need, Samples, SeriesSet, Storage, StorageError};
 use rscaler_state::State;
 
-use super::partial_readings;
+use super::recording_rules::TracedInputs;
+use super::{Coverage, PartialReading, SeriesStatus, reach_ms, series_status};
 use crate::read::{Part, Selected};
 use crate::select::Selection;
-use crate::{LOOKBACK_MS, Querier, bounds};
+use crate::{Querier, bounds};
 
-/// The most nested recording rules through which a result is traced back.
-const RULES_DEEP_MAX: usize = 4;
 /// A series has a gap if this many of its intervals have no sample.
 const GAP_INTERVALS: i64 = 3;
 /// How long an agent or a peer may keep a sample before it is stored.
 const QUEUED_MS_MAX: i64 = 60_000;
-/// How long a reading and the result of a rule usually take to be stored.
-const STORED_MS_MAX: i64 = 3_000;
 
 /// A result that a query has had, and lacks now.
 pub struct Vanished {
@@ -31,10 +27,12 @@ pub struct Vanished {
     pub seen_ms: i64,
 }
 
-/// The results, by their label `node`.
+/// The search for an unmeasured series behind each vanished result.
 struct Search<'a> {
     vanished: &'a [Vanished],
+    /// The indexes of the results, by their label `node`.
     by_node: HashMap<&'a str, Vec<usize>>,
+    /// For each result, the unmeasured series that was found for it.
     missing: Vec<Option<Labels>>,
 }
 
@@ -83,16 +81,16 @@ impl Querier {
             by_node.entry(result.labels.get("node")).or_default().push(at);
         }
         let mut search = Search { vanished, by_node, missing: vec![None; vanished.len()] };
-        let mut level = vec![(inputs.clone(), lag_ms)];
-        let mut followed = BTreeSet::new();
-        for _ in 0..=RULES_DEEP_MAX {
-            for (inputs, lag_ms) in std::mem::take(&mut level) {
-                for input in &inputs.selectors {
-                    let counters = self.look_at(input, &inputs.made_labels, (at_ms, lag_ms), &mut search)?;
-                    let new = counters.into_iter().filter(|counter| followed.insert(counter.clone()));
-                    level.extend(
-                        new.filter_map(|counter| self.inputs_of_rule(&counter, (&inputs, input), lag_ms)),
-                    );
+        // The search is breadth-first, and traces each rule only once.
+        let mut queue = VecDeque::from([TracedInputs::outermost(inputs)]);
+        let mut traced = BTreeSet::new();
+        while let Some(outer) = queue.pop_front() {
+            let times = (at_ms, lag_ms + outer.lag_ms);
+            for input in &outer.inputs.selectors {
+                for counter in self.check_selector(input, &outer.inputs.made_labels, times, &mut search)? {
+                    if traced.insert(counter.clone()) {
+                        queue.extend(self.trace_rule(&outer, input, &counter));
+                    }
                 }
             }
         }
@@ -116,30 +114,8 @@ impl Querier {
         Ok(empty)
     }
 
-    /// If the counter is a recording rule or a query: its inputs, and how long their samples may take to reach the outer query.
-    pub(crate) fn inputs_of_rule(
-        &self,
-        name: &Name,
-        (outer, selector): (&Inputs, &Input),
-        outer_lag_ms: i64,
-    ) -> Option<(Inputs, i64)> {
-        let object = self.handle.read(|state| state.object(Kind::Counter, name).cloned())?;
-        let counter = object.spec.get::<Counter>()?;
-        let (expr, offset, made) = match &counter.source {
-            CounterSource::Record(record) => {
-                (&record.rule.expr, record.rule.offset, object.meta.labels.keys().cloned().collect())
-            }
-            CounterSource::Query(query) => (&query.query, Duration::ZERO, vec!["instance".to_string()]),
-            _ => return None,
-        };
-        let mut inputs = Query::parse(expr).ok()?.inputs();
-        inputs.selectors.iter_mut().for_each(|input| input.nest_in(selector));
-        inputs.made_labels.extend(made.into_iter().chain(outer.made_labels.iter().cloned()));
-        Some((inputs, outer_lag_ms + (counter.interval * 2 + offset).as_millis() as i64 + STORED_MS_MAX))
-    }
-
-    /// Marks the results that lack samples of one selector. Returns the counters of the series that it has looked at.
-    fn look_at(
+    /// Marks the results that lack samples of one selector. Returns the counters of the series that it has checked.
+    fn check_selector(
         &self,
         input: &Input,
         made: &BTreeSet<String>,
@@ -154,22 +130,20 @@ impl Querier {
             - input.kept_ms;
         let matchers = bounds::in_both_spellings(&input.matchers);
         let selection = Selection::new(self, &matchers, earliest_ms - reach_ms, end_ms);
+        let mut selection = if input.need == Need::Latest { selection.of_latest() } else { selection };
         let mut found: Vec<(Labels, Part)> = Vec::new();
-        (if input.need == Need::Latest { selection.of_latest() } else { selection }).visit_all(
-            &mut |series| {
-                let labels = Labels::new(series.labels());
-                if !search.related(&labels, input, made).is_empty() {
-                    found.push((labels, Part { ended_ms: None, ..series.part() }));
-                }
-                Ok(ControlFlow::Continue(()))
-            },
-        )?;
+        selection.visit_all(&mut |series| {
+            let labels = Labels::new(series.labels());
+            if !search.related(&labels, input, made).is_empty() {
+                found.push((labels, Part { ended_ms: None, ..series.part() }));
+            }
+            Ok(ControlFlow::Continue(()))
+        })?;
         let mut counters = BTreeSet::new();
         let mut samples = Samples::default();
         // Read twice the range if it must be complete, because a gap at its start can be detected only from the samples before it.
-        let from_ms = end_ms
-            - lag_ms
-            - if matches!(input.need, Need::Whole(_) | Need::Unbroken(_)) { 2 * reach_ms } else { reach_ms };
+        let must_be_complete = matches!(input.need, Need::Whole(_) | Need::Unbroken(_));
+        let from_ms = end_ms - lag_ms - if must_be_complete { 2 * reach_ms } else { reach_ms };
         for (labels, part) in &found {
             self.check_time()?;
             Selected::new(&self.handle, vec![(labels.clone(), *part)], from_ms, end_ms)
@@ -184,20 +158,11 @@ impl Querier {
             };
             for at in search.related(labels, input, made) {
                 let seen_ms = search.vanished[at].seen_ms - input.offset_ms - input.kept_ms;
-                search.missing[at] = window.hides_end(input.need, seen_ms).then(|| labels.clone());
+                search.missing[at] = window.is_unmeasured(input.need, seen_ms).then(|| labels.clone());
             }
             counters.insert(facts.counter);
         }
         Ok(counters)
-    }
-}
-
-pub(crate) fn reach_ms(need: Need) -> i64 {
-    match need {
-        Need::Latest => LOOKBACK_MS,
-        Need::One(length_ms) | Need::Two(length_ms) | Need::Whole(length_ms) | Need::Unbroken(length_ms) => {
-            length_ms
-        }
     }
 }
 
@@ -209,10 +174,10 @@ struct Facts {
     delay_ms: i64,
     /// The time of its last sample or marker.
     last_ms: i64,
-    /// See [`State::is_unmeasured`].
-    may_be_unmeasured: bool,
-    /// Whether the series' target is down. If so, even a current sample dates from before the outage.
-    is_target_down: bool,
+    /// Its status if its samples turn out to be sufficient, and if they don't. Both are read in advance, because the samples are
+    /// examined for each result while the state is not locked.
+    status_with_samples: SeriesStatus,
+    status_without_samples: SeriesStatus,
 }
 
 impl Facts {
@@ -221,14 +186,18 @@ impl Facts {
         let definition = state.counter(&counter)?;
         let interval_ms = definition.interval.as_millis() as i64;
         let delay_ms = interval_ms + definition.timeout.as_millis() as i64 + QUEUED_MS_MAX;
-        let may_be_unmeasured = state.is_unmeasured(id) && !partial_readings::is_gone(state, &counter, id);
         Some(Facts {
             counter,
             interval_ms,
             delay_ms,
             last_ms: state.series().latest(id)?.0,
-            may_be_unmeasured,
-            is_target_down: state.is_target_down(id),
+            status_with_samples: series_status(state, id, Coverage::Sufficient, PartialReading::JudgedByPart),
+            status_without_samples: series_status(
+                state,
+                id,
+                Coverage::Insufficient,
+                PartialReading::JudgedByPart,
+            ),
         })
     }
 }
@@ -243,50 +212,73 @@ struct Window<'a> {
 }
 
 impl Window<'_> {
-    /// Whether the series was there for a result at `seen_ms`, and lacks samples now.
-    fn hides_end(&self, need: Need, seen_ms: i64) -> bool {
-        let Samples { times, values, rollups } = self.samples;
-        let real: Vec<i64> =
+    /// Whether the series may have caused the result at `seen_ms`, and was not measured now.
+    fn is_unmeasured(&self, need: Need, seen_ms: i64) -> bool {
+        let Samples { times, values, .. } = self.samples;
+        let sample_times: Vec<i64> =
             times.iter().zip(values).filter(|(_, value)| !is_stale(**value)).map(|(at, _)| *at).collect();
-        let inside = &real[real.partition_point(|at| *at <= self.start_ms)..];
-        let has_ended = values.last().is_some_and(|value| is_stale(*value));
-        let last_ms = real.last().copied().unwrap_or(self.facts.last_ms.min(self.end_ms));
-        // The selector no longer saw it when the result was last there.
-        let was_gone = match need {
-            Need::Latest if has_ended => {
-                times.last().is_some_and(|ended| *ended < seen_ms - self.facts.delay_ms)
-            }
-            _ => last_ms <= seen_ms - (self.end_ms - self.start_ms),
-        };
-        if was_gone || !self.facts.may_be_unmeasured {
+        if self.was_gone_at(seen_ms, need, &sample_times) {
             return false;
         }
-        let spacing_ms = real.windows(2).map(|pair| pair[1] - pair[0]).min().unwrap_or_default();
+        let lacks_samples = self.ends_with_marker()
+            || self.has_just_resumed(seen_ms, &sample_times)
+            || self.is_range_incomplete(need, seen_ms, &sample_times);
+        let status =
+            if lacks_samples { self.facts.status_without_samples } else { self.facts.status_with_samples };
+        status == SeriesStatus::NotMeasured
+    }
+
+    fn marker_times(&self) -> impl DoubleEndedIterator<Item = i64> {
+        let Samples { times, values, .. } = self.samples;
+        times.iter().zip(values).filter(|(_, value)| is_stale(**value)).map(|(at, _)| *at)
+    }
+
+    fn ends_with_marker(&self) -> bool {
+        self.samples.values.last().is_some_and(|value| is_stale(*value))
+    }
+
+    /// Whether the selector no longer saw the series when the result was last there. If so, the result did not depend on it.
+    fn was_gone_at(&self, seen_ms: i64, need: Need, sample_times: &[i64]) -> bool {
+        if need == Need::Latest && self.ends_with_marker() {
+            return self.samples.times.last().is_some_and(|ended| *ended < seen_ms - self.facts.delay_ms);
+        }
+        let last_ms = sample_times.last().copied().unwrap_or(self.facts.last_ms.min(self.end_ms));
+        last_ms <= seen_ms - (self.end_ms - self.start_ms)
+    }
+
+    /// Whether the series came back after a gap so recently that its samples may not have reached the result yet.
+    fn has_just_resumed(&self, seen_ms: i64, sample_times: &[i64]) -> bool {
+        let resumed_ms = match self.marker_times().next_back() {
+            Some(ended_ms) => sample_times.iter().find(|at| **at > ended_ms),
+            None => sample_times.first().filter(|at| **at > seen_ms),
+        };
+        resumed_ms.is_some_and(|at| self.end_ms - at < self.lag_ms)
+    }
+
+    /// Whether the selector's range has fewer samples than its function needs.
+    fn is_range_incomplete(&self, need: Need, seen_ms: i64, sample_times: &[i64]) -> bool {
+        let inside = &sample_times[sample_times.partition_point(|at| *at <= self.start_ms)..];
         // Tolerate gaps of up to a tenth of the range. Otherwise a long range would never count as complete.
         let tolerated_ms = (self.end_ms - self.start_ms) / 10;
-        let gap_ms = (GAP_INTERVALS * spacing_ms.max(self.facts.interval_ms)).max(tolerated_ms);
-        let last_end = times.iter().zip(values).rfind(|(_, value)| is_stale(**value)).map(|(at, _)| *at);
-        let resumed = real.iter().find(|at| last_end.map_or(real[0] > seen_ms, |ended| **at > ended));
-        has_ended
-            || self.facts.is_target_down
-            || resumed.is_some_and(|at| self.end_ms - at < self.lag_ms)
-            || match (need, inside) {
-                (Need::Latest | Need::One(_), _) => inside.is_empty(),
-                (Need::Unbroken(_), []) => true,
-                (Need::Unbroken(_), _) => {
-                    // Only a stale marker proves a gap. A series that is pushed only when something happens has no markers.
-                    let ends =
-                        times.iter().zip(values).filter(|(_, value)| is_stale(**value)).map(|(at, _)| *at);
-                    let gaps = ends.filter_map(|ended_ms| self.gap_after(ended_ms, &real));
-                    gaps.filter(|length| *length > 0).sum::<i64>() > tolerated_ms
-                }
-                (Need::Whole(_), [first, .., last]) => {
-                    let is_older = real.len() > inside.len() || seen_ms < *first;
-                    self.end_ms - last > gap_ms
-                        || rollups.is_empty() && is_older && first - self.start_ms > gap_ms
-                }
-                (Need::Two(_) | Need::Whole(_), _) => inside.len() < 2,
+        match (need, inside) {
+            (Need::Latest | Need::One(_), _) => inside.is_empty(),
+            (Need::Unbroken(_), []) => true,
+            (Need::Unbroken(_), _) => {
+                // Only a stale marker proves a gap. A series that is pushed only when something happens has no markers.
+                let gaps = self.marker_times().filter_map(|ended_ms| self.gap_after(ended_ms, sample_times));
+                gaps.filter(|length| *length > 0).sum::<i64>() > tolerated_ms
             }
+            (Need::Whole(_), [first, .., last]) => {
+                let spacing_ms =
+                    sample_times.windows(2).map(|pair| pair[1] - pair[0]).min().unwrap_or_default();
+                let gap_ms = (GAP_INTERVALS * spacing_ms.max(self.facts.interval_ms)).max(tolerated_ms);
+                let existed_before = sample_times.len() > inside.len() || seen_ms < *first;
+                let begins_with_gap =
+                    self.samples.rollups.is_empty() && existed_before && first - self.start_ms > gap_ms;
+                begins_with_gap || self.end_ms - last > gap_ms
+            }
+            (Need::Two(_) | Need::Whole(_), _) => inside.len() < 2,
+        }
     }
 
     /// Returns the time from a stale marker, or from the start of the window if that is later, to the next sample.
@@ -305,16 +297,16 @@ mod tests {
     use super::*;
 
     /// Times are in seconds, and a negative one is a stale marker. The evaluation is at 1000.
-    fn hides_end(
+    fn is_unmeasured(
         need: Need,
         times: impl IntoIterator<Item = i64>,
         seen: i64,
         may_be_unmeasured: bool,
     ) -> bool {
-        hides_end_with_lag(need, times, (seen, 0), may_be_unmeasured)
+        is_unmeasured_with_lag(need, times, (seen, 0), may_be_unmeasured)
     }
 
-    fn hides_end_with_lag(
+    fn is_unmeasured_with_lag(
         need: Need,
         times: impl IntoIterator<Item = i64>,
         (seen, lag_ms): (i64, i64),
@@ -327,8 +319,12 @@ mod tests {
             interval_ms: 10_000,
             delay_ms: 70_000,
             last_ms: times[times.len() - 1],
-            may_be_unmeasured,
-            is_target_down: false,
+            status_with_samples: SeriesStatus::Current,
+            status_without_samples: if may_be_unmeasured {
+                SeriesStatus::NotMeasured
+            } else {
+                SeriesStatus::Ended
+            },
         };
         let samples = Samples { times, values, rollups: Vec::new() };
         let window = Window {
@@ -338,39 +334,39 @@ mod tests {
             lag_ms,
             facts: &facts,
         };
-        window.hides_end(need, seen * 1000)
+        window.is_unmeasured(need, seen * 1000)
     }
 
     #[test]
-    fn a_current_sample_or_a_complete_reading_is_evidence() {
-        assert!(!hides_end(Need::Latest, [980, 990], 985, true));
-        assert!(!hides_end(Need::Latest, [980, -990], 985, false));
-        assert!(hides_end(Need::Latest, [980, -990], 985, true), "the reading has failed");
-        assert!(hides_end(Need::Latest, [940, -950], 985, true), "it has failed by its timeout");
-        assert!(hides_end(Need::Latest, [690], 985, true), "the sender is silent");
+    fn a_current_sample_or_a_complete_reading_lets_a_result_end() {
+        assert!(!is_unmeasured(Need::Latest, [980, 990], 985, true));
+        assert!(!is_unmeasured(Need::Latest, [980, -990], 985, false));
+        assert!(is_unmeasured(Need::Latest, [980, -990], 985, true), "the reading has failed");
+        assert!(is_unmeasured(Need::Latest, [940, -950], 985, true), "it has failed by its timeout");
+        assert!(is_unmeasured(Need::Latest, [690], 985, true), "the sender is silent");
     }
 
     #[test]
     fn a_series_that_the_result_has_outlived_does_not_hold_it() {
-        assert!(!hides_end(Need::Latest, [500], 985, true));
-        assert!(!hides_end(Need::Latest, [890, -900], 985, true));
+        assert!(!is_unmeasured(Need::Latest, [500], 985, true));
+        assert!(!is_unmeasured(Need::Latest, [890, -900], 985, true));
     }
 
     #[test]
     fn a_recorded_result_gets_time_to_come_back_after_a_gap() {
-        let hides =
-            |times: &[i64], seen| hides_end_with_lag(Need::Latest, times.to_vec(), (seen, 20_000), true);
-        assert!(hides(&[940, -950, 990], 945) && hides(&[990], 100));
-        assert!(!hides(&[940, -950, 970, 980, 990], 945) && !hides(&[970, 980, 990], 985));
+        let is_held =
+            |times: &[i64], seen| is_unmeasured_with_lag(Need::Latest, times.to_vec(), (seen, 20_000), true);
+        assert!(is_held(&[940, -950, 990], 945) && is_held(&[990], 100));
+        assert!(!is_held(&[940, -950, 970, 980, 990], 945) && !is_held(&[970, 980, 990], 985));
     }
 
     #[test]
     fn a_sum_needs_a_range_without_failed_readings() {
         let sum = Need::Unbroken(200_000);
-        assert!(hides_end(sum, [810, 820, -830, 900, 910, 990, 1000], 985, true));
-        assert!(!hides_end(sum, [700, 710, -720, 810, 820, 990, 1000], 985, true));
+        assert!(is_unmeasured(sum, [810, 820, -830, 900, 910, 990, 1000], 985, true));
+        assert!(!is_unmeasured(sum, [700, 710, -720, 810, 820, 990, 1000], 985, true));
         assert!(
-            hides_end(sum, [700, 710, -720, 830, 840, 990, 1000], 985, true),
+            is_unmeasured(sum, [700, 710, -720, 830, 840, 990, 1000], 985, true),
             "a gap is still leaving it"
         );
     }
@@ -379,17 +375,17 @@ mod tests {
     fn a_rate_needs_its_whole_range() {
         let rate = Need::Whole(200_000);
         let every_ten = |from: i64, to: i64| (from..=to).step_by(10);
-        assert!(!hides_end(rate, every_ten(600, 1000), 985, true));
+        assert!(!is_unmeasured(rate, every_ten(600, 1000), 985, true));
         assert!(
-            !hides_end(rate, every_ten(600, 850).chain(every_ten(950, 1000)), 985, true),
+            !is_unmeasured(rate, every_ten(600, 850).chain(every_ten(950, 1000)), 985, true),
             "it bridges a gap"
         );
-        assert!(!hides_end(rate, every_ten(900, 1000), 985, true), "it is new");
-        assert!(hides_end(rate, every_ten(600, 900), 985, true), "the samples have stopped");
+        assert!(!is_unmeasured(rate, every_ten(900, 1000), 985, true), "it is new");
+        assert!(is_unmeasured(rate, every_ten(600, 900), 985, true), "the samples have stopped");
         assert!(
-            hides_end(rate, every_ten(600, 700).chain(every_ten(900, 1000)), 985, true),
+            is_unmeasured(rate, every_ten(600, 700).chain(every_ten(900, 1000)), 985, true),
             "it begins in a gap"
         );
-        assert!(hides_end(rate, every_ten(980, 1000), 300, true), "they have just come back");
+        assert!(is_unmeasured(rate, every_ten(980, 1000), 300, true), "they have just come back");
     }
 }

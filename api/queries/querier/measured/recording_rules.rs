@@ -1,0 +1,57 @@
+//! Traces the series of a recording rule or a query counter back to the series from which they were computed.
+
+use std::time::Duration;
+
+use rscaler_model::{Counter, CounterSource, Kind, Name};
+use rscaler_promql::{Input, Inputs, Query};
+
+use crate::Querier;
+
+/// The most nested rules through which a series is traced back.
+const DEPTH_MAX: usize = 4;
+/// How long a reading and the result of a rule usually take to be stored.
+const STORED_MS_MAX: i64 = 3_000;
+
+/// The inputs of an expression, which is either the outermost one or that of a rule behind it.
+pub(super) struct TracedInputs {
+    pub(super) inputs: Inputs,
+    /// How many rules lie between these inputs and the outermost expression.
+    depth: usize,
+    /// How long a sample of these inputs may take to pass through those rules.
+    pub(super) lag_ms: i64,
+}
+
+impl TracedInputs {
+    pub(super) fn outermost(inputs: &Inputs) -> TracedInputs {
+        TracedInputs { inputs: inputs.clone(), depth: 0, lag_ms: 0 }
+    }
+}
+
+impl Querier {
+    /// Goes one rule further back: returns the inputs of `counter`, whose series `selector` of `outer` has found. Returns `None` if the
+    /// counter is neither a recording rule nor a query, or if it is nested too deeply.
+    pub(super) fn trace_rule(
+        &self,
+        outer: &TracedInputs,
+        selector: &Input,
+        counter: &Name,
+    ) -> Option<TracedInputs> {
+        if outer.depth == DEPTH_MAX {
+            return None;
+        }
+        let object = self.handle.read(|state| state.object(Kind::Counter, counter).cloned())?;
+        let definition = object.spec.get::<Counter>()?;
+        let (expr, offset, made_labels) = match &definition.source {
+            CounterSource::Record(record) => {
+                (&record.rule.expr, record.rule.offset, object.meta.labels.keys().cloned().collect())
+            }
+            CounterSource::Query(query) => (&query.query, Duration::ZERO, vec!["instance".to_string()]),
+            _ => return None,
+        };
+        let mut inputs = Query::parse(expr).ok()?.inputs();
+        inputs.selectors.iter_mut().for_each(|input| input.nest_in(selector));
+        inputs.made_labels.extend(made_labels.into_iter().chain(outer.inputs.made_labels.iter().cloned()));
+        let own_lag_ms = (definition.interval * 2 + offset).as_millis() as i64 + STORED_MS_MAX;
+        Some(TracedInputs { inputs, depth: outer.depth + 1, lag_ms: outer.lag_ms + own_lag_ms })
+    }
+}
