@@ -2,6 +2,7 @@
 //!
 //! Nothing here has a state. The peers and `rscaler trigger test` decide from the results what is pending or fires.
 
+mod error;
 mod jobs;
 mod rule;
 mod template;
@@ -10,9 +11,10 @@ use std::collections::BTreeMap;
 
 use rscaler_promql::{Options, Storage};
 
+pub use error::{DefinitionError, EvaluationError};
 pub use jobs::{job_names, map_job, named_jobs};
 pub use rule::{Definition, Results, Rule, Series};
-pub use template::Template;
+pub use template::{SyntaxError, Template};
 
 /// What a rule is evaluated with.
 pub struct Context<'a> {

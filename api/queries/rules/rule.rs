@@ -4,9 +4,9 @@ use std::cell::{Cell, OnceCell};
 use std::collections::{BTreeMap, HashSet};
 
 use rscaler_labels::{Labels, Matcher, NAME};
-use rscaler_promql::{Error, Inputs, Options, Query, SeriesSet, Storage, StorageError, Value};
+use rscaler_promql::{Inputs, Options, Query, SeriesSet, Storage, StorageError, Value};
 
-use crate::{Context, Template};
+use crate::{Context, DefinitionError, EvaluationError, Template};
 
 /// The most bytes of one annotation. The rest is cut.
 const ANNOTATION_BYTES_MAX: usize = 4096;
@@ -45,7 +45,7 @@ pub struct Rule {
 pub struct Series {
     /// The labels of the result, including the rule's labels and either `alertname` or the name of the recorded metric.
     pub labels: Labels,
-    /// What tells an alert from the others of its rule. It stays the same if a fixed label of the rule is changed.
+    /// The labels that distinguish an alert from the others of its rule. They stay the same if a fixed label of the rule is changed.
     pub identity: Labels,
     /// The value of the expression.
     pub value: f64,
@@ -68,8 +68,8 @@ pub struct Results {
 impl Rule {
     /// # Errors
     /// What is wrong with the expression or a template.
-    pub fn new(definition: Definition) -> Result<Rule, String> {
-        let query = Query::parse(&definition.expr).map_err(|error| error.to_string())?;
+    pub fn new(definition: Definition) -> Result<Rule, DefinitionError> {
+        let query = Query::parse(&definition.expr)?;
         let templates =
             definition.labels.iter().filter(|(_, text)| definition.is_alert && text.contains("{{"));
         let labels = parse_templates("label", templates)?;
@@ -98,30 +98,27 @@ impl Rule {
     /// Evaluates the expression and the labels.
     ///
     /// # Errors
-    /// The query fails, there are more results than `most` or than its limit, or two have the same labels.
-    pub fn evaluate(&self, context: &Context<'_>, most: usize) -> Result<Results, String> {
+    /// The query fails, there are more results than `results_max` or than its limit, or two have the same labels.
+    pub fn evaluate(&self, context: &Context<'_>, results_max: usize) -> Result<Results, EvaluationError> {
         let storage =
             Observed { storage: context.storage, has_matched: Cell::new(false), unmatched: OnceCell::new() };
-        let answer = self.query.instant(&storage, context.at_ms - self.definition.offset_ms, context.options);
-        let answer = answer.map_err(in_words)?;
+        let answer =
+            self.query.instant(&storage, context.at_ms - self.definition.offset_ms, context.options)?;
         let partial = answer.partial;
         let found = match answer.value {
             Value::Vector(_, found) => found,
             Value::Scalar(_, value) => vec![(Labels::default(), value)],
-            _ => return Err("it gives neither a number nor a value for each series".to_string()),
+            _ => return Err(EvaluationError::WrongType),
         };
-        let most = self.definition.limit.map_or(most, |limit| limit.min(most));
-        if found.len() > most {
-            return Err(format!("it has {} results, and may have {most}: aggregate them", found.len()));
+        let results_max = self.definition.limit.map_or(results_max, |limit| limit.min(results_max));
+        if found.len() > results_max {
+            return Err(EvaluationError::TooManyResults { count: found.len(), max: results_max });
         }
         let series: Vec<Series> =
             found.into_iter().map(|(labels, value)| self.series(context, labels, value)).collect();
         let mut seen = HashSet::with_capacity(series.len());
-        if let Some(twin) = series.iter().find(|result| !seen.insert(&result.labels)) {
-            return Err(format!(
-                "several results have the same labels once those of the rule are set: {}",
-                twin.labels
-            ));
+        if let Some(duplicate) = series.iter().find(|result| !seen.insert(&result.labels)) {
+            return Err(EvaluationError::DuplicateResults(duplicate.labels.clone()));
         }
         let has_found_nothing = series.is_empty() && !storage.has_matched.get();
         let unmatched = if has_found_nothing { storage.unmatched.into_inner() } else { None };
@@ -140,7 +137,7 @@ impl Rule {
         let fixed = fixed.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         let name = (if *is_alert { "alertname" } else { NAME }, name.as_str());
         let labels = Labels::new(unnamed().chain(fixed).chain(filled.clone()).chain([name]));
-        // A label of the series that the rule replaces no longer tells it apart.
+        // A label of the series that the rule replaces no longer distinguishes the alert.
         let kept =
             unnamed().filter(|(name, _)| *name != "alertname" && !self.definition.labels.contains_key(*name));
         let identity = if *is_alert {
@@ -169,14 +166,18 @@ impl Rule {
     }
 }
 
-/// Parses the texts of labels or annotations. `what` names their kind in an error.
+/// Parses the texts of labels or annotations. `kind` says which of the two they are, for an error.
 fn parse_templates<'a>(
-    what: &str,
+    kind: &'static str,
     texts: impl Iterator<Item = (&'a String, &'a String)>,
-) -> Result<Vec<(String, Template)>, String> {
+) -> Result<Vec<(String, Template)>, DefinitionError> {
     let mut templates = Vec::new();
     for (name, text) in texts {
-        let template = Template::parse(text).map_err(|why| format!("the {what} `{name}`: {why}"))?;
+        let template = Template::parse(text).map_err(|error| DefinitionError::Template {
+            kind,
+            name: name.clone(),
+            error,
+        })?;
         templates.push((name.clone(), template));
     }
     Ok(templates)
@@ -185,13 +186,6 @@ fn parse_templates<'a>(
 /// Whether the template of a label has the value of its alert.
 fn follows_value(template: &str) -> bool {
     template.contains("$value") || template.contains(".Value")
-}
-
-fn in_words(error: Error) -> String {
-    match error {
-        Error::Timeout => "it takes too long: let it read fewer series, or a shorter range".to_string(),
-        other => other.to_string(),
-    }
 }
 
 /// Notes whether the selectors of a query find anything.
@@ -265,7 +259,7 @@ mod tests {
 
     use super::*;
 
-    fn evaluate(expr: &str, labels: &[(&str, &str)]) -> Result<Results, String> {
+    fn evaluate(expr: &str, labels: &[(&str, &str)]) -> Result<Results, EvaluationError> {
         let mut storage = Memory::default();
         for (mount, value) in [("/a", 93.0), ("/b", 97.0)] {
             storage.add(Labels::new([(NAME, "disk"), ("job", "linux"), ("mount", mount)]), [(0, value)]);
@@ -280,7 +274,8 @@ mod tests {
         };
         let options = &Options::default();
         let external_labels = &BTreeMap::new();
-        Rule::new(definition)?
+        Rule::new(definition)
+            .unwrap()
             .evaluate(&Context { storage: &storage, options, at_ms: 0, external_labels, external_url: "" }, 2)
     }
 
@@ -301,8 +296,10 @@ mod tests {
 
     #[test]
     fn too_many_results_or_twins_are_a_failure() {
-        assert!(evaluate("disk or vector(1)", &[]).unwrap_err().contains("3 results, and may have 2"));
-        assert!(evaluate("disk", &[("mount", "all")]).unwrap_err().contains("the same labels"));
+        assert!(
+            evaluate("disk or vector(1)", &[]).unwrap_err().to_string().contains("3 results, and may have 2")
+        );
+        assert!(evaluate("disk", &[("mount", "all")]).unwrap_err().to_string().contains("the same labels"));
     }
 
     #[test]

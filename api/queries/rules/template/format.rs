@@ -3,6 +3,7 @@
 use std::fmt::{self, Write};
 
 use super::TEXT_BYTES_MAX;
+use super::error::ExpandError;
 use super::value::Value;
 
 /// The greatest width and precision.
@@ -13,8 +14,8 @@ const DIGITS_MAX: usize = 1000;
 pub(super) struct Bounded(pub(super) String);
 
 impl Bounded {
-    pub(super) fn add(&mut self, part: impl fmt::Display) -> Result<(), String> {
-        write!(self, "{part}").map_err(|_| "its text is longer than 64 KiB".to_string())
+    pub(super) fn add(&mut self, part: impl fmt::Display) -> Result<(), ExpandError> {
+        write!(self, "{part}").map_err(|_| ExpandError::TextTooLong)
     }
 }
 
@@ -31,7 +32,7 @@ struct Spec<'a> {
     precision: Option<usize>,
 }
 
-pub(super) fn printf(format: &str, arguments: &[Value]) -> Result<String, String> {
+pub(super) fn printf(format: &str, arguments: &[Value]) -> Result<String, ExpandError> {
     let mut out = Bounded::default();
     let mut rest = format;
     let mut next = 0;
@@ -82,7 +83,7 @@ fn take_while<'a>(rest: &mut &'a str, is_taken: impl Fn(char) -> bool) -> &'a st
     taken
 }
 
-fn one(spec: &Spec<'_>, verb: char, value: &Value) -> Result<String, String> {
+fn one(spec: &Spec<'_>, verb: char, value: &Value) -> Result<String, ExpandError> {
     let digits = spec.precision.unwrap_or(6);
     let mut plain = Bounded::default();
     plain.add(value)?;

@@ -8,6 +8,7 @@ use std::rc::Rc;
 
 use regex::Regex;
 
+use super::error::ExpandError;
 use super::format::{Bounded, printf};
 use super::humanize;
 use super::value::Value;
@@ -64,7 +65,7 @@ pub(super) const NAMES: [&str; 46] = [
 /// How many compiled patterns a thread keeps.
 const PATTERNS_MAX: usize = 16;
 
-pub(super) fn call(context: &Context<'_>, name: &str, arguments: &[Value]) -> Result<Value, String> {
+pub(super) fn call(context: &Context<'_>, name: &str, arguments: &[Value]) -> Result<Value, ExpandError> {
     Ok(match (name, arguments) {
         ("not", [value]) => Value::Bool(!value.is_true()),
         ("len", [value]) => Value::Int(value.len()? as i64),
@@ -90,7 +91,7 @@ pub(super) fn call(context: &Context<'_>, name: &str, arguments: &[Value]) -> Re
         ("first", [Value::Samples(samples)]) => samples
             .first()
             .map(|sample| Value::Sample(sample.0.clone(), sample.1))
-            .ok_or("`first` got a query without results")?,
+            .ok_or(ExpandError::NoFirstResult)?,
         ("label", [name, Value::Sample(labels, _)]) => labels.get(name.text()?).into(),
         ("value", [Value::Sample(_, value)]) => Value::Float(*value),
         ("strvalue", [Value::Sample(labels, _)]) => labels.get("__value__").into(),
@@ -124,17 +125,17 @@ pub(super) fn call(context: &Context<'_>, name: &str, arguments: &[Value]) -> Re
         (_, [Value::Text(text)]) if let Some(result) = of_text(name, text) => result?,
         _ => {
             let types: Vec<_> = arguments.iter().map(Value::type_name).collect();
-            return Err(format!("`{name}` does not take the arguments ({})", types.join(", ")));
+            return Err(ExpandError::WrongArguments { function: name.to_string(), types });
         }
     })
 }
 
-fn compares_as(left: &Value, right: &Value, wanted: &[Ordering]) -> Result<bool, String> {
+fn compares_as(left: &Value, right: &Value, wanted: &[Ordering]) -> Result<bool, ExpandError> {
     Ok(left.compare(right)?.is_some_and(|order| wanted.contains(&order)))
 }
 
 /// `None` if the function does not take one text.
-fn of_text(name: &str, text: &str) -> Option<Result<Value, String>> {
+fn of_text(name: &str, text: &str) -> Option<Result<Value, ExpandError>> {
     let text = match name {
         "safeHtml" => text.to_string(),
         "title" => title(text),
@@ -147,7 +148,7 @@ fn of_text(name: &str, text: &str) -> Option<Result<Value, String>> {
         "parseDuration" => {
             let (sign, digits) = text.strip_prefix('-').map_or((1.0, text), |rest| (-1.0, rest));
             let ms = rscaler_promql::parse_duration_ms(digits)
-                .ok_or_else(|| format!("`{text:.40}` is no duration"));
+                .ok_or_else(|| ExpandError::InvalidDuration(text.to_string()));
             return Some(ms.map(|ms| Value::Float(sign * ms as f64 / 1000.0)));
         }
         _ => return None,
@@ -159,51 +160,52 @@ fn graph_link(expr: &str, tab: u8) -> String {
     format!("/graph?g0.expr={}&g0.tab={tab}", query_escaped(expr))
 }
 
-fn index(value: &Value, key: &Value) -> Result<Value, String> {
+fn index(value: &Value, key: &Value) -> Result<Value, ExpandError> {
     match (value, key) {
         (Value::Labels(_) | Value::Map(_), Value::Text(name)) => value.field(name, &[]),
         (Value::Samples(samples), Value::Int(at)) => {
             let sample = usize::try_from(*at).ok().and_then(|at| samples.get(at));
             sample
                 .map(|sample| Value::Sample(sample.0.clone(), sample.1))
-                .ok_or_else(|| format!("there is no result {at}"))
+                .ok_or(ExpandError::NoSuchResult { index: *at })
         }
-        _ => Err(format!("{} has no index of type {}", value.type_name(), key.type_name())),
+        _ => Err(ExpandError::WrongIndexType { container: value.type_name(), key: key.type_name() }),
     }
 }
 
-fn slice(value: &Value, bounds: &[Value]) -> Result<Value, String> {
+fn slice(value: &Value, bounds: &[Value]) -> Result<Value, ExpandError> {
     let range = bound_or(bounds.first(), 0)?..bound_or(bounds.get(1), value.len()?)?;
     let part = match value {
         Value::Text(text) => text.get(range).map(Value::from),
         Value::Samples(samples) => samples.get(range).map(|slice| Value::Samples(slice.into())),
-        other => return Err(other.is_no("list")),
+        other => return Err(other.wrong_type("list")),
     };
-    part.ok_or_else(|| "`slice` reaches beyond the end".to_string())
+    part.ok_or(ExpandError::SliceOutOfRange)
 }
 
-fn bound_or(bound: Option<&Value>, default: usize) -> Result<usize, String> {
+fn bound_or(bound: Option<&Value>, default: usize) -> Result<usize, ExpandError> {
     match bound {
         Some(bound) => Ok(bound.number()? as usize),
         None => Ok(default),
     }
 }
 
-fn args(all: &[Value]) -> Result<Value, String> {
-    if all
-        .iter()
-        .any(|argument| matches!(argument, Value::Map(map) if map.values().any(|inner| matches!(inner, Value::Map(_)))))
-    {
-        return Err("`args` is nested too deeply".to_string());
+fn args(all: &[Value]) -> Result<Value, ExpandError> {
+    if all.iter().any(is_nested_map) {
+        return Err(ExpandError::ArgsTooDeep);
     }
     Ok(Value::Map(Rc::new(
         all.iter().enumerate().map(|(at, argument)| (format!("arg{at}"), argument.clone())).collect(),
     )))
 }
 
+fn is_nested_map(value: &Value) -> bool {
+    matches!(value, Value::Map(map) if map.values().any(|inner| matches!(inner, Value::Map(_))))
+}
+
 /// Joins the values. With `always_spaces`, a space separates all of them. Otherwise it separates only two values of which neither is a
 /// text.
-fn print(all: &[Value], always_spaces: bool) -> Result<String, String> {
+fn print(all: &[Value], always_spaces: bool) -> Result<String, ExpandError> {
     let mut out = Bounded::default();
     for (position, value) in all.iter().enumerate() {
         let has_blank = position > 0 && (always_spaces || !is_text(value) && !is_text(&all[position - 1]));
@@ -216,7 +218,7 @@ fn is_text(value: &Value) -> bool {
     matches!(value, Value::Text(_))
 }
 
-fn compiled(pattern: &str) -> Result<Rc<Regex>, String> {
+fn compiled(pattern: &str) -> Result<Rc<Regex>, ExpandError> {
     thread_local! {
         static KNOWN: RefCell<HashMap<String, Rc<Regex>>> = RefCell::default();
     }
@@ -227,15 +229,15 @@ fn compiled(pattern: &str) -> Result<Rc<Regex>, String> {
         if known.len() == PATTERNS_MAX {
             known.clear();
         }
-        let regex = Rc::new(rscaler_labels::unanchored(pattern).map_err(|why| why.to_string())?);
+        let regex = Rc::new(rscaler_labels::unanchored(pattern)?);
         known.insert(pattern.to_string(), Rc::clone(&regex));
         Ok(regex)
     })
 }
 
-fn replace_all(pattern: &str, with: &str, text: &str) -> Result<String, String> {
+fn replace_all(pattern: &str, with: &str, text: &str) -> Result<String, ExpandError> {
     if with.matches('$').count() > 64 {
-        return Err("a replacement may name 64 groups".to_string());
+        return Err(ExpandError::TooManyGroups);
     }
     let mut out = Bounded::default();
     let mut done = 0;

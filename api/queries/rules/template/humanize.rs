@@ -2,6 +2,7 @@
 
 use jiff::Timestamp;
 
+use super::error::ExpandError;
 use super::format::general;
 
 const SMALL: [&str; 8] = ["m", "u", "n", "p", "f", "a", "z", "y"];
@@ -72,10 +73,10 @@ pub(super) fn go_duration(seconds: f64) -> String {
 }
 
 /// Converts seconds since the Unix epoch to a time. As in Prometheus, it is truncated to milliseconds.
-pub(super) fn to_time(seconds: f64) -> Result<Timestamp, String> {
+pub(super) fn to_time(seconds: f64) -> Result<Timestamp, ExpandError> {
     let nanos = Some(seconds * 1e9).filter(|nanos| nanos.abs() < i64::MAX as f64);
     let time = nanos.and_then(|nanos| Timestamp::from_millisecond(nanos as i64 / 1_000_000).ok());
-    time.ok_or_else(|| format!("{} is no time", general(seconds, None)))
+    time.ok_or(ExpandError::InvalidTime { seconds })
 }
 
 pub(super) fn time(time: Timestamp) -> String {

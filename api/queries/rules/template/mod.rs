@@ -3,6 +3,7 @@
 //! No crate fits: they print `<no value>` for a label that is missing, and put no limit on the work or the memory of a template.
 //! `parse` makes a tree, and `run` walks it, with the `functions` and the `format` of Go.
 
+mod error;
 mod format;
 mod functions;
 mod humanize;
@@ -16,6 +17,7 @@ use std::collections::BTreeMap;
 
 use rscaler_labels::Labels;
 
+pub use self::error::SyntaxError;
 use self::parse::Node;
 use crate::Context;
 
@@ -35,7 +37,7 @@ pub struct Template {
 impl Template {
     /// # Errors
     /// What is wrong with it.
-    pub fn parse(text: &str) -> Result<Template, String> {
+    pub fn parse(text: &str) -> Result<Template, SyntaxError> {
         parse::template(text)
     }
 

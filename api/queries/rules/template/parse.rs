@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{DEPTH_MAX, Template, functions};
+use super::{DEPTH_MAX, SyntaxError, Template, functions};
 
 #[derive(Debug)]
 pub(super) enum Node {
@@ -65,12 +65,12 @@ struct Parser<'a> {
     ranges: usize,
 }
 
-pub(super) fn template(text: &str) -> Result<Template, String> {
+pub(super) fn template(text: &str) -> Result<Template, SyntaxError> {
     let variables = ["$", "$labels", "$value", "$externalLabels", "$externalURL"].map(String::from).to_vec();
     let mut parser = Parser { rest: text, variables, defined: BTreeMap::new(), depth: 0, ranges: 0 };
     match parser.list()? {
         (body, Stop::Nothing) => Ok(Template { body, defined: parser.defined }),
-        _ => Err("there is an `end` or an `else` without an `if`, a `with` or a `range`".to_string()),
+        _ => Err(SyntaxError::StrayEnd),
     }
 }
 
@@ -80,9 +80,12 @@ fn trims(text: &str) -> bool {
 }
 
 impl<'a> Parser<'a> {
-    fn nested<T>(&mut self, parse: impl FnOnce(&mut Self) -> Result<T, String>) -> Result<T, String> {
+    fn nested<T>(
+        &mut self,
+        parse: impl FnOnce(&mut Self) -> Result<T, SyntaxError>,
+    ) -> Result<T, SyntaxError> {
         if self.depth == DEPTH_MAX {
-            return Err("it is nested too deeply".to_string());
+            return Err(SyntaxError::TooDeep);
         }
         self.depth += 1;
         let parsed = parse(self);
@@ -91,13 +94,13 @@ impl<'a> Parser<'a> {
     }
 
     /// Reads up to the end of the text, an `end` with its braces, or the word `else`.
-    fn list(&mut self) -> Result<(Vec<Node>, Stop), String> {
+    fn list(&mut self) -> Result<(Vec<Node>, Stop), SyntaxError> {
         let mut nodes = Vec::new();
         while let Some((text, action)) = self.rest.split_once("{{") {
             nodes.push(Node::Text(if trims(action) { text.trim_end() } else { text }.to_string()));
             self.rest = &action[usize::from(trims(action))..];
             if self.take("/*") {
-                self.rest = self.rest.split_once("*/").ok_or("a comment is not closed")?.1;
+                self.rest = self.rest.split_once("*/").ok_or(SyntaxError::UnclosedComment)?.1;
                 self.close()?;
             } else if self.keyword("end") {
                 self.close()?;
@@ -112,7 +115,7 @@ impl<'a> Parser<'a> {
         Ok((nodes, Stop::Nothing))
     }
 
-    fn action(&mut self) -> Result<Option<Node>, String> {
+    fn action(&mut self) -> Result<Option<Node>, SyntaxError> {
         if let Some(block) = self.block_word() {
             return self.nested(|parser| parser.block(block)).map(Some);
         }
@@ -138,7 +141,7 @@ impl<'a> Parser<'a> {
         Ok(Some(node))
     }
 
-    fn define(&mut self, name: &str) -> Result<(), String> {
+    fn define(&mut self, name: &str) -> Result<(), SyntaxError> {
         let variables = std::mem::replace(&mut self.variables, vec!["$".to_string()]);
         let ranges = std::mem::take(&mut self.ranges);
         let body = self.until_end()?;
@@ -152,7 +155,7 @@ impl<'a> Parser<'a> {
         words.into_iter().find(|(word, _)| self.keyword(word)).map(|(_, block)| block)
     }
 
-    fn block(&mut self, block: Block) -> Result<Node, String> {
+    fn block(&mut self, block: Block) -> Result<Node, SyntaxError> {
         let known = self.variables.len();
         let pipeline = self.pipeline()?;
         self.close()?;
@@ -160,7 +163,7 @@ impl<'a> Parser<'a> {
         let (body, stop) = self.list()?;
         self.ranges -= usize::from(block == Block::Range);
         let otherwise = match stop {
-            Stop::Nothing => return Err("an `end` is missing".to_string()),
+            Stop::Nothing => return Err(SyntaxError::MissingEnd),
             Stop::End => Vec::new(),
             // `else if` shares the `end`.
             Stop::Else if let Some(next) = self.block_word() => {
@@ -175,12 +178,12 @@ impl<'a> Parser<'a> {
         Ok(Node::Block(block, pipeline, body, otherwise))
     }
 
-    fn until_end(&mut self) -> Result<Vec<Node>, String> {
+    fn until_end(&mut self) -> Result<Vec<Node>, SyntaxError> {
         let (nodes, stop) = self.list()?;
-        if stop == Stop::End { Ok(nodes) } else { Err("an `end` is missing".to_string()) }
+        if stop == Stop::End { Ok(nodes) } else { Err(SyntaxError::MissingEnd) }
     }
 
-    fn pipeline(&mut self) -> Result<Pipeline, String> {
+    fn pipeline(&mut self) -> Result<Pipeline, SyntaxError> {
         let (variables, assigns) = self.declaration();
         let mut commands = Vec::new();
         loop {
@@ -217,7 +220,7 @@ impl<'a> Parser<'a> {
         (Vec::new(), false)
     }
 
-    fn operand(&mut self) -> Result<Operand, String> {
+    fn operand(&mut self) -> Result<Operand, SyntaxError> {
         self.rest = self.rest.trim_start();
         let is_number =
             self.rest.trim_start_matches(['+', '-', '.']).starts_with(|c: char| c.is_ascii_digit());
@@ -227,10 +230,10 @@ impl<'a> Parser<'a> {
             Term::Text(self.quoted()?)
         } else if self.take("'") {
             let text = self.unescaped('\'')?;
-            Term::Int(text.parse::<char>().map_err(|_| "a text needs double quotes")? as i64)
+            Term::Int(text.parse::<char>().map_err(|_| SyntaxError::TextInSingleQuotes)? as i64)
         } else if self.take("(") {
             let pipeline = self.nested(Parser::pipeline)?;
-            self.take(")").then_some(Term::Pipeline(pipeline)).ok_or("a `)` is missing")?
+            self.take(")").then_some(Term::Pipeline(pipeline)).ok_or(SyntaxError::UnclosedParenthesis)?
         } else if self.take("$") {
             let variable = format!("${}", self.word());
             self.check_known(&variable)?;
@@ -246,7 +249,7 @@ impl<'a> Parser<'a> {
                 "nil" => Term::Nil,
                 word @ ("true" | "false") => Term::Bool(word == "true"),
                 word if functions::NAMES.contains(&word) => Term::Function(word.to_string()),
-                word => return Err(format!("there is no function `{word}`")),
+                word => return Err(SyntaxError::UnknownFunction(word.to_string())),
             }
         };
         let mut fields = Vec::new();
@@ -258,7 +261,7 @@ impl<'a> Parser<'a> {
         if is_apart { Ok(Operand(term, fields)) } else { Err(self.unexpected()) }
     }
 
-    fn number(&mut self) -> Result<Term, String> {
+    fn number(&mut self) -> Result<Term, SyntaxError> {
         let end = self.rest.find(|c: char| !c.is_ascii_alphanumeric() && !"+-._".contains(c));
         let text;
         (text, self.rest) = self.rest.split_at(end.unwrap_or(self.rest.len()));
@@ -270,24 +273,24 @@ impl<'a> Parser<'a> {
         whole
             .map(Term::Int)
             .or_else(|_| digits.parse().map(Term::Float))
-            .map_err(|_| format!("`{text}` is no number"))
+            .map_err(|_| SyntaxError::InvalidNumber(text.to_string()))
     }
 
-    fn quoted(&mut self) -> Result<String, String> {
+    fn quoted(&mut self) -> Result<String, SyntaxError> {
         if self.take("`") {
             let text;
-            (text, self.rest) = self.rest.split_once('`').ok_or("a quote is not closed")?;
+            (text, self.rest) = self.rest.split_once('`').ok_or(SyntaxError::UnclosedQuote)?;
             return Ok(text.to_string());
         }
         if self.take("\"") { self.unescaped('"') } else { Err(self.unexpected()) }
     }
 
     /// Reads up to and including `quote`.
-    fn unescaped(&mut self, quote: char) -> Result<String, String> {
+    fn unescaped(&mut self, quote: char) -> Result<String, SyntaxError> {
         let mut text = String::new();
         let mut chars = self.rest.chars();
         loop {
-            let next = chars.next().filter(|c| *c != '\n').ok_or("a quote is not closed")?;
+            let next = chars.next().filter(|c| *c != '\n').ok_or(SyntaxError::UnclosedQuote)?;
             if next == quote {
                 self.rest = chars.as_str();
                 return Ok(text);
@@ -296,10 +299,12 @@ impl<'a> Parser<'a> {
         }
     }
 
-    fn check_known(&self, variable: &String) -> Result<(), String> {
-        self.variables.contains(variable).then_some(()).ok_or_else(|| {
-            format!("there is no variable `{variable}`; a label is `$labels.NAME`, and the value `$value`")
-        })
+    fn check_known(&self, variable: &String) -> Result<(), SyntaxError> {
+        if self.variables.contains(variable) {
+            Ok(())
+        } else {
+            Err(SyntaxError::UnknownVariable(variable.clone()))
+        }
     }
 
     fn word(&mut self) -> &'a str {
@@ -326,7 +331,7 @@ impl<'a> Parser<'a> {
         self.rest.starts_with("}}") || self.rest.starts_with("-}}")
     }
 
-    fn close(&mut self) -> Result<(), String> {
+    fn close(&mut self) -> Result<(), SyntaxError> {
         if self.take("-}}") {
             self.rest = self.rest.trim_start();
             return Ok(());
@@ -334,10 +339,10 @@ impl<'a> Parser<'a> {
         if self.take("}}") { Ok(()) } else { Err(self.unexpected()) }
     }
 
-    fn unexpected(&self) -> String {
+    fn unexpected(&self) -> SyntaxError {
         match self.rest.trim_start() {
-            "" => "`}}` is missing".to_string(),
-            rest => format!("`{rest:.20}` is not expected here"),
+            "" => SyntaxError::UnclosedAction,
+            rest => SyntaxError::Unexpected(rest.to_string()),
         }
     }
 }
@@ -347,7 +352,7 @@ fn is_of_word(c: char) -> bool {
 }
 
 /// The character that the text after a backslash stands for.
-fn escaped(chars: &mut std::str::Chars<'_>) -> Result<char, String> {
+fn escaped(chars: &mut std::str::Chars<'_>) -> Result<char, SyntaxError> {
     let first = chars.next().unwrap_or(' ');
     let (digits, radix): (String, _) = match first {
         'x' => (chars.take(2).collect(), 16),
@@ -357,12 +362,11 @@ fn escaped(chars: &mut std::str::Chars<'_>) -> Result<char, String> {
         _ => {
             let plain =
                 "abfnrtv\\'\"".find(first).and_then(|at| "\x07\x08\x0c\n\r\t\x0b\\'\"".chars().nth(at));
-            return plain
-                .ok_or_else(|| format!("`\\{first}` means nothing in double quotes: write `\\\\{first}`"));
+            return plain.ok_or(SyntaxError::UnknownEscape(first));
         }
     };
     u32::from_str_radix(&digits, radix)
         .ok()
         .and_then(char::from_u32)
-        .ok_or_else(|| format!("`{digits}` is no character"))
+        .ok_or(SyntaxError::InvalidCharacterCode(digits))
 }

@@ -7,13 +7,14 @@ use std::time::Instant;
 use rscaler_labels::Labels;
 use rscaler_promql::Query;
 
+use super::error::ExpandError;
 use super::format::Bounded;
 use super::parse::{Block, Node, Operand, Pipeline, Term};
 use super::value::Value;
 use super::{DEPTH_MAX, TEXT_BYTES_MAX, Template, functions};
 use crate::Context;
 
-/// The most commands and turns of loops in one expansion.
+/// The most commands and iterations of loops in one expansion.
 const STEPS_MAX: usize = 20_000;
 const QUERIES_MAX: usize = 100;
 
@@ -40,7 +41,7 @@ pub(super) fn template(
     context: &Context<'_>,
     labels: &Labels,
     value: f64,
-) -> Result<String, String> {
+) -> Result<String, ExpandError> {
     if let [Node::Text(text)] = &template.body[..] {
         return Ok(text.clone());
     }
@@ -67,15 +68,15 @@ pub(super) fn template(
 }
 
 impl<'a> Run<'a> {
-    fn step(&mut self) -> Result<(), String> {
+    fn step(&mut self) -> Result<(), ExpandError> {
         self.steps += 1;
         let is_late = self.context.options.deadline.is_some_and(|deadline| Instant::now() > deadline);
-        if self.steps > STEPS_MAX || is_late { Err("it takes too long".to_string()) } else { Ok(()) }
+        if self.steps > STEPS_MAX || is_late { Err(ExpandError::TooSlow) } else { Ok(()) }
     }
 
-    fn list(&mut self, nodes: &'a [Node], dot: &Value) -> Result<Flow, String> {
+    fn list(&mut self, nodes: &'a [Node], dot: &Value) -> Result<Flow, ExpandError> {
         if self.depth == 2 * DEPTH_MAX {
-            return Err("templates call each other too deeply".to_string());
+            return Err(ExpandError::CallsTooDeep);
         }
         let known = self.variables.len();
         let mut flow = Flow::Next;
@@ -91,7 +92,7 @@ impl<'a> Run<'a> {
         Ok(flow)
     }
 
-    fn node(&mut self, node: &'a Node, dot: &Value) -> Result<Flow, String> {
+    fn node(&mut self, node: &'a Node, dot: &Value) -> Result<Flow, ExpandError> {
         match node {
             Node::Text(text) => self.out.add(text)?,
             Node::Print(pipeline) => match self.pipeline(pipeline, dot)? {
@@ -117,7 +118,7 @@ impl<'a> Run<'a> {
                     .template
                     .defined
                     .get(name)
-                    .ok_or_else(|| format!("there is no template `{name}`"))?;
+                    .ok_or_else(|| ExpandError::UnknownTemplate(name.clone()))?;
                 let dot =
                     argument.as_ref().map_or(Ok(Value::Nil), |argument| self.pipeline(argument, dot))?;
                 let outer = std::mem::replace(&mut self.variables, vec![("$", dot.clone())]);
@@ -130,7 +131,7 @@ impl<'a> Run<'a> {
         Ok(Flow::Next)
     }
 
-    fn range(&mut self, pipeline: &Pipeline, over: &Value, body: &'a [Node]) -> Result<Flow, String> {
+    fn range(&mut self, pipeline: &Pipeline, over: &Value, body: &'a [Node]) -> Result<Flow, ExpandError> {
         for (key, value) in over.entries()? {
             self.step()?;
             // A single variable gets the value.
@@ -144,12 +145,12 @@ impl<'a> Run<'a> {
         Ok(Flow::Next)
     }
 
-    fn variable(&mut self, name: &str) -> Result<&mut Value, String> {
+    fn variable(&mut self, name: &str) -> Result<&mut Value, ExpandError> {
         let found = self.variables.iter_mut().rev().find(|(known, _)| *known == name);
-        found.map(|(_, value)| value).ok_or_else(|| format!("there is no variable `{name}`"))
+        found.map(|(_, value)| value).ok_or_else(|| ExpandError::UnknownVariable(name.to_string()))
     }
 
-    fn pipeline(&mut self, pipeline: &'a Pipeline, dot: &Value) -> Result<Value, String> {
+    fn pipeline(&mut self, pipeline: &'a Pipeline, dot: &Value) -> Result<Value, ExpandError> {
         let mut last = None;
         for command in &pipeline.commands {
             last = Some(self.command(command, dot, last)?);
@@ -171,7 +172,7 @@ impl<'a> Run<'a> {
         command: &'a [Operand],
         dot: &Value,
         piped: Option<Value>,
-    ) -> Result<Value, String> {
+    ) -> Result<Value, ExpandError> {
         self.step()?;
         let Some((Operand(term, fields), operands)) = command.split_first() else { return Ok(Value::Nil) };
         let function = if let Term::Function(name) = term { name.as_str() } else { "" };
@@ -197,7 +198,7 @@ impl<'a> Run<'a> {
             Term::Pipeline(pipeline) => self.pipeline(pipeline, dot)?,
         };
         if fields.is_empty() && !arguments.is_empty() {
-            return Err(value.is_no("function"));
+            return Err(value.wrong_type("function"));
         }
         for (position, field) in fields.iter().enumerate() {
             value = value.field(field, if position + 1 == fields.len() { &arguments } else { &[] })?;
@@ -205,7 +206,7 @@ impl<'a> Run<'a> {
         Ok(value)
     }
 
-    fn call(&mut self, name: &str, arguments: &[Value]) -> Result<Value, String> {
+    fn call(&mut self, name: &str, arguments: &[Value]) -> Result<Value, ExpandError> {
         let value = match (name, arguments) {
             ("and" | "or", [.., last]) => last.clone(),
             ("query", [text]) => self.query(text.text()?)?,
@@ -213,27 +214,27 @@ impl<'a> Run<'a> {
         };
         match value {
             Value::Text(text) if text.len() > TEXT_BYTES_MAX => {
-                Err(format!("`{name}` makes a text of more than 64 KiB"))
+                Err(ExpandError::ResultTooLong { function: name.to_string() })
             }
             value => Ok(value),
         }
     }
 
-    fn query(&mut self, text: &str) -> Result<Value, String> {
+    fn query(&mut self, text: &str) -> Result<Value, ExpandError> {
         self.queries += 1;
         if self.queries > QUERIES_MAX {
-            return Err(format!("it makes more than {QUERIES_MAX} queries"));
+            return Err(ExpandError::TooManyQueries { max: QUERIES_MAX });
         }
         let Context { storage, options, at_ms, .. } = self.context;
         let options =
             rscaler_promql::Options { memory_max: options.memory_max.min(4 << 20), ..(*options).clone() };
         let answer = Query::parse(text).and_then(|query| query.instant(*storage, *at_ms, &options));
-        match answer.map_err(|error| format!("`query`: {error}"))?.value {
+        match answer.map_err(ExpandError::QueryFailed)?.value {
             rscaler_promql::Value::Vector(_, samples) => Ok(Value::Samples(samples.into())),
             rscaler_promql::Value::Scalar(_, value) => {
                 Ok(Value::Samples([(Labels::default(), value)].into()))
             }
-            _ => Err("`query` needs an expression that gives numbers".to_string()),
+            _ => Err(ExpandError::QueryNotNumeric),
         }
     }
 }

@@ -16,7 +16,8 @@ fn expand(text: &str) -> String {
     let options = &Options::default();
     let external_url = "https://example.com/ops";
     let context = Context { storage: &storage, options, at_ms: 0, external_labels, external_url };
-    Template::parse(text).map_or_else(|why| why, |template| template.expand(&context, &labels, 1234.5678))
+    Template::parse(text)
+        .map_or_else(|error| error.to_string(), |template| template.expand(&context, &labels, 1234.5678))
 }
 
 #[test]
@@ -51,5 +52,18 @@ fn a_mistake_is_named_and_no_template_runs_or_grows_without_end() {
         (r#"{{ define "a" }}{{ template "a" }}{{ end }}{{ template "a" }}"#, "too deeply"),
     ] {
         assert!(expand(template).contains(says), "{template}: {}", expand(template));
+    }
+}
+
+#[test]
+fn errors_quote_the_template_exactly() {
+    for (template, expected) in [
+        ("{{ $value", "`}}` is missing"),
+        (r#"{{ "\d" }}"#, r"`\d` means nothing in double quotes: write `\\d`"),
+        ("{{ 1 ;123456789 123456789 123456789 }}", "`;123456789 123456789` is not expected here"),
+        ("{{ not 1 2.5 }}", "<error expanding template: `not` does not take the arguments (int, float64)>"),
+        ("{{ toTime 1e30 }}", "<error expanding template: 1e+30 is no time>"),
+    ] {
+        assert_eq!(expand(template), expected, "{template}");
     }
 }

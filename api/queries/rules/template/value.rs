@@ -8,6 +8,7 @@ use std::rc::Rc;
 use jiff::Timestamp;
 use rscaler_labels::Labels;
 
+use super::error::ExpandError;
 use super::{format, humanize};
 
 #[derive(Clone, Debug)]
@@ -64,36 +65,36 @@ impl Value {
         }
     }
 
-    pub(super) fn len(&self) -> Result<usize, String> {
+    pub(super) fn len(&self) -> Result<usize, ExpandError> {
         match self {
             Value::Text(text) => Ok(text.len()),
             Value::Labels(labels) => Ok(labels.iter().count()),
             Value::Samples(samples) => Ok(samples.len()),
             Value::Map(map) => Ok(map.len()),
-            other => Err(other.is_no("list")),
+            other => Err(other.wrong_type("list")),
         }
     }
 
-    pub(super) fn text(&self) -> Result<&str, String> {
-        if let Value::Text(text) = self { Ok(text) } else { Err(self.is_no("text")) }
+    pub(super) fn text(&self) -> Result<&str, ExpandError> {
+        if let Value::Text(text) = self { Ok(text) } else { Err(self.wrong_type("text")) }
     }
 
     /// Returns the value as a number. A text is parsed.
-    pub(super) fn number(&self) -> Result<f64, String> {
+    pub(super) fn number(&self) -> Result<f64, ExpandError> {
         match self {
             Value::Int(number) => Ok(*number as f64),
             Value::Float(number) | Value::Duration(number) => Ok(*number),
-            Value::Text(text) => text.parse().map_err(|_| format!("`{text:.40}` is no number")),
-            other => Err(other.is_no("number")),
+            Value::Text(text) => text.parse().map_err(|_| ExpandError::InvalidNumber(text.to_string())),
+            other => Err(other.wrong_type("number")),
         }
     }
 
-    pub(super) fn is_no(&self, what: &str) -> String {
-        format!("a value of type {} is no {what}", self.type_name())
+    pub(super) fn wrong_type(&self, expected: &'static str) -> ExpandError {
+        ExpandError::WrongType { found: self.type_name(), expected }
     }
 
     /// A field, or what a method returns for these arguments.
-    pub(super) fn field(&self, name: &str, arguments: &[Value]) -> Result<Value, String> {
+    pub(super) fn field(&self, name: &str, arguments: &[Value]) -> Result<Value, ExpandError> {
         Ok(match (self, name, arguments) {
             (Value::Labels(labels), _, []) => labels.get(name).into(),
             (Value::Map(map), _, []) => map.get(name).cloned().unwrap_or(Value::Nil),
@@ -127,12 +128,17 @@ impl Value {
             (Value::Duration(seconds), "Seconds", []) => Value::Float(*seconds),
             (Value::Duration(seconds), "Minutes", []) => Value::Float(seconds / 60.0),
             (Value::Duration(seconds), "Hours", []) => Value::Float(seconds / 3600.0),
-            _ => return Err(format!("a value of type {} has no field `{name}`", self.type_name())),
+            _ => {
+                return Err(ExpandError::UnknownField {
+                    type_name: self.type_name(),
+                    field: name.to_string(),
+                });
+            }
         })
     }
 
     /// The keys and values that `range` goes through.
-    pub(super) fn entries(&self) -> Result<Box<dyn Iterator<Item = (Value, Value)> + '_>, String> {
+    pub(super) fn entries(&self) -> Result<Box<dyn Iterator<Item = (Value, Value)> + '_>, ExpandError> {
         Ok(match self {
             Value::Nil => Box::new(std::iter::empty()),
             Value::Int(count) => Box::new((0..*count).map(|index| (Value::Int(index), Value::Int(index)))),
@@ -145,12 +151,12 @@ impl Value {
                     .zip(samples.iter())
                     .map(|(at, sample)| (Value::Int(at), Value::Sample(sample.0.clone(), sample.1))),
             ),
-            other => return Err(other.is_no("list")),
+            other => return Err(other.wrong_type("list")),
         })
     }
 
     /// Compares two values. Returns `None` if one is NaN, or if only one is nil. Unlike in Go, a float can be compared with an integer.
-    pub(super) fn compare(&self, other: &Value) -> Result<Option<Ordering>, String> {
+    pub(super) fn compare(&self, other: &Value) -> Result<Option<Ordering>, ExpandError> {
         match (self, other) {
             (Value::Text(one), Value::Text(other)) => Ok(Some(one.cmp(other))),
             (Value::Bool(one), Value::Bool(other)) => Ok(Some(one.cmp(other))),
@@ -159,7 +165,7 @@ impl Value {
             (Value::Int(_) | Value::Float(_), Value::Int(_) | Value::Float(_)) => {
                 Ok(self.number()?.partial_cmp(&other.number()?))
             }
-            _ => Err(format!("{} and {} can't be compared", self.type_name(), other.type_name())),
+            _ => Err(ExpandError::NotComparable(self.type_name(), other.type_name())),
         }
     }
 }
