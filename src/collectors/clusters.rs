@@ -4,45 +4,36 @@
 //! both give their samples the same time, and the first ones count.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::Mutex;
 use rscaler_command::{Command, Reply, SampleBatch, SampleSource};
 use rscaler_handle::Handle;
-use rscaler_lease::Lease;
 use rscaler_metrics::Metrics;
 use rscaler_model::{Actor, Kind, Name, PeerId, Timestamp, cluster_place};
 use rscaler_state::{State, opinions};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-use tokio::task::{AbortHandle, JoinSet};
-use tokio::time::{Instant, sleep, timeout};
-use tokio_util::sync::CancellationToken;
-use tracing::{Instrument, Span, debug, error};
+use tokio::task::{AbortHandle, JoinError, JoinSet};
+use tokio::time::Instant;
+use tracing::{Instrument, debug, error};
 
-use super::clock::Clock;
+use super::evaluation::{NotEvaluated, Pass, ScheduledWork, responsible_peer};
 use super::outbox::{Sample, encode, fitting};
 use super::plan::{Job, Planner, Work};
+use super::query::QueryError;
 use super::read_result::Measured;
-use super::schedule::{Cadence, hash};
+use super::schedule::Cadence;
 use super::spans;
 use super::ssh::Reader;
 use super::{exporters, query};
 
-/// How often the counters and sessions are looked at.
-pub(super) const PLAN_EVERY: Duration = Duration::from_secs(1);
-/// Each query takes a core, and the peer has other work.
-const QUERIES_MAX: usize = 3;
 pub(super) const SUBMIT_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) struct Clusters {
-    lease: Lease,
     reader: Arc<Reader>,
     metrics: Arc<Metrics>,
     planner: Planner,
     /// By counter and cluster.
     own: BTreeMap<(Name, Name), Scheduled>,
-    readings: JoinSet<()>,
 }
 
 struct Scheduled {
@@ -55,44 +46,17 @@ struct Scheduled {
 }
 
 impl Clusters {
-    pub(super) fn new(lease: Lease, reader: Arc<Reader>, metrics: Arc<Metrics>) -> Clusters {
-        Clusters {
-            lease,
-            reader,
-            metrics,
-            planner: Planner::default(),
-            own: BTreeMap::new(),
-            readings: JoinSet::new(),
-        }
+    pub(super) fn new(reader: Arc<Reader>, metrics: Arc<Metrics>) -> Clusters {
+        Clusters { reader, metrics, planner: Planner::default(), own: BTreeMap::new() }
+    }
+}
+
+impl ScheduledWork for Clusters {
+    fn reset_schedule(&mut self) {
+        self.own.clear();
     }
 
-    pub(super) async fn run(mut self, stop: CancellationToken) {
-        let mut clock = Clock::new(self.reader.handle.clone());
-        let mut plan_at = Instant::now();
-        loop {
-            if clock.was_set().is_some() {
-                self.own.clear();
-            }
-            let now = clock.now();
-            if Instant::now() >= plan_at {
-                plan_at = Instant::now() + PLAN_EVERY;
-                self.replan(now.0);
-            }
-            while let Some(joined) = self.readings.try_join_next() {
-                if let Err(error) = joined {
-                    error!(%error, "a reading panicked");
-                }
-            }
-            self.begin_due(now.0, self.lease.session().is_some() && clock.is_shared());
-            let next = self.own.values().map(|scheduled| Timestamp(scheduled.due_ms).since(now)).min();
-            let pause = next.unwrap_or(PLAN_EVERY).min(plan_at.saturating_duration_since(Instant::now()));
-            if stop.run_until_cancelled(sleep(pause)).await.is_none() {
-                return;
-            }
-        }
-    }
-
-    fn replan(&mut self, now_ms: i64) {
+    fn replan(&mut self, Timestamp(now_ms): Timestamp) {
         let handle = &self.reader.handle;
         let own = handle.read(|state| {
             let mut all = self.planner.of_clusters(state);
@@ -119,7 +83,8 @@ impl Clusters {
         }
     }
 
-    fn begin_due(&mut self, now_ms: i64, may_read: bool) {
+    fn start_due(&mut self, pass: Pass, tasks: &mut JoinSet<()>) {
+        let now_ms = pass.now.0;
         for ((_, cluster), scheduled) in
             self.own.iter_mut().filter(|(_, scheduled)| scheduled.due_ms <= now_ms)
         {
@@ -128,16 +93,25 @@ impl Clusters {
             scheduled.due_ms = scheduled.cadence.next_due(now_ms);
             if scheduled.last.as_ref().is_some_and(|last| !last.is_finished()) {
                 self.metrics.checks_overrun.inc();
-            } else if may_read {
+            } else if pass.may_start {
                 let reader = Arc::clone(&self.reader);
                 let metrics = Arc::clone(&self.metrics);
                 let job = Arc::clone(&scheduled.job);
                 let cluster = cluster.clone();
                 let span = spans::cluster_reading(&cluster, &job.counter);
                 let reading = async move { read_and_store(&reader, &metrics, &job, &cluster, tick).await };
-                scheduled.last = Some(self.readings.spawn(reading.instrument(span)));
+                scheduled.last = Some(tasks.spawn(reading.instrument(span)));
             }
         }
+    }
+
+    fn pause(&self, pass: Pass, until_replan: Duration) -> Duration {
+        let waits = self.own.values().map(|scheduled| Timestamp(scheduled.due_ms).since(pass.now));
+        waits.fold(until_replan, Duration::min)
+    }
+
+    fn log_panic(error: &JoinError) {
+        error!(%error, "a reading panicked");
     }
 }
 
@@ -161,63 +135,28 @@ pub(super) fn reader_of(state: &State, counter: &Name, cluster: &Name) -> Option
     responsible_peer(&opinions::site_readers(state, counter, cluster), &format!("{counter} {cluster}"))
 }
 
-/// Chooses the peer for a piece of work by its name. If a peer comes or goes, only its own work moves.
-pub(super) fn responsible_peer(peers: &[PeerId], work: &str) -> Option<PeerId> {
-    peers.iter().copied().max_by_key(|peer| hash(&format!("{peer} {work}")))
-}
-
-/// Lets a few queries run at once, and one for each cluster: the admin of one cluster must not hold up the others.
-pub(super) struct QueryPermits {
-    all: Arc<Semaphore>,
-    each: Mutex<BTreeMap<Name, Weak<Semaphore>>>,
-}
-
-impl Default for QueryPermits {
-    fn default() -> QueryPermits {
-        QueryPermits { all: Arc::new(Semaphore::new(QUERIES_MAX)), each: Mutex::default() }
-    }
-}
-
-impl QueryPermits {
-    /// A query over all clusters has no `cluster`. Only admins of everything can write one.
-    pub(super) async fn acquire(&self, cluster: Option<&Name>) -> Option<[OwnedSemaphorePermit; 2]> {
-        let own = cluster.map_or_else(
-            || Arc::new(Semaphore::new(1)),
-            |cluster| {
-                let mut each = self.each.lock();
-                each.retain(|_, own| own.strong_count() > 0);
-                let own =
-                    each.get(cluster).and_then(Weak::upgrade).unwrap_or_else(|| Arc::new(Semaphore::new(1)));
-                each.insert(cluster.clone(), Arc::downgrade(&own));
-                own
-            },
-        );
-        Some([own.acquire_owned().await.ok()?, Arc::clone(&self.all).acquire_owned().await.ok()?])
-    }
-}
-
-/// Evaluates a query on a thread of its own, when it is its turn.
+/// Evaluates a query counter on a thread of its own, as soon as a permit is free.
 pub(super) async fn evaluate(
     reader: &Reader,
     job: &Arc<Job>,
     cluster: &Name,
     tick: Timestamp,
-) -> Result<query::Results, String> {
-    let turn = timeout(job.interval.max(job.timeout), reader.queries.acquire(Some(cluster)))
-        .await
-        .ok()
-        .flatten()
-        .ok_or("it has waited too long for other queries: give those a shorter `timeout`")?;
-    let handle = reader.handle.clone();
-    let job = Arc::clone(job);
-    let cluster = cluster.clone();
-    let span = Span::current();
-    let evaluated = tokio::task::spawn_blocking(move || {
-        let _entered = span.enter();
-        let (Work::Query(counter), _turn) = (&job.work, turn) else { return Ok(query::Results::default()) };
-        query::evaluate(&handle, &job, counter, &cluster, tick)
+) -> Result<query::Results, QueryError> {
+    let wait_max = job.interval.max(job.timeout);
+    let evaluated = reader.queries.run_blocking(Some(cluster), Some(wait_max), {
+        let handle = reader.handle.clone();
+        let job = Arc::clone(job);
+        let cluster = cluster.clone();
+        move || match &job.work {
+            Work::Query(counter) => query::evaluate(&handle, &job, counter, &cluster, tick),
+            _ => Ok(query::Results::default()),
+        }
     });
-    evaluated.await.map_err(|_| "rscaler has a bug in this reading: see the peer's log")?
+    match evaluated.await {
+        Ok(results) => results,
+        Err(NotEvaluated::WaitedTooLong) => Err(QueryError::WaitedTooLong),
+        Err(NotEvaluated::Panicked) => Err(QueryError::Panicked),
+    }
 }
 
 async fn read_and_store(reader: &Reader, metrics: &Metrics, job: &Arc<Job>, cluster: &Name, tick: Timestamp) {
@@ -235,7 +174,7 @@ async fn read_and_store(reader: &Reader, metrics: &Metrics, job: &Arc<Job>, clus
                 let warning = results.warning.take();
                 (results, warning)
             }
-            Err(why) => (query::Results::default(), Some(why)),
+            Err(error) => (query::Results::default(), Some(error.to_string())),
         };
         (results.with_endings(handle, job, cluster, tick), trouble)
     };

@@ -15,11 +15,13 @@
 //! If a reading fails, the other peers try too ([witness]).
 //!
 //! Queries, and URLs that are the same for all nodes, are read once for each cluster ([clusters]). Recording rules and the
-//! expressions of triggers are evaluated once for all their clusters ([rules]).
+//! expressions of triggers are evaluated once for all their clusters ([rules]). Both share their loop ([evaluation]) with the
+//! expressions of scaling policies ([policies]).
 
 mod clock;
 mod clusters;
 mod endings;
+mod evaluation;
 mod exporters;
 mod fleet;
 mod forward;
@@ -56,6 +58,7 @@ use self::clusters::Clusters;
 use self::fleet::Fleet;
 use self::outbox::Outbox;
 pub use self::own_metrics::store_own_metrics;
+use self::policies::Policies;
 pub use self::read_requests::ReadRequests;
 use self::rules::Rules;
 pub use self::rules::evaluate_rules;
@@ -87,11 +90,13 @@ impl Default for Options {
 
 /// Reads the counters of the nodes that are assigned to this peer.
 pub struct Collectors {
+    handle: Handle,
+    lease: Lease,
     fleet: Fleet,
     outbox: Outbox,
     clusters: Clusters,
     rules: Rules,
-    policies: (Handle, Lease),
+    policies: Policies,
     witness: Witness,
 }
 
@@ -112,16 +117,23 @@ impl Collectors {
             forwarder: Some(forwarder),
             ..Reader::new(handle.clone(), targets, pool, jvms)
         });
-        let clusters = Clusters::new(lease.clone(), Arc::clone(&reader), Arc::clone(&metrics));
-        let rules = Rules::new(handle.clone(), lease.clone(), Arc::clone(&metrics));
-        let policies = (handle.clone(), lease.clone());
-        let fleet =
-            Fleet::new(handle, lease.clone(), Arc::clone(&reader), options, metrics, items, outbox.backlog());
-        let witness = Witness::new(reader, lease, fleet.requests.clone());
-        Collectors { fleet, outbox, clusters, rules, policies, witness }
+        let clusters = Clusters::new(Arc::clone(&reader), Arc::clone(&metrics));
+        let rules = Rules::new(handle.clone(), Arc::clone(&metrics));
+        let policies = Policies::new(handle.clone());
+        let fleet = Fleet::new(
+            handle.clone(),
+            lease.clone(),
+            Arc::clone(&reader),
+            options,
+            metrics,
+            items,
+            outbox.backlog(),
+        );
+        let witness = Witness::new(reader, lease.clone(), fleet.requests.clone());
+        Collectors { handle, lease, fleet, outbox, clusters, rules, policies, witness }
     }
 
-    /// The way to ask these collectors for a reading before its turn.
+    /// The way to ask these collectors for a reading before it is due.
     pub fn read_requests(&self) -> ReadRequests {
         self.fleet.requests.clone()
     }
@@ -136,10 +148,10 @@ impl Collectors {
             let read = async {
                 tokio::join!(
                     self.fleet.run(stop.clone()),
-                    self.clusters.run(stop.clone()),
+                    evaluation::run(self.clusters, &self.handle, &self.lease, &stop),
                     stop.clone().run_until_cancelled_owned(witness.join_all()),
-                    policies::run(self.policies.0, self.policies.1, stop.clone()),
-                    self.rules.run(stop)
+                    evaluation::run(self.policies, &self.handle, &self.lease, &stop),
+                    evaluation::run(self.rules, &self.handle, &self.lease, &stop)
                 );
                 sent.cancel();
             };

@@ -6,64 +6,79 @@ use std::time::{Duration, Instant};
 
 use rscaler_command::Command;
 use rscaler_handle::Handle;
-use rscaler_lease::Lease;
 use rscaler_model::{Actor, Kind, Name, Timestamp};
 use rscaler_querier::Querier;
 use rscaler_state::{Expressions, State};
-use tokio::task::{AbortHandle, JoinSet};
-use tokio::time::sleep;
-use tokio_util::sync::CancellationToken;
-use tracing::{Span, debug, instrument};
+use tokio::task::{AbortHandle, JoinError, JoinSet};
+use tracing::{debug, instrument};
 
-use super::clock::Clock;
-use super::clusters::{QueryPermits, SUBMIT_TIMEOUT, responsible_peer};
+use super::clusters::SUBMIT_TIMEOUT;
+use super::evaluation::{Pass, QueryPermits, ScheduledWork, responsible_peer};
 
-/// How often it looks for policies that are due.
+/// How often the loop checks which policies are due.
 const PERIOD: Duration = Duration::from_millis(500);
 /// The longest that the expressions of one policy may take together.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The last evaluation of a policy.
-struct Last {
+pub(super) struct Policies {
+    handle: Handle,
+    query_permits: Arc<QueryPermits>,
+    /// The expressions of this peer's clusters. Each pass reads them from the state, and uses them up.
+    planned: BTreeMap<Name, Expressions>,
+    last: BTreeMap<Name, LastEvaluation>,
+}
+
+struct LastEvaluation {
     version: (u64, u64),
     at: Timestamp,
     task: AbortHandle,
 }
 
-pub(super) async fn run(handle: Handle, lease: Lease, stop: CancellationToken) {
-    let mut clock = Clock::new(handle.clone());
-    let query_permits = Arc::new(QueryPermits::default());
-    let mut last = BTreeMap::<Name, Last>::new();
-    let mut evaluations = JoinSet::new();
-    while stop.run_until_cancelled(sleep(PERIOD)).await.is_some() {
-        while evaluations.try_join_next().is_some() {}
-        if clock.was_set().is_some() {
-            last.clear();
-        }
-        let now = clock.now();
-        let own = handle.read(|state| own_policies(state, &handle));
-        last.retain(|name, _| own.contains_key(name));
-        for (name, expressions) in own {
-            if lease.session().is_none() || !clock.is_shared() {
-                continue;
-            }
-            let Expressions { version, interval, .. } = expressions;
-            let is_due = last.get(&name).is_none_or(|last| {
-                last.task.is_finished()
-                    && (last.version != version || now.since(last.at) + PERIOD / 2 >= interval)
-            });
-            if is_due {
-                let task = evaluations.spawn(evaluate(
-                    handle.clone(),
-                    Arc::clone(&query_permits),
-                    name.clone(),
-                    expressions,
-                    now,
-                ));
-                last.insert(name, Last { version, at: now, task });
+impl LastEvaluation {
+    fn is_next_due(&self, expressions: &Expressions, now: Timestamp) -> bool {
+        // Half a period is added, so that the pass that is closest to the end of the interval starts the evaluation.
+        let has_interval_passed = now.since(self.at) + PERIOD / 2 >= expressions.interval;
+        self.task.is_finished() && (self.version != expressions.version || has_interval_passed)
+    }
+}
+
+impl Policies {
+    pub(super) fn new(handle: Handle) -> Policies {
+        Policies { handle, query_permits: Arc::default(), planned: BTreeMap::new(), last: BTreeMap::new() }
+    }
+}
+
+impl ScheduledWork for Policies {
+    const START_DELAY: Option<Duration> = Some(PERIOD);
+    const REPLAN_EVERY: Duration = Duration::ZERO;
+
+    fn reset_schedule(&mut self) {
+        self.last.clear();
+    }
+
+    fn replan(&mut self, _now: Timestamp) {
+        self.planned = self.handle.read(|state| own_policies(state, &self.handle));
+        self.last.retain(|cluster, _| self.planned.contains_key(cluster));
+    }
+
+    fn start_due(&mut self, Pass { now, may_start }: Pass, tasks: &mut JoinSet<()>) {
+        for (cluster, expressions) in std::mem::take(&mut self.planned) {
+            if may_start && self.last.get(&cluster).is_none_or(|last| last.is_next_due(&expressions, now)) {
+                let version = expressions.version;
+                let permits = Arc::clone(&self.query_permits);
+                let task =
+                    tasks.spawn(evaluate(self.handle.clone(), permits, cluster.clone(), expressions, now));
+                self.last.insert(cluster, LastEvaluation { version, at: now, task });
             }
         }
     }
+
+    fn pause(&self, _pass: Pass, _until_replan: Duration) -> Duration {
+        PERIOD
+    }
+
+    /// Logs nothing. The state notices that the policy's readings are old.
+    fn log_panic(_error: &JoinError) {}
 }
 
 fn own_policies(state: &State, handle: &Handle) -> BTreeMap<Name, Expressions> {
@@ -87,24 +102,25 @@ async fn evaluate(
     cluster: Name,
     expressions: Expressions,
     at: Timestamp,
-) -> Option<()> {
-    let turn = query_permits.acquire(Some(&cluster)).await?;
-    let reader = handle.clone();
-    let span = Span::current();
-    let evaluated = tokio::task::spawn_blocking(move || {
-        let _entered = span.enter();
-        let texts = expressions.texts.iter().map(|(purpose, text)| (*purpose, text.as_str()));
-        let deadline = Instant::now() + TIMEOUT;
-        let _turn = turn;
-        let querier = || Querier::new(reader.clone(), deadline, Arc::default(), |_, _| true);
-        let mut readings = rscaler_querier::policy::read(&reader, &cluster, texts, at, querier);
-        readings.version = expressions.version;
-        Command::ReadPolicy(Box::new(readings))
+) {
+    let evaluated = query_permits.run_blocking(Some(&cluster), None, {
+        let handle = handle.clone();
+        let cluster = cluster.clone();
+        move || read_policy(&handle, &cluster, &expressions, at)
     });
-    let command = evaluated.await.ok()?;
+    let Ok(command) = evaluated.await else { return };
     let answer = handle.submit_within(SUBMIT_TIMEOUT, None, Actor::Peer(handle.local()), command).await;
-    answer
-        .inspect_err(|error| debug!(%error, "the readings of a scaling policy were not taken"))
-        .ok()
-        .map(drop)
+    if let Err(error) = answer {
+        debug!(%error, "the readings of a scaling policy were not taken");
+    }
+}
+
+/// Evaluates the expressions, and returns the command that reports their results. It blocks for at most [`TIMEOUT`].
+fn read_policy(handle: &Handle, cluster: &Name, expressions: &Expressions, at: Timestamp) -> Command {
+    let texts = expressions.texts.iter().map(|(purpose, text)| (*purpose, text.as_str()));
+    let deadline = Instant::now() + TIMEOUT;
+    let new_querier = || Querier::new(handle.clone(), deadline, Arc::default(), |_, _| true);
+    let mut readings = rscaler_querier::policy::read(handle, cluster, texts, at, new_querier);
+    readings.version = expressions.version;
+    Command::ReadPolicy(Box::new(readings))
 }

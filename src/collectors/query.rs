@@ -10,7 +10,7 @@ use rscaler_model::{
     ClusterSelector, Name, QueryCounter, QueryScope, SeriesId, SeriesKey, Timestamp, cluster_of_place,
     cluster_place,
 };
-use rscaler_promql::{Error, Query, Value};
+use rscaler_promql::{Error, Query, StorageError, Value};
 use rscaler_querier::Querier;
 use rscaler_querier::measured::Vanished;
 use rscaler_querier::results::{Key, key, place};
@@ -32,6 +32,25 @@ const TIMEOUT_MAX: Duration = Duration::from_secs(30);
 const ENDED_FOR: u32 = 5;
 /// How many results or nodes are looked up while the state is locked.
 const AT_ONCE: usize = 1024;
+
+/// Why a query counter has no results.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum QueryError {
+    #[error("the query took longer than its `timeout` of {0:?}")]
+    TimedOut(Duration),
+    #[error(transparent)]
+    Promql(Error),
+    #[error(transparent)]
+    Storage(#[from] StorageError),
+    #[error("a query may have 50,000 results for a cluster: aggregate them")]
+    TooManyResults,
+    #[error("several results differ only in their metric, such as {0}: name one metric")]
+    DuplicateResults(Labels),
+    #[error("it has waited too long for other queries: give those a shorter `timeout`")]
+    WaitedTooLong,
+    #[error("rscaler has a bug in this reading: see the peer's log")]
+    Panicked,
+}
 
 /// What a query has yielded.
 #[derive(Default)]
@@ -92,16 +111,13 @@ impl Results {
 }
 
 /// Blocks for at most the counter's timeout.
-///
-/// # Errors
-/// Why the query has no result.
 pub(super) fn evaluate(
     handle: &Handle,
     job: &Job,
     counter: &QueryCounter,
     cluster: &Name,
     tick: Timestamp,
-) -> Result<Results, String> {
+) -> Result<Results, QueryError> {
     let timeout = job.timeout.min(TIMEOUT_MAX);
     let querier = Querier::new(handle.clone(), Instant::now() + timeout, Arc::default(), |_, _| true)
         .without(&job.counter);
@@ -113,13 +129,13 @@ pub(super) fn evaluate(
     let answer =
         Query::parse(&counter.query).and_then(|query| query.instant(&querier, tick.0, &querier.options()));
     let answer = answer.map_err(|error| match error {
-        Error::Timeout => format!("the query took longer than its `timeout` of {timeout:?}"),
-        other => other.to_string(),
+        Error::Timeout => QueryError::TimedOut(timeout),
+        other => QueryError::Promql(other),
     })?;
     let found = match answer.value {
         Value::Vector(_, found) if found.len() <= RESULTS_MAX => found,
         Value::Scalar(_, value) => vec![(Labels::default(), value)],
-        _ => return Err("a query may have 50,000 results for a cluster: aggregate them".to_string()),
+        _ => return Err(QueryError::TooManyResults),
     };
     let mut results =
         Results { is_whole: true, warning: answer.warnings.into_iter().next(), ..Results::default() };
@@ -143,34 +159,45 @@ pub(super) fn evaluate(
                 results.warning = Some(why.to_string());
                 results.is_whole = false;
             } else if results.values.insert(key(place, cluster, labels), value).is_some() {
-                return Err(format!(
-                    "several results differ only in their metric, such as {labels}: name one metric"
-                ));
+                return Err(QueryError::DuplicateResults(labels.clone()));
             }
         }
     }
-    let lost = lost_alerts(handle, job, cluster, &results.values);
-    let (ids, vanished): (Vec<SeriesId>, Vec<Vanished>) = lost.into_iter().unzip();
-    if !ids.is_empty()
-        && let Ok(query) = Query::parse(&counter.query)
-    {
-        // A sample may have come since the evaluation.
-        let lag_ms = job.interval_ms().max(job.timeout.as_millis() as i64);
-        let found = querier
-            .find_unmeasured(&query.inputs(), (tick.0, lag_ms), &vanished)
-            .map_err(|error| error.to_string())?;
-        results.unmeasured =
-            ids.into_iter().zip(found).filter_map(|(id, missing)| missing.map(|_| id)).collect();
-        // A sum over some of its series would pass for a recovery.
-        let keys: Vec<Key> = handle.read(|state| {
-            results.unmeasured.iter().filter_map(|id| Some(key_of(state.series().key(*id)?))).collect()
-        });
-        keys.iter().for_each(|key| _ = results.values.remove(key));
-    }
+    hold_back_unmeasured(handle, &querier, job, counter, cluster, tick, &mut results)?;
     if let Some(default) = counter.default {
         fill_in(handle, job, cluster, tick, default, &mut results);
     }
     Ok(results)
+}
+
+/// Finds the series whose alerts would end only because their inputs were not measured. It notes them in `results`, and removes their
+/// values, because a sum over only some of its series would look like a recovery.
+fn hold_back_unmeasured(
+    handle: &Handle,
+    querier: &Querier,
+    job: &Job,
+    counter: &QueryCounter,
+    cluster: &Name,
+    tick: Timestamp,
+    results: &mut Results,
+) -> Result<(), StorageError> {
+    let lost = lost_alerts(handle, job, cluster, &results.values);
+    let (ids, vanished): (Vec<SeriesId>, Vec<Vanished>) = lost.into_iter().unzip();
+    if ids.is_empty() {
+        return Ok(());
+    }
+    let Ok(query) = Query::parse(&counter.query) else { return Ok(()) };
+    // A sample may have come since the evaluation.
+    let lag_ms = job.interval_ms().max(job.timeout.as_millis() as i64);
+    let found = querier.find_unmeasured(&query.inputs(), (tick.0, lag_ms), &vanished)?;
+    results.unmeasured = ids.into_iter().zip(found).filter_map(|(id, missing)| missing.map(|_| id)).collect();
+    let keys: Vec<Key> = handle.read(|state| {
+        results.unmeasured.iter().filter_map(|id| Some(key_of(state.series().key(*id)?))).collect()
+    });
+    for key in &keys {
+        results.values.remove(key);
+    }
+    Ok(())
 }
 
 fn key_of(key: &SeriesKey) -> Key {

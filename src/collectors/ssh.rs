@@ -10,7 +10,7 @@ use rscaler_state::servers;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::timeout;
 
-use super::clusters::QueryPermits;
+use super::evaluation::QueryPermits;
 use super::exporters;
 use super::jmx::JmxReader;
 use super::parse::{self, ParseError, Parsed, Warnings};

@@ -118,8 +118,8 @@ impl Trials {
     async fn query(&self, job: &Arc<Job>, trial: &mut CounterTrial) -> Vec<(Arc<str>, Measured)> {
         let mut results = match clusters::evaluate(&self.0, job, &trial.cluster, wall_clock()).await {
             Ok(results) => results,
-            Err(why) => {
-                trial.failure = Some(why);
+            Err(error) => {
+                trial.failure = Some(error.to_string());
                 return Vec::new();
             }
         };

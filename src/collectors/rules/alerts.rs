@@ -15,6 +15,7 @@ use rscaler_state::causes::Reachability;
 use rscaler_state::limits::ALERTS_BYTES;
 use rscaler_state::{ActiveAlert, State};
 
+use super::error::RuleError;
 use super::series::{ALERTS, AT_ONCE};
 use super::unmeasured::TriggerEvaluation;
 use crate::schedule::hash;
@@ -43,7 +44,7 @@ pub(super) fn compare(
     rule: &Rule,
     (querier, context): (&Querier, &Context<'_>),
     results: &[Series],
-) -> Result<(News, Vec<(Labels, f64)>), String> {
+) -> Result<(News, Vec<(Labels, f64)>), RuleError> {
     let at = Timestamp(context.at_ms);
     let (mut known, is_first, mut bytes) = handle.read(|state| {
         (known_alerts(state, name), state.rule_progress(Kind::Trigger, name).is_none(), state.alert_bytes())
@@ -90,10 +91,7 @@ pub(super) fn compare(
         if old.is_none() {
             bytes += alert.bytes() as u64;
             if bytes > ALERTS_BYTES {
-                return Err(format!(
-                    "the alerts of all triggers may take {} MiB: aggregate them, or shorten the annotations",
-                    ALERTS_BYTES >> 20
-                ));
+                return Err(RuleError::AllAlertsTooLarge);
             }
         }
         if phase != before || old.is_none_or(|old| *old.alert != alert) {
@@ -176,12 +174,11 @@ fn places(
     querier: &Querier,
     evaluated: &Evaluated,
     results: &[Series],
-) -> Result<Vec<Option<Location>>, String> {
+) -> Result<Vec<Option<Location>>, RuleError> {
     let clusters = evaluated.clusters.as_slice();
     let only = if let [only] = clusters { only.name() } else { None };
     let labels = Vec::from_iter(results.iter().map(|series| &series.labels));
-    let mut locations =
-        attribute(querier, evaluated, &labels).map_err(|error| error.to_string())?.into_iter();
+    let mut locations = attribute(querier, evaluated, &labels)?.into_iter();
     let mut places = Vec::with_capacity(results.len());
     for some in labels.chunks(AT_ONCE) {
         handle.read(|state| {
@@ -212,16 +209,13 @@ fn alert(
     context: &Context<'_>,
     series: &Series,
     (node, cluster): Location,
-) -> Result<Alert, String> {
+) -> Result<Alert, RuleError> {
     let labels = series.labels.iter().map(|(name, value)| (name.to_string(), value.to_string()));
     let mut alert = Alert::new(labels.collect(), Some(series.value));
     alert.annotations = rule.annotations(context, series);
     (alert.node, alert.cluster) = (node, cluster);
     if alert.bytes() > Alert::BYTES_MAX {
-        return Err(format!(
-            "the labels and annotations of an alert may take {} KiB, and one has more",
-            Alert::BYTES_MAX >> 10
-        ));
+        return Err(RuleError::AlertTooLarge);
     }
     Ok(alert)
 }

@@ -14,13 +14,14 @@ use rscaler_model::{
 };
 use rscaler_querier::Querier;
 use rscaler_querier::scope::names_foreign;
-use rscaler_rules::{Context, Definition, Rule};
-use tokio::time::timeout;
+use rscaler_rules::{Context, Definition, DefinitionError, Rule};
 use tracing::{debug, error_span};
 
 use super::alerts::{self, News};
+use super::error::RuleError;
 use super::series::{self, ALERTS, Rows};
-use crate::clusters::{Pace, QueryPermits, SUBMIT_TIMEOUT, store};
+use crate::clusters::{Pace, SUBMIT_TIMEOUT, store};
+use crate::evaluation::{NotEvaluated, QueryPermits};
 use crate::versioned;
 
 /// The most results of a recording rule.
@@ -42,7 +43,7 @@ pub(super) struct Member {
     object: Arc<Object>,
     /// The counter that has its series.
     counter: Arc<str>,
-    rule: Result<Rule, String>,
+    rule: Result<Rule, DefinitionError>,
     /// For each of its selectors, the matchers of the metric's name.
     metrics: Vec<Vec<Matcher>>,
 }
@@ -93,9 +94,9 @@ impl Member {
     }
 
     /// Blocks for at most the rule's timeout.
-    fn evaluate(&self, handle: &Handle, tick: Timestamp) -> Result<Outcome, String> {
-        let stored = self.stored().ok_or("it is no rule")?;
-        let rule = self.rule.as_ref()?;
+    fn evaluate(&self, handle: &Handle, tick: Timestamp) -> Result<Outcome, RuleError> {
+        let stored = self.stored().ok_or(RuleError::NotARule)?;
+        let rule = self.rule.as_ref().map_err(DefinitionError::clone)?;
         let querier =
             Querier::new(handle.clone(), Instant::now() + stored.timeout, Arc::default(), |_, _| true);
         let querier = querier.within_any(stored.clusters);
@@ -155,7 +156,7 @@ impl Evaluator {
                 join_all(
                     waiting
                         .drain(..)
-                        .map(|(member, outcome)| self.enter(member, outcome, tick, Pace::AtOnce)),
+                        .map(|(member, outcome)| self.submit(member, outcome, tick, Pace::AtOnce)),
                 )
                 .await;
                 unwritten.clear();
@@ -163,7 +164,7 @@ impl Evaluator {
                     return;
                 }
             }
-            let outcome = self.in_turn(member, tick).await.unwrap_or_else(failed_outcome);
+            let outcome = self.evaluate_member(member, tick).await.unwrap_or_else(failed_outcome);
             if !outcome.rows.is_empty()
                 && let Some(stored) = member.stored()
             {
@@ -172,29 +173,28 @@ impl Evaluator {
             waiting.push((&**member, outcome));
         }
         join_all(
-            waiting.into_iter().map(|(member, outcome)| self.enter(member, outcome, tick, Pace::NextTick)),
+            waiting.into_iter().map(|(member, outcome)| self.submit(member, outcome, tick, Pace::NextTick)),
         )
         .await;
     }
 
-    async fn in_turn(&self, member: &Arc<Member>, tick: Timestamp) -> Result<Outcome, String> {
+    async fn evaluate_member(&self, member: &Arc<Member>, tick: Timestamp) -> Result<Outcome, RuleError> {
         let cluster =
             member.stored().and_then(|stored| stored.clusters.first()).and_then(ClusterSelector::name);
-        let turn = timeout(WAIT_MAX, self.query_permits.acquire(cluster)).await.ok().flatten();
-        let turn =
-            turn.ok_or("it has waited a minute for other rules: give the slow ones a longer `interval`")?;
-        let handle = self.handle.clone();
-        let member = Arc::clone(member);
-        let evaluated = tokio::task::spawn_blocking(move || {
-            let _entered = error_span!("evaluation", rule = %member.name).entered();
-            let _turn = turn;
-            member.evaluate(&handle, tick)
+        let evaluated = self.query_permits.run_blocking(cluster, Some(WAIT_MAX), {
+            let handle = self.handle.clone();
+            let member = Arc::clone(member);
+            move || error_span!("evaluation", rule = %member.name).in_scope(|| member.evaluate(&handle, tick))
         });
-        evaluated.await.map_err(|_| "rscaler has a bug in this evaluation: see the peer's log")?
+        match evaluated.await {
+            Ok(outcome) => outcome,
+            Err(NotEvaluated::WaitedTooLong) => Err(RuleError::WaitedTooLong),
+            Err(NotEvaluated::Panicked) => Err(RuleError::Panicked),
+        }
     }
 
     /// Submits the outcome of an evaluation. If it can't be committed, the next evaluation produces it again.
-    async fn enter(
+    async fn submit(
         &self,
         member: &Member,
         Outcome { mut health, news, rows }: Outcome,
@@ -247,6 +247,6 @@ impl Evaluator {
     }
 }
 
-fn failed_outcome(why: String) -> Outcome {
-    Outcome { health: RuleHealth::Failed(why), news: News::default(), rows: Rows::new() }
+fn failed_outcome(error: RuleError) -> Outcome {
+    Outcome { health: RuleHealth::Failed(error.to_string()), news: News::default(), rows: Rows::new() }
 }

@@ -9,6 +9,7 @@
 //! is pending or fires, so another peer can go on at any time.
 
 mod alerts;
+mod error;
 mod group;
 mod series;
 pub(crate) mod unmeasured;
@@ -19,25 +20,19 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use rscaler_handle::Handle;
-use rscaler_lease::Lease;
 use rscaler_metrics::Metrics;
 use rscaler_model::{Kind, Name, Object, StoredRule, Timestamp};
 use rscaler_state::State;
-use tokio::task::{AbortHandle, JoinSet};
-use tokio::time::{Instant, sleep};
-use tokio_util::sync::CancellationToken;
+use tokio::task::{AbortHandle, JoinError, JoinSet};
 use tracing::error;
 
 use self::group::{Evaluator, Member};
-use super::clock::Clock;
-use super::clusters::{PLAN_EVERY, QueryPermits, responsible_peer};
+use super::evaluation::{Pass, QueryPermits, ScheduledWork, responsible_peer};
 use super::schedule::Cadence;
 
 pub(super) struct Rules {
-    lease: Lease,
     evaluator: Arc<Evaluator>,
     own: BTreeMap<String, Scheduled>,
-    evaluations: JoinSet<()>,
 }
 
 struct Scheduled {
@@ -52,42 +47,18 @@ struct Scheduled {
 type Found = (Kind, Name, Arc<Object>);
 
 impl Rules {
-    pub(super) fn new(handle: Handle, lease: Lease, metrics: Arc<Metrics>) -> Rules {
+    pub(super) fn new(handle: Handle, metrics: Arc<Metrics>) -> Rules {
         let evaluator = Arc::new(Evaluator { handle, metrics, query_permits: QueryPermits::default() });
-        Rules { lease, evaluator, own: BTreeMap::new(), evaluations: JoinSet::new() }
+        Rules { evaluator, own: BTreeMap::new() }
+    }
+}
+
+impl ScheduledWork for Rules {
+    fn reset_schedule(&mut self) {
+        self.own.values_mut().for_each(|scheduled| scheduled.due_ms = None);
     }
 
-    pub(super) async fn run(mut self, stop: CancellationToken) {
-        let mut clock = Clock::new(self.evaluator.handle.clone());
-        let mut plan_at = Instant::now();
-        loop {
-            if clock.was_set().is_some() {
-                self.own.values_mut().for_each(|scheduled| scheduled.due_ms = None);
-            }
-            if Instant::now() >= plan_at {
-                plan_at = Instant::now() + PLAN_EVERY;
-                self.replan();
-            }
-            while let Some(joined) = self.evaluations.try_join_next() {
-                if let Err(error) = joined {
-                    error!(%error, "an evaluation panicked");
-                }
-            }
-            let now = clock.now();
-            let mut pause = plan_at.saturating_duration_since(Instant::now());
-            // A peer that lags behind would end alerts for want of samples.
-            if self.lease.session().is_some() && clock.is_shared() {
-                self.begin_due(now.0);
-                let next = self.own.values().filter_map(|scheduled| scheduled.due_ms).min();
-                pause = pause.min(next.map_or(Duration::MAX, |next| Timestamp(next).since(now)));
-            }
-            if stop.run_until_cancelled(sleep(pause)).await.is_none() {
-                return;
-            }
-        }
-    }
-
-    fn replan(&mut self) {
+    fn replan(&mut self, _now: Timestamp) {
         let handle = &self.evaluator.handle;
         let (all, peers): (_, Vec<_>) =
             handle.read(|state| (stored_rules(state), state.sessions().map(|(peer, _)| peer).collect()));
@@ -112,7 +83,11 @@ impl Rules {
         }
     }
 
-    fn begin_due(&mut self, now_ms: i64) {
+    fn start_due(&mut self, pass: Pass, tasks: &mut JoinSet<()>) {
+        if !pass.may_start {
+            return;
+        }
+        let now_ms = pass.now.0;
         for scheduled in
             self.own.values_mut().filter(|scheduled| scheduled.due_ms.is_none_or(|due| due <= now_ms))
         {
@@ -130,8 +105,21 @@ impl Rules {
             let evaluator = Arc::clone(&self.evaluator);
             let members = Arc::clone(&scheduled.members);
             let evaluation = async move { evaluator.evaluate(&members, Timestamp(tick)).await };
-            scheduled.last = Some(self.evaluations.spawn(evaluation));
+            scheduled.last = Some(tasks.spawn(evaluation));
         }
+    }
+
+    fn pause(&self, pass: Pass, until_replan: Duration) -> Duration {
+        // Groups stay due while they may not start, so waiting for them would be a busy loop.
+        if !pass.may_start {
+            return until_replan;
+        }
+        let due_times = self.own.values().filter_map(|scheduled| scheduled.due_ms);
+        due_times.map(|due_ms| Timestamp(due_ms).since(pass.now)).fold(until_replan, Duration::min)
+    }
+
+    fn log_panic(error: &JoinError) {
+        error!(%error, "an evaluation panicked");
     }
 }
 

@@ -10,6 +10,7 @@ use rscaler_series::KeyRef;
 use rscaler_series::labelled::{SET_BYTES_MAX, TARGET_BYTES_MAX, TARGET_LABELS, write_set, write_target};
 use rscaler_state::State;
 
+use super::error::RuleError;
 use crate::outbox::Sample;
 use crate::read_result::Measured;
 
@@ -31,7 +32,7 @@ pub(super) fn rows(
     clusters: &[ClusterSelector],
     at: Timestamp,
     values: &[(Labels, f64)],
-) -> Result<Rows, String> {
+) -> Result<Rows, RuleError> {
     let mut rows = Rows::with_capacity(values.len());
     let mut present = Vec::new();
     for some in values.chunks(AT_ONCE) {
@@ -51,7 +52,7 @@ pub(super) fn rows(
                     ),
                 ));
             }
-            Ok::<_, String>(())
+            Ok::<_, RuleError>(())
         })?;
     }
     present.sort_unstable();
@@ -81,9 +82,9 @@ fn key(
     state: &State,
     clusters: &[ClusterSelector],
     labels: &Labels,
-) -> Result<(Arc<str>, String, String), String> {
+) -> Result<(Arc<str>, String, String), RuleError> {
     if names_foreign(state, clusters, labels) {
-        return Err(format!("a result names a node or a cluster that is not among its `clusters`: {labels}"));
+        return Err(RuleError::ForeignResult(labels.clone()));
     }
     let cluster =
         Name::new(labels.get("cluster")).ok().filter(|name| state.object(Kind::Cluster, name).is_some());
@@ -104,9 +105,7 @@ fn key(
     write_target(&mut of_target, &mut target);
     write_set(labels.name(), &mut others, &mut set);
     if target.len() > TARGET_BYTES_MAX || set.len() > SET_BYTES_MAX {
-        return Err(format!(
-            "the labels of a result may take {SET_BYTES_MAX} bytes, and `job` and `instance` {TARGET_BYTES_MAX}"
-        ));
+        return Err(RuleError::LabelsTooLong);
     }
     Ok((place, target, set))
 }

@@ -10,7 +10,7 @@ use rscaler_labels::Labels;
 use rscaler_model::{
     Alert, EventKind, Expression, Kind, Name, Phase, Revision, Timestamp, Trigger, alerts_counter,
 };
-use rscaler_promql::{Input, Inputs, Query};
+use rscaler_promql::{Input, Inputs, Query, StorageError};
 use rscaler_querier::Querier;
 use rscaler_querier::measured::Vanished;
 use rscaler_rules::Rule;
@@ -64,7 +64,7 @@ impl TriggerEvaluation<'_> {
         &self,
         gone: &BTreeMap<u64, ActiveAlert>,
         has_no_results: bool,
-    ) -> Result<BTreeMap<u64, Unmeasured>, String> {
+    ) -> Result<BTreeMap<u64, Unmeasured>, StorageError> {
         let mut candidates: Vec<_> = gone.iter().collect();
         if candidates.is_empty() {
             return Ok(BTreeMap::new());
@@ -89,10 +89,7 @@ impl TriggerEvaluation<'_> {
         let inputs = self.rule.inputs();
         let vanished: Vec<Vanished> =
             candidates.iter().zip(&seen).map(|((_, active), seen)| vanished(&active.alert, seen)).collect();
-        let missing = self
-            .querier
-            .find_unmeasured(&inputs, (self.at.0, 0), &vanished)
-            .map_err(|error| error.to_string())?;
+        let missing = self.querier.find_unmeasured(&inputs, (self.at.0, 0), &vanished)?;
         let has_unmatched_input = seen.iter().any(|last_seen| last_seen.may_be_lost)
             && self.has_unmatched_input(&inputs, has_no_results, times.is_first.then_some(times.edited))?;
         let mut kept = BTreeMap::new();
@@ -112,8 +109,8 @@ impl TriggerEvaluation<'_> {
         inputs: &Inputs,
         has_no_results: bool,
         edited: Option<Timestamp>,
-    ) -> Result<bool, String> {
-        let empty = self.querier.empty_inputs(inputs, self.at.0).map_err(|error| error.to_string())?;
+    ) -> Result<bool, StorageError> {
+        let empty = self.querier.empty_inputs(inputs, self.at.0)?;
         // An alternative that found nothing before the edit, such as a metric of another exporter, is not a mistake of that edit.
         let earlier = edited.map(|edited| self.handle.read(|state| self.selectors_before(state, edited)));
         let is_new = |input: &&Input| match &earlier {
