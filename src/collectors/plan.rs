@@ -11,7 +11,7 @@ use rscaler_state::State;
 
 use super::exporters::jvm::Jvm;
 use super::exporters::linux::Linux;
-use super::parse;
+use super::parse::{self, PatternError};
 
 /// What to read on one node.
 #[derive(Clone, Debug)]
@@ -58,7 +58,7 @@ pub(super) enum Work {
 pub(super) struct Check {
     pub(super) script: Value,
     parse: rscaler_model::Parse,
-    form: OnceLock<Result<parse::Parse, String>>,
+    form: OnceLock<Result<parse::Parse, PatternError>>,
 }
 
 impl Check {
@@ -66,11 +66,11 @@ impl Check {
     ///
     /// # Errors
     /// The reason why the pattern is invalid.
-    pub(super) fn form(&self) -> Result<&parse::Parse, &str> {
-        self.form.get_or_init(|| self.compile_form()).as_ref().map_err(String::as_str)
+    pub(super) fn form(&self) -> Result<&parse::Parse, &PatternError> {
+        self.form.get_or_init(|| self.compile_form()).as_ref()
     }
 
-    fn compile_form(&self) -> Result<parse::Parse, String> {
+    fn compile_form(&self) -> Result<parse::Parse, PatternError> {
         use rscaler_model::Parse;
         Ok(match &self.parse {
             Parse::Number => parse::Parse::Number,
@@ -78,7 +78,7 @@ impl Check {
             Parse::Json => parse::Parse::Json,
             Parse::Nagios => parse::Parse::Nagios,
             Parse::Prometheus | Parse::Metrics => parse::Parse::Prometheus,
-            Parse::Regex(pattern) => parse::Parse::pattern(pattern).map_err(|error| error.to_string())?,
+            Parse::Regex(pattern) => parse::Parse::pattern(pattern)?,
         })
     }
 }

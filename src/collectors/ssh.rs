@@ -379,7 +379,7 @@ async fn read_output(
 ) -> Result<Parsed, Failure> {
     let form = match check.form() {
         Ok(form) => form.clone(),
-        Err(reason) => return Err(Failure::new(FailureKind::Configuration, reason)),
+        Err(error) => return Err(misconfigured(error)),
     };
     let rscaler_ssh::CheckOutput { stdout, stderr, without_shell, .. } = output;
     let may_be_login = without_shell && matches!(form, parse::Parse::Nagios);

@@ -11,6 +11,21 @@ use crate::samples::{SAMPLES_MAX, Samples};
 const DIRECTORIES: [&str; 2] =
     ["/var/lib/prometheus/node-exporter", "/var/lib/node_exporter/textfile_collector"];
 
+/// Why a text file is left out.
+#[derive(Debug, thiserror::Error)]
+enum TextFileError {
+    #[error("the text files have more than 2 MiB together")]
+    TooLarge,
+    #[error("the login may not read it")]
+    Unreadable,
+    #[error("its last line has no end, so it may be cut off")]
+    Truncated,
+    #[error(transparent)]
+    Syntax(#[from] rscaler_scrape::Error),
+    #[error("a text file must have no timestamps")]
+    HasTimestamps,
+}
+
 /// The line of the script that prints the files. Like all paths of the script, their patterns are relative.
 pub(crate) fn command(options: &Options) -> String {
     match options.textfile_directory.as_deref() {
@@ -52,16 +67,15 @@ pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples<'_>) {
     first_trouble.into_iter().for_each(|trouble| samples.trouble(trouble));
 }
 
-fn read(output: &Output<'_>, path: &str) -> Result<Scraped, String> {
-    output.section("textfile/end").ok_or("the text files have more than 2 MiB together")?;
-    let text = output.section(path).ok_or("the login may not read it")?;
+fn read(output: &Output<'_>, path: &str) -> Result<Scraped, TextFileError> {
+    output.section("textfile/end").ok_or(TextFileError::TooLarge)?;
+    let text = output.section(path).ok_or(TextFileError::Unreadable)?;
     if !text.is_empty() && !text.ends_with('\n') {
-        return Err("its last line has no end, so it may be cut off".to_string());
+        return Err(TextFileError::Truncated);
     }
-    let scraped = rscaler_scrape::parse(text.as_bytes(), Format::Text, &|_| true, SAMPLES_MAX);
-    let scraped = scraped.map_err(|error| error.to_string())?;
+    let scraped = rscaler_scrape::parse(text.as_bytes(), Format::Text, &|_| true, SAMPLES_MAX)?;
     if scraped.samples.iter().any(|(.., at)| at.is_some()) {
-        return Err("a text file must have no timestamps".to_string());
+        return Err(TextFileError::HasTimestamps);
     }
     Ok(scraped)
 }

@@ -44,9 +44,17 @@ struct Failure {
     retry_after: Option<Duration>,
 }
 
-impl From<String> for Failure {
-    fn from(why: String) -> Failure {
+impl Failure {
+    /// A failure after which the request is sent again, with the usual pause.
+    fn transient(why: String) -> Failure {
         Failure { why, retry_after: Some(Duration::ZERO) }
+    }
+}
+
+impl From<reqwest::Error> for Failure {
+    /// Formats the error and its causes. The URL is left out, because its query string may contain a key.
+    fn from(error: reqwest::Error) -> Failure {
+        Failure::transient(errors::chain(&error.without_url()))
     }
 }
 
@@ -116,11 +124,11 @@ impl Sender {
             (None, Some(token)) => request.bearer_auth(token),
             (None, None) => request,
         };
-        let request = request.body(body).build().map_err(causes)?;
+        let request = request.body(body).build()?;
         let encoded =
             request.headers().get(AUTHORIZATION).and_then(|header| header.to_str().ok()?.rsplit(' ').next());
         let hidden = [encoded.map(String::from), secret];
-        let mut answer = client.execute(request).await.map_err(causes)?;
+        let mut answer = client.execute(request).await?;
         let status = answer.status();
         let said = answer.chunk().await.ok().flatten().unwrap_or_default();
         if status.is_success() {
@@ -140,13 +148,13 @@ impl Sender {
         Err(Failure { why: format!("it answered {status}: {said}"), retry_after })
     }
 
-    fn client(&mut self, store: &RemoteStore) -> Result<Client, String> {
+    fn client(&mut self, store: &RemoteStore) -> Result<Client, Failure> {
         let ca = self.text(store.ca.as_ref())?;
         if let Some((_, client)) = self.client.as_ref().filter(|(known, _)| *known == ca) {
             return Ok(client.clone());
         }
-        let tls =
-            rscaler_trust::named(ca.as_ref().map(String::as_bytes)).map_err(|why| format!("`ca`: {why}"))?;
+        let tls = rscaler_trust::named(ca.as_ref().map(String::as_bytes))
+            .map_err(|why| Failure::transient(format!("`ca`: {why}")))?;
         // Malformed response headers are tolerated, so that samples that a store has accepted are not sent again.
         let builder = Client::builder()
             .http1_allow_spaces_after_header_name_in_responses(true)
@@ -156,18 +164,15 @@ impl Sender {
             .redirect(redirect::Policy::none())
             .timeout(REQUEST_TIMEOUT)
             .user_agent(concat!("rscaler/", env!("CARGO_PKG_VERSION")));
-        Ok(self.client.insert((ca, builder.build().map_err(causes)?)).1.clone())
+        Ok(self.client.insert((ca, builder.build()?)).1.clone())
     }
 
     /// Returns the text of a secret or a file without trailing line breaks, which a secret from a file usually has.
-    fn text(&self, value: Option<&Value>) -> Result<Option<String>, String> {
-        value.map(|value| Ok((self.open)(value)?.trim_end_matches(['\r', '\n']).to_string())).transpose()
+    fn text(&self, value: Option<&Value>) -> Result<Option<String>, Failure> {
+        let Some(value) = value else { return Ok(None) };
+        let text = (self.open)(value).map_err(Failure::transient)?;
+        Ok(Some(text.trim_end_matches(['\r', '\n']).to_string()))
     }
-}
-
-/// Formats an error and its causes. The URL is left out, because its query string may contain a key.
-fn causes(error: reqwest::Error) -> String {
-    errors::chain(&error.without_url())
 }
 
 fn quote(said: &[u8], hidden: &[Option<String>]) -> String {

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use rscaler_handle::Handle;
 use rscaler_labels::{Labels, Matcher, NAME};
 use rscaler_model::{Name, Sign, Timestamp, rounded};
-use rscaler_promql::{Options, Query, Verdict};
+use rscaler_promql::{Options, Query, StorageError, Verdict};
 use rscaler_state::State;
 
 use crate::measured::{FreshnessQuery, FreshnessRule, LOG_LAG};
@@ -29,6 +29,17 @@ pub(crate) enum Finding {
     Unknown(String),
 }
 
+/// Why a condition can't be evaluated.
+#[derive(Debug, thiserror::Error)]
+enum ConditionError {
+    #[error("the host was removed")]
+    HostRemoved,
+    #[error(transparent)]
+    Promql(#[from] rscaler_promql::Error),
+    #[error(transparent)]
+    Storage(#[from] StorageError),
+}
+
 /// Evaluates a condition. With `since`, only later samples count. It blocks.
 pub(crate) fn check(
     handle: &Handle,
@@ -39,7 +50,7 @@ pub(crate) fn check(
 ) -> Finding {
     let (sign, verdict) = match evaluate(handle, expression, node, since, at) {
         Ok(evaluated) => evaluated,
-        Err(why) => return Finding::Unknown(why),
+        Err(error) => return Finding::Unknown(error.to_string()),
     };
     match (sign, verdict) {
         (Sign::Stopped(after), _) if since.is_some_and(|since| since <= after) => {
@@ -54,7 +65,7 @@ pub(crate) fn check(
         (Sign::Measured(read), _) if since.is_some_and(|since| read <= since) => Finding::TooEarly,
         (Sign::Measured(read), Verdict::Holds) => Finding::Holds(read),
         (_, Verdict::TooEarly) => Finding::TooEarly,
-        (_, Verdict::Fails(labels, value)) => Finding::Fails(in_words(&labels, value)),
+        (_, Verdict::Fails(labels, value)) => Finding::Fails(describe_failure(&labels, value)),
         (_, Verdict::NoData(None)) => {
             Finding::Unknown("there is no data: the expression has no result for this host".to_string())
         }
@@ -67,11 +78,11 @@ fn evaluate(
     node: &Name,
     since: Option<Timestamp>,
     at: Timestamp,
-) -> Result<(Sign, Verdict), String> {
+) -> Result<(Sign, Verdict), ConditionError> {
     let cluster =
-        handle.read(|state| Some(state.node(node)?.cluster.clone())).ok_or("the host was removed")?;
+        handle.read(|state| Some(state.node(node)?.cluster.clone())).ok_or(ConditionError::HostRemoved)?;
     let querier = querier_of(handle, node);
-    let query = Query::parse(expression).map_err(|error| error.to_string())?;
+    let query = Query::parse(expression)?;
     // Check how fresh the readings are before the evaluation, so that a reading that arrives meanwhile is not counted without being
     // evaluated.
     let freshness_query = FreshnessQuery {
@@ -80,13 +91,9 @@ fn evaluate(
         nodes: &BTreeSet::from([node.clone()]),
         rule: if since.is_some() { FreshnessRule::Strict } else { FreshnessRule::AllSeries },
     };
-    let sign = querier
-        .freshness(&query.inputs(), &freshness_query)
-        .map_err(|error| error.to_string())?
-        .of_nodes
-        .remove(node);
+    let sign = querier.freshness(&query.inputs(), &freshness_query)?.of_nodes.remove(node);
     let options = Options { ranges_after_ms: since.map(|since| (since + LOG_LAG).0), ..querier.options() };
-    let verdict = query.judge(&querier, at.0, &options).map_err(|error| error.to_string())?;
+    let verdict = query.judge(&querier, at.0, &options)?;
     Ok((sign.unwrap_or(Sign::Measured(at)), verdict))
 }
 
@@ -116,7 +123,7 @@ fn querier_of(handle: &Handle, node: &Name) -> Querier {
     Querier::new(handle.clone(), Instant::now() + TIMEOUT, Arc::default(), is_own)
 }
 
-fn in_words(labels: &Labels, value: f64) -> String {
+fn describe_failure(labels: &Labels, value: f64) -> String {
     let labels = labels.filter(|name| !["node", "cluster", "instance", "job"].contains(&name));
     let series: String = labels.to_string().chars().take(SERIES_CHARS_MAX).collect();
     let subject = if labels.is_empty() { "the value" } else { &series };

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use rscaler_command::PolicyReadings;
 use rscaler_handle::Handle;
 use rscaler_labels::Labels;
-use rscaler_model::{Measured, Name, Purpose, Sign, Timestamp};
-use rscaler_promql::{Query, Value};
+use rscaler_model::{Name, Purpose, Sign, Timestamp};
+use rscaler_promql::{Query, StorageError, Value};
 use rscaler_state::State;
 
 use crate::Querier;
@@ -18,6 +18,19 @@ const AT_ONCE: usize = 1024;
 /// The most silent nodes that are named for a rule. One is enough to keep the cluster from shrinking.
 const SILENT_MAX: usize = 100;
 const REASON_CHARS_MAX: usize = 300;
+
+/// Why an expression has no values.
+#[derive(Debug, thiserror::Error)]
+enum MeasureError {
+    #[error(transparent)]
+    Promql(#[from] rscaler_promql::Error),
+    #[error(transparent)]
+    Storage(#[from] StorageError),
+    #[error("it has more than 20,000 results: aggregate them `by (node)`")]
+    TooManyResults,
+    #[error("a result belongs to no host of the cluster: it needs the label `node`")]
+    ResultWithoutHost,
+}
 
 /// Blocks until all expressions are evaluated, each with a querier of its own. The caller sets the `version`.
 pub fn read<'a>(
@@ -49,7 +62,7 @@ pub fn read<'a>(
             other => other.map(String::from),
         };
         unmatched.extend(metric.map(|metric| (purpose, truncated(&metric))));
-        results.insert(purpose, measured.map_err(|why| truncated(&why)));
+        results.insert(purpose, measured.map_err(|error| truncated(&error.to_string())));
     }
     PolicyReadings { cluster: cluster.clone(), version: (0, 0), at, results, unmatched, signs }
 }
@@ -66,7 +79,7 @@ fn measure_with_freshness(
     cluster: &Name,
     (purpose, expression): (Purpose, &str),
     at: Timestamp,
-) -> Result<(ByNode<Vec<f64>>, ByNode<Sign>), String> {
+) -> Result<(ByNode<Vec<f64>>, ByNode<Sign>), MeasureError> {
     let (has_rotation, nodes) = handle.read(|state| {
         let nodes = state.nodes_of(cluster).filter(|node| is_relevant(state, node, purpose));
         (state.has_rotation(), nodes.cloned().collect::<BTreeSet<_>>())
@@ -76,14 +89,14 @@ fn measure_with_freshness(
         let values = measure(handle, querier, cluster, (purpose, expression), at)?;
         return Ok((values, ByNode::new()));
     }
-    let inputs = Query::parse(expression).map_err(|error| error.to_string())?.inputs();
+    let inputs = Query::parse(expression)?.inputs();
     let rule = match purpose {
         Purpose::Rule(_) => FreshnessRule::AnySeries,
         Purpose::Unhealthy => FreshnessRule::Reading,
         Purpose::Busy => FreshnessRule::AllSeries,
     };
     let freshness_query = FreshnessQuery { cluster, at, nodes: &nodes, rule };
-    let before = querier.freshness(&inputs, &freshness_query).map_err(|error| error.to_string())?;
+    let before = querier.freshness(&inputs, &freshness_query)?;
     let values = measure(handle, querier, cluster, (purpose, expression), at)?;
     if is_rule {
         let silent =
@@ -92,7 +105,7 @@ fn measure_with_freshness(
         return Ok((values, silent.map(|(node, sign)| (Some(node), sign)).chain(sampled).collect()));
     }
     // Check the readings again and keep the weaker result, because a reading may have arrived or failed during the evaluation.
-    let after = querier.freshness(&inputs, &freshness_query).map_err(|error| error.to_string())?.of_nodes;
+    let after = querier.freshness(&inputs, &freshness_query)?.of_nodes;
     let both = before
         .of_nodes
         .into_iter()
@@ -114,12 +127,12 @@ fn measure(
     cluster: &Name,
     (purpose, expression): (Purpose, &str),
     at: Timestamp,
-) -> Measured {
+) -> Result<ByNode<Vec<f64>>, MeasureError> {
     let answer = Query::parse(expression).and_then(|query| query.instant(querier, at.0, &querier.options()));
-    let found = match answer.map_err(|error| error.to_string())?.value {
+    let found = match answer?.value {
         Value::Vector(_, found) if found.len() <= PolicyReadings::VALUES_MAX => found,
         Value::Scalar(_, value) => vec![(Labels::default(), value)],
-        _ => return Err("it has more than 20,000 results: aggregate them `by (node)`".to_string()),
+        _ => return Err(MeasureError::TooManyResults),
     };
     let is_rule = matches!(purpose, Purpose::Rule(_));
     let mut values: BTreeMap<_, Vec<f64>> = BTreeMap::new();
@@ -128,11 +141,7 @@ fn measure(
             handle.read(|state| some.iter().map(|(labels, _)| subject(state, cluster, labels)).collect());
         for ((_, value), subject) in some.iter().zip(subjects) {
             match subject {
-                Some(None) if !is_rule => {
-                    return Err(
-                        "a result belongs to no host of the cluster: it needs the label `node`".to_string()
-                    );
-                }
+                Some(None) if !is_rule => return Err(MeasureError::ResultWithoutHost),
                 Some(node) if !is_rule => drop(values.entry(node).or_default()),
                 // Skip values that are not finite, such as the result of a division by zero.
                 Some(node) if value.is_finite() => values.entry(node).or_default().push(*value),

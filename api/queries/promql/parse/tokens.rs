@@ -20,6 +20,21 @@ pub(crate) enum Kind {
     Symbol,
 }
 
+/// Why the text at some position is not a token.
+#[derive(Debug, thiserror::Error)]
+enum TokenError<'a> {
+    #[error("unexpected character: {0:?}")]
+    UnexpectedCharacter(char),
+    #[error("bad number or duration syntax: {0:?}")]
+    InvalidNumber(&'a str),
+    #[error(r"the string {0} has a line break, an unknown escape or invalid UTF-8; write a backslash as \\")]
+    InvalidString(&'a str),
+    #[error(r"unknown escape sequence; write a backslash as \\")]
+    UnknownEscape,
+    #[error("unterminated quoted string")]
+    UnterminatedString,
+}
+
 #[derive(Clone, Debug)]
 pub(crate) struct Token<'a> {
     pub kind: Kind,
@@ -60,8 +75,8 @@ pub(crate) fn split(query: &str) -> Result<Vec<Token<'_>>> {
             at += if first == '#' { rest.find(['\n', '\r']).unwrap_or(rest.len()) } else { 1 };
             continue;
         }
-        let (kind, text) =
-            next(rest, !is_in_braces && !is_in_brackets).map_err(|why| error_at(query, at, &why))?;
+        let (kind, text) = next(rest, !is_in_braces && !is_in_brackets)
+            .map_err(|error| error_at(query, at, &error.to_string()))?;
         let is_number = !is_in_braces && ["inf", "nan"].iter().any(|word| text.eq_ignore_ascii_case(word));
         let kind = if is_number { Kind::Number(text.parse().unwrap_or(f64::NAN)) } else { kind };
         is_in_braces &= text != "}";
@@ -84,7 +99,7 @@ pub(crate) fn error_at(query: &str, at: usize, why: &str) -> Error {
     Error::BadQuery(format!("{}:{column}: parse error: {why}", lines.count()))
 }
 
-fn next(rest: &str, has_colons: bool) -> Result<(Kind, &str), String> {
+fn next(rest: &str, has_colons: bool) -> Result<(Kind, &str), TokenError<'_>> {
     let is_in_word = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == ':' && has_colons;
     let symbol = |length| Ok((Kind::Symbol, &rest[..length]));
     match rest.as_bytes() {
@@ -95,11 +110,11 @@ fn next(rest: &str, has_colons: bool) -> Result<(Kind, &str), String> {
         }
         [b'=' | b'!' | b'<' | b'>', b'=', ..] | [b'=' | b'!', b'~', ..] => symbol(2),
         [first, ..] if b"()[]{},:@+-*/%^=<>".contains(first) => symbol(1),
-        _ => Err(format!("unexpected character: {:?}", rest.chars().next().unwrap_or_default())),
+        _ => Err(TokenError::UnexpectedCharacter(rest.chars().next().unwrap_or_default())),
     }
 }
 
-fn number(rest: &str) -> Result<(Kind, &str), String> {
+fn number(rest: &str) -> Result<(Kind, &str), TokenError<'_>> {
     let is_hex = rest.starts_with("0x") || rest.starts_with("0X");
     let is_part = |(at, c): &(usize, char)| match c {
         '+' | '-' => !is_hex && rest[..*at].ends_with(['e', 'E']),
@@ -107,39 +122,40 @@ fn number(rest: &str) -> Result<(Kind, &str), String> {
     };
     let text = &rest[..rest.char_indices().take_while(is_part).count()];
     let digits = text.replace('_', "");
-    let whole = |digits, radix| i64::from_str_radix(digits, radix).ok().map(|whole| whole as f64);
     let value = if text.ends_with('_') || text.contains("__") {
         None
     } else if is_hex {
-        whole(&digits[2..], 16)
+        integer(&digits[2..], 16)
     } else {
-        let octal = if digits.starts_with('0') { whole(&digits, 8) } else { None };
+        let octal = if digits.starts_with('0') { integer(&digits, 8) } else { None };
         octal.or_else(|| digits.parse().ok()).or_else(|| Some(parse_duration_ms(text)? as f64 / 1000.0))
     };
     match value {
         Some(value) if value.is_finite() => Ok((Kind::Number(value), text)),
-        _ => Err(format!("bad number or duration syntax: {text:?}")),
+        _ => Err(TokenError::InvalidNumber(text)),
     }
 }
 
-fn string(rest: &str, quote: u8) -> Result<(Kind, &str), String> {
+fn integer(digits: &str, radix: u32) -> Option<f64> {
+    i64::from_str_radix(digits, radix).ok().map(|integer| integer as f64)
+}
+
+fn string(rest: &str, quote: u8) -> Result<(Kind, &str), TokenError<'_>> {
     let mut bytes = rest.bytes().enumerate().skip(1);
     while let Some((at, byte)) = bytes.next() {
         if byte == quote {
             let text = &rest[..=at];
-            let why = |_| {
-                format!(
-                    r"the string {text} has a line break, an unknown escape or invalid UTF-8; write a backslash as \\"
-                )
-            };
-            return Ok((Kind::String(unquote_string(text).map_err(why)?), text));
+            return Ok((
+                Kind::String(unquote_string(text).map_err(|_| TokenError::InvalidString(text))?),
+                text,
+            ));
         }
         // A backslash before a non-ASCII character is refused here, because `unquote_string` would panic on it.
         if byte == b'\\' && quote != b'`' && bytes.next().is_some_and(|(_, escaped)| !escaped.is_ascii()) {
-            return Err(r"unknown escape sequence; write a backslash as \\".to_string());
+            return Err(TokenError::UnknownEscape);
         }
     }
-    Err("unterminated quoted string".to_string())
+    Err(TokenError::UnterminatedString)
 }
 
 /// Bounds the depth of the tree without building it: between two parentheses, each operator may add a level.
