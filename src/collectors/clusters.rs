@@ -162,37 +162,37 @@ pub(super) async fn evaluate(
 async fn read_and_store(reader: &Reader, metrics: &Metrics, job: &Arc<Job>, cluster: &Name, tick: Timestamp) {
     let handle = &reader.handle;
     let begun = Instant::now();
-    let (measured, trouble): (Vec<(Arc<str>, Measured)>, _) = if let Work::Scrape(scrape) = &job.work {
+    let (measured, problem): (Vec<(Arc<str>, Measured)>, _) = if let Work::Scrape(scrape) = &job.work {
         let place: Arc<str> = cluster_place(cluster.as_str()).into();
         let mut read = exporters::scrape::of_cluster(handle, job, scrape, cluster).await;
         exporters::settle(reader, &place, job, tick, &mut read).await;
-        let trouble = read.trouble().map(String::from);
-        (read.into_measured().map(|measured| (Arc::clone(&place), measured)).collect(), trouble)
+        let problem = read.problem().map(String::from);
+        (read.into_measured().map(|measured| (Arc::clone(&place), measured)).collect(), problem)
     } else {
-        let (results, trouble) = match evaluate(reader, job, cluster, tick).await {
+        let (results, problem) = match evaluate(reader, job, cluster, tick).await {
             Ok(mut results) => {
                 let warning = results.warning.take();
                 (results, warning)
             }
             Err(error) => (query::Results::default(), Some(error.to_string())),
         };
-        (results.with_endings(handle, job, cluster, tick), trouble)
+        (results.with_endings(handle, job, cluster, tick), problem)
     };
-    spans::log_end(begun.elapsed(), measured.len(), trouble.as_deref());
+    spans::log_end(begun.elapsed(), measured.len(), problem.as_deref());
     // Drop the result if the counter changed during the reading. Triggers have discarded its earlier values and must not get them
     // again.
     if !handle.read(|state| job.is_current(state)) {
         return;
     }
     metrics.checks.inc();
-    metrics.checks_failed.inc_by(u64::from(trouble.is_some()));
+    metrics.checks_failed.inc_by(u64::from(problem.is_some()));
     let rows: Vec<_> = measured
         .into_iter()
         .map(|(place, measured)| (place, Sample::new(&job.counter, tick, measured)))
         .collect();
     let full = store(handle, metrics, &rows, Pace::NextTick).await;
-    let failure = trouble.or(full);
-    if handle.read(|state| is_news(state, &job.counter, cluster, failure.is_some())) {
+    let failure = problem.or(full);
+    if handle.read(|state| must_report_status(state, &job.counter, cluster, failure.is_some())) {
         let command =
             Command::ClusterReading { counter: job.counter.clone(), cluster: cluster.clone(), failure };
         // A failure is ignored, because the next reading reports the status again.
@@ -200,7 +200,7 @@ async fn read_and_store(reader: &Reader, metrics: &Metrics, job: &Arc<Job>, clus
     }
 }
 
-fn is_news(state: &State, counter: &Name, cluster: &Name, fails: bool) -> bool {
+fn must_report_status(state: &State, counter: &Name, cluster: &Name, fails: bool) -> bool {
     state.cluster_reading_failure(counter, cluster).is_some() != fails
         && state.may_note_failure(counter, cluster)
 }

@@ -288,8 +288,8 @@ async fn a_reading_that_was_lost_with_the_peer_before_is_made_at_once() {
     let interval = Duration::from_secs(3600);
     let now = wall_clock().as_millis();
     let cadence = |node: &str| Cadence::of_host(interval, node);
-    let lately = |node: &String| now - cadence(node).last_due(now) < 600_000;
-    let node = (0..).map(|number| format!("web{number}")).find(lately).unwrap();
+    let was_due_recently = |node: &String| now - cadence(node).last_due(now) < 600_000;
+    let node = (0..).map(|number| format!("web{number}")).find(was_due_recently).unwrap();
     let due = cadence(&node).last_due(now);
 
     let host = Sshd::start(Setup::default());

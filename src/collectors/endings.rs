@@ -114,7 +114,7 @@ impl Completeness {
             _ => (true, 0),
         };
         Completeness {
-            is_whole: is_whole && read.trouble().is_none(),
+            is_whole: is_whole && read.problem().is_none(),
             whole_jvms: if is_whole { read.whole_jvms.clone() } else { Vec::new() },
             nulls: read.nulls.clone(),
             quiet_since_ms: tick.0 - skipped_intervals * job.interval_ms(),

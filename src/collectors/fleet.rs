@@ -27,7 +27,7 @@ use super::read_result::ReadResult;
 use super::round::{Due, Earlier, Ended, Results, Round, ScriptPriority};
 use super::schedule::{Cadence, TimerQueue};
 use super::ssh::Reader;
-use super::status::{CheckLog, Urgency, calm_pause};
+use super::status::{CheckLog, Urgency, healthy_report_pause};
 use rscaler_lease::Lease;
 use rscaler_metrics::Metrics;
 
@@ -87,7 +87,7 @@ struct Node {
 
 /// A counter that is read on a node.
 struct Watched {
-    /// Tells this counter from an earlier one with the same name that is still being read.
+    /// Distinguishes this counter from an earlier one with the same name that is still being read.
     id: u64,
     job: Arc<Job>,
     cadence: Cadence,
@@ -98,7 +98,7 @@ struct Watched {
     in_flight: bool,
     /// Whether the reading in flight began before an edit of its servers.
     is_outdated: bool,
-    /// Whether the last reading by this peer had no trouble. The state learns that a moment later.
+    /// Whether the last reading by this peer had no problem. The state learns that a moment later.
     has_succeeded: bool,
     priority: ScriptPriority,
     log: CheckLog,
@@ -170,7 +170,7 @@ impl Fleet {
         let mut notices = self.handle.subscribe_to_work();
         let mut session = None;
         loop {
-            // Done in every turn, whatever woke the loop, so that many notices can't delay readings.
+            // Done in every pass, whatever woke the loop, so that many notices can't delay readings.
             self.watch_clock();
             while let Ok((node, ended)) = self.ended.try_recv() {
                 self.take_results(node, ended);
@@ -502,7 +502,7 @@ impl Fleet {
             self.metrics.check_ms.inc_by(u64::try_from(duration.as_millis()).unwrap_or(0));
             watched.priority.observe(outcome.output.as_ref().map(|output| output.duration_ms));
             has_returned |= outcome.result.is_ok() && watched.log.failing().is_some_and(is_of_login);
-            watched.has_succeeded = outcome.trouble().is_none();
+            watched.has_succeeded = outcome.problem().is_none();
             watched.log.observe(tick, &outcome);
             if outcome.is_absent {
                 watched.due_ms = watched.due_ms.max(watched.cadence.due_after_absent(tick.0));
@@ -537,15 +537,15 @@ impl Fleet {
         }
         self.reviewed = instant;
         let now = self.began.elapsed();
-        let calm = calm_pause(self.nodes.values().map(|node| node.counters.len()).sum());
+        let healthy_pause = healthy_report_pause(self.nodes.values().map(|node| node.counters.len()).sum());
         let mut items = Vec::new();
         for (name, node) in &mut self.nodes {
             let recently = node.reviewed.is_some_and(|at| instant.duration_since(at) < NODE_REVIEW_EVERY);
-            if recently || !node.counters.values().any(|watched| watched.log.is_due(now, calm)) {
+            if recently || !node.counters.values().any(|watched| watched.log.is_due(now, healthy_pause)) {
                 continue;
             }
             node.reviewed = Some(instant);
-            let due = node.counters.iter_mut().filter(|(_, watched)| watched.log.is_due(now, calm));
+            let due = node.counters.iter_mut().filter(|(_, watched)| watched.log.is_due(now, healthy_pause));
             let reports = due.filter_map(|(counter, watched)| watched.log.take(counter, now)).collect();
             items.push(OutboxItem::Checks { node: name.clone(), epoch: node.epoch, reports });
         }

@@ -145,7 +145,7 @@ struct Pending {
 struct Queue {
     nodes: HashMap<Name, Pending>,
     /// Each of `nodes` once, in the order in which they are served.
-    turns: VecDeque<Name>,
+    round_robin: VecDeque<Name>,
     rows: u64,
     /// Samples that were dropped since this was last read.
     dropped: u64,
@@ -182,7 +182,7 @@ impl Queue {
 
     fn change(&mut self, node: Name, epoch: u64, change: impl FnOnce(&mut Pending)) {
         let pending = self.nodes.entry(node).or_insert_with_key(|node| {
-            self.turns.push_back(node.clone());
+            self.round_robin.push_back(node.clone());
             Pending::default()
         });
         self.rows -= pending.rows.len() as u64;
@@ -197,28 +197,28 @@ impl Queue {
         self.rows += pending.rows.len() as u64;
     }
 
-    /// Takes the entries that are sent together. Each node has at most one turn.
+    /// Takes the entries that are sent together. Each node is served at most once.
     fn take(&mut self) -> Vec<Batch> {
         let mut batches = Vec::new();
-        let mut turns_left = self.turns.len();
+        let mut nodes_left = self.round_robin.len();
         // New series are slow to apply, so all entries share this limit.
         let mut key_bytes_left = SampleBatch::KEY_BYTES_MAX;
-        while turns_left > 0 && key_bytes_left > 0 && batches.len() < IN_FLIGHT_MAX {
-            batches.push(self.take_entry(&mut turns_left, &mut key_bytes_left));
+        while nodes_left > 0 && key_bytes_left > 0 && batches.len() < IN_FLIGHT_MAX {
+            batches.push(self.take_entry(&mut nodes_left, &mut key_bytes_left));
         }
         batches.retain(|batch| !batch.is_empty());
         batches
     }
 
     /// A node that has more than fits into an empty entry goes to the end of the line with the rest.
-    fn take_entry(&mut self, turns_left: &mut usize, key_bytes_left: &mut usize) -> Batch {
+    fn take_entry(&mut self, nodes_left: &mut usize, key_bytes_left: &mut usize) -> Batch {
         let mut batch = Batch::new();
         let mut rows = 0;
         let mut reports = 0;
         let mut bytes = 0;
-        while *turns_left > 0 {
+        while *nodes_left > 0 {
             let next_rows = self
-                .turns
+                .round_robin
                 .front()
                 .and_then(|node| self.nodes.get(node))
                 .map_or(0, |waiting| waiting.rows.len());
@@ -226,9 +226,9 @@ impl Queue {
             if !has_room || *key_bytes_left == 0 || reaches_report_limit(reports, bytes) {
                 break;
             }
-            *turns_left -= 1;
+            *nodes_left -= 1;
             let Some((node, mut rest)) =
-                self.turns.pop_front().and_then(|node| self.nodes.remove_entry(&node))
+                self.round_robin.pop_front().and_then(|node| self.nodes.remove_entry(&node))
             else {
                 break;
             };
@@ -245,7 +245,7 @@ impl Queue {
                 taken.reports.insert(counter, report);
             }
             if !rest.is_empty() {
-                self.turns.push_back(node.clone());
+                self.round_robin.push_back(node.clone());
                 self.nodes.insert(node.clone(), rest);
             }
             batch.extend((!taken.is_empty()).then_some((node, taken)));
@@ -345,7 +345,7 @@ impl Outbox {
                 sleep(RETRY_PAUSE).await;
             }
             self.count();
-            if self.queue.turns.is_empty() {
+            if self.queue.round_robin.is_empty() {
                 return;
             }
         }
@@ -367,7 +367,7 @@ impl Outbox {
     /// Returns the batches that have to be sent again.
     async fn send(&mut self, batches: Vec<Batch>) -> Vec<Batch> {
         let handle = self.handle.clone();
-        let is_last = self.queue.turns.is_empty();
+        let is_last = self.queue.round_robin.is_empty();
         let mut sent = join_all(batches.into_iter().map(|batch| submit(&handle, batch, is_last)));
         let mut answers = loop {
             match timeout(RETRY_PAUSE, &mut sent).await {

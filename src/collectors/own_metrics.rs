@@ -20,7 +20,7 @@ use super::schedule::Cadence;
 use super::{clusters, exporters};
 
 /// The shortest interval of a counter.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Stores what `render` returns in the OpenMetrics format. Runs until it is dropped. Cancel safe.
 pub async fn store_own_metrics(
@@ -31,7 +31,7 @@ pub async fn store_own_metrics(
     let mut clock = Clock::new(handle.clone());
     let mut last = clock.now();
     loop {
-        sleep(LOOK_EVERY).await;
+        sleep(POLL_INTERVAL).await;
         let now = clock.now();
         let since = std::mem::replace(&mut last, now);
         let own_name = handle.read(|state| Some(state.peer(handle.local())?.name.clone()));

@@ -87,15 +87,15 @@ impl ReadResult {
     }
 
     /// Why it has failed, or what was wrong with a part.
-    pub(super) fn trouble(&self) -> Option<&str> {
+    pub(super) fn problem(&self) -> Option<&str> {
         self.result.as_ref().err().map(|failure| failure.reason.as_str()).or(self.warning.as_deref())
     }
 
     /// Adds the time of the next retry of a refused attempt to the failure reason or the warning.
     pub(super) fn with_next_try(mut self, next_try: Option<NextTry>) -> ReadResult {
-        let trouble = self.result.as_mut().err().map(|failure| &mut failure.reason).or(self.warning.as_mut());
-        if let Some((trouble, next_try)) = trouble.zip(next_try) {
-            *trouble = next_try.before(trouble);
+        let problem = self.result.as_mut().err().map(|failure| &mut failure.reason).or(self.warning.as_mut());
+        if let Some((problem, next_try)) = problem.zip(next_try) {
+            *problem = next_try.before(problem);
         }
         self
     }

@@ -113,7 +113,7 @@ impl Round {
             // Only slow readings join `running`, which wakes the runtime's other threads each time that it is polled.
             let mut reading = Box::pin(read(due));
             latest += share;
-            let turn = async {
+            let until_own_ends = async {
                 loop {
                     tokio::select! {
                         biased;
@@ -122,7 +122,7 @@ impl Round {
                     }
                 }
             };
-            match timeout_at(latest, turn).await {
+            match timeout_at(latest, until_own_ends).await {
                 Ok(own) => ended.push(own),
                 Err(_) => running.push(reading),
             }
@@ -157,7 +157,7 @@ async fn measure(visit: &Visit<'_>, metrics: &Metrics, due: Due) -> Ended {
     let duration = begun.elapsed();
     if let Some(outcome) = &mut outcome {
         Box::pin(exporters::settle(visit.reader, visit.node.as_str(), &due.job, due.tick, outcome)).await;
-        spans::log_end(duration, outcome.value_count(), outcome.trouble());
+        spans::log_end(duration, outcome.value_count(), outcome.problem());
     }
     Ended { due, outcome, duration }
 }
@@ -167,7 +167,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn quick_scripts_come_before_slow_ones_even_if_these_got_no_turn() {
+    fn quick_scripts_come_before_slow_ones_even_if_these_got_no_permit() {
         let after = |runs: &[Option<u32>]| {
             let mut priority = ScriptPriority::default();
             runs.iter().for_each(|took_ms| priority.observe(*took_ms));

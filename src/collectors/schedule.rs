@@ -74,7 +74,7 @@ impl Cadence {
         }
     }
 
-    /// When a counter that has never been read gets its first reading, if its turn is too far off. The nodes are spread over
+    /// When a counter that has never been read gets its first reading, if its regular time is too far off. The nodes are spread over
     /// a few seconds.
     pub(super) fn at_once(&self, now_ms: i64) -> Option<i64> {
         (self.next_due(now_ms) - now_ms > FIRST_WAIT_MS_MAX)
@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn the_agenda_gives_what_is_due_in_order() {
+    fn the_timer_queue_gives_what_is_due_in_order() {
         let mut timers = TimerQueue::new();
         timers.add(30, "c");
         timers.add(10, "a");

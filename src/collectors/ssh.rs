@@ -75,7 +75,7 @@ impl<'a> Visit<'a> {
     }
 
     /// Reads a counter; `tick` is when the reading was due. Returns `None` if the peer is shutting down. Takes at most three
-    /// times the counter's timeout: to connect, to wait for its turn, and to run the script. Cancel safe: if the future is
+    /// times the counter's timeout: to connect, to wait for a permit, and to run the script. Cancel safe: if the future is
     /// dropped, the script is killed.
     pub(super) async fn read(&self, job: &Job, tick: Timestamp, earlier: &Earlier) -> Option<ReadResult> {
         let read = async {
@@ -95,7 +95,7 @@ impl<'a> Visit<'a> {
                 Work::Scrape(scrape) => Box::pin(exporters::scrape::of_node(self, job, scrape)).await,
                 // No node has such a job.
                 Work::Query(_) => None,
-                // This needs no turn, because readings of the same JVM are combined into one request.
+                // This needs no permit, because readings of the same JVM are combined into one request.
                 Work::Jmx(counter) => Some(
                     Box::pin(self.reader.jmx.read(self.node, counter, &earlier.rates, job.timeout)).await,
                 ),
@@ -200,7 +200,7 @@ impl<'a> Visit<'a> {
         let Ok(Some(password)) = self.reader.targets.sudo_password(self.node) else { return Ok(None) };
         let script = variables.before(script)?;
         let connection = self.connection(job).await?;
-        let _turn = self.turn(job).await?;
+        let _permit = self.permit(job).await?;
         let limits = CheckLimits { kept_bytes: OUTPUT_BYTES_MAX, output_bytes_max: FLOOD_BYTES_MAX };
         Ok(Some(earlier.script_run.repeat_as_root(&connection, &script, password, job.timeout, limits).await))
     }
@@ -226,7 +226,7 @@ impl<'a> Visit<'a> {
         rscaler_inventory::text(&self.reader.handle, &check.script, |_| ()).map_err(misconfigured)
     }
 
-    /// Runs a script when it is its turn, unless a process of an `earlier` run still lives. Keeps `kept_bytes` of its output.
+    /// Runs a script as soon as a permit is free, unless a process of an `earlier` run still lives. Keeps `kept_bytes` of its output.
     pub(super) async fn run_script(
         &self,
         job: &Job,
@@ -236,17 +236,17 @@ impl<'a> Visit<'a> {
         earlier: &Earlier,
     ) -> Result<Result<rscaler_ssh::CheckOutput, Survivor>, Option<Failure>> {
         let connection = self.connection(job).await?;
-        let _turn = self.turn(job).await?;
+        let _permit = self.permit(job).await?;
         let limits = CheckLimits { kept_bytes, output_bytes_max: FLOOD_BYTES_MAX };
         earlier.script_run.run(&connection, script, secret_bytes, job.timeout, limits).await.map_err(not_run)
     }
 
-    async fn turn(&self, job: &Job) -> Result<SemaphorePermit<'_>, Failure> {
-        let Ok(Ok(turn)) = timeout(job.timeout, self.permits.acquire()).await else {
+    async fn permit(&self, job: &Job) -> Result<SemaphorePermit<'_>, Failure> {
+        let Ok(Ok(permit)) = timeout(job.timeout, self.permits.acquire()).await else {
             let reason = format!("waited {:?} for other readings of this node", job.timeout);
             return Err(Failure::new(FailureKind::TimedOut, reason));
         };
-        Ok(turn)
+        Ok(permit)
     }
 }
 

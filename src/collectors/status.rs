@@ -22,11 +22,11 @@ const LARGE_OUTPUT_BYTES: usize = 512;
 const REFRESH_EVERY: Duration = Duration::from_secs(60);
 
 /// How many reports a peer sends in a second about counters that work, at most. Each costs as much as several samples.
-const CALM_REPORTS_A_SECOND: u32 = 50;
+const HEALTHY_REPORTS_PER_SECOND_MAX: u32 = 50;
 
 /// The least time between two reports about a counter that works, if this peer reads that many counters.
-pub(super) fn calm_pause(counters: usize) -> Duration {
-    Duration::from_secs(counters as u64) / CALM_REPORTS_A_SECOND
+pub(super) fn healthy_report_pause(counters: usize) -> Duration {
+    Duration::from_secs(counters as u64) / HEALTHY_REPORTS_PER_SECOND_MAX
 }
 
 /// The results of a counter's readings on one node, and what was reported of them.
@@ -107,9 +107,10 @@ impl CheckLog {
         }
     }
 
-    /// Like [`CheckLog::urgency`], but a counter that works is reported only after `calm_pause`.
-    pub(super) fn is_due(&self, now: Moment, calm_pause: Duration) -> bool {
-        let is_recent = self.reported.as_ref().is_some_and(|(at, _)| now.saturating_sub(*at) < calm_pause);
+    /// Like [`CheckLog::urgency`], but a counter that works is reported only after `healthy_report_pause`.
+    pub(super) fn is_due(&self, now: Moment, healthy_report_pause: Duration) -> bool {
+        let is_recent =
+            self.reported.as_ref().is_some_and(|(at, _)| now.saturating_sub(*at) < healthy_report_pause);
         match self.urgency(now) {
             Urgency::None => false,
             Urgency::Due => !(is_recent && self.is_settled && self.has_samples),
@@ -202,7 +203,7 @@ mod tests {
         CheckOutput { at: Timestamp(0), stdout, stderr, exit_code: Some(0), duration_ms: 3 }
     }
 
-    fn well(stdout: &str) -> ReadResult {
+    fn successful(stdout: &str) -> ReadResult {
         let result = Ok(vec![Measured { value: 1.0, ..Measured::default() }]);
         ReadResult { output: Some(output(stdout)), ..ReadResult::new(result, None) }
     }
@@ -216,10 +217,10 @@ mod tests {
     }
 
     #[test]
-    fn the_first_reading_and_each_change_of_sides_are_told_at_once() {
+    fn the_first_reading_and_each_change_between_success_and_failure_are_reported_at_once() {
         let mut log = CheckLog::default();
         assert_eq!(log.urgency(seconds(0)), Urgency::None);
-        log.observe(Timestamp(1000), &well("1"));
+        log.observe(Timestamp(1000), &successful("1"));
         assert_eq!(log.urgency(seconds(0)), Urgency::Now);
         let first = log.take(&counter(), seconds(0)).unwrap();
         assert_eq!((first.failure, first.failures, first.output), (None, 0, Some(output("1"))));
@@ -230,24 +231,24 @@ mod tests {
         assert_eq!((failed.at, failed.failures), (Timestamp(2000), 1));
         assert_eq!(log.failing(), Some(FailureKind::Exit));
 
-        log.observe(Timestamp(3000), &well("1"));
+        log.observe(Timestamp(3000), &successful("1"));
         assert_eq!(log.urgency(seconds(2)), Urgency::Now);
         assert_eq!(log.failing(), None);
     }
 
     #[test]
-    fn a_new_state_of_a_plugin_is_told_at_once_and_once_more() {
+    fn a_new_state_of_a_plugin_is_reported_at_once_and_once_more() {
         let mut log = CheckLog::default();
         for (second, code) in [(0, 0), (200, 2), (400, 1), (600, 0)] {
             let output = CheckOutput { exit_code: Some(code), ..output("the same text") };
-            let mut told = Vec::new();
+            let mut reports = Vec::new();
             for second in [second, second + 60, second + 120] {
-                log.observe(Timestamp(0), &ReadResult { output: Some(output.clone()), ..well("") });
+                log.observe(Timestamp(0), &ReadResult { output: Some(output.clone()), ..successful("") });
                 let urgency = log.urgency(seconds(second));
-                told.push((urgency, log.take(&counter(), seconds(second)).unwrap().output.is_some()));
+                reports.push((urgency, log.take(&counter(), seconds(second)).unwrap().output.is_some()));
             }
             assert_eq!(
-                told,
+                reports,
                 [(Urgency::Now, true), (Urgency::Due, second > 0), (Urgency::Due, false)],
                 "{code}"
             );
@@ -255,17 +256,17 @@ mod tests {
     }
 
     #[test]
-    fn a_service_that_comes_or_goes_is_told_at_once_with_the_output_that_says_so() {
+    fn a_service_that_comes_or_goes_is_reported_at_once_with_the_output_that_says_so() {
         let mut log = CheckLog::default();
         for (second, is_absent) in [(0, true), (1, false), (2, true)] {
-            log.observe(Timestamp(0), &ReadResult { is_absent, ..well("") });
+            log.observe(Timestamp(0), &ReadResult { is_absent, ..successful("") });
             assert_eq!(log.urgency(seconds(second)), Urgency::Now);
             assert!(log.take(&counter(), seconds(second)).unwrap().output.is_some());
         }
     }
 
     #[test]
-    fn a_failure_that_goes_on_is_counted_and_told_each_minute() {
+    fn a_failure_that_goes_on_is_counted_and_reported_each_minute() {
         let mut log = CheckLog::default();
         log.observe(Timestamp(0), &bad(FailureKind::Unreachable, "refused"));
         log.take(&counter(), seconds(0)).unwrap();
@@ -279,11 +280,11 @@ mod tests {
     }
 
     #[test]
-    fn what_could_be_read_in_part_is_told_and_is_no_failure() {
+    fn what_could_be_read_in_part_is_reported_and_is_no_failure() {
         let mut log = CheckLog::default();
-        log.observe(Timestamp(0), &well("1"));
+        log.observe(Timestamp(0), &successful("1"));
         log.take(&counter(), seconds(0)).unwrap();
-        let partly = ReadResult { warning: Some("line 2: no number".to_string()), ..well("1\nx") };
+        let partly = ReadResult { warning: Some("line 2: no number".to_string()), ..successful("1\nx") };
         log.observe(Timestamp(1000), &partly);
         assert_eq!((log.urgency(seconds(1)), log.failing()), (Urgency::Now, None));
         let report = log.take(&counter(), seconds(1)).unwrap();
@@ -292,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reason_that_changes_all_the_time_is_told_now_and_then() {
+    fn a_reason_that_changes_all_the_time_is_reported_now_and_then() {
         let mut log = CheckLog::default();
         log.observe(Timestamp(0), &bad(FailureKind::Parse, "a"));
         log.take(&counter(), seconds(0)).unwrap();
@@ -302,14 +303,14 @@ mod tests {
     }
 
     #[test]
-    fn output_is_told_where_it_is_news_and_large_output_less_often() {
+    fn output_is_reported_if_it_has_changed_and_large_output_less_often() {
         let large = "x".repeat(LARGE_OUTPUT_BYTES + 1);
         let table = [("1", "1", None), ("1", "2", Some(10)), ("1", large.as_str(), Some(60))];
         for (before, after, due_after) in table {
             let mut log = CheckLog::default();
-            log.observe(Timestamp(0), &well(before));
+            log.observe(Timestamp(0), &successful(before));
             log.take(&counter(), seconds(0)).unwrap();
-            log.observe(Timestamp(1000), &well(after));
+            log.observe(Timestamp(1000), &successful(after));
             let first_due = (1..60).find(|second| log.urgency(seconds(*second)) == Urgency::Due);
             assert_eq!(first_due, due_after.filter(|due| *due < 60), "{before} {after:.5}");
             let report = log.take(&counter(), seconds(60)).unwrap();
@@ -318,19 +319,22 @@ mod tests {
     }
 
     #[test]
-    fn in_a_large_fleet_only_counters_that_work_are_told_less_often() {
+    fn in_a_large_fleet_only_counters_that_work_are_reported_less_often() {
         for (result, due_after) in
-            [(well as fn(&str) -> ReadResult, 600), (|reason| bad(FailureKind::Parse, reason), 10)]
+            [(successful as fn(&str) -> ReadResult, 600), (|reason| bad(FailureKind::Parse, reason), 10)]
         {
             let mut log = CheckLog::default();
             for _ in 0..2 {
                 log.observe(Timestamp(0), &result("1"));
-                assert!(log.is_due(seconds(60), calm_pause(30_000)), "a single report may have been lost");
+                assert!(
+                    log.is_due(seconds(60), healthy_report_pause(30_000)),
+                    "a single report may have been lost"
+                );
                 log.take(&counter(), seconds(0)).unwrap();
             }
             log.observe(Timestamp(1000), &result("2"));
             assert_eq!(
-                (1..).find(|second| log.is_due(seconds(*second), calm_pause(30_000))),
+                (1..).find(|second| log.is_due(seconds(*second), healthy_report_pause(30_000))),
                 Some(due_after)
             );
         }

@@ -29,7 +29,7 @@ use super::round::Earlier;
 use super::ssh::{Reader, Visit, unreachable};
 use super::versioned;
 
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// A round lasts at least this many times as long as observing took, so that a large outage takes only a part of a core.
 const REST_FACTOR: u32 = 20;
 /// How many routes are observed under one lock of the state.
@@ -55,7 +55,7 @@ pub(super) struct Witness {
     routes: BTreeMap<Route, Progress>,
     attempts: JoinSet<(Route, Answer)>,
     unsent: Vec<(Route, Option<Opinion>)>,
-    hurried_at: Instant,
+    started_early_at: Instant,
 }
 
 /// The attempts at a route since its situation last changed.
@@ -94,7 +94,7 @@ impl Witness {
             routes: BTreeMap::new(),
             attempts: JoinSet::new(),
             unsent: Vec::new(),
-            hurried_at: Instant::now(),
+            started_early_at: Instant::now(),
         }
     }
 
@@ -103,8 +103,8 @@ impl Witness {
         loop {
             let began = Instant::now();
             self.replan();
-            self.hurry_one();
-            let mut rest = std::pin::pin!(sleep((began.elapsed() * REST_FACTOR).max(LOOK_EVERY)));
+            self.start_one_early();
+            let mut rest = std::pin::pin!(sleep((began.elapsed() * REST_FACTOR).max(POLL_INTERVAL)));
             let mut due = self.due_routes();
             loop {
                 while due.last().is_some_and(|route| self.has_room_for(route))
@@ -164,15 +164,15 @@ impl Witness {
         }
     }
 
-    fn hurry_one(&mut self) {
-        if self.hurried_at.elapsed() < URGENT_PAUSE {
+    fn start_one_early(&mut self) {
+        if self.started_early_at.elapsed() < URGENT_PAUSE {
             return;
         }
-        self.hurried_at = Instant::now();
+        self.started_early_at = Instant::now();
         let waiting =
             self.routes.values_mut().filter(|progress| progress.is_urgent() && progress.running.is_none());
         if let Some(next) = waiting.min_by_key(|progress| progress.due) {
-            next.due = self.hurried_at;
+            next.due = self.started_early_at;
         }
     }
 

@@ -27,7 +27,7 @@ pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples<'_>) {
         samples.add("timex_maxerror_seconds", &[], (answer != "yes").then_some(ERROR_MAX_SECONDS));
     } else if !text.is_empty() {
         let remedy = "install perl, BusyBox or python3, or add `drop: [node_timex_.*]` to the counter";
-        samples.trouble(format!("the clock is not watched: {remedy}"));
+        samples.warn(format!("the clock is not watched: {remedy}"));
     }
 }
 

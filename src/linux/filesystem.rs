@@ -108,14 +108,14 @@ pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples<'_>) {
         .map(|(_, point)| point)
         .collect();
     if !hanging.is_empty() {
-        samples.trouble(format!("no answer from the file system at {}", named(&hanging)));
+        samples.warn(format!("no answer from the file system at {}", named(&hanging)));
     } else if sizes.is_empty() && !mounts.is_empty() {
         return samples
-            .trouble("no file system has a size: the node needs a `stat` that knows -f and -c".into());
+            .warn("no file system has a size: the node needs a `stat` that knows -f and -c".into());
     }
     if !closed.is_empty() {
         let remedy = "let the login enter the folders above it, as with `setfacl -m u:USER:x`";
-        samples.trouble(format!("the disk at {} is not watched: {remedy}", named(&closed)));
+        samples.warn(format!("the disk at {} is not watched: {remedy}", named(&closed)));
     }
 }
 

@@ -97,7 +97,7 @@ pub struct Reading {
     /// In a stable order. The labels include the name of the metric, and no two are equal.
     pub samples: Vec<(Labels, f64)>,
     /// Why samples are missing, such as a mount that hangs. One line without control characters.
-    pub trouble: Option<String>,
+    pub warning: Option<String>,
     /// What text files say about their metrics.
     pub metadata: Vec<Metadata>,
     /// The positions in logs. They must be stored with the samples, whichever metrics a counter keeps.

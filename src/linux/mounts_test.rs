@@ -60,7 +60,7 @@ fn mount_points_may_have_any_bytes_and_repeat() {
         let duplicate = |name: &str| value(&reading, "duplicate", &format!("{base}/{name}"));
         assert_eq!(["a 1 ", "cr\r"].map(duplicate), [None, Some(1.0)], "the first place stands for all");
         assert!(values["node_time_seconds"] > 1e9);
-        assert_eq!(reading.trouble, None);
+        assert_eq!(reading.warning, None);
     }
 }
 
@@ -70,12 +70,12 @@ fn a_disk_that_has_no_size_at_any_of_its_places_is_named() {
     let (Some(shell), root) = (Shell::new("dash"), server()) else { return };
     let mounts = "/dev/a / ext4 rw 0 0\n/dev/a /closed/a ext4 rw 0 0\n/dev/b /closed/b xfs rw 0 0\nx /closed/c tmpfs rw 0 0\n";
     write(root.path(), "proc/self/mounts", mounts);
-    let trouble = shell.read(root.path(), &[]).trouble.unwrap();
-    assert!(trouble.starts_with("the disk at /closed/b is not watched"), "{trouble}");
+    let warning = shell.read(root.path(), &[]).warning.unwrap();
+    assert!(warning.starts_with("the disk at /closed/b is not watched"), "{warning}");
 }
 
 fn assert_only_hanging(reading: &Reading, point: &str, healthy: &str) {
-    assert_eq!(reading.trouble, Some(format!("no answer from the file system at {point}")));
+    assert_eq!(reading.warning, Some(format!("no answer from the file system at {point}")));
     assert_eq!(
         (value(reading, "device_error", point), value(reading, "size_bytes", point)),
         (Some(1.0), None)
@@ -125,7 +125,7 @@ fn only_local_mounts_that_keep_answering_are_asked_without_a_timer() {
         for mounts in ["a:/ / nfs rw 0 0\n", "a / ext4 rw 0 0\n"] {
             write(root.path(), "proc/self/mounts", mounts);
             peer.read("");
-            assert_eq!(peer.trouble(), "no answer from the file system at /", "{}", shell.name);
+            assert_eq!(peer.warning(), "no answer from the file system at /", "{}", shell.name);
         }
     }
 }
@@ -174,10 +174,10 @@ fn read_beside_dead_fuse(shell: &'static str) {
     let plan = Plan::new(options);
     for _ in 0..3 {
         let reading = plan.parse(&shell.run(Path::new("/"), &plan)).unwrap();
-        let (values, trouble) = (by_selector(&reading), reading.trouble.unwrap_or_default());
+        let (values, warning) = (by_selector(&reading), reading.warning.unwrap_or_default());
         assert!(values.contains_key("node_load1"));
         assert_eq!(values["node_textfile_scrape_error"], 1.0);
-        assert!(trouble.contains("app.log does not answer"), "{trouble}");
+        assert!(warning.contains("app.log does not answer"), "{warning}");
         assert_eq!([&file, &directory].map(|path| processes_with(&format!(".{path}"), 0)), [1, 1]);
     }
 }

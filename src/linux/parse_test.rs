@@ -103,7 +103,7 @@ fn a_sensor_that_blocks_costs_only_its_group() {
             assert_eq!(by_selector(&reading)[metric], 1.0, "{metric} in {}", shell.name);
         }
         assert_eq!(
-            reading.trouble.as_deref(),
+            reading.warning.as_deref(),
             Some("the files of the group `hwmon` did not answer within 2 s")
         );
         let values = by_selector(&reading);
@@ -173,7 +173,7 @@ fn too_many_series_and_too_long_labels_are_left_out_with_a_message() {
     for (content, series, groups) in [(many, SAMPLES_MAX, "netdev, textfile"), (long, 2, "netdev")] {
         let reading = parse(&output("proc/net/dev", &content), &[]).unwrap();
         assert_eq!(reading.samples.len(), series + DEFAULT_GROUPS.len());
-        assert!(reading.trouble.unwrap().starts_with(&format!("series of {groups} are left out")));
+        assert!(reading.warning.unwrap().starts_with(&format!("series of {groups} are left out")));
     }
 }
 

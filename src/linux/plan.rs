@@ -119,7 +119,7 @@ impl Plan {
         if output.section("systemd").is_none() && !self.options.units.is_empty() {
             let why =
                 "`units` are not watched: the host runs no systemd, or the counter drops `node_systemd_*`";
-            samples.trouble(why.into());
+            samples.warn(why.into());
         }
         let mut positions = Vec::new();
         if !self.options.logs.is_empty() {
@@ -131,7 +131,7 @@ impl Plan {
                 .group("namedprocess", |samples| processes::parse(&output, &self.options.processes, samples));
         }
         for (group, _) in output.under("silent/").filter(|(name, _)| crate::EXTRA_GROUPS.contains(name)) {
-            samples.trouble(format!("the files of the group `{group}` did not answer within 2 s"));
+            samples.warn(format!("the files of the group `{group}` did not answer within 2 s"));
         }
         Ok(Reading { positions, ..samples.finish() })
     }

@@ -58,7 +58,7 @@ pub(crate) fn commands(programs: &[String]) -> String {
 pub(crate) fn parse(output: &Output<'_>, programs: &[String], samples: &mut Samples<'_>) {
     let is_hidden = output.section("named/hidden").is_some();
     if is_hidden {
-        samples.trouble(
+        samples.warn(
             "the login sees only its own processes: add it to the group of the option `gid=` of /proc, and run `rscaler test-connection HOST`".into(),
         );
     }

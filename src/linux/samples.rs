@@ -39,7 +39,7 @@ pub(crate) struct Samples<'a> {
     has_data: bool,
     is_cut: bool,
     cut_groups: Vec<&'static str>,
-    troubles: Vec<String>,
+    warnings: Vec<String>,
 }
 
 impl<'a> Samples<'a> {
@@ -59,7 +59,7 @@ impl<'a> Samples<'a> {
             has_data: false,
             is_cut: false,
             cut_groups: Vec::new(),
-            troubles: Vec::new(),
+            warnings: Vec::new(),
         }
     }
 
@@ -142,23 +142,23 @@ impl<'a> Samples<'a> {
         self.has_data = false;
     }
 
-    pub(crate) fn trouble(&mut self, text: String) {
-        self.troubles.push(text);
+    pub(crate) fn warn(&mut self, text: String) {
+        self.warnings.push(text);
     }
 
     pub(crate) fn finish(mut self) -> Reading {
         if !self.cut_groups.is_empty() {
-            self.troubles.push(format!(
+            self.warnings.push(format!(
                 "series of {} are left out: a reading has at most {SAMPLES_MAX} series, {} MiB of labels, and \
                  {VALUE_BYTES_MAX} bytes in a label",
                 self.cut_groups.join(", "),
                 BYTES_MAX >> 20,
             ));
         }
-        let trouble = (!self.troubles.is_empty()).then(|| self.troubles.join("; "));
+        let warning = (!self.warnings.is_empty()).then(|| self.warnings.join("; "));
         Reading {
             samples: self.list,
-            trouble,
+            warning,
             metadata: self.metadata,
             positions: Vec::new(),
             processes: self.processes,

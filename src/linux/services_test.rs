@@ -59,7 +59,7 @@ fn failed_and_named_units_have_a_state_and_a_silent_systemd_is_named() {
                 r#"node_systemd_units{state="failed"}"#,
             ]
         );
-        assert_eq!(reading.trouble, None, "a unit that the host lacks is no alarm");
+        assert_eq!(reading.warning, None, "a unit that the host lacks is no alarm");
 
         shell.install("systemctl", "exit 124");
         let reading = read(&shell, root.path(), &options);
@@ -67,7 +67,7 @@ fn failed_and_named_units_have_a_state_and_a_silent_systemd_is_named() {
             with_prefix(&reading, "node_systemd").is_empty()
                 && !with_prefix(&reading, "node_load1").is_empty()
         );
-        assert!(reading.trouble.unwrap().contains("`systemctl` did not answer"));
+        assert!(reading.warning.unwrap().contains("`systemctl` did not answer"));
     }
 }
 
@@ -133,10 +133,10 @@ fn the_clock_is_read_by_whatever_the_host_has() {
     assert!(values().is_empty());
     assert!(!started.exists());
     assert!(
-        read(&shell, root.path(), &Options::default()).trouble.unwrap().contains("the clock is not watched")
+        read(&shell, root.path(), &Options::default()).warning.unwrap().contains("the clock is not watched")
     );
     assert_eq!(
-        read(&shell, root.path(), &Options { without: vec!["timex"], ..Options::default() }).trouble,
+        read(&shell, root.path(), &Options { without: vec!["timex"], ..Options::default() }).warning,
         None
     );
 }
@@ -188,7 +188,7 @@ fn a_wrong_text_file_costs_only_itself() {
     for shell in Shell::all() {
         let usual = read(&shell, root.path(), &Options::default());
         assert_eq!(by_selector(&usual)[r#"pending{origin="x"}"#], 3.0, "{}", shell.name);
-        assert_eq!((usual.trouble, usual.metadata[0].help.as_str()), (None, "Updates."));
+        assert_eq!((usual.warning, usual.metadata[0].help.as_str()), (None, "Updates."));
         let reading = read(&shell, root.path(), &own);
         let values = by_selector(&reading);
         assert_eq!([values["backup_ok"], values["node_textfile_scrape_error"]], [1.0, 1.0]);
@@ -197,11 +197,11 @@ fn a_wrong_text_file_costs_only_itself() {
                 && !values.contains_key("half")
         );
         assert!(!values.contains_key("cut"));
-        assert!(reading.trouble.unwrap().starts_with("/my 'files'/c.prom is left out: line 2"));
+        assert!(reading.warning.unwrap().starts_with("/my 'files'/c.prom is left out: line 2"));
     }
     write(root.path(), "my 'files'/c.prom", "large 1\n".repeat(300_000));
     let Some(shell) = Shell::new("dash") else { return };
-    assert!(read(&shell, root.path(), &own).trouble.unwrap().contains("more than 2 MiB"));
+    assert!(read(&shell, root.path(), &own).warning.unwrap().contains("more than 2 MiB"));
 }
 
 #[test]
@@ -250,8 +250,8 @@ fn a_directory_of_text_files_that_is_closed_to_the_login_is_an_error() {
         set_mode(folder, mode);
         let reading = read(&shell, root.path(), &options);
         assert_eq!(by_selector(&reading)["node_textfile_scrape_error"], errors, "{folder} {mode:o}");
-        let trouble = reading.trouble.unwrap_or_default();
-        assert_eq!(trouble.contains("may not read /srv/metrics"), errors > 0.0, "{trouble}");
+        let warning = reading.warning.unwrap_or_default();
+        assert_eq!(warning.contains("may not read /srv/metrics"), errors > 0.0, "{warning}");
     }
 }
 

@@ -58,7 +58,7 @@ impl Shell {
     }
 
     /// The same shell, in which a busy machine can't run into the script's own time limits.
-    pub(crate) fn patient(self) -> Shell {
+    pub(crate) fn without_timeouts(self) -> Shell {
         self.install("timeout", r#"shift; exec "$@""#);
         self
     }
@@ -131,8 +131,8 @@ impl<'a> Peer<'a> {
             .collect()
     }
 
-    pub(crate) fn trouble(&self) -> &str {
-        self.last.as_ref().and_then(|reading| reading.trouble.as_deref()).unwrap_or_default()
+    pub(crate) fn warning(&self) -> &str {
+        self.last.as_ref().and_then(|reading| reading.warning.as_deref()).unwrap_or_default()
     }
 
     /// Forgets all but the samples of the last reading.

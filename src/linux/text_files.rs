@@ -43,7 +43,7 @@ fn files_pattern(directory: &str) -> String {
 }
 
 pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples<'_>) {
-    let mut first_trouble = None;
+    let mut first_warning = None;
     for (time, path) in output.text("textfile/times").lines().filter_map(|line| line.split_once(' ')) {
         let file = path.strip_prefix('.').unwrap_or(path);
         match read(output, path) {
@@ -52,19 +52,21 @@ pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples<'_>) {
                 samples.metadata.append(&mut scraped.metadata);
                 scraped.samples.into_iter().for_each(|(labels, value, _)| samples.add_series(labels, value));
             }
-            Err(why) => first_trouble = first_trouble.or(Some(format!("{} is left out: {why}", quote(file)))),
+            Err(why) => first_warning = first_warning.or(Some(format!("{} is left out: {why}", quote(file)))),
         }
     }
     let closed = output.text("textfile/closed").strip_prefix('.');
     if output.section("textfile/hangs").is_some() {
-        first_trouble = Some("text files are left out: their file system does not answer".to_string());
+        first_warning = Some("text files are left out: their file system does not answer".to_string());
     }
-    samples.add("textfile_scrape_error", &[], f64::from(first_trouble.is_some() || closed.is_some()));
+    samples.add("textfile_scrape_error", &[], f64::from(first_warning.is_some() || closed.is_some()));
     // An unreadable default directory gets no message, because the user has not asked for it.
     if let Some(directory) = closed.filter(|directory| !DIRECTORIES.contains(directory)) {
-        samples.trouble(format!("text files are left out: the login may not read {}", quote(directory)));
+        samples.warn(format!("text files are left out: the login may not read {}", quote(directory)));
     }
-    first_trouble.into_iter().for_each(|trouble| samples.trouble(trouble));
+    if let Some(warning) = first_warning {
+        samples.warn(warning);
+    }
 }
 
 fn read(output: &Output<'_>, path: &str) -> Result<Scraped, TextFileError> {

@@ -91,7 +91,7 @@ async fn reseal(handle: &Handle, objects: Vec<Holder>) {
             && bytes < BYTES_MAX
             && let Some(holder) = left.next()
         {
-            match anew(handle, &holder).await {
+            match reseal_object(handle, &holder).await {
                 Ok(Some(resealed)) => {
                     bytes += resealed.values.iter().map(|value| value.ciphertext.len()).sum::<usize>();
                     piece.push(resealed);
@@ -115,7 +115,7 @@ async fn reseal(handle: &Handle, objects: Vec<Holder>) {
 }
 
 /// The values of an object, sealed with the current key. `None` if they already are, or if it has changed.
-async fn anew(handle: &Handle, holder: &Holder) -> Result<Option<Resealed>, Error> {
+async fn reseal_object(handle: &Handle, holder: &Holder) -> Result<Option<Resealed>, Error> {
     let Holder { kind, name, number } = holder;
     let found = handle.read(|state| {
         let (_, object) =
@@ -128,12 +128,12 @@ async fn anew(handle: &Handle, holder: &Holder) -> Result<Option<Resealed>, Erro
         sleep(Duration::from_millis(20)).await;
     }
     let keyring = handle.keyring();
-    let again = |(path, sealed): (String, &Sealed)| seal_anew(&keyring, &path, sealed);
+    let again = |(path, sealed): (String, &Sealed)| reseal_value(&keyring, &path, sealed);
     let values = object.spec.sealed(name).into_iter().map(again).collect::<Result<_, Error>>()?;
     Ok(Some(Resealed { kind: *kind, name: name.clone(), version: *number, values }))
 }
 
-fn seal_anew(keyring: &Keyring, path: &str, sealed: &Sealed) -> Result<Sealed, Error> {
+fn reseal_value(keyring: &Keyring, path: &str, sealed: &Sealed) -> Result<Sealed, Error> {
     keyring.seal(path, &keyring.open(path, sealed)?)
 }
 
@@ -148,7 +148,7 @@ mod tests {
     use rscaler_model::testing::name;
 
     #[tokio::test]
-    async fn nothing_is_proposed_where_nothing_could_be_sealed_anew() {
+    async fn nothing_is_proposed_if_nothing_could_be_resealed() {
         let handle = InMemoryEngine::start().await;
         // Its key is lost.
         let sealed = Sealed { key_id: 9, wrapped_key: Vec::new(), ciphertext: Vec::new() };

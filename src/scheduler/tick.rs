@@ -64,7 +64,7 @@ pub(crate) async fn run(handle: Handle, term: u64, wall: WallClock) {
         if is_steady && has_room && handle.read(write_interval) > EVERY {
             let handle = handle.clone();
             unhurried.spawn(async move { drop(handle.submit_unhurried(TIMEOUT, Actor::System, tick).await) });
-            steps.told(now);
+            steps.count_until(now);
             sleep_until(now + EVERY).await;
             continue;
         }
@@ -73,7 +73,7 @@ pub(crate) async fn run(handle: Handle, term: u64, wall: WallClock) {
         unhurried.shutdown().await;
         is_steady = answer.is_ok();
         match answer {
-            Ok(_) => steps.told(now),
+            Ok(_) => steps.count_until(now),
             Err(SubmitError::Rejected(rejection)) => {
                 // Another peer leads. The watch that ends this loop does not know it yet.
                 debug!(term, %rejection, "tick refused");
@@ -82,7 +82,7 @@ pub(crate) async fn run(handle: Handle, term: u64, wall: WallClock) {
             }
             Err(SubmitError::Engine(error)) => {
                 if let EngineError::Unknown(_) = error {
-                    steps.told(now);
+                    steps.count_until(now);
                 }
                 warn!(term, %error, "a tick could not be committed");
                 sleep(RETRY_PAUSE).await;
@@ -115,7 +115,7 @@ impl Steps {
     }
 
     /// Called if the tick proposed at `at` was committed, or may have been. Its time must not be counted again.
-    fn told(&mut self, at: Instant) {
+    fn count_until(&mut self, at: Instant) {
         self.last = Some(at);
     }
 }
@@ -154,7 +154,7 @@ mod tests {
             let start = Instant::now();
             let mut now = start;
             let mut steps = Steps::default();
-            let mut told = Duration::ZERO;
+            let mut counted = Duration::ZERO;
             let mut begun = None;
             for (pause_ms, is_committed) in pauses {
                 now += Duration::from_millis(pause_ms);
@@ -162,11 +162,11 @@ mod tests {
                 prop_assert!(step <= STEP_MAX);
                 prop_assert_eq!(first, begun.is_none());
                 if is_committed {
-                    steps.told(now);
-                    told += step;
+                    steps.count_until(now);
+                    counted += step;
                     begun.get_or_insert(now);
                 }
-                prop_assert!(told <= now.duration_since(begun.unwrap_or(start)));
+                prop_assert!(counted <= now.duration_since(begun.unwrap_or(start)));
             }
         }
     }

@@ -12,7 +12,7 @@ use rscaler_types::cron::Calendar;
 use tokio::time::sleep;
 use tracing::warn;
 
-const LOOK_EVERY: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How many openings that overlap are joined at a time.
 const JOINED_MAX: usize = 1000;
 
@@ -57,7 +57,7 @@ pub(super) async fn run(handle: Handle) {
             // Yield after each window, so that the leader's ticks on this thread are not delayed.
             tokio::task::yield_now().await;
         }
-        sleep(LOOK_EVERY).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 

@@ -41,7 +41,7 @@ impl Format {
     }
 }
 
-/// What an exporter said.
+/// The parsed answer of an exporter.
 #[derive(Clone, Debug, Default)]
 pub struct Scraped {
     /// The first sample of each kept series, in the exporter's order, with its own timestamp in milliseconds if it has one.

@@ -34,7 +34,7 @@ pub struct Probed {
     /// A port has only the first and the third. If a certificate was seen, also `probe_ssl_earliest_cert_expiry` and `probe_ssl_days_left`.
     pub samples: Vec<(Labels, f64)>,
     /// Why `probe_success` is 0.
-    pub trouble: Option<String>,
+    pub failure: Option<String>,
 }
 
 impl Target {
@@ -45,7 +45,7 @@ impl Target {
         let purpose = Purpose::Probe(expected);
         let deadline = start + self.timeout;
         let mut lacks_text = false;
-        let trouble = match timeout_at(deadline, self.get(dial, purpose, &mut trail)).await {
+        let failure = match timeout_at(deadline, self.get(dial, purpose, &mut trail)).await {
             Ok(Ok(answer)) if purpose.accepts(answer.status()) => {
                 let missing = expected.text.as_ref().filter(|text| !contains(answer.body(), text));
                 lacks_text = missing.is_some();
@@ -75,7 +75,7 @@ impl Target {
             trail.note_tls(Some(expiry));
         }
         let mut samples = vec![
-            ("probe_success", f64::from(trouble.is_none())),
+            ("probe_success", f64::from(failure.is_none())),
             ("probe_http_status_code", f64::from(trail.status)),
             ("probe_duration_seconds", duration.as_secs_f64()),
             ("probe_http_ssl", f64::from(trail.is_tls)),
@@ -86,14 +86,14 @@ impl Target {
             samples.push(("probe_ssl_earliest_cert_expiry", expiry.earliest as f64));
             samples.push(("probe_ssl_days_left", (expiry.needed as f64 - now) / DAY_SECONDS));
         }
-        Probed::new(samples, trouble)
+        Probed::new(samples, failure)
     }
 }
 
 impl Probed {
-    fn new(samples: Vec<(&str, f64)>, trouble: Option<String>) -> Probed {
+    fn new(samples: Vec<(&str, f64)>, failure: Option<String>) -> Probed {
         let samples = samples.into_iter().map(|(name, value)| (Labels::new([(NAME, name)]), value)).collect();
-        Probed { samples, trouble }
+        Probed { samples, failure }
     }
 }
 
@@ -121,17 +121,17 @@ pub async fn probe_port(
         }
         Ok(())
     };
-    let trouble = match timeout(limit, attempt).await {
+    let failure = match timeout(limit, attempt).await {
         Ok(result) => result.err(),
         Err(_) if is_connected && let Some(text) = text => Some(lacking(text)),
         Err(_) => Some(format!("there was no connection to port {port} of {host} within {limit:?}")),
     };
     let mut samples = vec![
-        ("probe_success", f64::from(trouble.is_none())),
+        ("probe_success", f64::from(failure.is_none())),
         ("probe_duration_seconds", start.elapsed().as_secs_f64()),
     ];
-    samples.extend(text.map(|_| ("probe_failed_due_to_regex", f64::from(is_connected && trouble.is_some()))));
-    Probed::new(samples, trouble)
+    samples.extend(text.map(|_| ("probe_failed_due_to_regex", f64::from(is_connected && failure.is_some()))));
+    Probed::new(samples, failure)
 }
 
 fn contains(answer: &[u8], text: &str) -> bool {

@@ -31,7 +31,7 @@ impl Server {
         let requests = Arc::new(Mutex::new(Vec::new()));
         let server = Server { url, requests: Arc::clone(&requests) };
         tokio::spawn(async move {
-            for turn in 0.. {
+            for position in 0.. {
                 let stream = listener.accept().await.unwrap().0;
                 let stream: Box<dyn Stream> = match &tls {
                     None => Box::new(stream),
@@ -45,7 +45,7 @@ impl Server {
                 while stream.read_line(&mut request).await.is_ok_and(|length| length > 2) {}
                 if !request.is_empty() {
                     requests.lock().unwrap().push(request);
-                    let _ = stream.write_all(&answers[turn.min(answers.len() - 1)]).await;
+                    let _ = stream.write_all(&answers[position.min(answers.len() - 1)]).await;
                     let _ = stream.flush().await;
                 }
             }
@@ -254,9 +254,9 @@ async fn a_probe_needs_a_status_of_success_and_the_whole_body() {
     let good = server.probe().await;
     let bad = server.probe().await;
     let cut = server.probe().await;
-    assert_eq!((outcome(&good), good.samples.len(), good.trouble), ([1.0, 201.0, 0.0], 4, None));
+    assert_eq!((outcome(&good), good.samples.len(), good.failure), ([1.0, 201.0, 0.0], 4, None));
     assert_eq!([outcome(&bad), outcome(&cut)], [[0.0, 503.0, 0.0], [0.0, 200.0, 0.0]]);
-    assert!(bad.trouble.unwrap().contains("503"));
+    assert!(bad.failure.unwrap().contains("503"));
 }
 
 #[tokio::test]
@@ -265,7 +265,7 @@ async fn sloppy_headers_fail_neither_a_probe_nor_a_scrape() {
     for headers in ["X-Frame-Options : deny", "X Powered By: a", "no colon", ": no name", &many] {
         let head = format!("200 OK\r\n{headers}\r\nContent-Length : 4");
         let server = Server::plain(&[answer(&head, "a 1\nno part of the body")]).await;
-        assert_eq!(server.probe().await.trouble, None, "{headers}");
+        assert_eq!(server.probe().await.failure, None, "{headers}");
         assert_eq!(server.scrape().await.unwrap().scraped, 1, "{headers}");
     }
 }
@@ -289,7 +289,7 @@ async fn a_probe_does_not_wait_for_the_end_of_a_stream() {
         let expected = Expectation::default();
         let (probed, _open) = tokio::join!(target.probe(&Direct, &expected), serve);
         assert_eq!(outcome(&probed), [success, 200.0, 0.0], "{media}");
-        assert!(probed.trouble.is_none_or(|why| why.contains("the body did not end")));
+        assert!(probed.failure.is_none_or(|why| why.contains("the body did not end")));
     }
 }
 
@@ -309,9 +309,9 @@ async fn a_probe_can_expect_a_status_and_a_text() {
     let target = server.target(&Trust::System);
     assert_eq!(outcome(&target.probe(&Direct, &expected(&[302], None)).await), [1.0, 302.0, 0.0]);
     let login = expected(&[401], Some("log in"));
-    assert_eq!(target.probe(&Direct, &login).await.trouble, None);
-    assert!(target.probe(&Direct, &login).await.trouble.unwrap().contains("does not contain \"log in\""));
-    assert!(target.probe(&Direct, &login).await.trouble.unwrap().contains("200, and none of [401]"));
+    assert_eq!(target.probe(&Direct, &login).await.failure, None);
+    assert!(target.probe(&Direct, &login).await.failure.unwrap().contains("does not contain \"log in\""));
+    assert!(target.probe(&Direct, &login).await.failure.unwrap().contains("200, and none of [401]"));
 }
 
 #[tokio::test]
@@ -323,16 +323,16 @@ async fn a_port_is_open_closed_or_greets_with_another_text() {
             let _ = listener.accept().await.unwrap().0.write_all(b"SSH-2.0-x").await;
         }
     });
-    for (text, trouble) in
+    for (text, failure) in
         [(None, None), (Some("SSH-2"), None), (Some("220"), Some("the answer does not contain \"220\""))]
     {
-        assert_eq!(probe_port(&Direct, open, text, TIMEOUT).await.trouble.as_deref(), trouble);
+        assert_eq!(probe_port(&Direct, open, text, TIMEOUT).await.failure.as_deref(), failure);
     }
     // It keeps its port, but does not listen.
     let closed = tokio::net::TcpSocket::new_v4().unwrap();
     closed.bind(([127, 0, 0, 1], 0).into()).unwrap();
     let probed = probe_port(&Direct, ("127.0.0.1", closed.local_addr().unwrap().port()), None, TIMEOUT).await;
-    assert!(probed.samples[0].1 == 0.0 && probed.trouble.unwrap().contains("can't connect"));
+    assert!(probed.samples[0].1 == 0.0 && probed.failure.unwrap().contains("can't connect"));
 }
 
 #[tokio::test]
@@ -382,7 +382,7 @@ async fn an_expired_certificate_that_is_not_needed_costs_no_days() {
     let (server, authority) = Server::with_chain("127.0.0.1", &[2100, 2000]).await;
     for (trust, is_verified) in [(authority, true), (Trust::Anybody, false)] {
         let probed = server.target(&trust).probe(&Direct, &Expectation::default()).await;
-        assert_eq!(probed.trouble, None);
+        assert_eq!(probed.failure, None);
         assert_eq!(value(&probed, "probe_ssl_earliest_cert_expiry"), Some(946_684_800.0));
         assert_eq!(value(&probed, "probe_ssl_days_left").unwrap() > 0.0, is_verified);
     }
@@ -390,11 +390,11 @@ async fn an_expired_certificate_that_is_not_needed_costs_no_days() {
 
 #[tokio::test]
 async fn a_refused_certificate_has_an_expiry_but_gets_no_request() {
-    let (_, stranger) = Server::secure("127.0.0.1", 2100).await;
+    let (_, other_ca) = Server::secure("127.0.0.1", 2100).await;
     for (name, year, trust, expected) in [
         ("127.0.0.1", 2000, None, "has expired"),
         ("localhost", 2100, None, "another host"),
-        ("127.0.0.1", 2100, Some(stranger), "certificate"),
+        ("127.0.0.1", 2100, Some(other_ca), "certificate"),
         ("127.0.0.1", 2100, Some(Trust::System), "TLS with"),
     ] {
         let (server, own) = Server::secure(name, year).await;
@@ -402,7 +402,7 @@ async fn a_refused_certificate_has_an_expiry_but_gets_no_request() {
         let probed = target.probe(&Direct, &Expectation::default()).await;
         assert_eq!(outcome(&probed), [0.0, 0.0, 1.0]);
         assert_eq!(value(&probed, "probe_ssl_days_left").unwrap() < 0.0, year == 2000);
-        assert!(probed.trouble.as_ref().unwrap().contains(expected), "{probed:?}");
+        assert!(probed.failure.as_ref().unwrap().contains(expected), "{probed:?}");
         assert!(matches!(scrape(&target, &Direct).await, Err(Error::Tls(_))));
         assert!(server.requests().is_empty());
     }
@@ -440,7 +440,7 @@ async fn dropping_a_scrape_closes_its_connection_and_leaves_no_task() {
     assert!(far.write_all(b"HTTP").await.is_err());
     let probed = target.probe(&pipe, &Expectation::default()).await;
     assert_eq!(outcome(&probed), [0.0; 3]);
-    assert_eq!(probed.trouble.unwrap(), "can't connect to 127.0.0.1:9100: connection refused");
+    assert_eq!(probed.failure.unwrap(), "can't connect to 127.0.0.1:9100: connection refused");
 }
 
 #[tokio::test]

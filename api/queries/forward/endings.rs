@@ -8,7 +8,7 @@ use rscaler_labels::STALE;
 use rscaler_model::{Kind, Name};
 use rscaler_state::State;
 
-use crate::{Batch, LOOK_EVERY};
+use crate::{Batch, POLL_INTERVAL};
 
 /// The most memory for remembered readings. Further readings are not remembered, so their series end without a stale marker.
 const BYTES_MAX: usize = 64 << 20;
@@ -86,7 +86,7 @@ impl Endings {
         let reading = Reading {
             labels: labels[..].into(),
             due: now + interval,
-            until: now + interval * 3 + LOOK_EVERY,
+            until: now + interval * 3 + POLL_INTERVAL,
         };
         if let Some(last) = self.replace(key, reading).filter(|last| *last.labels != labels) {
             last.end_missing(batch);

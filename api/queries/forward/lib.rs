@@ -35,7 +35,7 @@ pub use self::routes::Route;
 use self::routes::{Configuration, Routes};
 use self::sender::Sender;
 
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a peer that stops goes on sending.
 pub const FLUSH_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -100,7 +100,7 @@ impl Forwarder {
         Box::pin(async move {
             let mut senders: Vec<(Arc<Queue>, AbortOnDropHandle<()>)> = Vec::new();
             while !stop.is_cancelled() {
-                stop.run_until_cancelled(sleep(LOOK_EVERY)).await;
+                stop.run_until_cancelled(sleep(POLL_INTERVAL)).await;
                 let queues = self.queues();
                 senders.retain(|(own, task)| {
                     !task.is_finished() && queues.values().any(|queue| Arc::ptr_eq(queue, own))

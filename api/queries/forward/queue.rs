@@ -19,7 +19,7 @@ const REQUEST_BYTES: usize = 1 << 20;
 pub(crate) struct Queue {
     /// The store's current configuration. If its address is corrected, the waiting requests go to the new address.
     pub(crate) store: Mutex<Arc<RemoteStore>>,
-    /// Tells the sender of a complete request.
+    /// Wakes the sender when a request is complete.
     pub(crate) filled: Notify,
     inner: Mutex<Inner>,
 }

@@ -16,7 +16,7 @@ use crate::queue::{BYTES_MAX, Status};
 
 const CHECK: &str = "forwarding";
 /// For how long a loss is a warning.
-const LOSS_TOLD_FOR: Duration = Duration::from_secs(3600);
+const LOSS_REPORTED_FOR: Duration = Duration::from_secs(3600);
 
 type Metric = (&'static str, &'static str, MetricType, fn(&Status) -> u64);
 
@@ -46,7 +46,7 @@ fn finding(name: &Name, status: Status) -> Finding {
     let advice = format!("check the store, and `rscaler get remote-store {name}`");
     match (status.failure, status.loss) {
         (Some(why), _) => Finding::failed(CHECK, format!("{counts}; {why}"), advice),
-        (None, Some((at, why))) if at.elapsed() < LOSS_TOLD_FOR => {
+        (None, Some((at, why))) if at.elapsed() < LOSS_REPORTED_FOR => {
             Finding::warning(CHECK, format!("{counts}; {why}"), advice)
         }
         _ if status.bytes > BYTES_MAX / 2 => {

@@ -130,22 +130,22 @@ impl Sender {
         let hidden = [encoded.map(String::from), secret];
         let mut answer = client.execute(request).await?;
         let status = answer.status();
-        let said = answer.chunk().await.ok().flatten().unwrap_or_default();
+        let body = answer.chunk().await.ok().flatten().unwrap_or_default();
         if status.is_success() {
             return Ok(());
         }
         // The body of a 401 or 403 is not quoted, because it may repeat a part of the credentials, which could not be masked.
         let is_of_login = matches!(status, StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN);
-        let said = if is_of_login {
+        let message = if is_of_login {
             "check the credentials and `tenant`".to_string()
         } else {
-            quote(&said, &hidden)
+            quote(&body, &hidden)
         };
         let seconds = answer.headers().get(RETRY_AFTER).and_then(|header| header.to_str().ok()?.parse().ok());
         let is_final =
-            status.is_client_error() && status != StatusCode::TOO_MANY_REQUESTS || said.contains(TOO_OLD);
+            status.is_client_error() && status != StatusCode::TOO_MANY_REQUESTS || message.contains(TOO_OLD);
         let retry_after = (!is_final).then(|| Duration::from_secs(seconds.unwrap_or(0)).min(RETRY_AFTER_MAX));
-        Err(Failure { why: format!("it answered {status}: {said}"), retry_after })
+        Err(Failure { why: format!("it answered {status}: {message}"), retry_after })
     }
 
     fn client(&mut self, store: &RemoteStore) -> Result<Client, Failure> {
@@ -175,11 +175,11 @@ impl Sender {
     }
 }
 
-fn quote(said: &[u8], hidden: &[Option<String>]) -> String {
+fn quote(body: &[u8], hidden: &[Option<String>]) -> String {
     let hidden = hidden.iter().flatten().filter(|secret| !secret.is_empty());
-    let said =
-        hidden.fold(String::from_utf8_lossy(said).into_owned(), |said, secret| said.replace(secret, "***"));
-    format!("{:?}", said.trim().chars().take(QUOTE_CHARS_MAX).collect::<String>())
+    let body =
+        hidden.fold(String::from_utf8_lossy(body).into_owned(), |body, secret| body.replace(secret, "***"));
+    format!("{:?}", body.trim().chars().take(QUOTE_CHARS_MAX).collect::<String>())
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ use std::time::Instant;
 
 use crate::{Error, Result};
 
-/// The values that are computed between two looks at the clock. They take well under a millisecond.
+/// The values that are computed between two checks of the clock. They take well under a millisecond.
 const WORK_PER_CHECK: usize = 1 << 15;
 
 /// Settings and limits of an evaluation.

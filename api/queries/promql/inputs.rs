@@ -70,9 +70,9 @@ pub enum Need {
     Unbroken(i64),
 }
 
-/// What holds for all selectors below a part of the query.
+/// What the enclosing parts of the query impose on all selectors within them. [`Input`] explains the fields.
 #[derive(Clone, Default)]
-struct Around {
+struct Enclosing {
     at: Option<At>,
     offset_ms: i64,
     kept_ms: i64,
@@ -81,16 +81,16 @@ struct Around {
     ties: Vec<Grouping>,
 }
 
-impl Around {
-    fn tied_by(&self, grouping: &Grouping) -> Around {
-        Around { ties: self.ties.iter().chain([grouping]).cloned().collect(), ..self.clone() }
+impl Enclosing {
+    fn tied_by(&self, grouping: &Grouping) -> Enclosing {
+        Enclosing { ties: self.ties.iter().chain([grouping]).cloned().collect(), ..self.clone() }
     }
 
-    fn earlier(&self, shift: Shift) -> Around {
+    fn earlier(&self, shift: Shift) -> Enclosing {
         if shift.at.is_some() {
-            return Around { at: shift.at, offset_ms: shift.offset_ms, kept_ms: 0, ..self.clone() };
+            return Enclosing { at: shift.at, offset_ms: shift.offset_ms, kept_ms: 0, ..self.clone() };
         }
-        Around { offset_ms: self.offset_ms + shift.offset_ms, ..self.clone() }
+        Enclosing { offset_ms: self.offset_ms + shift.offset_ms, ..self.clone() }
     }
 }
 
@@ -98,8 +98,8 @@ impl Inputs {
     pub(crate) fn of(expr: &Expr) -> Inputs {
         let mut inputs = Inputs::default();
         match expr {
-            Expr::Vector(vector) => inputs.add_vector(vector, &Around::default()),
-            Expr::Scalar(scalar) => inputs.add_scalar(scalar, &Around::default()),
+            Expr::Vector(vector) => inputs.add_vector(vector, &Enclosing::default()),
+            Expr::Scalar(scalar) => inputs.add_scalar(scalar, &Enclosing::default()),
             Expr::String(_) | Expr::Matrix(_) => {}
         }
         inputs
@@ -109,7 +109,7 @@ impl Inputs {
         &mut self,
         matchers: &[Matcher],
         need: Need,
-        Around { at, offset_ms, kept_ms, late_ms, is_alternative, ties }: Around,
+        Enclosing { at, offset_ms, kept_ms, late_ms, is_alternative, ties }: Enclosing,
     ) {
         let list = if at.is_some() { &mut self.pinned } else { &mut self.selectors };
         list.push(Input {
@@ -124,56 +124,59 @@ impl Inputs {
         });
     }
 
-    fn add_scalar(&mut self, scalar: &Scalar, around: &Around) {
+    fn add_scalar(&mut self, scalar: &Scalar, enclosing: &Enclosing) {
         match scalar {
             Scalar::Number(_) | Scalar::Time => {}
-            Scalar::Of(vector) => self.add_vector(vector, &around.tied_by(&Grouping::Only(Vec::new()))),
+            Scalar::Of(vector) => self.add_vector(vector, &enclosing.tied_by(&Grouping::Only(Vec::new()))),
             Scalar::Binary(_, left, right) => {
-                [left, right].into_iter().for_each(|operand| self.add_scalar(operand, around))
+                [left, right].into_iter().for_each(|operand| self.add_scalar(operand, enclosing))
             }
         }
     }
 
-    fn add_vector(&mut self, vector: &Vector, around: &Around) {
+    fn add_vector(&mut self, vector: &Vector, enclosing: &Enclosing) {
         match vector {
             Vector::Selector(selector) | Vector::SampleTimes(selector) => {
-                self.add(&selector.matchers, Need::Latest, around.earlier(selector.shift));
+                self.add(&selector.matchers, Need::Latest, enclosing.earlier(selector.shift));
             }
             Vector::OverTime(function, range, _) => {
-                let around = around.earlier(range.shift);
+                let enclosing = enclosing.earlier(range.shift);
                 match &range.source {
-                    Source::Stored(matchers) => self.add(matchers, need(*function, range.length_ms), around),
+                    Source::Stored(matchers) => {
+                        self.add(matchers, need(*function, range.length_ms), enclosing)
+                    }
                     Source::Subquery { vector, step_ms } => {
-                        let kept_ms = around.kept_ms + range.length_ms;
-                        let late_ms = around.late_ms + step_ms.unwrap_or(Options::default().subquery_step_ms);
-                        self.add_vector(vector, &Around { kept_ms, late_ms, ..around });
+                        let kept_ms = enclosing.kept_ms + range.length_ms;
+                        let late_ms =
+                            enclosing.late_ms + step_ms.unwrap_or(Options::default().subquery_step_ms);
+                        self.add_vector(vector, &Enclosing { kept_ms, late_ms, ..enclosing });
                     }
                 }
             }
             Vector::Absent(..) => {}
-            Vector::Of(scalar) => self.add_scalar(scalar, around),
+            Vector::Of(scalar) => self.add_scalar(scalar, enclosing),
             Vector::WithScalar(inner, _, scalar) => {
-                self.add_vector(inner, around);
-                self.add_scalar(scalar, around);
+                self.add_vector(inner, enclosing);
+                self.add_scalar(scalar, enclosing);
             }
             Vector::Join(join) => {
                 self.copied_labels.extend(join.copied.iter().flatten().cloned());
-                self.add_vector(&join.many, around);
-                self.add_vector(&join.one, &around.tied_by(&join.matching));
+                self.add_vector(&join.many, enclosing);
+                self.add_vector(&join.one, &enclosing.tied_by(&join.matching));
             }
-            Vector::Set(left, SetOp::Unless, ..) => self.add_vector(left, around),
+            Vector::Set(left, SetOp::Unless, ..) => self.add_vector(left, enclosing),
             Vector::Set(left, SetOp::And, matching, right) => {
-                self.add_vector(left, around);
-                self.add_vector(right, &around.tied_by(matching));
+                self.add_vector(left, enclosing);
+                self.add_vector(right, &enclosing.tied_by(matching));
             }
             Vector::Set(left, SetOp::Or, _, right) => {
-                let around = Around { is_alternative: true, ..around.clone() };
-                [left, right].into_iter().for_each(|operand| self.add_vector(operand, &around));
+                let enclosing = Enclosing { is_alternative: true, ..enclosing.clone() };
+                [left, right].into_iter().for_each(|operand| self.add_vector(operand, &enclosing));
             }
             Vector::Relabel(inner, label, _)
             | Vector::Aggregate(inner, Aggregation::CountValues(label), _) => {
                 self.made_labels.insert(label.clone());
-                self.add_vector(inner, around);
+                self.add_vector(inner, enclosing);
             }
             Vector::StepTimes(inner)
             | Vector::Map(inner, _)
@@ -181,8 +184,8 @@ impl Inputs {
             | Vector::Clamp(inner, ..)
             | Vector::Aggregate(inner, Aggregation::First(..), _)
             | Vector::Histogram(inner, _)
-            | Vector::Sort(inner, _) => self.add_vector(inner, around),
-            Vector::Aggregate(inner, _, grouping) => self.add_vector(inner, &around.tied_by(grouping)),
+            | Vector::Sort(inner, _) => self.add_vector(inner, enclosing),
+            Vector::Aggregate(inner, _, grouping) => self.add_vector(inner, &enclosing.tied_by(grouping)),
         }
     }
 }

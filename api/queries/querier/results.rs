@@ -25,9 +25,9 @@ pub fn place(state: &State, counter: &Counter, cluster: &Name, labels: &Labels) 
         return Some(Arc::clone(only.as_arc()));
     }
     let labelled = cluster_named(state, labels);
-    let home = labelled.as_ref().or_else(|| named.iter().find_map(|name| cluster_of(state, name)));
+    let own_cluster = labelled.as_ref().or_else(|| named.iter().find_map(|name| cluster_of(state, name)));
     let is_of_other = matches!(&counter.source, CounterSource::Query(query) if query.scope == QueryScope::All)
-        && home.is_some_and(|home| home != cluster && counter.covers(home));
+        && own_cluster.is_some_and(|own_cluster| own_cluster != cluster && counter.covers(own_cluster));
     (!is_of_other && !named.iter().any(|name| has_left(state, name, cluster)))
         .then(|| cluster_place(cluster.as_str()).into())
 }

@@ -89,9 +89,9 @@ struct Candidate {
 }
 
 /// The addresses of the counter, the place and the target of a key. The series of a target share these texts.
-type Home = [*const u8; 3];
+type TargetAddresses = [*const u8; 3];
 
-fn home(key: &SeriesKey) -> Home {
+fn target_addresses(key: &SeriesKey) -> TargetAddresses {
     [key.counter.as_ptr(), key.node.as_ptr(), key.parts().target().map_or(std::ptr::null(), str::as_ptr)]
 }
 
@@ -119,7 +119,7 @@ pub(crate) struct Selection<'a> {
     /// Whether the series of slow counters are looked for further back.
     is_of_latest: bool,
     hidden: Option<&'a BTreeSet<SeriesId>>,
-    places: HashMap<Home, (Arc<SeriesKey>, Option<Rc<Place>>), RandomState>,
+    places: HashMap<TargetAddresses, (Arc<SeriesKey>, Option<Rc<Place>>), RandomState>,
     /// Equal exporters share their label sets, so a pattern is tried on each only once.
     verdicts: HashMap<*const u8, (Arc<str>, bool), RandomState>,
     /// By counter.
@@ -213,12 +213,12 @@ impl<'a> Selection<'a> {
     fn candidate(&mut self, state: &State, id: SeriesId) -> Option<Candidate> {
         let store = state.series();
         let key = store.key(id)?;
-        let place = match self.places.get(&home(key)) {
+        let place = match self.places.get(&target_addresses(key)) {
             Some((_, place)) => place.clone()?,
             None => {
                 let place =
                     if self.is_out_of_scope(state, key) { None } else { self.place(state, key).map(Rc::new) };
-                self.places.insert(home(key), (Arc::clone(key), place.clone()));
+                self.places.insert(target_addresses(key), (Arc::clone(key), place.clone()));
                 place?
             }
         };

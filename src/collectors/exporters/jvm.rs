@@ -187,8 +187,8 @@ fn as_server(jvm: &Name, read: &ReadResult) -> Server {
         Err(Failure { kind: FailureKind::JvmUnreachable | FailureKind::TimedOut, .. }) => Health::Down,
         Err(_) => Health::Unreadable,
     };
-    let trouble = read.trouble().unwrap_or_default();
-    let reason = JvmNote::read_all(trouble).first().map_or(trouble, |note| note.reason);
+    let problem = read.problem().unwrap_or_default();
+    let reason = JvmNote::read_all(problem).first().map_or(problem, |note| note.reason);
     let reason = reason[..reason.floor_char_boundary(REASON_BYTES_MAX)].replace(char::is_control, " ");
     Server { name: jvm.to_string(), health, reason, grant: String::new() }
 }
@@ -197,9 +197,9 @@ fn as_server(jvm: &Name, read: &ReadResult) -> Server {
 fn join(each: Vec<ReadResult>) -> ReadResult {
     /// How many JVMs a reason lists.
     const NAMED_MAX: usize = 3;
-    let troubles: Vec<_> = each.iter().filter_map(ReadResult::trouble).collect();
-    let more = (troubles.len() > NAMED_MAX).then(|| format!("and {} more", troubles.len() - NAMED_MAX));
-    let trouble = troubles
+    let problems: Vec<_> = each.iter().filter_map(ReadResult::problem).collect();
+    let more = (problems.len() > NAMED_MAX).then(|| format!("and {} more", problems.len() - NAMED_MAX));
+    let problem = problems
         .iter()
         .take(NAMED_MAX)
         .copied()
@@ -209,8 +209,8 @@ fn join(each: Vec<ReadResult>) -> ReadResult {
     let failures: Option<Vec<_>> =
         each.iter().map(|read| read.result.as_ref().err().map(|failure| failure.kind)).collect();
     let mut all = match failures.and_then(|kinds| kinds.first().copied()) {
-        Some(kind) => ReadResult::failed(Failure::new(kind, trouble)),
-        None => ReadResult::new(Ok(Vec::new()), Some(trouble).filter(|trouble| !trouble.is_empty())),
+        Some(kind) => ReadResult::failed(Failure::new(kind, problem)),
+        None => ReadResult::new(Ok(Vec::new()), Some(problem).filter(|problem| !problem.is_empty())),
     };
     for mut one in each {
         all.report.append(&mut one.report);

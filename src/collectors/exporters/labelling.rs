@@ -150,7 +150,7 @@ pub(super) fn relabel(counter: &ScrapeCounter, target: &Labels, mut exposed: Exp
     let repeated = repeated.map(|labels| {
         format!("`metric_relabel_configs` gives several series of `{:.80}` the same labels, and only the first is stored", labels.name())
     });
-    Exposed { trouble: exposed.trouble.or(repeated), has_targets: true, scraped: exposed.scraped }
+    Exposed { warning: exposed.warning.or(repeated), has_targets: true, scraped: exposed.scraped }
 }
 
 fn is_place_label(name: &str) -> bool {

@@ -80,7 +80,7 @@ impl Linux {
             let explanations = reading.samples.iter().filter(|(labels, _)| explains_unit_state(labels));
             needed.extend(explanations.filter(|(labels, _)| !self.filter.accepts(labels.name())).cloned());
         }
-        let mut exposed = Exposed::filtered(reading.samples, reading.trouble, &self.filter);
+        let mut exposed = Exposed::filtered(reading.samples, reading.warning, &self.filter);
         exposed.scraped.samples.extend(needed.into_iter().map(|(labels, value)| (labels, value, None)));
         reading.metadata.retain(|metadata| self.filter.accepts(&metadata.metric));
         exposed.scraped.metadata = reading.metadata;

@@ -40,21 +40,21 @@ const LOOKED_UP_MAX: usize = 5_000;
 /// A reading that has succeeded, at least in part.
 struct Exposed {
     scraped: Scraped,
-    trouble: Option<String>,
+    warning: Option<String>,
     /// Whether the samples have their final `job` and `instance`.
     has_targets: bool,
 }
 
 impl Exposed {
     fn whole(scraped: Scraped) -> Exposed {
-        Exposed { scraped, trouble: None, has_targets: false }
+        Exposed { scraped, warning: None, has_targets: false }
     }
 
-    fn filtered(mut samples: Vec<(Labels, f64)>, trouble: Option<String>, filter: &MetricFilter) -> Exposed {
+    fn filtered(mut samples: Vec<(Labels, f64)>, warning: Option<String>, filter: &MetricFilter) -> Exposed {
         let scraped = samples.len();
         samples.retain(|(labels, _)| filter.accepts(labels.name()));
         let samples = samples.into_iter().map(|(labels, value)| (labels, value, None)).collect();
-        Exposed { trouble, ..Exposed::whole(Scraped { samples, scraped, ..Scraped::default() }) }
+        Exposed { warning, ..Exposed::whole(Scraped { samples, scraped, ..Scraped::default() }) }
     }
 }
 
@@ -124,7 +124,7 @@ fn result_with(
     let report = REPORT.into_iter().zip(values);
     let report =
         report.filter_map(|(name, value)| keys.measured(&Labels::new([(NAME, name)]), value, None)).collect();
-    let Exposed { scraped, trouble, has_targets } = match read {
+    let Exposed { scraped, warning, has_targets } = match read {
         Ok(exposed) => exposed,
         Err(failure) => return ReadResult { report, ..ReadResult::failed(failure).cleaned(secrets) },
     };
@@ -143,7 +143,7 @@ fn result_with(
     let too_long = (too_long > 0).then(|| {
         format!("{too_long} series are left out, because they have more than 4 KiB of labels, or no name: see `drop`")
     });
-    let warning = too_long.or(trouble).map(|warning| secrets.clean_text(&warning));
+    let warning = too_long.or(warning).map(|warning| secrets.clean_text(&warning));
     let metadata = scraped.metadata.into_iter().map(Into::into).collect();
     ReadResult { report, metadata, ..ReadResult::new(Ok(kept), warning) }
 }

@@ -52,7 +52,7 @@ pub(crate) async fn of_node(
     }
     reading.secrets = visit.secrets();
     let read = match visit.connection(job).await {
-        Ok(connection) => reading.get(&Through(connection)).await,
+        Ok(connection) => reading.get(&ThroughNode(connection)).await,
         Err(failure) => Err(failure?),
     };
     Some(reading.finish(read).await)
@@ -167,12 +167,12 @@ impl<'a> Reading<'a> {
 
     async fn get(&mut self, dial: &impl Dial) -> Result<Exposed, Failure> {
         if self.counter.probe {
-            let Probed { samples, trouble } = self.probe(dial).await?;
+            let Probed { samples, failure } = self.probe(dial).await?;
             let status = samples.iter().find(|(labels, _)| labels.name() == "probe_http_status_code");
             self.http_status = status.map(|(_, status)| *status as u16).filter(|status| *status > 0);
             return Ok(Exposed::filtered(
                 samples,
-                trouble.map(|trouble| self.redacted(trouble)),
+                failure.map(|failure| self.redacted(failure)),
                 &self.counter.filter,
             ));
         }
@@ -233,9 +233,9 @@ fn address(url: &str) -> (&str, &str) {
 }
 
 /// Connects from a node.
-struct Through(Connection);
+struct ThroughNode(Connection);
 
-impl Dial for Through {
+impl Dial for ThroughNode {
     async fn dial(&self, host: &str, port: u16) -> std::io::Result<Box<dyn Stream>> {
         Ok(Box::new(self.0.open_tcp(host, port).await.map_err(std::io::Error::other)?))
     }
@@ -250,12 +250,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_a_server_said_is_left_out() {
+    fn the_body_of_an_answer_is_left_out_of_errors() {
         let error =
             rscaler_scrape::parse(b"bad token Basic b3BzOg==", rscaler_scrape::Format::Text, &|_| true, 9)
                 .err();
-        let told = without_quote(&error.map(|error| error.to_string()).unwrap_or_default());
-        assert!(told.contains("line 1") && !told.contains("b3Bz"), "{told}");
+        let message = without_quote(&error.map(|error| error.to_string()).unwrap_or_default());
+        assert!(message.contains("line 1") && !message.contains("b3Bz"), "{message}");
     }
 
     #[test]

@@ -16,7 +16,7 @@ use rscaler_ssh::{CheckEnd, CheckOutput};
 use rscaler_state::State;
 use rscaler_state::servers::Server;
 
-use super::servers::{self, Briefing, REASON_BYTES_MAX};
+use super::servers::{self, REASON_BYTES_MAX, ScriptInput};
 use super::{Exposed, result};
 use crate::plan::{Check, Job};
 use crate::read_result::{Failure, ReadResult};
@@ -43,16 +43,16 @@ pub(crate) async fn read(
     let of_login = secrets.clone();
     let run = async {
         let script = visit.script(check)?;
-        let briefing = Briefing::new(&visit.reader.handle, job, visit.node, &script)?;
-        if briefing.is_pack_ignored {
-            return Ok((None, briefing));
+        let script_input = ScriptInput::new(&visit.reader.handle, job, visit.node, &script)?;
+        if script_input.is_pack_ignored {
+            return Ok((None, script_input));
         }
-        let may_become_root = briefing.is_stored && script.contains(NEEDS_ROOT);
-        let (mut output, next_try) = visit.run(job, script, &briefing.variables, earlier).await?;
+        let may_become_root = script_input.is_stored && script.contains(NEEDS_ROOT);
+        let (mut output, next_try) = visit.run(job, script, &script_input.variables, earlier).await?;
         let mut lines = output.stdout.split(|byte| *byte == b'\n');
         if may_become_root && lines.any(|line| line == NEEDS_ROOT.as_bytes()) {
-            match visit.run_as_root(job, visit.script(check)?, &briefing.variables, earlier).await? {
-                Some(Ok(of_root)) => return Ok((Some((of_root, None)), briefing)),
+            match visit.run_as_root(job, visit.script(check)?, &script_input.variables, earlier).await? {
+                Some(Ok(of_root)) => return Ok((Some((of_root, None)), script_input)),
                 Some(Err(NotRoot::Refused(why))) => {
                     output.stdout = [INCOMPLETE, why.replace('\n', " ").as_bytes(), b"\n", &output.stdout]
                         .concat()
@@ -62,10 +62,10 @@ pub(crate) async fn read(
                 None => {}
             }
         }
-        Ok::<_, Option<Failure>>((Some((output, next_try)), briefing))
+        Ok::<_, Option<Failure>>((Some((output, next_try)), script_input))
     };
-    let ((output, next_try), briefing) = match run.await {
-        Ok((Some(ran), briefing)) => (ran, briefing),
+    let ((output, next_try), script_input) = match run.await {
+        Ok((Some(ran), script_input)) => (ran, script_input),
         Ok((None, _)) => return Some(absent(ignored_output(tick))),
         Err(failure) => {
             let mut failed = result(&job.counter, visit.node.as_str(), began, Err(failure?), &mut secrets);
@@ -76,11 +76,11 @@ pub(crate) async fn read(
             return Some(failed);
         }
     };
-    briefing.passwords.iter().for_each(|password| secrets.add(password.as_bytes()));
+    script_input.passwords.iter().for_each(|password| secrets.add(password.as_bytes()));
     let shown = shown(&output, tick, &mut secrets);
     let has_succeeded = matches!(output.end, CheckEnd::Exited(0)) && !output.truncated;
     let mut found = Vec::new();
-    if has_succeeded && briefing.has_servers {
+    if has_succeeded && script_input.has_servers {
         found = servers::reported(&output.stdout, &mut secrets);
     }
     let reasons = if has_succeeded { incomplete(&output.stdout, &found, &mut secrets) } else { None };
@@ -90,7 +90,7 @@ pub(crate) async fn read(
     let is_incomplete = reasons.is_some();
     let read = parse(job, output, &mut secrets, &of_login)
         .await
-        .map(|exposed| Exposed { trouble: reasons, ..exposed });
+        .map(|exposed| Exposed { warning: reasons, ..exposed });
     let mut read = result(&job.counter, visit.node.as_str(), began, read, &mut secrets);
     if read.result.is_ok() {
         read.report.extend(
@@ -159,9 +159,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_first_reasons_are_told() {
-        let told = |stdout: &str| incomplete(stdout.as_bytes(), &[], &mut Secrets::default());
-        assert_eq!(told("a 1\n# HELP a # INCOMPLETE no\n"), None);
-        assert_eq!(told(&"# INCOMPLETE why\r\n".repeat(5)).unwrap(), "why; why; why; and 2 more");
+    fn only_the_first_reasons_are_reported() {
+        let reasons = |stdout: &str| incomplete(stdout.as_bytes(), &[], &mut Secrets::default());
+        assert_eq!(reasons("a 1\n# HELP a # INCOMPLETE no\n"), None);
+        assert_eq!(reasons(&"# INCOMPLETE why\r\n".repeat(5)).unwrap(), "why; why; why; and 2 more");
     }
 }

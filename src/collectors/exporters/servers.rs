@@ -1,4 +1,4 @@
-//! The servers of a pack: what its script is told about them, and the status that is stored for each.
+//! The servers of a pack: the input that its script gets about them, and the status that is stored for each.
 //!
 //! A script that reads [`NAMED`] gets a line `SERVER NUMBER` or `SERVER ignore` there for each named server, and the variables
 //! `rscaler_user_NUMBER`, `rscaler_password_NUMBER` and so on for the options of its entry. It prints `# SERVER NAME STATE GRANT REASON` for each
@@ -45,7 +45,7 @@ pub(super) const REASON_BYTES_MAX: usize = 400;
 
 /// The input that one run of a script receives.
 #[derive(Default)]
-pub(super) struct Briefing {
+pub(super) struct ScriptInput {
     pub(super) variables: Variables,
     /// The passwords among the variables that are to be hidden.
     pub(super) passwords: Vec<String>,
@@ -53,49 +53,51 @@ pub(super) struct Briefing {
     pub(super) has_servers: bool,
     /// Whether it is the stored script, and not a trial of another one.
     pub(super) is_stored: bool,
-    /// Whether the host is to be left alone.
+    /// Whether the pack is ignored on this host, so that the script does not run.
     pub(super) is_pack_ignored: bool,
 }
 
-impl Briefing {
-    pub(super) fn new(handle: &Handle, job: &Job, node: &Name, script: &str) -> Result<Briefing, Failure> {
-        let mut briefing = Briefing { has_servers: script.contains(NAMED), ..Briefing::default() };
+impl ScriptInput {
+    pub(super) fn new(handle: &Handle, job: &Job, node: &Name, script: &str) -> Result<ScriptInput, Failure> {
+        let mut script_input = ScriptInput { has_servers: script.contains(NAMED), ..ScriptInput::default() };
         let named: Vec<NamedServer> = handle.read(|state| {
             let mut named = servers::named_for(state, node, &job.counter);
-            briefing.is_stored =
+            script_input.is_stored =
                 state.counter(&job.counter).is_some_and(|stored| stored.source == job.definition.source);
             // A trial of another script under the same name gets no passwords.
-            if !briefing.is_stored {
+            if !script_input.is_stored {
                 named.clear();
             }
-            briefing.is_pack_ignored = servers::is_ignored(&named, None);
+            script_input.is_pack_ignored = servers::is_ignored(&named, None);
             if script.contains(SERVICES) {
                 // The script of an earlier release would miss an ignored server.
-                let hidden = if briefing.has_servers { &[] } else { named.as_slice() };
-                briefing.variables.export(SERVICES, &remembered(state, &job.counter, node, hidden));
+                let hidden = if script_input.has_servers { &[] } else { named.as_slice() };
+                script_input.variables.export(SERVICES, &remembered(state, &job.counter, node, hidden));
             }
             if script.contains(LAST) {
-                briefing.variables.export(LAST, &last_values(state, &job.counter, node));
+                script_input.variables.export(LAST, &last_values(state, &job.counter, node));
             }
-            if briefing.has_servers {
-                briefing.variables.export("RSCALER_NODE", node.as_str());
-                briefing.variables.export(PACK_AGE, &pack_age_secs(state, &job.counter, node).to_string());
-                briefing.variables.export(SERVER_TIMEOUT, &server_seconds_max(job).to_string());
+            if script_input.has_servers {
+                script_input.variables.export("RSCALER_NODE", node.as_str());
+                script_input
+                    .variables
+                    .export(PACK_AGE, &pack_age_secs(state, &job.counter, node).to_string());
+                script_input.variables.export(SERVER_TIMEOUT, &server_seconds_max(job).to_string());
             }
             if script.contains(CONTAINERS) {
-                briefing.variables.export(CONTAINERS, &containers_on(state, node));
+                script_input.variables.export(CONTAINERS, &containers_on(state, node));
             }
             named.into_iter().cloned().collect()
         });
-        if briefing.has_servers {
-            briefing.add_named(handle, job, &named)?;
+        if script_input.has_servers {
+            script_input.add_named(handle, job, &named)?;
             // Do not mask a password that also occurs in the script or a server name, such as `postgres`. Masking would garble the
             // output and reveal the password.
-            briefing.passwords.retain(|password| {
+            script_input.passwords.retain(|password| {
                 !script.contains(password.as_str()) && !is_in_server_name(&named, password)
             });
         }
-        Ok(briefing)
+        Ok(script_input)
     }
 
     fn add_named(&mut self, handle: &Handle, job: &Job, named: &[NamedServer]) -> Result<(), Failure> {

@@ -283,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn no_doubtful_value_is_stored_without_a_warning() {
+    fn no_uncertain_value_is_stored_without_a_warning() {
         for (item, stored) in [
             ("a=2K", None),
             ("a=2mb", None),

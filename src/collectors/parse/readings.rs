@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn more_than_the_most_is_dropped_and_said() {
+    fn readings_beyond_the_limit_are_dropped_and_reported() {
         let mut readings = Readings::default();
         for i in 0..INSTANCES_MAX + 7 {
             readings.push(Some(&i.to_string()), 0.0);

@@ -96,7 +96,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_unit_is_converted_or_said_to_be_doubtful() {
+    fn a_unit_is_converted_or_reported_as_uncertain() {
         const MIB: f64 = 1024.0 * 1024.0;
         for (units, expected) in [
             (&["", "%", "c", "B", "bytes", "s", "sec", "V", "°C", "rpm", "/s", "bps"][..], Unit::Times(1.0)),

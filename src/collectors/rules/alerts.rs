@@ -28,12 +28,12 @@ pub(super) const REFRESH: Duration = Duration::from_secs(60);
 
 /// The changes to alerts that must be reported to the state.
 #[derive(Default)]
-pub(super) struct News {
+pub(super) struct AlertChanges {
     pub(super) present: Vec<(u64, Arc<Alert>)>,
     pub(super) absent: Vec<u64>,
 }
 
-/// Returns the news, and the series of the metric `ALERTS` as they are afterwards.
+/// Returns the changes, and the series of the metric `ALERTS` as they are afterwards.
 ///
 /// # Errors
 /// The alerts take too much room.
@@ -44,7 +44,7 @@ pub(super) fn compare(
     rule: &Rule,
     (querier, context): (&Querier, &Context<'_>),
     results: &[Series],
-) -> Result<(News, Vec<(Labels, f64)>), RuleError> {
+) -> Result<(AlertChanges, Vec<(Labels, f64)>), RuleError> {
     let at = Timestamp(context.at_ms);
     let (mut known, is_first, mut bytes) = handle.read(|state| {
         (known_alerts(state, name), state.rule_progress(Kind::Trigger, name).is_none(), state.alert_bytes())
@@ -54,7 +54,7 @@ pub(super) fn compare(
     let refreshes = is_first || results.len() <= FEW_MAX || begins_minute;
     let advance =
         |phase, is_present| advance_result(phase, is_present, at, trigger.hold, expression.keep_firing);
-    let mut news = News::default();
+    let mut changes = AlertChanges::default();
     let mut active = Vec::new();
     let inputs = rule.inputs();
     let signal = handle.read(|state| versioned::signal(state, &inputs));
@@ -95,7 +95,7 @@ pub(super) fn compare(
             }
         }
         if phase != before || old.is_none_or(|old| *old.alert != alert) {
-            news.present.push((id, Arc::new(alert)));
+            changes.present.push((id, Arc::new(alert)));
         }
     }
     let evaluation = TriggerEvaluation { handle, querier, name, expression, rule, at };
@@ -116,17 +116,17 @@ pub(super) fn compare(
     for (id, ActiveAlert { phase: before, alert, .. }) in &known {
         let gap = unmeasured.get(id);
         let phase = if gap.is_some() || returned.contains(id) { *before } else { advance(*before, false) };
-        news.absent.extend((phase != *before).then_some(*id));
+        changes.absent.extend((phase != *before).then_some(*id));
         if let Some(gap) = gap
             && let Some(marked) = handle.read(|state| versioned::mark_unmeasured(state, alert, gap))
         {
-            news.present.push((*id, Arc::new(marked)));
+            changes.present.push((*id, Arc::new(marked)));
         }
         active.extend((phase != Phase::Ok).then(|| {
             sample(alert.labels.iter().map(|(name, value)| (name.as_str(), value.as_str())), phase)
         }));
     }
-    Ok((news, active))
+    Ok((changes, active))
 }
 
 fn known_alerts(state: &State, name: &Name) -> BTreeMap<u64, ActiveAlert> {

@@ -17,7 +17,7 @@ use rscaler_querier::scope::names_foreign;
 use rscaler_rules::{Context, Definition, DefinitionError, Rule};
 use tracing::{debug, error_span};
 
-use super::alerts::{self, News};
+use super::alerts::{self, AlertChanges};
 use super::error::RuleError;
 use super::series::{self, ALERTS, Rows};
 use crate::clusters::{Pace, SUBMIT_TIMEOUT, store};
@@ -51,7 +51,7 @@ pub(super) struct Member {
 /// What one evaluation has found.
 struct Outcome {
     health: RuleHealth,
-    news: News,
+    changes: AlertChanges,
     rows: Rows,
 }
 
@@ -116,9 +116,9 @@ impl Member {
             if stored.trigger.is_some() { Alert::PER_TRIGGER_MAX } else { RECORDED_MAX },
         )?;
         let sampled = tick - stored.rule.offset;
-        let (news, rows) = match stored.trigger {
+        let (changes, rows) = match stored.trigger {
             Some(trigger) => {
-                let (news, mut active) = alerts::compare(
+                let (changes, mut active) = alerts::compare(
                     handle,
                     &self.name,
                     trigger,
@@ -129,18 +129,21 @@ impl Member {
                 active.retain(|(labels, _)| {
                     handle.read(|state| !names_foreign(state, stored.clusters, labels))
                 });
-                (news, series::rows(handle, &self.counter, stored.clusters, sampled, &active)?)
+                (changes, series::rows(handle, &self.counter, stored.clusters, sampled, &active)?)
             }
             None => {
                 let values: Vec<_> =
                     results.series.into_iter().map(|series| (series.labels, series.value)).collect();
-                (News::default(), series::rows(handle, &self.counter, stored.clusters, sampled, &values)?)
+                (
+                    AlertChanges::default(),
+                    series::rows(handle, &self.counter, stored.clusters, sampled, &values)?,
+                )
             }
         };
         let partial = results.partial.map(|why| handle.read(|state| versioned::partial_health(state, why)));
         Ok(Outcome {
             health: results.unmatched.map(RuleHealth::Unmatched).or(partial).unwrap_or(RuleHealth::Ok),
-            news,
+            changes,
             rows,
         })
     }
@@ -197,7 +200,7 @@ impl Evaluator {
     async fn submit(
         &self,
         member: &Member,
-        Outcome { mut health, news, rows }: Outcome,
+        Outcome { mut health, changes, rows }: Outcome,
         tick: Timestamp,
         pace: Pace,
     ) {
@@ -208,13 +211,13 @@ impl Evaluator {
             return;
         }
         if member.kind == Kind::Trigger {
-            self.report(member, health, news, tick).await;
+            self.report(member, health, changes, tick).await;
             store(&self.handle, &self.metrics, &rows, pace).await;
         } else {
             if let Some(quota) = store(&self.handle, &self.metrics, &rows, pace).await {
                 health = RuleHealth::Failed(format!("some of its results are not stored: {quota}"));
             }
-            self.report(member, health, news, tick).await;
+            self.report(member, health, changes, tick).await;
         }
     }
 
@@ -222,7 +225,7 @@ impl Evaluator {
         &self,
         member: &Member,
         health: RuleHealth,
-        News { present, absent }: News,
+        AlertChanges { present, absent }: AlertChanges,
         at: Timestamp,
     ) {
         let known = self.handle.read(|state| state.rule_progress(member.kind, &member.name).cloned());
@@ -248,5 +251,9 @@ impl Evaluator {
 }
 
 fn failed_outcome(error: RuleError) -> Outcome {
-    Outcome { health: RuleHealth::Failed(error.to_string()), news: News::default(), rows: Rows::new() }
+    Outcome {
+        health: RuleHealth::Failed(error.to_string()),
+        changes: AlertChanges::default(),
+        rows: Rows::new(),
+    }
 }

@@ -75,7 +75,7 @@ fn value(peer: &mut Peer<'_>, metric: &str) -> Option<f64> {
 #[test]
 #[ignore = "needs busybox"]
 fn each_line_counts_once_through_rotations_and_failovers() {
-    for (shell, fails_over) in Shell::all().map(Shell::patient).zip([true, false, false]) {
+    for (shell, fails_over) in Shell::all().map(Shell::without_timeouts).zip([true, false, false]) {
         let root = host();
         let mut peer = peer(&shell, root.path());
         let mut total = 0.0;
@@ -93,11 +93,11 @@ fn each_line_counts_once_through_rotations_and_failovers() {
 
 #[test]
 #[ignore = "needs dash"]
-fn a_missing_file_is_no_trouble_and_a_flood_is_caught_up_on() {
+fn a_missing_file_gives_no_warning_and_a_flood_is_caught_up_on() {
     let shell = Shell::new("dash").unwrap();
     let root = host();
     let mut peer = peer(&shell, root.path());
-    assert_eq!((value(&mut peer, "log_matches"), peer.trouble()), (Some(0.0), ""));
+    assert_eq!((value(&mut peer, "log_matches"), peer.warning()), (Some(0.0), ""));
     // One line is longer than what a reading takes.
     let long = "x".repeat(BYTES_AT_ONCE as usize + 10);
     write(root.path(), "log/a.log", format!("{long}\n{}", format!("error {:993}\n", "").repeat(5000)));
@@ -110,7 +110,7 @@ fn a_missing_file_is_no_trouble_and_a_flood_is_caught_up_on() {
     std::fs::remove_file(root.path().join("log/a.log")).unwrap();
     std::fs::create_dir(root.path().join("log/a.log")).unwrap();
     assert_eq!(value(&mut peer, "log_matches"), None);
-    assert!(peer.trouble().contains("setfacl"), "{}", peer.trouble());
+    assert!(peer.warning().contains("setfacl"), "{}", peer.warning());
 }
 
 #[test]

@@ -63,7 +63,7 @@ impl Log {
         if self.file.is_empty() { CURSOR_PARTS } else { FILE_PARTS }
     }
 
-    fn trouble(&self, status: &str) -> String {
+    fn warning(&self, status: &str) -> String {
         let file = quote(&self.file);
         let why = match (status, file.is_empty()) {
             ("denied", true) => {
@@ -143,7 +143,7 @@ impl Logs {
             if let Some((_, line)) = output.under("log/").find(|(name, _)| *name == log.name) {
                 let progress = self.progress.entry(log.clone()).or_default();
                 if line != "same" && progress.advance(log, line).is_none() {
-                    samples.trouble(log.trouble(line));
+                    samples.warn(log.warning(line));
                     continue;
                 }
             }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::unit::{Unit, property};
 use crate::output::{Output, quote};
 
-/// `systemd.sh` shows at most this many units in trouble, and as many that match patterns.
+/// `systemd.sh` shows at most this many units with problems, and as many that match patterns.
 pub(super) const SHOWN_MAX: usize = 500;
 /// The status of `timeout` for a command that it has ended.
 const TIMED_OUT: &str = "124";
@@ -51,7 +51,7 @@ impl<'a> Answer<'a> {
     }
 
     /// Why units lack their series.
-    pub(super) fn troubles(&self) -> impl Iterator<Item = String> {
+    pub(super) fn warnings(&self) -> impl Iterator<Item = String> {
         let error = self.error().map(|status| {
             let which = if self.shown.is_empty() { "units" } else { "some units" };
             let why = match status {
@@ -62,13 +62,13 @@ impl<'a> Answer<'a> {
             let remedy = "to do without, add `drop: [node_systemd_.*]` to the counter";
             format!("{which} are not watched: `systemctl` {why}; {remedy}")
         });
-        let troubled = property(self.text, "Troubled").map(quote).map(|count| {
+        let with_problems = property(self.text, "Troubled").map(quote).map(|count| {
             let remedy = "see `systemctl --failed`, and clear them with `systemctl reset-failed`";
             format!("{count} units have failed or keep restarting, and only some have a state: {remedy}")
         });
         let members = property(self.text, "Members").map(quote).map(|count| {
             format!("the patterns in `units` match {count} units, and only {SHOWN_MAX} have a state")
         });
-        [error, troubled, members].into_iter().flatten()
+        [error, with_problems, members].into_iter().flatten()
     }
 }

@@ -13,7 +13,7 @@ use tempfile::TempDir;
 use crate::testing::{Peer, Shell, write};
 use crate::{Log, Options};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const WAIT_MAX: Duration = Duration::from_secs(60);
 
 /// Each is enabled, unless it has a timer or another unit needs it. A `;` ends a line.
 const UNITS: &str = "\
@@ -41,10 +41,10 @@ impl Drop for Booted {
     }
 }
 
-fn until<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
-    let deadline = Instant::now() + PATIENCE;
+fn until<T>(what: &str, mut poll: impl FnMut() -> Option<T>) -> T {
+    let deadline = Instant::now() + WAIT_MAX;
     loop {
-        match look() {
+        match poll() {
             Some(found) => return found,
             None => assert!(Instant::now() < deadline, "waited for {what}"),
         }
@@ -64,7 +64,7 @@ fn boot(root: &Path) -> (Booted, Shell) {
             symlink(format!("../{name}"), wants.join(name)).unwrap();
         }
     }
-    let mut shell = Shell::new("dash").unwrap().patient();
+    let mut shell = Shell::new("dash").unwrap().without_timeouts();
     fs::copy(shell.bin.path().join("timeout"), root.join("timeout")).unwrap();
     let mut command = Command::new("sh");
     command.arg(concat!(env!("CARGO_MANIFEST_DIR"), "/units/boot.sh")).arg(root);
@@ -87,7 +87,7 @@ fn succeeds(shell: &Shell, script: &str) -> bool {
 
 #[test]
 #[ignore = "needs root, dash, systemd"]
-fn a_booted_systemd_tells_its_problems_its_cgroups_and_its_journal() {
+fn a_booted_systemd_reports_its_problems_its_cgroups_and_its_journal() {
     let root = TempDir::new().unwrap();
     let (_booted, shell) = boot(root.path());
     let is_up = "systemctl is-active multi-user.target && ! systemctl is-active exited && journalctl -n 1 -q | grep .";
@@ -110,14 +110,14 @@ fn a_booted_systemd_tells_its_problems_its_cgroups_and_its_journal() {
         r#"{name="orphan.service", problem="stopped"}"#,
         r#"{name="waits.service", problem="restarting"}"#,
     ];
-    let mut told = BTreeSet::new();
+    let mut reported = BTreeSet::new();
     let mut readings = 0;
     until("all problems", || {
-        told.extend(peer.read("systemd_unit_problem").into_keys());
+        reported.extend(peer.read("systemd_unit_problem").into_keys());
         readings += 1;
-        (readings > 15 && expected.iter().all(|problem| told.contains(*problem))).then_some(())
+        (readings > 15 && expected.iter().all(|problem| reported.contains(*problem))).then_some(())
     });
-    assert_eq!(Vec::from_iter(&told), expected);
+    assert_eq!(Vec::from_iter(&reported), expected);
     assert!(peer.read("cgroup_memory_bytes")[r#"{kind="unit", name="runs.service"}"#] > 0.0);
 
     let excused = Vec::from_iter(peer.read("systemd_unit_excused").into_keys());

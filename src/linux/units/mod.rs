@@ -43,7 +43,7 @@ const PROBLEMS_MAX: usize = 50;
 /// As many as one reading can show.
 const FAILURES_MAX: usize = 2 * answer::SHOWN_MAX;
 /// For how long a problem or a failure is reported with the value 0 after its end. A series that just disappears would not end its
-/// alert while another group has trouble.
+/// alert while another group has a problem.
 const LINGER_MS: i64 = 5 * MINUTE_MS;
 /// A failed job counts as recovered once its service has been active for this long, because a timer may also start a service that never
 /// exits.
@@ -84,7 +84,7 @@ pub(crate) struct Units {
     /// Whether the patterns in `units` have matched so few that the script needs no call to limit them.
     has_few_members: bool,
     failed: BTreeSet<String>,
-    /// The units that have failed lately, each with its type and the last time at which it was seen so.
+    /// The units that have failed recently, each with its type and the last time at which it was seen so.
     failures: BTreeMap<String, (String, i64)>,
     /// The inactive units, each with the time at which it is due to be queried.
     inactive: BTreeMap<String, i64>,
@@ -157,7 +157,7 @@ impl Units {
         samples: &mut Samples<'_>,
     ) {
         let Some(answer) = Answer::parse(output) else { return };
-        answer.troubles().for_each(|trouble| samples.trouble(trouble));
+        answer.warnings().for_each(|warning| samples.warn(warning));
         self.has_few_members = answer.has_few_members();
         let shown = &answer.shown;
         if !answer.has_list() {
@@ -253,9 +253,9 @@ impl Units {
     fn judge(&mut self, unit: Unit<'_>, ends: &str, now_ms: i64) {
         let name = unit.name;
         let restarts = self.restarts.entry(name.to_string()).or_default();
-        let sign = restarts.observe(unit, ends, now_ms);
+        let change = restarts.observe(unit, ends, now_ms);
         let quiet_ms = restarts.quiet_ms();
-        self.update(name, Problem::Restarting, now_ms, |age_ms| match sign {
+        self.update(name, Problem::Restarting, now_ms, |age_ms| match change {
             ServiceChange::Loop => Some(true),
             ServiceChange::Restart => age_ms.map(|_| true),
             ServiceChange::Reset => Some(false),
@@ -313,7 +313,7 @@ impl Units {
             }
         }
         if self.problems.len() >= PROBLEMS_MAX {
-            samples.trouble(format!("{PROBLEMS_MAX} units have problems, and further ones are not reported"));
+            samples.warn(format!("{PROBLEMS_MAX} units have problems, and further ones are not reported"));
         }
     }
 }

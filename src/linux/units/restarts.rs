@@ -1,4 +1,4 @@
-//! Tells a crash loop from a crash.
+//! Distinguishes a crash loop from a single crash.
 
 use super::unit::Unit;
 use crate::history::MINUTE_MS;
@@ -10,7 +10,7 @@ const WINDOW_MS: i64 = 15 * MINUTE_MS;
 /// A loop is over after twice its last pause, but no sooner than this.
 const QUIET_MS_MIN: i64 = 2 * MINUTE_MS;
 
-/// The last messages of systemd, from version 240 on, that a unit has ended well or has failed.
+/// The last messages of systemd, from version 240 on, that a unit has exited cleanly or has failed.
 const ENDS: &str = "timeout 1 journalctl --quiet --no-pager --output=cat --boot --lines=200 _PID=1 \
     MESSAGE_ID=7ad2d189f7e94e70a38c781354912448 MESSAGE_ID=d9b373ed55a64feb8242e02dbe79a49c";
 
@@ -25,7 +25,7 @@ pub(super) fn ask_journal<'a>(services: impl Iterator<Item = &'a String>, script
 
 /// Whether the last run of a service succeeded, and at most one of the three runs before it crashed. False if the journal was not
 /// queried, or the login may not read it.
-fn ends_well(ends: &str, service: &str) -> bool {
+fn has_exited_cleanly(ends: &str, service: &str) -> bool {
     let messages = ends.lines().rev().filter_map(|line| line.strip_prefix(service)?.strip_prefix(": "));
     let mut crashes = messages.map(|message| message.starts_with("Failed"));
     crashes.next() == Some(false) && crashes.take(LOOP_RESTARTS).filter(|is_crash| *is_crash).count() <= 1
@@ -43,13 +43,13 @@ pub(super) struct Restarts {
     seen_ms: i64,
 }
 
-/// What a look at a service has shown.
+/// What has happened to a service since the last reading.
 #[derive(PartialEq, Debug)]
 pub(super) enum ServiceChange {
     Nothing,
     Restart,
     Loop,
-    /// A person has stopped or restarted it, or it has ended well.
+    /// A person has stopped or restarted it, or it has exited cleanly.
     Reset,
 }
 
@@ -73,7 +73,7 @@ impl Restarts {
         if gained < 0.0
             || unit.state == "inactive"
             || unit.waits_after_success()
-            || !self.is_waiting && ends_well(ends, unit.name)
+            || !self.is_waiting && has_exited_cleanly(ends, unit.name)
             || unit.name.contains("getty")
         {
             self.noticed_ms.clear();
@@ -114,8 +114,8 @@ mod tests {
     fn one_success_does_not_hide_the_crashes_before_it() {
         let crash = "a.service: Failed with result 'exit-code'.\n";
         let success = "a.service: Deactivated successfully.\n";
-        assert!(ends_well(&[success, crash, success].concat(), "a.service"));
-        assert!(!ends_well(&[crash, crash, success].concat(), "a.service"));
-        assert!(!ends_well(success, "b.service"));
+        assert!(has_exited_cleanly(&[success, crash, success].concat(), "a.service"));
+        assert!(!has_exited_cleanly(&[crash, crash, success].concat(), "a.service"));
+        assert!(!has_exited_cleanly(success, "b.service"));
     }
 }

@@ -45,7 +45,7 @@ struct Host {
 
 impl Host {
     fn new() -> Host {
-        let shell = Shell::new("dash").unwrap().patient();
+        let shell = Shell::new("dash").unwrap().without_timeouts();
         shell.install("systemctl", SYSTEMCTL);
         let root = TempDir::new().unwrap();
         write(root.path(), "proc/stat", "cpu 1\n");
@@ -107,7 +107,7 @@ impl Host {
 }
 
 /// The names of the units that have a problem after this many readings.
-fn troubled(peer: &mut Peer<'_>, readings: usize) -> Vec<String> {
+fn units_with_problems(peer: &mut Peer<'_>, readings: usize) -> Vec<String> {
     let last =
         (0..readings).map(|_| peer.read("systemd_unit_problem")).fold(BTreeMap::new(), |_, latest| latest);
     let holding = last.into_iter().filter(|(_, value)| *value == 1.0);
@@ -140,19 +140,19 @@ fn only_an_inactive_unit_that_is_meant_to_run_has_a_problem() {
     host.unit("db.service", "failed/failed", "");
     let mut peer = host.peer();
     assert_eq!(
-        troubled(&mut peer, 2),
+        units_with_problems(&mut peer, 2),
         ["exited.service", "orphan-job.service", "orphan.service", "stopped.timer"]
     );
     let states = peer.read("systemd_unit_state");
     assert!(states.len() == 5 && states.keys().all(|series| series.contains("db.service")), "{states:?}");
 
     write(host.path(), "hangs", "");
-    assert!(peer.read("systemd").is_empty() && peer.trouble().contains("did not answer"));
+    assert!(peer.read("systemd").is_empty() && peer.warning().contains("did not answer"));
     std::fs::remove_file(host.path().join("hangs")).unwrap();
-    assert_eq!(troubled(&mut peer, 1).len(), 4);
+    assert_eq!(units_with_problems(&mut peer, 1).len(), 4);
     peer.fail_over();
     host.unit("exited.service", "active/running", "");
-    assert_eq!(troubled(&mut peer, 1), ["orphan-job.service", "orphan.service", "stopped.timer"]);
+    assert_eq!(units_with_problems(&mut peer, 1), ["orphan-job.service", "orphan.service", "stopped.timer"]);
     assert_eq!(peer.read("systemd_unit_problem")[r#"{name="exited.service", problem="stopped"}"#], 0.0);
 }
 
@@ -183,7 +183,7 @@ fn a_job_has_failed_until_it_succeeds() {
         ("inactive/dead", false),
     ] {
         host.unit("backup.service", state, "Type=oneshot TriggeredBy=backup.timer");
-        assert_eq!(troubled(&mut peer, 1).len(), usize::from(has_failed), "{state}");
+        assert_eq!(units_with_problems(&mut peer, 1).len(), usize::from(has_failed), "{state}");
         peer.fail_over();
     }
 }
@@ -204,10 +204,10 @@ fn a_service_that_always_seems_to_run_is_found_in_its_loop_also_by_systemd_219()
         };
         for count in 1..=5 {
             restart(count);
-            assert_eq!(troubled(&mut peer, 2).len(), usize::from(count == 5), "{is_old}, {count}");
+            assert_eq!(units_with_problems(&mut peer, 2).len(), usize::from(count == 5), "{is_old}, {count}");
         }
-        assert_eq!(troubled(&mut peer, 7), ["shop.service"]);
-        assert!(troubled(&mut peer, 1).is_empty(), "it has run for two minutes");
+        assert_eq!(units_with_problems(&mut peer, 7), ["shop.service"]);
+        assert!(units_with_problems(&mut peer, 1).is_empty(), "it has run for two minutes");
     }
 }
 
@@ -220,9 +220,9 @@ fn a_worker_that_ends_well_and_is_started_again_is_in_no_loop() {
         for count in 1..=5 {
             let more = format!("Restart=always NRestarts={count} Result={result}");
             host.unit("poll.service", "activating/auto-restart", &more);
-            troubled(&mut peer, 1);
+            units_with_problems(&mut peer, 1);
         }
-        assert_eq!(troubled(&mut peer, 1).len(), problems, "{result}");
+        assert_eq!(units_with_problems(&mut peer, 1).len(), problems, "{result}");
     }
 }
 
@@ -238,7 +238,7 @@ fn systemd_is_left_alone_while_no_unit_starts_or_stops() {
     };
     changed_at(1);
     let mut peer = host.peer();
-    assert!(troubled(&mut peer, 6).is_empty());
+    assert!(units_with_problems(&mut peer, 6).is_empty());
     assert_eq!(std::fs::read_to_string(host.path().join("calls")).unwrap(), "list-units\nshow\n");
     host.unit("done.service", "failed/failed", "");
     changed_at(2);
@@ -270,7 +270,7 @@ fn a_crowd_of_failed_units_is_counted_and_hides_no_other_unit() {
     let (shown, failed) = states(&mut peer);
     assert_eq!((shown.len(), failed), (10, Some(901.0)));
     assert_eq!([&shown["shop.service"], &shown["store.service"]], ["inactive", "failed"]);
-    assert!(peer.trouble().starts_with("901 units have failed"), "{}", peer.trouble());
+    assert!(peer.warning().starts_with("901 units have failed"), "{}", peer.warning());
 
     host.unit("store.service", "active/running", "");
     let ended = r#"{name="store.service", state="failed", type="simple"}"#;
@@ -284,12 +284,12 @@ fn a_slow_systemd_costs_only_the_units_that_it_has_not_shown() {
     (0..20).for_each(|number| host.unit(&format!("agent@{number}.service"), "failed/failed", ""));
     host.unit("shop.service", "active/running", "");
     let mut peer = host.peer_of(&["shop.service"]);
-    assert_eq!((states(&mut peer).0.len(), peer.trouble()), (21, ""));
+    assert_eq!((states(&mut peer).0.len(), peer.warning()), (21, ""));
 
     write(host.path(), "slow", "3\n");
     let (shown, failed) = states(&mut peer);
     assert_eq!((shown.len(), shown["shop.service"].as_str(), failed), (3, "active", Some(20.0)));
-    assert!(peer.trouble().starts_with("some units are not watched"), "{}", peer.trouble());
+    assert!(peer.warning().starts_with("some units are not watched"), "{}", peer.warning());
     assert_eq!(peer.read("systemd_unit_state").len(), 3 * 5, "no other unit is said to have recovered");
 
     write(host.path(), "long", "");
@@ -315,7 +315,7 @@ fn of_too_many_units_that_match_a_pattern_those_that_do_not_run_are_kept() {
     let (shown, failed) = states(&mut peer);
     assert_eq!((shown.len(), failed), (501, Some(0.0)));
     assert_eq!([&shown["shop.service"], &shown["worker@last.service"]], ["active", "deactivating"]);
-    assert!(peer.trouble().contains("match 1001 units"), "{}", peer.trouble());
+    assert!(peer.warning().contains("match 1001 units"), "{}", peer.warning());
 }
 
 #[test]
@@ -326,7 +326,7 @@ fn a_unit_that_stops_does_not_wait_behind_many_that_were_inactive_before() {
     let mut peer = host.peer();
     peer.read("");
     host.unit("shop.service", "inactive/dead", "");
-    assert_eq!(troubled(&mut peer, 2), ["shop.service"]);
+    assert_eq!(units_with_problems(&mut peer, 2), ["shop.service"]);
 }
 
 /// Whether the next reading has a unit that is not active, and no excuse.

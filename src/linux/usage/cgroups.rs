@@ -38,15 +38,15 @@ pub(super) struct Cgroups {
 #[derive(Default, Debug)]
 struct Cgroup {
     is_shown: bool,
-    /// The last look that has found it, and the last at which it was among the leaders.
+    /// The last scan that has found it, and the last at which it was among the leaders.
     seen_ms: i64,
     led_ms: i64,
-    looks: u32,
+    scans: u32,
     cores: f64,
     bytes: Option<f64>,
     /// The value of its counter.
     seconds: f64,
-    /// What the host has said at the last two looks, the newer first.
+    /// What the host has reported in the last two scans, the newer first.
     measured: [f64; 2],
     source: Source,
 }
@@ -57,7 +57,7 @@ enum Source {
     Unknown,
     /// The kernel counts in this file, which each reading prints.
     File(String),
-    /// The times of its processes are added up at each look. The counter grows at that pace, and has done so until this time.
+    /// The times of its processes are added up at each scan. The counter grows at that pace, and has done so until this time.
     Processes { counted_ms: i64 },
 }
 
@@ -83,15 +83,15 @@ fn as_seconds(microseconds: f64) -> f64 {
 }
 
 impl Cgroup {
-    fn look(&mut self, line: &Line<'_>, elapsed: Option<f64>, is_first: bool, now_ms: i64) {
+    fn scan(&mut self, line: &Line<'_>, elapsed: Option<f64>, is_first: bool, now_ms: i64) {
         let mut gained = match line.seconds - self.measured[0] {
-            _ if self.looks == 0 && is_first => 0.0,
+            _ if self.scans == 0 && is_first => 0.0,
             gained if gained < 0.0 => line.seconds,
             gained => gained,
         };
         match (line.hierarchy, &mut self.source) {
             ("-", Source::Processes { .. }) => {
-                // The sum drops when a process leaves, and for one look while its parent has not yet got its time.
+                // The sum drops when a process leaves, and for one scan while its parent has not yet got its time.
                 let [last, earlier] = self.measured;
                 gained =
                     (line.seconds - if line.seconds >= earlier { last.max(earlier) } else { last }).max(0.0);
@@ -117,13 +117,13 @@ impl Cgroup {
         self.measured = [line.seconds, self.measured[0]];
         self.bytes = line.bytes;
         self.seen_ms = now_ms;
-        self.looks = self.looks.saturating_add(1);
+        self.scans = self.scans.saturating_add(1);
     }
 
-    /// `None` after a failover, until a second look has shown at what pace the stored value goes on.
+    /// `None` after a failover, until a second scan has shown at what pace the stored value goes on.
     fn seconds_at(&mut self, now_ms: i64) -> Option<f64> {
         if let Source::Processes { counted_ms } = &mut self.source {
-            if self.looks == 1 && *counted_ms < self.seen_ms {
+            if self.scans == 1 && *counted_ms < self.seen_ms {
                 return None;
             }
             self.seconds += self.cores * (now_ms - *counted_ms).clamp(0, 2 * LINGER_MS) as f64 / 1e3;
@@ -153,8 +153,8 @@ impl Cgroups {
         self.all.iter().filter(|(_, cgroup)| cgroup.is_shown)
     }
 
-    /// `names` is the output of `names.sh`, if that has run. `elapsed` is the seconds since the last look.
-    pub(super) fn look(&mut self, text: &str, names: Option<&str>, elapsed: Option<f64>, now_ms: i64) {
+    /// `names` is the output of `names.sh`, if that has run. `elapsed` is the seconds since the last scan.
+    pub(super) fn scan(&mut self, text: &str, names: Option<&str>, elapsed: Option<f64>, now_ms: i64) {
         let lines = text.lines().filter_map(Line::parse);
         let owned = lines.filter_map(|line| Some((Owner::of(line.path)?, line)));
         if let Some(names) = names {
@@ -177,9 +177,9 @@ impl Cgroups {
             }
             // Only the first cgroup with a name counts in each scan. Two users may have containers of the same name.
             if let Some(cgroup) =
-                self.all.get_mut(&key).filter(|cgroup| cgroup.looks == 0 || cgroup.seen_ms != now_ms)
+                self.all.get_mut(&key).filter(|cgroup| cgroup.scans == 0 || cgroup.seen_ms != now_ms)
             {
-                cgroup.look(&line, elapsed, elapsed.is_none() || kind == CONTAINER, now_ms);
+                cgroup.scan(&line, elapsed, elapsed.is_none() || kind == CONTAINER, now_ms);
             }
         }
         self.all.retain(|_, cgroup| {
@@ -219,7 +219,7 @@ impl Cgroups {
             let (key, cgroup) = &ranked[at];
             // A new container need not wait for a second scan, because it already existed at the scan that led to the query for its
             // name.
-            let has_lasted = is_first || cgroup.looks > 1 || key.starts_with(CONTAINER) || cgroup.uses_much();
+            let has_lasted = is_first || cgroup.scans > 1 || key.starts_with(CONTAINER) || cgroup.uses_much();
             let may_replace = cgroup.led_ms == now_ms && replaced < REPLACED_MAX;
             let is_wanted = cgroup.is_shown || has_lasted && (shown < SHOWN_MAX || may_replace);
             if !is_wanted || !self.names.admits(key, cgroup.uses_much(), now_ms) || cgroup.is_shown {

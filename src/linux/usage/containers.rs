@@ -1,4 +1,4 @@
-//! Tells the cgroup of a container from that of a unit, and knows the names of containers.
+//! Distinguishes the cgroup of a container from that of a unit, and knows the names of containers.
 
 use std::collections::BTreeMap;
 
@@ -61,11 +61,11 @@ impl ContainerNames {
 
     /// Takes the output of `names.sh`, and the ids of the containers that run.
     pub(super) fn learn<'a>(&mut self, text: &str, running: impl Iterator<Item = &'a str>, now_ms: i64) {
-        let told: BTreeMap<_, _> = text.lines().filter_map(id_and_name).collect();
+        let listed: BTreeMap<_, _> = text.lines().filter_map(id_and_name).collect();
         let mut before = std::mem::take(&mut self.names);
         for id in running {
             let short = &id[..SHORT_ID];
-            let name = told.get(id).map(|name| quote(name)).or_else(|| before.remove(short));
+            let name = listed.get(id).map(|name| quote(name)).or_else(|| before.remove(short));
             self.names.insert(short.to_string(), name.unwrap_or_else(|| short.to_string()));
         }
         self.asked_ms = Some(now_ms);

@@ -1,6 +1,6 @@
 //! Who uses a host's CPU and memory: the groups `programs` and `cgroups`.
 //!
-//! A scan of all processes, called a look here, costs more than the rest of a reading. So `look.sh` runs with every fourth reading, and
+//! A scan of all processes costs more than the rest of a reading. So `look.sh` runs with every fourth reading, and
 //! earlier if the host has become more or less busy. The readings in between repeat its gauges, and read only the CPU times of cgroups.
 
 mod budget;
@@ -27,32 +27,32 @@ pub(crate) const CGROUP_CPU: &str = "cgroup_cpu_seconds_total";
 const CGROUP_MEMORY: &str = "cgroup_memory_bytes";
 
 const TICKS_PER_SECOND: f64 = 100.0;
-const LOOK_EVERY: u32 = 4;
+const SCAN_EVERY: u32 = 4;
 /// On average, `look.sh` runs at most once in this many readings.
-const LOOK_AT_MOST_EVERY: u32 = 3;
+const SCAN_AT_MOST_EVERY: u32 = 3;
 
-static LOOK: LazyLock<String> = LazyLock::new(|| code(include_str!("look.sh")));
+static SCAN_SCRIPT: LazyLock<String> = LazyLock::new(|| code(include_str!("look.sh")));
 static NAMES: LazyLock<String> = LazyLock::new(|| code(include_str!("names.sh")));
 
 #[derive(Default, Debug)]
 pub(crate) struct Usage {
     programs: Programs,
     cgroups: Cgroups,
-    /// `None` if the last look has failed.
-    look: Option<Look>,
+    /// `None` if the last scan has failed.
+    scan: Option<Scan>,
     last_reading: Option<Moment>,
-    /// Readings since the last look.
+    /// Readings since the last scan.
     skipped: u32,
-    /// The readings that would have to pass without a look to make up for the early looks.
+    /// The readings that would have to pass without a scan to make up for the early scans.
     debt: u32,
     is_outdated: bool,
 }
 
 #[derive(Debug)]
-struct Look {
+struct Scan {
     moment: Moment,
     uptime: f64,
-    /// How many processors were busy since the look before it.
+    /// How many processors were busy since the scan before it.
     cores: Option<f64>,
 }
 
@@ -100,18 +100,18 @@ impl Usage {
 
     fn is_due(&self, now_ms: i64) -> bool {
         let is_old =
-            self.look.as_ref().is_some_and(|last| !(0..MINUTE_MS).contains(&(now_ms - last.moment.at_ms)));
+            self.scan.as_ref().is_some_and(|last| !(0..MINUTE_MS).contains(&(now_ms - last.moment.at_ms)));
         self.last_reading.is_none()
-            || self.skipped + 1 >= LOOK_EVERY
+            || self.skipped + 1 >= SCAN_EVERY
             || is_old
-            || self.is_outdated && self.debt < 2 * LOOK_AT_MOST_EVERY
+            || self.is_outdated && self.debt < 2 * SCAN_AT_MOST_EVERY
     }
 
     pub(crate) fn commands(&self, has_cgroups: bool, now_ms: i64, script: &mut String) {
         if !self.is_due(now_ms) {
             return self.cgroups.commands(script);
         }
-        script.push_str(&LOOK);
+        script.push_str(&SCAN_SCRIPT);
         if has_cgroups && self.cgroups.containers.are_due(now_ms) {
             script.push_str(&NAMES);
         }
@@ -122,24 +122,24 @@ impl Usage {
         let last_reading = self.last_reading.replace(moment);
         self.debt = self.debt.saturating_sub(1);
         match output.section("usage") {
-            Some(text) => self.look(text, output.section("containers"), has_cgroups, moment),
+            Some(text) => self.scan(text, output.section("containers"), has_cgroups, moment),
             None => {
                 self.skipped += 1;
                 self.cgroups.update(output.text("cgroups"));
             }
         }
         let cores = last_reading.map(|before| moment.cores_since(before));
-        self.is_outdated = self.look.as_ref().is_some_and(|look| match look.cores.zip(cores) {
+        self.is_outdated = self.scan.as_ref().is_some_and(|scan| match scan.cores.zip(cores) {
             Some((then, now)) => (now - then).abs() > 0.25 + 0.2 * then.min(now),
             None => true,
         });
         self.is_outdated |= self.cgroups.containers.has_new;
     }
 
-    fn look(&mut self, text: &str, names: Option<&str>, has_cgroups: bool, moment: Moment) {
+    fn scan(&mut self, text: &str, names: Option<&str>, has_cgroups: bool, moment: Moment) {
         self.skipped = 0;
-        self.debt = (self.debt + LOOK_AT_MOST_EVERY).min(3 * LOOK_AT_MOST_EVERY);
-        let before = self.look.take();
+        self.debt = (self.debt + SCAN_AT_MOST_EVERY).min(3 * SCAN_AT_MOST_EVERY);
+        let before = self.scan.take();
         let Some(uptime) = text.strip_prefix("U ").and_then(|rest| number(rest.split([' ', '\n']).next()?))
         else {
             return;
@@ -149,20 +149,24 @@ impl Usage {
         let before = before
             .filter(|before| before.uptime < uptime && (before.moment.booted - moment.booted).abs() < 5.0);
         let elapsed = before.as_ref().map(|before| uptime - before.uptime);
-        self.programs.look(text, elapsed, moment.at_ms);
+        self.programs.scan(text, elapsed, moment.at_ms);
         if has_cgroups {
-            self.cgroups.look(text, names, elapsed, moment.at_ms);
+            self.cgroups.scan(text, names, elapsed, moment.at_ms);
         }
-        self.look =
-            Some(Look { moment, uptime, cores: before.map(|before| moment.cores_since(before.moment)) });
+        self.scan =
+            Some(Scan { moment, uptime, cores: before.map(|before| moment.cores_since(before.moment)) });
     }
 
     pub(crate) fn report_programs(&self, samples: &mut Samples<'_>) {
-        self.look.iter().for_each(|_| self.programs.report(samples));
+        if self.scan.is_some() {
+            self.programs.report(samples);
+        }
     }
 
     pub(crate) fn report_cgroups(&mut self, now_ms: i64, samples: &mut Samples<'_>) {
-        self.look.iter().for_each(|_| self.cgroups.report(now_ms, samples));
+        if self.scan.is_some() {
+            self.cgroups.report(now_ms, samples);
+        }
     }
 }
 

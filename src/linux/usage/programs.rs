@@ -14,7 +14,7 @@ const PROCESSES_MAX: usize = 20_000;
 
 #[derive(Default, Debug)]
 pub(super) struct Programs {
-    /// The CPU time of each process that had any at the last look, ordered by its number and its start.
+    /// The CPU time of each process that had any at the last scan, ordered by its number and its start.
     ticks: Vec<((u32, u64), u64)>,
     by_cpu: Vec<(String, f64)>,
     by_memory: Vec<(String, f64)>,
@@ -29,8 +29,8 @@ impl Programs {
         }
     }
 
-    /// `elapsed` is the seconds since the last look. Without it, nothing can be said about CPU.
-    pub(super) fn look(&mut self, text: &str, elapsed: Option<f64>, now_ms: i64) {
+    /// `elapsed` is the seconds since the last scan. Without it, the CPU use is unknown.
+    pub(super) fn scan(&mut self, text: &str, elapsed: Option<f64>, now_ms: i64) {
         let before = std::mem::take(&mut self.ticks);
         // If the login saw no process last time, there are no earlier CPU times to compare with.
         let elapsed = if before.is_empty() { None } else { elapsed };

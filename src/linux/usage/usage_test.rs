@@ -41,7 +41,7 @@ fn named<const N: usize>(values: [(&str, f64); N]) -> Vec<(String, f64)> {
 
 #[test]
 #[ignore = "needs busybox"]
-fn programs_have_the_cpu_since_the_last_look_and_count_shared_memory_once() {
+fn programs_have_the_cpu_since_the_last_scan_and_count_shared_memory_once() {
     for shell in Shell::all() {
         let root = host(100);
         let root = root.path();
@@ -74,7 +74,7 @@ fn programs_have_the_cpu_since_the_last_look_and_count_shared_memory_once() {
         peer.fail_over();
         assert!(
             peer.read("program_cpu").is_empty(),
-            "the time since a start is not taken for that since a look"
+            "the time since a start is not taken for that since a scan"
         );
     }
 }
@@ -97,7 +97,7 @@ fn units_and_containers_are_found_in_both_versions_of_cgroups() {
         "lxc.payload.mail".to_string(),
         "lxc/101".to_string(),
     ];
-    for (shell, is_v1) in Shell::all().map(Shell::patient).zip([false, true, false]) {
+    for (shell, is_v1) in Shell::all().map(Shell::without_timeouts).zip([false, true, false]) {
         let root = host(100);
         let file = |path: String, text: &str| write(root.path(), &format!("sys/fs/cgroup/{path}"), text);
         let count = |seconds: u32| {
@@ -125,7 +125,7 @@ fn units_and_containers_are_found_in_both_versions_of_cgroups() {
         let names =
             ["101", "cache", "dddddddddddd", "mail", "shop-1/app", "web", "db@1.service", "user-1000.slice"];
         let mut peer = Peer::new(&shell, root.path(), Options::default());
-        // The third reading does not look, and reads only the times.
+        // The third reading does not scan, and reads only the times.
         for seconds in [70_000, 70_001, 70_002] {
             count(seconds);
             write(root.path(), "proc/uptime", format!("{seconds}.00 0\n"));
@@ -159,7 +159,7 @@ fn without_accounting_a_unit_has_the_times_of_its_processes_which_never_step_bac
     }
     let cores =
         Vec::from_iter(seconds.windows(2).map(|pair| (pair[1].1 - pair[0].1) / (pair[1].0 - pair[0].0)));
-    // The look after the worker has left can't tell what the others have used.
+    // The scan after the worker has left can't tell what the others have used.
     assert_eq!(cores, [&[1.0; 8][..], &[0.0; 4], &[1.0; 10]].concat());
 }
 
@@ -186,30 +186,30 @@ fn series_stay_while_their_cgroups_do_and_are_limited_under_churn() {
     let mut history = History::default();
     let mut ever = BTreeSet::new();
     let mut before = BTreeSet::new();
-    for look in 1..=300_u64 {
+    for scan in 1..=300_u64 {
         let mut lines =
-            format!("U {}\nP 1 1 1 init\nP 9 {look} 6000 job{look}\nM 900000000 job{look}\n", look * 60);
+            format!("U {}\nP 1 1 1 init\nP 9 {scan} 6000 job{scan}\nM 900000000 job{scan}\n", scan * 60);
         for unit in 0..60 {
             // The smallest becomes busy.
-            let time = if unit == 0 { look.saturating_sub(5) * 60_000_000 } else { look };
+            let time = if unit == 0 { scan.saturating_sub(5) * 60_000_000 } else { scan };
             writeln!(lines, "G . {time} {} system.slice/s{unit}.service", unit << 20).unwrap();
         }
-        if look > 10 {
-            writeln!(lines, "G . 60000000 900000000 system.slice/run-{look}.scope").unwrap();
+        if scan > 10 {
+            writeln!(lines, "G . 60000000 900000000 system.slice/run-{scan}.scope").unwrap();
         }
         let output = format!(
             "\n==> system <==\nLinux\n==> proc/stat <==\ncpu\n==> usage <==\n{lines}\n==> statfs <==\n//end\n"
         );
-        let reading = plan.read(output.as_bytes(), &mut history, look as i64 * 60_000).unwrap();
+        let reading = plan.read(output.as_bytes(), &mut history, scan as i64 * 60_000).unwrap();
         let own = |metric: &'static str, label: &'static str| {
             let all = reading.samples.iter().filter(move |(labels, _)| labels.name().starts_with(metric));
             all.map(move |(labels, _)| labels.get(label).to_string())
         };
         let now: BTreeSet<_> = own("node_cgroup_", "name").collect();
-        assert!(now.len() <= SHOWN_MAX && before.difference(&now).count() <= 2, "{look}: {now:?}");
-        assert_eq!(now.contains("s0.service"), look > 5, "{look}");
+        assert!(now.len() <= SHOWN_MAX && before.difference(&now).count() <= 2, "{scan}: {now:?}");
+        assert_eq!(now.contains("s0.service"), scan > 5, "{scan}");
         assert!(now.contains("s59.service"));
-        assert!(look < 61 || own("node_program_memory", "program").eq(["(others)"]), "{look}");
+        assert!(scan < 61 || own("node_program_memory", "program").eq(["(others)"]), "{scan}");
         ever.extend(now.iter().cloned().chain(own("node_program_", "program")));
         before = now;
     }

@@ -35,8 +35,8 @@ pub(super) fn options_after(began: Instant, options: &Options) -> Options {
     let left = options.deadline.map_or(TIME_MAX, |deadline| deadline.saturating_duration_since(now) / 2);
     let allowed = left.min(TIME_MAX);
     // The search is skipped if the points alone took longer than it may take, because it reads the same samples.
-    let is_hopeless = now - began > allowed;
-    Options { deadline: Some(if is_hopeless { now } else { now + allowed }), ..options.clone() }
+    let would_time_out = now - began > allowed;
+    Options { deadline: Some(if would_time_out { now } else { now + allowed }), ..options.clone() }
 }
 
 pub(super) struct Search<'a> {

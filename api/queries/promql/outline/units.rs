@@ -1,4 +1,4 @@
-//! The unit of a query, from the units of its metrics. If the arithmetic leaves a doubt, it has none.
+//! The unit of a query, from the units of its metrics. If the arithmetic makes the unit uncertain, the query has none.
 
 use rscaler_labels::{Matcher, NAME};
 

@@ -212,13 +212,13 @@ fn read(
     meaning: Meaning,
 ) -> Result<Vec<timeline::Piece>, StorageError> {
     let mut pieces = timeline::pieces(reader.read(series.part.id, time, HOUR_MS)?, meaning);
-    for vague in timeline::vague(&pieces).into_iter().rev() {
-        let from = pieces[*vague.start()].first_ms;
-        let to = pieces[*vague.end()].last_ms;
+    for range in timeline::ambiguous_ranges(&pieces).into_iter().rev() {
+        let from = pieces[*range.start()].first_ms;
+        let to = pieces[*range.end()].last_ms;
         let mut finer = timeline::pieces(reader.read(series.part.id, from..=to, 0)?, meaning);
         finer.retain(|piece| piece.last_ms >= from && piece.first_ms <= to);
         if !finer.is_empty() {
-            pieces.splice(vague, finer);
+            pieces.splice(range, finer);
         }
     }
     Ok(pieces)

@@ -332,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn growth_is_in_doubt_until_a_whole_week_is_seen() {
+    fn growth_is_uncertain_until_a_whole_week_is_seen() {
         let uncertainty = |history| forecast(&days(history, |ago| 100.0 + 5.0 * ago), None).1;
         assert_eq!([uncertainty(5.0), uncertainty(8.0)], [Some(Uncertainty::NoWholeWeek), None]);
     }

@@ -14,7 +14,7 @@ use super::{HOUR_MS, MINUTE_MS};
 const MISSING_MAX: i64 = 2;
 /// A longer gap between readings is not taken as their interval, unless their counter has such an interval.
 const STEP_MS_MAX: i64 = 15 * MINUTE_MS;
-/// Vague pieces that are closer than this are read again together, because they are probably in the same block.
+/// Ambiguous pieces that are closer than this are read again together, because they are probably in the same block.
 const NEAR_MS: i64 = 6 * HOUR_MS;
 
 /// What a sample says about its host.
@@ -105,7 +105,7 @@ pub(super) fn pieces(Samples { times, values, rollups }: &Samples, meaning: Mean
 }
 
 /// The indexes of rollups that hide when the host was down, or when readings were missing. Finer data may tell.
-pub(super) fn vague(pieces: &[Piece]) -> Vec<RangeInclusive<usize>> {
+pub(super) fn ambiguous_ranges(pieces: &[Piece]) -> Vec<RangeInclusive<usize>> {
     let mut steps: Vec<i64> = pieces.iter().filter_map(Piece::step_ms).collect();
     let middle = steps.len() / 2;
     let usual = if steps.is_empty() { return Vec::new() } else { *steps.select_nth_unstable(middle).1 };
@@ -291,7 +291,7 @@ mod tests {
             (4600..day + 600, 10, 1.0),
             (day + 900..2 * day, 10, 1.0),
         ]);
-        assert_eq!(vague(&pieces(&rolled_up(&raw, 3600), Meaning::Up)), [1..=1, 24..=24]);
-        assert_eq!(vague(&pieces(&raw, Meaning::Up)), []);
+        assert_eq!(ambiguous_ranges(&pieces(&rolled_up(&raw, 3600), Meaning::Up)), [1..=1, 24..=24]);
+        assert_eq!(ambiguous_ranges(&pieces(&raw, Meaning::Up)), []);
     }
 }
