@@ -151,10 +151,10 @@ pub(super) fn evaluate(
             *count += 1;
             // An infinite value must still exceed every threshold.
             let value = value.clamp(-VALUE_MAX, VALUE_MAX);
+            let count_max = if cluster_of_place(&place).is_some() { OF_CLUSTER_MAX } else { INSTANCES_MAX };
             if value.is_nan() {
                 results.not_numbers += 1;
-            } else if *count > if cluster_of_place(&place).is_some() { OF_CLUSTER_MAX } else { INSTANCES_MAX }
-            {
+            } else if *count > count_max {
                 let why = "only 1,000 results are stored for a node, and 250 for the cluster: aggregate them";
                 results.warning = Some(why.to_string());
                 results.is_whole = false;

@@ -105,7 +105,8 @@ impl Trials {
             (None, _) => return Some(self.query(job, trial).await),
         };
         trial.failure = read.result.as_ref().err().map(|failure| failure.reason.clone());
-        (trial.warning, trial.output) = (read.warning.clone(), read.output.as_ref().map(Into::into));
+        trial.warning.clone_from(&read.warning);
+        trial.output = read.output.as_ref().map(Into::into);
         trial.absent = read.is_absent;
         // The script reported that its reading is incomplete. That would fail its check, so it also fails the trial.
         if matches!(job.work, Work::Metrics(_)) && read.is_incomplete && trial.failure.is_none() {

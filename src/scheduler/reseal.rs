@@ -62,8 +62,10 @@ fn outdated(handle: &Handle, among: Option<BTreeSet<Key>>) -> Vec<Holder> {
         let names: BTreeSet<(Kind, &Name)> = match &among {
             Some(among) => among.iter().map(|(kind, name)| (*kind, name)).collect(),
             None => {
-                let of = |kind| state.objects_of(kind).map(move |(name, _)| (kind, name));
-                Kind::ALL.into_iter().flat_map(of).chain(state.kept_names()).collect()
+                let objects = Kind::ALL
+                    .into_iter()
+                    .flat_map(|kind| state.objects_of(kind).map(move |(name, _)| (kind, name)));
+                objects.chain(state.kept_names()).collect()
             }
         };
         let mut found = Vec::new();
@@ -128,8 +130,10 @@ async fn reseal_object(handle: &Handle, holder: &Holder) -> Result<Option<Reseal
         sleep(Duration::from_millis(20)).await;
     }
     let keyring = handle.keyring();
-    let again = |(path, sealed): (String, &Sealed)| reseal_value(&keyring, &path, sealed);
-    let values = object.spec.sealed(name).into_iter().map(again).collect::<Result<_, Error>>()?;
+    let mut values = Vec::new();
+    for (path, sealed) in object.spec.sealed(name) {
+        values.push(reseal_value(&keyring, &path, sealed)?);
+    }
     Ok(Some(Resealed { kind: *kind, name: name.clone(), version: *number, values }))
 }
 

@@ -265,21 +265,24 @@ impl<'a> Evaluator<'a> {
         })
     }
 
+    /// Checks the length of a new label value, and charges it to the budget. This comes before the text is made, because each level of
+    /// nesting can multiply its length.
+    fn admit_label_value(&self, bytes: usize) -> Result<()> {
+        let max = Labels::TEXT_BYTES_MAX;
+        if bytes > max {
+            return Err(Error::Limit(format!("the value of a label would be longer than {max} bytes")));
+        }
+        self.budget.work(bytes + 64)
+    }
+
     /// Computes a label's value for `label_replace` or `label_join`. Returns `None` if the pattern does not match.
     fn new_value(&self, value: &NewValue, labels: &Labels) -> Result<Option<String>> {
-        // Checked before the text is made, since each level of nesting can multiply its length.
-        let admit = |bytes: usize| match Labels::TEXT_BYTES_MAX {
-            max if bytes > max => {
-                Err(Error::Limit(format!("the value of a label would be longer than {max} bytes")))
-            }
-            _ => self.budget.work(bytes + 64),
-        };
         match value {
             NewValue::Replace { source, pattern, template } => {
                 let source = labels.get(source);
                 self.budget.work(source.len() * pattern.as_str().len())?;
                 let Some(captures) = pattern.captures(source) else { return Ok(None) };
-                admit(template.matches('$').count() * source.len() + template.len())?;
+                self.admit_label_value(template.matches('$').count() * source.len() + template.len())?;
                 let mut value = String::new();
                 captures.expand(template, &mut value);
                 Ok(Some(value))
@@ -287,7 +290,7 @@ impl<'a> Evaluator<'a> {
             NewValue::Join { sources, separator } => {
                 let parts: Vec<_> = sources.iter().map(|source| labels.get(source)).collect();
                 self.budget.work(parts.len() * 16)?;
-                admit(parts.iter().map(|part| part.len() + separator.len()).sum())?;
+                self.admit_label_value(parts.iter().map(|part| part.len() + separator.len()).sum())?;
                 Ok(Some(parts.join(separator)))
             }
         }

@@ -134,18 +134,20 @@ fn check_clashes(join: &Join, clashes: &Clashes, values: &[f64]) -> Result<()> {
     let Some((a, b)) = present.find_map(|(clash, _)| clash.as_ref()) else {
         return Ok(());
     };
-    let shown = |labels: &Labels| {
-        let pairs: Vec<_> = labels.iter().map(|(name, value)| format!("{name}={value:?}")).collect();
-        format!("{{{}}}", pairs.join(", "))
-    };
     Err(Error::Execution(format!(
         "found duplicate series for the match group {} on the {} hand-side of the operation: [{}, {}];\
          many-to-many matching not allowed: matching labels must be unique on one side",
-        shown(&join.matching.apply(a)),
+        format_labels(&join.matching.apply(a)),
         if join.operation.is_mirrored { "left" } else { "right" },
-        shown(a.min(b)),
-        shown(a.max(b)),
+        format_labels(a.min(b)),
+        format_labels(a.max(b)),
     )))
+}
+
+/// Writes labels as Prometheus does in an error, with the metric name as an ordinary label.
+fn format_labels(labels: &Labels) -> String {
+    let pairs: Vec<_> = labels.iter().map(|(name, value)| format!("{name}={value:?}")).collect();
+    format!("{{{}}}", pairs.join(", "))
 }
 
 /// Returns the labels of a result, and whether the metric name must still be dropped from them.

@@ -93,10 +93,12 @@ pub(crate) fn combine(values: &mut [f64], others: &[f64], function: impl Fn(f64,
 
 /// As with Go's `math.Min` and `math.Max`, an infinite bound beats NaN, and NaN beats all else.
 pub(crate) fn clamp(value: f64, min: f64, max: f64) -> f64 {
-    let greater = |a: f64, b: f64| {
-        if a.max(b) < f64::INFINITY && (a.is_nan() || b.is_nan()) { f64::NAN } else { a.max(b) }
-    };
-    if max < min { ABSENT } else { greater(min, -greater(-max, -value)) }
+    if max < min { ABSENT } else { go_max(min, -go_max(-max, -value)) }
+}
+
+#[inline]
+fn go_max(a: f64, b: f64) -> f64 {
+    if a.max(b) < f64::INFINITY && (a.is_nan() || b.is_nan()) { f64::NAN } else { a.max(b) }
 }
 
 impl Order {

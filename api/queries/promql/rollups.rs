@@ -173,17 +173,18 @@ fn clip(rollup: &Rollup, start_ms: i64, end_ms: i64, reading: Reading) -> Option
     let span_ms = rollup.last_ms - rollup.first_ms;
     let gaps = i64::from(rollup.count - 1);
     // The number of the last sample up to a time.
-    let number = |time: i64| ((time - rollup.first_ms) * gaps).div_euclid(span_ms.max(1));
-    let from = if rollup.first_ms > start_ms { 0 } else { number(start_ms) + 1 };
-    let to = if rollup.last_ms <= end_ms { gaps } else { number(end_ms) };
+    let number_at = |time: i64| ((time - rollup.first_ms) * gaps).div_euclid(span_ms.max(1));
+    let from = if rollup.first_ms > start_ms { 0 } else { number_at(start_ms) + 1 };
+    let to = if rollup.last_ms <= end_ms { gaps } else { number_at(end_ms) };
     if from > to {
         return None;
     }
     let share = |number: i64| number as f64 / gaps as f64;
-    let time = |number: i64| (rollup.first_ms + span_ms * number / gaps.max(1)).clamp(start_ms + 1, end_ms);
+    let time_of =
+        |number: i64| (rollup.first_ms + span_ms * number / gaps.max(1)).clamp(start_ms + 1, end_ms);
     let [first, last] = [from, to].map(|number| value_at(rollup, share(number), reading));
     let count = (to - from + 1) as u32;
-    let mut part = Rollup { first_ms: time(from), last_ms: time(to), first, last, count, ..*rollup };
+    let mut part = Rollup { first_ms: time_of(from), last_ms: time_of(to), first, last, count, ..*rollup };
     part.increase *= share(to - from);
     let mut mean = rollup.sum / f64::from(rollup.count);
     let trend = (rollup.last - rollup.first).abs();

@@ -127,14 +127,8 @@ impl Evaluator<'_> {
         reader: &mut dyn FnMut(&Labels, &mut Samples, i64) -> Result<()>,
     ) -> Result<()> {
         let series_max = self.budget.options.series_max;
-        let failed = |error| match error {
-            StorageError::TooManySeries => {
-                Error::Limit(format!("a selector matches more than {series_max} series; narrow it by labels"))
-            }
-            StorageError::Failed(why) => Error::Storage(why),
-        };
         self.budget.check()?;
-        let mut set = select(series_max).map_err(failed)?;
+        let mut set = select(series_max).map_err(|error| query_error(error, series_max))?;
         set.accept_rollups(rollup_ms);
         let _labels = self
             .budget
@@ -142,7 +136,7 @@ impl Evaluator<'_> {
         let mut samples = Samples::default();
         let mut held = self.budget.nothing();
         for index in 0..set.labels().len() {
-            set.read(index, &mut samples).map_err(failed)?;
+            set.read(index, &mut samples).map_err(|error| query_error(error, series_max))?;
             let count = samples.times.len() + samples.rollups.len();
             self.budget.read(count)?;
             held.grow_to(
@@ -199,4 +193,13 @@ pub(crate) fn first_after(times: &[i64], mut from: usize, time: i64) -> usize {
         from += 1;
     }
     from
+}
+
+fn query_error(error: StorageError, series_max: usize) -> Error {
+    match error {
+        StorageError::TooManySeries => {
+            Error::Limit(format!("a selector matches more than {series_max} series; narrow it by labels"))
+        }
+        StorageError::Failed(why) => Error::Storage(why),
+    }
 }

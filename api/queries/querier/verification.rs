@@ -114,7 +114,8 @@ mod tests {
     /// Evaluates a step with `for: 10s` every ten seconds. Each row has what its condition and its `requests` find.
     fn play(is_strict: bool, rows: &[(Traffic, &str, &str)]) -> String {
         let requests = is_strict.then(|| "requests".to_string());
-        let (expression, hold) = ("up".to_string(), Duration::from_secs(10));
+        let expression = "up".to_string();
+        let hold = Duration::from_secs(10);
         let verify = VerifyAction { expression, hold, is_strict, requests, ..VerifyAction::default() };
         let mut verification = Verification::new(verify, Name::new("web01").unwrap(), Timestamp(0));
         let mut statuses = Vec::new();

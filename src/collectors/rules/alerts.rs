@@ -213,7 +213,8 @@ fn alert(
     let labels = series.labels.iter().map(|(name, value)| (name.to_string(), value.to_string()));
     let mut alert = Alert::new(labels.collect(), Some(series.value));
     alert.annotations = rule.annotations(context, series);
-    (alert.node, alert.cluster) = (node, cluster);
+    alert.node = node;
+    alert.cluster = cluster;
     if alert.bytes() > Alert::BYTES_MAX {
         return Err(RuleError::AlertTooLarge);
     }

@@ -146,15 +146,20 @@ fn match_op(token: &Token) -> Option<MatchOp> {
 
 /// What is between brackets: a range, and for a subquery a colon and perhaps a step.
 fn range(query: &str, tokens: &[Token]) -> Result<String> {
-    let positive = |tokens| match seconds(query, tokens)? {
-        seconds if seconds > 0.0 => Ok(format!("{seconds:?}")),
-        _ => bad("duration must be greater than 0"),
+    let Some(colon) = tokens.iter().position(|token| token.text == ":") else {
+        return positive_seconds(query, tokens);
     };
-    match tokens.iter().position(|token| token.text == ":") {
-        None => positive(tokens),
-        Some(colon) if colon + 1 == tokens.len() => Ok(positive(&tokens[..colon])? + ":"),
-        Some(colon) => Ok(positive(&tokens[..colon])? + ":" + &positive(&tokens[colon + 1..])?),
-    }
+    let length = positive_seconds(query, &tokens[..colon])?;
+    let step = match &tokens[colon + 1..] {
+        [] => String::new(),
+        step => positive_seconds(query, step)?,
+    };
+    Ok(format!("{length}:{step}"))
+}
+
+fn positive_seconds(query: &str, tokens: &[Token]) -> Result<String> {
+    let seconds = seconds(query, tokens)?;
+    if seconds > 0.0 { Ok(format!("{seconds:?}")) } else { bad("duration must be greater than 0") }
 }
 
 /// The value of a duration or of arithmetic on durations, cut to milliseconds.
