@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use rscaler_types::GrafanaImport;
 
-fn convert(source: &Value) -> Result<GrafanaImport, String> {
+fn convert(source: &Value) -> Result<GrafanaImport, crate::Error> {
     super::convert(source, &[], None)
 }
 
@@ -186,7 +186,7 @@ fn other_files_and_huge_ones_are_refused_with_the_reason() {
         (json!({"panels": vec![0; 1001]}), "1,000 panels"),
         (json!({"panels": copies, "__elements": library}), "8 MiB"),
     ] {
-        assert!(convert(&source).unwrap_err().contains(told), "{told}");
+        assert!(convert(&source).unwrap_err().to_string().contains(told), "{told}");
     }
 }
 

@@ -3,6 +3,7 @@
 //! Grafana's JSON has changed with most of its versions, and old fields stay in files for years. So it is read loosely, and
 //! `legacy` first rewrites old panels as today's.
 
+mod error;
 mod fields;
 mod groupings;
 mod heatmap;
@@ -26,13 +27,14 @@ use serde_json::{Value, json};
 
 pub use rscaler_rules::job_names;
 
+pub use self::error::Error;
 use self::json::{list, text};
 use self::notes::Notes;
 pub use self::stored::Store;
 
 /// The largest file that is read.
 pub const BYTES_MAX: usize = 8 << 20;
-/// Punctuation that only separates the words of a title. Other signs tell titles apart, as in `C++` and `C#`.
+/// Punctuation that only separates the words of a title. Other characters distinguish titles, as in `C++` and `C#`.
 const SEPARATORS: &str = "-_/\\|:;,.()[]'\"–—·‘’“”";
 const HASH_DIGITS: usize = 8;
 
@@ -40,22 +42,22 @@ const HASH_DIGITS: usize = 8;
 /// asks for, and the job that it shall read instead. With a `store`, the queries are fitted to its series, and tried.
 ///
 /// # Errors
-/// Why it is no dashboard that can be converted.
+/// The file is not a dashboard of Grafana, exceeds a limit, or gives a dashboard that the control plane would refuse.
 pub fn convert(
     file: &Value,
     jobs: &[(String, String)],
     store: Option<&dyn Store>,
-) -> Result<GrafanaImport, String> {
+) -> Result<GrafanaImport, Error> {
     let source =
         [&file["dashboard"], &file["spec"]].into_iter().find(|part| part.is_object()).unwrap_or(file);
     if source["elements"].is_object() {
-        return Err("this is Grafana's model V2: export the dashboard with the model \"Classic\"".to_string());
+        return Err(Error::ModelV2);
     }
     if file["kind"] == Kind::Dashboard.as_str() {
-        return Err("this is a dashboard of rscaler already: apply it as it is".to_string());
+        return Err(Error::AlreadyConverted);
     }
     if !source["panels"].is_array() && !source["rows"].is_array() {
-        return Err("this is no dashboard of Grafana: it has neither `panels` nor `rows`".to_string());
+        return Err(Error::NotADashboard);
     }
     let mut notes = Notes::default();
     notes.enter("the dashboard".to_string());
@@ -72,11 +74,7 @@ pub fn convert(
         panel_count: None,
     };
     variables::forget_unknown_repeats(&mut dashboard);
-    dashboard.check().map_err(|errors| {
-        let details: Vec<_> =
-            errors.iter().map(|error| format!("{}: {}", error.pointer, error.detail)).collect();
-        format!("the converted dashboard would be refused: {}", details.join("; "))
-    })?;
+    dashboard.check().map_err(Error::InvalidFields)?;
     let SampleCheck { jobs, without_samples } = fit_queries(&mut dashboard, jobs, store, &mut notes);
     let mut document = json!(dashboard);
     document["kind"] = json!(Kind::Dashboard.as_str());

@@ -6,6 +6,7 @@ use rscaler_types::{
 };
 use serde_json::Value;
 
+use crate::error::PanelError;
 use crate::json::{list, number, text};
 use crate::notes::Notes;
 use crate::queries::{self, Target};
@@ -38,7 +39,7 @@ pub(crate) fn convert(source: &Value, notes: &mut Notes) -> Panel {
     Panel { title, description, repeat, per_row, ..panel }
 }
 
-fn content(source: &Value, notes: &mut Notes) -> Result<Panel, String> {
+fn content(source: &Value, notes: &mut Notes) -> Result<Panel, PanelError> {
     let kind = kind(source, notes)?;
     if kind == PanelType::Text {
         let content = text(source["options"].get("content").unwrap_or(&source["content"]));
@@ -110,7 +111,7 @@ fn content(source: &Value, notes: &mut Notes) -> Result<Panel, String> {
     Ok(panel)
 }
 
-fn kind(source: &Value, notes: &mut Notes) -> Result<PanelType, String> {
+fn kind(source: &Value, notes: &mut Notes) -> Result<PanelType, PanelError> {
     Ok(match text(&source["type"]) {
         "timeseries" => PanelType::Graph,
         "stat" => PanelType::Number,
@@ -130,10 +131,8 @@ fn kind(source: &Value, notes: &mut Notes) -> Result<PanelType, String> {
             notes.add(format!("the type `{kind}`: it is drawn as numbers, without their colours and unit"));
             PanelType::Number
         }
-        _ if source["libraryPanel"].is_object() => {
-            return Err("it is in Grafana's library; export the dashboard for another instance".to_string());
-        }
-        kind => return Err(format!("there are no panels of the type `{kind}`")),
+        _ if source["libraryPanel"].is_object() => return Err(PanelError::InLibrary),
+        kind => return Err(PanelError::UnknownType { kind: kind.to_string() }),
     })
 }
 

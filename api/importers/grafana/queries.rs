@@ -6,6 +6,7 @@ use regex_lite::Regex;
 use rscaler_types::{Dashboard, Panel, PanelQuery, Span};
 use serde_json::Value;
 
+use crate::error::PanelError;
 use crate::json::{list, text};
 use crate::notes::Notes;
 use crate::{options, variables};
@@ -35,7 +36,7 @@ pub(crate) struct Target {
     pub(crate) value_name: String,
 }
 
-pub(crate) fn convert(source: &Value, notes: &mut Notes) -> Result<Vec<Target>, String> {
+pub(crate) fn convert(source: &Value, notes: &mut Notes) -> Result<Vec<Target>, PanelError> {
     let mut targets = Vec::new();
     for (position, target) in list(&source["targets"]).iter().enumerate() {
         let expr = text(&target["expr"]).trim();
@@ -73,7 +74,7 @@ pub(crate) fn convert(source: &Value, notes: &mut Notes) -> Result<Vec<Target>, 
         }
     }
     match &mut targets[..] {
-        [] => return Err("it has no query in PromQL".to_string()),
+        [] => return Err(PanelError::NoPromql),
         [only] => only.value_name = "Value".to_string(),
         _ => {}
     }

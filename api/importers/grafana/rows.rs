@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use rscaler_types::{Dashboard, DashboardRow, Panel, PanelPosition};
 use serde_json::Value;
 
+use crate::error::Error;
 use crate::json::{list, number, text};
 use crate::notes::Notes;
 use crate::panel;
@@ -16,12 +17,12 @@ const LINE_PIXELS: f64 = 38.0;
 /// A row as Grafana has it, with its panels.
 type Group<'a> = (&'a Value, Vec<(PanelPosition, &'a Value)>);
 
-pub(crate) fn convert(source: &Value, notes: &mut Notes) -> Result<Vec<DashboardRow>, String> {
+pub(crate) fn convert(source: &Value, notes: &mut Notes) -> Result<Vec<DashboardRow>, Error> {
     let mut groups = of_grid(list(&source["panels"]));
     groups.extend(list(&source["rows"]).iter().map(of_spans));
     groups.retain(|(row, _)| row["repeatRowId"].is_null());
     if groups.iter().map(|(_, panels)| panels.len().max(1)).sum::<usize>() > Dashboard::PANELS_MAX {
-        return Err("a dashboard has at most 1,000 panels".to_string());
+        return Err(Error::TooManyPanels);
     }
     // Each use of a library panel or of shared queries is a copy, so a small file could give a huge dashboard.
     let mut bytes = 0;
@@ -37,7 +38,7 @@ pub(crate) fn convert(source: &Value, notes: &mut Notes) -> Result<Vec<Dashboard
             let found = with_shared_queries(from_library(source, found), &all);
             bytes += found.to_string().len();
             if bytes > crate::BYTES_MAX {
-                return Err("its panels take more than 8 MiB".to_string());
+                return Err(Error::PanelsTooLarge);
             }
             panels.push(Panel {
                 at: Some(PanelPosition { y: at.y - top, ..at }),

@@ -6,6 +6,7 @@ use regex_lite::{Captures, Regex};
 use rscaler_types::{Dashboard, DashboardVariable};
 use serde_json::Value;
 
+use crate::error::Error;
 use crate::json::{list, pattern, text};
 use crate::notes::Notes;
 use crate::{options, queries};
@@ -31,10 +32,10 @@ pub(crate) fn referenced<'a>(found: &Captures<'a>) -> &'a str {
     found.iter().skip(1).flatten().next().map_or("", |group| group.as_str())
 }
 
-pub(crate) fn convert(source: &Value, notes: &mut Notes) -> Result<Vec<DashboardVariable>, String> {
+pub(crate) fn convert(source: &Value, notes: &mut Notes) -> Result<Vec<DashboardVariable>, Error> {
     let all = list(&source["templating"]["list"]);
     if all.len() > 64 {
-        return Err("a dashboard has at most 32 variables".to_string());
+        return Err(Error::TooManyVariables);
     }
     let mut variables: Vec<DashboardVariable> = Vec::new();
     for one in all {

@@ -10,7 +10,6 @@ use super::host::HOSTS_MAX;
 const PATTERN_BYTES_MAX: usize = 512;
 /// The order of letters in a range, as in Ansible.
 const LETTERS: &str = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
-const RANGE_FORM: &str = "write a range like `[01:20]`, `[a:f]` or, with a step, `[0:20:5]`";
 /// The services on whose ports people run SSH. `/etc/services` is not read, because a pasted text reads no file of the peer.
 const SERVICES: &[(&str, u16)] = &[
     ("ftp", 21),
@@ -26,6 +25,32 @@ const SERVICES: &[(&str, u16)] = &[
     ("http-alt", 8080),
 ];
 
+/// Why a text is not an address, a port or a range of hosts.
+#[derive(Debug, thiserror::Error)]
+#[allow(missing_docs, reason = "the message of each variant documents it")]
+pub enum AddressError {
+    #[error("write an address like `web01`, `ops@10.0.0.1:2222` or `[fd00::1]:22`")]
+    Malformed,
+    #[error("only URLs with `ssh://` name a host")]
+    UnsupportedScheme,
+    #[error("the address contains a password: write `user@host`")]
+    ContainsPassword,
+    #[error("the port is not a number from 1 to 65535")]
+    InvalidPort,
+    #[error("the name of a host is longer than {PATTERN_BYTES_MAX} bytes")]
+    TooLong,
+    #[error("write a range like `[01:20]`, `[a:f]` or, with a step, `[0:20:5]`")]
+    MalformedRange,
+    #[error("write a range of addresses like `10.0.0.[1:20]`")]
+    RangeWithDash,
+    #[error("a range with leading zeros needs as many digits at both ends: `[001:100]`")]
+    UnequalRangeDigits,
+    #[error("the range ends before it begins")]
+    EmptyRange,
+    #[error("the range has more than {HOSTS_MAX} hosts")]
+    RangeTooLarge,
+}
+
 /// A host, and the user and the port that were written with it.
 #[derive(Clone)]
 #[allow(missing_docs)]
@@ -37,23 +62,23 @@ pub struct Address {
 }
 
 /// Reads `[ssh://][user@]host[:port]`.
-pub fn parse(text: &str) -> Result<Address, String> {
+pub fn parse(text: &str) -> Result<Address, AddressError> {
     let text = match text.split_once("://") {
         None => text,
         Some((scheme, rest)) if scheme.eq_ignore_ascii_case("ssh") => rest.trim_end_matches('/'),
-        Some(_) => return Err("only URLs with `ssh://` name a host".to_string()),
+        Some(_) => return Err(AddressError::UnsupportedScheme),
     };
     let (user, rest) = text.rsplit_once('@').map_or((None, text), |(user, rest)| (Some(user), rest));
     if user.is_some_and(|user| user.contains(':')) {
-        return Err("the address contains a password: write `user@host`".to_string());
+        return Err(AddressError::ContainsPassword);
     }
     let (host, port) = split_port(rest)?;
     if host.is_empty() || has_bare_colon(host) && !is_ip(host) && !host.contains('[') {
-        return Err("write an address like `web01`, `ops@10.0.0.1:2222` or `[fd00::1]:22`".to_string());
+        return Err(AddressError::Malformed);
     }
     // `10.0.0.1-20` is meant as a range. It is refused here, because it would otherwise be taken for a name.
     if host.split_once('-').is_some_and(|(first, last)| is_ip(first) && last.parse::<u8>().is_ok()) {
-        return Err("write a range of addresses like `10.0.0.[1:20]`".to_string());
+        return Err(AddressError::RangeWithDash);
     }
     Ok(Address { user: user.map(str::to_string), host: host.to_string(), port })
 }
@@ -74,7 +99,7 @@ pub(super) fn without_prefix_length(text: &str) -> &str {
 }
 
 /// Separates `host:port`. The colons of an IPv6 address and of a range are not taken for that of a port.
-pub(super) fn split_port(text: &str) -> Result<(&str, Option<u16>), String> {
+pub(super) fn split_port(text: &str) -> Result<(&str, Option<u16>), AddressError> {
     fn inside_brackets(text: &str) -> Option<&str> {
         // In `[a:b]-web[1:3]`, the first bracket and the last one are no pair.
         let inner = text.strip_prefix('[')?.strip_suffix(']')?;
@@ -91,11 +116,11 @@ pub(super) fn split_port(text: &str) -> Result<(&str, Option<u16>), String> {
 }
 
 /// Reads a number, or the name of a service as OpenSSH does.
-pub(super) fn port(text: &str) -> Result<u16, String> {
+pub(super) fn port(text: &str) -> Result<u16, AddressError> {
     let text = text.trim();
     let service = SERVICES.iter().find(|(name, _)| *name == text).map(|(_, port)| *port);
     let port = text.parse::<u16>().ok().filter(|port| *port != 0).or(service);
-    port.ok_or_else(|| "the port is not a number from 1 to 65535".to_string())
+    port.ok_or(AddressError::InvalidPort)
 }
 
 /// Whether it is an IP address. One of IPv6 may have a zone.
@@ -112,14 +137,14 @@ fn has_bare_colon(text: &str) -> bool {
 }
 
 /// All names that a name with Ansible's ranges stands for.
-pub fn expand(pattern: &str) -> Result<Vec<String>, String> {
+pub fn expand(pattern: &str) -> Result<Vec<String>, AddressError> {
     if pattern.len() > PATTERN_BYTES_MAX {
-        return Err(format!("the name of a host is longer than {PATTERN_BYTES_MAX} bytes"));
+        return Err(AddressError::TooLong);
     }
     let mut names = vec![String::new()];
     let mut rest = pattern;
     while let Some((head, after)) = rest.split_once('[') {
-        let (range, tail) = after.split_once(']').ok_or(RANGE_FORM)?;
+        let (range, tail) = after.split_once(']').ok_or(AddressError::MalformedRange)?;
         let values = values(range, HOSTS_MAX / names.len())?;
         let longer =
             names.iter().flat_map(|name| values.iter().map(move |value| format!("{name}{head}{value}")));
@@ -130,13 +155,11 @@ pub fn expand(pattern: &str) -> Result<Vec<String>, String> {
 }
 
 /// The values of `first:last` or `first:last:step`: at least one, and at most `max`.
-fn values(range: &str, max: usize) -> Result<Vec<String>, String> {
+fn values(range: &str, max: usize) -> Result<Vec<String>, AddressError> {
     let (first, last, step) = match range.split(':').collect::<Vec<_>>()[..] {
         [first, last] => (first, last, 1),
-        [first, last, step] => {
-            (first, last, step.parse::<usize>().ok().filter(|step| *step > 0).ok_or(RANGE_FORM)?)
-        }
-        _ => return Err(RANGE_FORM.to_string()),
+        [first, last, step] => (first, last, range_step(step)?),
+        _ => return Err(AddressError::MalformedRange),
     };
     let letters = letter_position(first).zip(letter_position(last));
     let values: Vec<String> = if let Some((first, last)) = letters {
@@ -144,9 +167,7 @@ fn values(range: &str, max: usize) -> Result<Vec<String>, String> {
     } else {
         let width = if first.len() > 1 && first.starts_with('0') { first.len() } else { 0 };
         if width > 0 && last.len() != width {
-            return Err(
-                "a range with leading zeros needs as many digits at both ends: `[001:100]`".to_string()
-            );
+            return Err(AddressError::UnequalRangeDigits);
         }
         let first = if first.is_empty() { 0 } else { range_end(first)? };
         (first..=range_end(last)?)
@@ -156,14 +177,18 @@ fn values(range: &str, max: usize) -> Result<Vec<String>, String> {
             .collect()
     };
     match values.len() {
-        0 => Err("the range ends before it begins".to_string()),
-        count if count > max => Err(format!("the range has more than {HOSTS_MAX} hosts")),
+        0 => Err(AddressError::EmptyRange),
+        count if count > max => Err(AddressError::RangeTooLarge),
         _ => Ok(values),
     }
 }
 
-fn range_end(text: &str) -> Result<u64, &'static str> {
-    text.parse::<u64>().map_err(|_| RANGE_FORM)
+fn range_step(text: &str) -> Result<usize, AddressError> {
+    text.parse::<usize>().ok().filter(|step| *step > 0).ok_or(AddressError::MalformedRange)
+}
+
+fn range_end(text: &str) -> Result<u64, AddressError> {
+    text.parse::<u64>().map_err(|_| AddressError::MalformedRange)
 }
 
 fn letter_position(text: &str) -> Option<usize> {

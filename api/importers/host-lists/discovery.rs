@@ -2,7 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use serde_json::Value;
+
 use crate::address;
+use crate::error::Error;
 use crate::files::File;
 use crate::host::{Host, check_count};
 use crate::notes::Notes;
@@ -13,6 +16,16 @@ use crate::pasted::{check_hostname, content};
 const META: &str = "__meta_";
 /// The most times that a host gets a label. A short text can give many labels to many targets.
 const ENTRIES_MAX: usize = 2_000_000;
+
+/// Why a list of target groups can't be read.
+#[derive(Debug, thiserror::Error)]
+pub enum DiscoveryError {
+    /// `number` counts the groups from 1.
+    #[error("Target group {number} must have a list `targets`, and may have `labels` with texts")]
+    MalformedGroup { number: usize },
+    #[error("the targets have more than {ENTRIES_MAX} labels in all")]
+    TooManyLabels,
+}
 
 /// Whether it is a list in JSON, or one of target groups in YAML. A section of INI and an IPv6 address begin with `[`, too.
 pub(super) fn is_discovery(file: &File) -> bool {
@@ -25,34 +38,20 @@ pub(super) fn is_discovery(file: &File) -> bool {
 }
 
 /// One host for all targets with the same host. Their ports are those of exporters, and are left out.
-pub(super) fn read(file: &File, notes: &mut Notes) -> Result<Vec<Host>, String> {
-    let groups = rscaler_documents::parse(&file.text).map_err(|error| error.to_string())?;
+pub(super) fn read(file: &File, notes: &mut Notes) -> Result<Vec<Host>, Error> {
+    let groups = rscaler_documents::parse(&file.text)?;
     let mut hosts: BTreeMap<String, BTreeMap<String, BTreeSet<String>>> = BTreeMap::new();
     let mut entries = 0;
     for (number, group) in (1_usize..).zip(&groups) {
         let place = format!("Target group {number}");
-        let wrong = || format!("{place} must have a list `targets`, and may have `labels` with texts");
         let group = group.to_texts();
         let targets = group
             .get("targets")
             .filter(|targets| targets.is_array() || targets.is_null())
-            .ok_or_else(wrong)?;
-        if !group["labels"].is_object() && !group["labels"].is_null() {
-            return Err(wrong());
-        }
-        let mut labels = BTreeMap::new();
-        for (key, value) in group["labels"].as_object().into_iter().flatten() {
-            let value = if value.is_null() { "" } else { value.as_str().ok_or_else(wrong)? };
-            match key.strip_prefix(META) {
-                // For Prometheus, an empty label does not exist.
-                _ if value.is_empty() => {}
-                Some(short) => _ = labels.entry(short).or_insert(value),
-                None if key.starts_with("__") => {}
-                None => _ = labels.insert(key.as_str(), value),
-            }
-        }
+            .ok_or(DiscoveryError::MalformedGroup { number })?;
+        let labels = group_labels(&group).ok_or(DiscoveryError::MalformedGroup { number })?;
         for target in targets.as_array().into_iter().flatten() {
-            let target = target.as_str().ok_or_else(wrong)?;
+            let target = target.as_str().ok_or(DiscoveryError::MalformedGroup { number })?;
             let Ok(address) = address::parse(target) else {
                 match host_of_url(target) {
                     Some(host) => notes.leave_out(&host, "its target is a URL, not `host` or `host:port`"),
@@ -62,7 +61,7 @@ pub(super) fn read(file: &File, notes: &mut Notes) -> Result<Vec<Host>, String> 
             };
             entries += labels.len();
             if entries > ENTRIES_MAX {
-                return Err(format!("the targets have more than {ENTRIES_MAX} labels in all"));
+                return Err(DiscoveryError::TooManyLabels.into());
             }
             let own = hosts.entry(address.host.to_lowercase()).or_default();
             for (key, value) in &labels {
@@ -72,6 +71,25 @@ pub(super) fn read(file: &File, notes: &mut Notes) -> Result<Vec<Host>, String> 
         }
     }
     Ok(hosts.into_iter().map(|(name, labels)| host(name, labels, notes)).collect())
+}
+
+/// Reads the labels of a target group. Returns `None` if they are not a map of texts.
+fn group_labels(group: &Value) -> Option<BTreeMap<&str, &str>> {
+    if !group["labels"].is_object() && !group["labels"].is_null() {
+        return None;
+    }
+    let mut labels = BTreeMap::new();
+    for (key, value) in group["labels"].as_object().into_iter().flatten() {
+        let value = if value.is_null() { "" } else { value.as_str()? };
+        match key.strip_prefix(META) {
+            // For Prometheus, an empty label does not exist.
+            _ if value.is_empty() => {}
+            Some(short) => _ = labels.entry(short).or_insert(value),
+            None if key.starts_with("__") => {}
+            None => _ = labels.insert(key.as_str(), value),
+        }
+    }
+    Some(labels)
 }
 
 /// The host in a target of the blackbox exporter, such as `https://example.org/health`.

@@ -1,6 +1,6 @@
 //! Reads text files as editors and spreadsheets save them, within limits for a whole import.
 
-use std::io::Read;
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use rscaler_documents::decode;
@@ -13,6 +13,31 @@ const BYTES_MAX: usize = 32 << 20;
 const FILES_MAX: usize = 100_000;
 /// The characters of the bytes 0x80 to 0x9f in Windows-1252. All other bytes are their own code points.
 const WINDOWS_1252: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ";
+
+/// Why a file or a directory can't be imported. `name` is its path, or `standard input`.
+#[derive(Debug, thiserror::Error)]
+pub enum FileError {
+    #[error("cannot read {name}: {error}")]
+    Unreadable { name: String, error: io::Error },
+    #[error("{name}: an import reads at most {} MiB in all", BYTES_MAX >> 20)]
+    TooManyBytes { name: String },
+    #[error("{name}: an import looks at no more than {FILES_MAX} files")]
+    TooManyFiles { name: String },
+    #[error("{name} is not a directory")]
+    NotADirectory { name: String },
+    #[error("{name} is not text: save it as UTF-8")]
+    NotText { name: String },
+    #[error("{name} is a workbook or an archive: save the sheet as CSV")]
+    Workbook { name: String },
+    #[error("{name} is a key, not a file with hosts")]
+    Key { name: String },
+    #[error("{name} is encrypted: import what `ansible-vault view` prints")]
+    EncryptedInventory { name: String },
+    #[error("{name} is TOML: import what `ansible-inventory -i FILE --list --yaml` prints")]
+    TomlInventory { name: String },
+    #[error("{name} is the JSON of a dynamic inventory: add `--yaml` to `ansible-inventory --list`")]
+    DynamicInventory { name: String },
+}
 
 /// Where a text comes from.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -59,23 +84,23 @@ pub(super) struct Reader {
 
 impl Reader {
     /// Reads a file; `-` is standard input.
-    pub(super) fn read(&mut self, path: &Path, notes: &mut Notes) -> Result<File, String> {
+    pub(super) fn read(&mut self, path: &Path, notes: &mut Notes) -> Result<File, FileError> {
         self.count(path)?;
         // One byte more than is allowed, so that a larger file is refused and not cut.
         let limit = (BYTES_MAX - self.bytes) as u64 + 1;
         let mut bytes = Vec::new();
         let (name, read) = if path.as_os_str() == "-" {
-            ("standard input".to_string(), std::io::stdin().take(limit).read_to_end(&mut bytes))
+            ("standard input".to_string(), io::stdin().take(limit).read_to_end(&mut bytes))
         } else {
             let read = std::fs::File::open(path).and_then(|file| file.take(limit).read_to_end(&mut bytes));
             (path.display().to_string(), read)
         };
-        self.bytes += read.map_err(|error| format!("cannot read {name}: {error}"))?;
+        self.bytes += read.map_err(|error| FileError::Unreadable { name: name.clone(), error })?;
         if self.bytes > BYTES_MAX {
-            return Err(format!("{name}: an import reads at most {} MiB in all", BYTES_MAX >> 20));
+            return Err(FileError::TooManyBytes { name });
         }
         if bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"\xd0\xcf\x11\xe0") {
-            return Err(format!("{name} is a workbook or an archive: save the sheet as CSV"));
+            return Err(FileError::Workbook { name });
         }
         // A byte order mark would become three letters in Windows-1252.
         let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&bytes);
@@ -84,18 +109,18 @@ impl Reader {
             bytes.iter().copied().map(windows_1252).collect::<String>().into()
         });
         if text.contains('\0') {
-            return Err(format!("{name} is not text: save it as UTF-8"));
+            return Err(FileError::NotText { name });
         }
         let text = normalize(&text);
         if ["-----BEGIN ", "PuTTY-User-Key-File"].iter().any(|start| text.trim_start().starts_with(start)) {
-            return Err(format!("{name} is a key, not a file with hosts"));
+            return Err(FileError::Key { name });
         }
         Ok(File { name, text, origin: Origin::Local })
     }
 
     /// The entries of a directory that are not hidden, in the order of their names.
-    pub(super) fn list(&mut self, directory: &Path) -> Result<Vec<PathBuf>, String> {
-        let cannot_read = |error: std::io::Error| format!("cannot read {}: {error}", directory.display());
+    pub(super) fn list(&mut self, directory: &Path) -> Result<Vec<PathBuf>, FileError> {
+        let cannot_read = |error| FileError::Unreadable { name: directory.display().to_string(), error };
         let mut paths = Vec::new();
         for entry in std::fs::read_dir(directory).map_err(cannot_read)? {
             self.count(directory)?;
@@ -108,10 +133,10 @@ impl Reader {
         Ok(paths)
     }
 
-    fn count(&mut self, path: &Path) -> Result<(), String> {
+    fn count(&mut self, path: &Path) -> Result<(), FileError> {
         self.files += 1;
         if self.files > FILES_MAX {
-            return Err(format!("{}: an import looks at no more than {FILES_MAX} files", path.display()));
+            return Err(FileError::TooManyFiles { name: path.display().to_string() });
         }
         Ok(())
     }

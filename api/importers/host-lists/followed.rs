@@ -8,6 +8,7 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::discovery;
+use crate::error::Error;
 use crate::files::File;
 use crate::host::{GROUP_LABEL, Host, LABEL_VALUE_BYTES_MAX, LABELS_MAX};
 use crate::notes::{Notes, SubjectKind};
@@ -56,12 +57,12 @@ pub struct Listed {
 /// Reads any format. No file and no environment variable is read.
 ///
 /// # Errors
-/// Why this is no inventory. The text quotes no value.
-pub fn read(bytes: &[u8], choice: &Choice) -> Result<Answer, String> {
-    let text = rscaler_documents::decode(bytes).map_err(|error| error.to_string())?;
+/// The text is not an inventory. The message quotes no value.
+pub fn read(bytes: &[u8], choice: &Choice) -> Result<Answer, Error> {
+    let text = rscaler_documents::decode(bytes)?;
     let file = File::pasted(&text);
     if file.text.trim_start().starts_with('<') {
-        return Err("it is HTML or XML, such as a page for logging in".to_string());
+        return Err(Error::Markup);
     }
     let mut notes = Notes::default();
     let is_discovery = discovery::is_discovery(&file);
@@ -82,7 +83,7 @@ pub fn read(bytes: &[u8], choice: &Choice) -> Result<Answer, String> {
         }
         readable += 1;
         if !choice.takes(&host) {
-            // Ansible tells such groups apart, so the host is not added. But a typing error must not delete it.
+            // These are different groups for Ansible, so the host is not added. But a typing error must not delete it.
             if choice.differs_only_in_case(&host) {
                 of_chosen.leave_out(&host.name, "its group differs from `group` in upper and lower case");
             } else if notes.possibly_listed().contains(&host.name.to_lowercase()) {
@@ -122,7 +123,7 @@ pub fn read(bytes: &[u8], choice: &Choice) -> Result<Answer, String> {
     answer.is_partial = unreadable > 0;
     answer.remarks = notes.left_out_briefly();
     if unreadable >= readable && !answer.remarks.is_empty() {
-        return Err(answer.remarks.join("; "));
+        return Err(Error::MostlyUnreadable { remarks: answer.remarks });
     }
     if let Some(group) = choice.group.as_deref().filter(|group| *group != "all") {
         answer.remarks = remarks_for(group, &notes);

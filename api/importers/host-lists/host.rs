@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use clap::ValueEnum;
 
 use super::address::Address;
+use super::error::Error;
 use super::notes::Notes;
 use super::secrets::{Secret, is_secret_name, is_secret_value};
 
@@ -147,9 +148,9 @@ impl From<Address> for Host {
 }
 
 /// Fails if an import has too many hosts. `place` is where it got the last one.
-pub(super) fn check_count(hosts: usize, place: &str) -> Result<(), String> {
+pub(super) fn check_count(hosts: usize, place: &str) -> Result<(), Error> {
     if hosts > HOSTS_MAX {
-        return Err(format!("{place}: an import takes at most {HOSTS_MAX} hosts: split the file"));
+        return Err(Error::TooManyHosts { place: place.to_string(), max: HOSTS_MAX });
     }
     Ok(())
 }

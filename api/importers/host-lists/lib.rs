@@ -8,6 +8,7 @@ pub mod address;
 mod algorithms;
 mod ansible;
 mod discovery;
+mod error;
 mod files;
 pub mod followed;
 mod host;
@@ -26,6 +27,7 @@ mod followed_test;
 mod pasted_test;
 
 pub use ansible::read as read_ansible;
+pub use error::Error;
 pub use host::{GROUP_LABEL, Host, HostKey, LABELS_MAX, Login, Route};
 pub use list::read as read_list;
 pub use notes::Notes;

@@ -3,7 +3,8 @@
 use std::net::IpAddr;
 use std::path::Path;
 
-use super::address::{self, Address, is_ip};
+use super::address::{self, Address, AddressError, is_ip};
+use super::error::Error;
 use super::files::{File, Reader};
 use super::host::{Host, check_count, link_jumps, without_repeated};
 use super::notes::Notes;
@@ -12,8 +13,21 @@ use super::table;
 /// The names that `/etc/hosts` has on every machine.
 const OWN_NAMES: [&str; 3] = ["localhost", "ip6-", "broadcasthost"];
 
+/// Why a line of a list is left out.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum LineError {
+    #[error(transparent)]
+    Address(#[from] AddressError),
+    #[error("a line has one address, or an IP address and a name as in /etc/hosts")]
+    Malformed,
+    #[error("this name stands for the local machine")]
+    LocalMachine,
+    #[error("the address {ip} only blocks a name, and is not a host")]
+    UnspecifiedAddress { ip: String },
+}
+
 /// The hosts of a list or a CSV file. `columns` are the titles of a file without a header.
-pub fn read(path: &Path, columns: Option<&[String]>, notes: &mut Notes) -> Result<Vec<Host>, String> {
+pub fn read(path: &Path, columns: Option<&[String]>, notes: &mut Notes) -> Result<Vec<Host>, Error> {
     let file = Reader::default().read(path, notes)?;
     let hosts = match table::read(&file, columns, notes)? {
         Some(hosts) => hosts,
@@ -23,7 +37,7 @@ pub fn read(path: &Path, columns: Option<&[String]>, notes: &mut Notes) -> Resul
 }
 
 /// The hosts of a list, each after its place in the file.
-fn read_lines(file: &File, notes: &mut Notes) -> Result<Vec<(String, Host)>, String> {
+fn read_lines(file: &File, notes: &mut Notes) -> Result<Vec<(String, Host)>, Error> {
     let mut hosts = Vec::new();
     for (place, line) in file.lines() {
         // A spreadsheet fills short rows with separators, and may quote every cell.
@@ -33,21 +47,18 @@ fn read_lines(file: &File, notes: &mut Notes) -> Result<Vec<(String, Host)>, Str
             continue;
         }
         if line.contains([',', ';', '|']) {
-            return Err(format!(
-                "{place} has several columns, but there is no header with `name`, `hostname` or `ip`: add one, or name \
-                 the columns, such as `--columns name,hostname`"
-            ));
+            return Err(Error::MissingHeader { place });
         }
         match hosts_of(line) {
             Ok(found) => hosts.extend(found.into_iter().map(|host| (place.clone(), host))),
-            Err(why) => notes.leave_out_line(&place, &why),
+            Err(why) => notes.leave_out_line(&place, &why.to_string()),
         }
         check_count(hosts.len(), &place)?;
     }
     Ok(hosts)
 }
 
-pub(super) fn hosts_of(line: &str) -> Result<Vec<Host>, String> {
+pub(super) fn hosts_of(line: &str) -> Result<Vec<Host>, LineError> {
     let (name, ip) = match line.split_whitespace().collect::<Vec<_>>()[..] {
         [] => return Ok(Vec::new()),
         [one] => {
@@ -56,14 +67,14 @@ pub(super) fn hosts_of(line: &str) -> Result<Vec<Host>, String> {
             return Ok(hosts.map(|host| Address { host, ..address.clone() }.into()).collect());
         }
         [ip, name, ..] | [name, ip] if is_ip(ip) && !is_ip(name) => (name, ip),
-        _ => return Err("a line has one address, or an IP address and a name as in /etc/hosts".to_string()),
+        _ => return Err(LineError::Malformed),
     };
     if OWN_NAMES.iter().any(|own| name.starts_with(own)) {
-        return Err("this name stands for the local machine".to_string());
+        return Err(LineError::LocalMachine);
     }
     // A connection to this address reaches the peer's own machine.
     if ip.parse::<IpAddr>().is_ok_and(|ip| ip.is_unspecified()) {
-        return Err(format!("the address {ip} only blocks a name, and is not a host"));
+        return Err(LineError::UnspecifiedAddress { ip: ip.to_string() });
     }
     Ok(vec![Host { name: name.to_string(), hostname: ip.to_string(), ..Host::default() }])
 }

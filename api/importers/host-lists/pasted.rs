@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 
 use crate::address::is_ip;
+use crate::error::Error;
 use crate::files::File;
 use crate::host::{Host, Login};
 use crate::notes::{Notes, SubjectKind};
@@ -29,9 +30,9 @@ pub(super) enum Wanted<'a> {
 ///
 /// # Errors
 /// Nothing of the text can be used.
-pub fn read(text: &str, notes: &mut Notes) -> Result<Vec<Host>, String> {
+pub fn read(text: &str, notes: &mut Notes) -> Result<Vec<Host>, Error> {
     if text.len() > TEXT_BYTES_MAX {
-        return Err("The text is too long for the page".to_string());
+        return Err(Error::PastedTextTooLong);
     }
     let listed = read_any_format(&File::pasted(text), Wanted::Addresses, notes)?.hosts;
     check_count(listed.len())?;
@@ -64,9 +65,9 @@ impl Listing {
     }
 }
 
-pub(super) fn read_any_format(file: &File, wanted: Wanted<'_>, notes: &mut Notes) -> Result<Listing, String> {
+pub(super) fn read_any_format(file: &File, wanted: Wanted<'_>, notes: &mut Notes) -> Result<Listing, Error> {
     if has_line(file, |line| KEY_STARTS.iter().any(|start| line.starts_with(start))) {
-        return Err("This is a key, not a list of hosts".to_string());
+        return Err(Error::PastedKey);
     }
     if ansible::begins_like_yaml(file) || has_line(file, ansible::is_section) {
         return ansible::read_pasted(file, wanted, notes).map(Listing::by_name);
@@ -105,14 +106,14 @@ fn begins_ssh_block(line: &str) -> bool {
     keyword.eq_ignore_ascii_case("host") && !rest.is_empty() && !rest.contains('=') && !is_header
 }
 
-fn read_list(file: &File, wanted: Wanted<'_>, notes: &mut Notes) -> Result<Vec<(String, Host)>, String> {
+fn read_list(file: &File, wanted: Wanted<'_>, notes: &mut Notes) -> Result<Vec<(String, Host)>, Error> {
     let mut hosts = Vec::new();
     for (place, line) in content(file) {
         let entries = entries(line).map_err(|why| notes.leave_out_line(&place, why));
         for entry in entries.unwrap_or_default() {
             match list::hosts_of(entry) {
                 Ok(found) => hosts.extend(found.into_iter().map(|host| (place.clone(), host))),
-                Err(why) => notes.leave_out_line(&place, &why),
+                Err(why) => notes.leave_out_line(&place, &why.to_string()),
             }
             match wanted {
                 Wanted::Addresses => check_count(hosts.len())?,
@@ -126,9 +127,7 @@ fn read_list(file: &File, wanted: Wanted<'_>, notes: &mut Notes) -> Result<Vec<(
         && !hosts.is_empty()
         && hosts.iter().all(|(_, host)| is_bare_word(&host.hostname))
     {
-        return Err(
-            "it has only bare words, like a message: if they are hosts, write `[all]` above them".to_string()
-        );
+        return Err(Error::OnlyBareWords);
     }
     Ok(hosts)
 }
@@ -175,9 +174,9 @@ fn note_unused(host: &Host, notes: &mut Notes) {
     }
 }
 
-fn check_count(hosts: usize) -> Result<(), String> {
+fn check_count(hosts: usize) -> Result<(), Error> {
     if hosts > HOSTS_MAX {
-        return Err(format!("The page adds at most {HOSTS_MAX} hosts at once"));
+        return Err(Error::TooManyPastedHosts { max: HOSTS_MAX });
     }
     Ok(())
 }

@@ -7,7 +7,7 @@ fn read(text: &str) -> (Vec<String>, Vec<String>) {
     let mut notes = Notes::default();
     match pasted::read(text, &mut notes) {
         Ok(hosts) => (hosts.iter().map(describe).collect(), notes.left_out()),
-        Err(why) => (Vec::new(), vec![why]),
+        Err(why) => (Vec::new(), vec![why.to_string()]),
     }
 }
 

@@ -1,13 +1,26 @@
 //! Finds the jump hosts in `ProxyJump`, in a `ProxyCommand` that is `ssh`, and in options for `ssh`.
 
-use super::address;
+use super::address::{self, AddressError};
 use super::host::{Host, JUMPS_MAX, TOO_MANY_JUMPS};
 use super::secrets::Secret;
 
 /// The flags of `ssh` that take a value.
 const WITH_VALUE: &str = "BbcDEeFIiJLlmOoPpQRSWw";
-const OTHER_PROXY: &str =
-    "its ProxyCommand is not a plain `ssh -W %h:%p HOST`; rscaler connects directly, or through jump hosts";
+
+/// Why the jump hosts of a host can't be imported.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ProxyError {
+    #[error("{TOO_MANY_JUMPS}")]
+    TooManyJumps,
+    #[error("its jump host: {0}")]
+    JumpHost(AddressError),
+    #[error(transparent)]
+    Port(AddressError),
+    #[error(
+        "its ProxyCommand is not a plain `ssh -W %h:%p HOST`; rscaler connects directly, or through jump hosts"
+    )]
+    UnsupportedCommand,
+}
 
 /// A command line of `ssh`, without the name of the program.
 #[derive(Default)]
@@ -64,27 +77,28 @@ pub(super) fn split_keyword(line: &str) -> (&str, &str) {
 }
 
 /// The hosts of a `ProxyJump`, the outermost first.
-pub(super) fn of_jump(text: &str) -> Result<Vec<Host>, String> {
+pub(super) fn of_jump(text: &str) -> Result<Vec<Host>, ProxyError> {
     if text.eq_ignore_ascii_case("none") {
         return Ok(Vec::new());
     }
     if text.split(',').count() > JUMPS_MAX {
-        return Err(TOO_MANY_JUMPS.to_string());
+        return Err(ProxyError::TooManyJumps);
     }
     text.split(',').map(|hop| jump_host(hop.trim())).collect()
 }
 
-fn jump_host(text: &str) -> Result<Host, String> {
-    address::parse(text).map(Host::from).map_err(|why| format!("its jump host: {why}"))
+fn jump_host(text: &str) -> Result<Host, ProxyError> {
+    address::parse(text).map(Host::from).map_err(ProxyError::JumpHost)
 }
 
 /// The jump hosts of a `ProxyCommand`, the outermost first. The command is only read. The error does not quote it, because it
 /// may contain a password.
-pub(super) fn of_command(command: &str) -> Result<Vec<Host>, String> {
+pub(super) fn of_command(command: &str) -> Result<Vec<Host>, ProxyError> {
     if command.eq_ignore_ascii_case("none") {
         return Ok(Vec::new());
     }
-    let mut words = shlex::split(command).ok_or(OTHER_PROXY)?.into_iter().skip_while(|word| word == "exec");
+    let words = shlex::split(command).ok_or(ProxyError::UnsupportedCommand)?;
+    let mut words = words.into_iter().skip_while(|word| word == "exec");
     // `shlex` has removed the backslashes of `C:\Windows\System32\OpenSSH\ssh.exe`.
     let is_of_windows = command.contains("\\ssh.exe");
     let is_ssh = words.next().is_some_and(|program| {
@@ -92,7 +106,7 @@ pub(super) fn of_command(command: &str) -> Result<Vec<Host>, String> {
             || is_of_windows && program.ends_with("ssh.exe")
     });
     let arguments = Arguments::parse(words);
-    let (destination, remote) = arguments.words.split_first().ok_or(OTHER_PROXY)?;
+    let (destination, remote) = arguments.words.split_first().ok_or(ProxyError::UnsupportedCommand)?;
     let remote = remote.join(" ");
     let remote = remote.trim_end_matches("2>/dev/null").trim_end_matches("2> /dev/null").trim();
     let forwards = match arguments.get("-W") {
@@ -101,11 +115,13 @@ pub(super) fn of_command(command: &str) -> Result<Vec<Host>, String> {
     };
     let is_plain = ["-F", "proxycommand", "hostname"].iter().all(|option| arguments.get(option).is_none());
     if !(is_ssh && forwards && is_plain) {
-        return Err(OTHER_PROXY.to_string());
+        return Err(ProxyError::UnsupportedCommand);
     }
     let mut hops = of_jump(arguments.get("proxyjump").unwrap_or("none"))?;
     let mut hop = jump_host(destination)?;
-    hop.port = arguments.get("port").map(address::port).transpose()?.or(hop.port);
+    if let Some(port) = arguments.get("port") {
+        hop.port = Some(address::port(port).map_err(ProxyError::Port)?);
+    }
     hop.login.user = arguments.get("user").map(str::to_string).or(hop.login.user);
     hop.login.key = arguments.get("identityfile").map(|path| Secret::File(path.to_string()));
     hops.push(hop);

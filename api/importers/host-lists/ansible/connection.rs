@@ -1,11 +1,12 @@
 //! The variables with which Ansible's plugin `ssh` reaches a host.
 
-use super::scope::Scope;
+use super::scope::{Scope, VariableError};
+use crate::address::AddressError;
 use crate::files::Origin;
 use crate::host::{Host, HostKey, Login};
 use crate::notes::Notes;
 use crate::proxy;
-use crate::proxy::Arguments;
+use crate::proxy::{Arguments, ProxyError};
 use crate::secrets::Secret;
 use crate::{address, algorithms};
 
@@ -31,6 +32,27 @@ const OPTIONS: [&str; 6] =
 const HARMLESS: [&str; 7] =
     ["userknownhostsfile", "identitiesonly", "forwardagent", "connect", "loglevel", "control", "serveralive"];
 
+/// Why a host of an inventory is left out.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum HostError {
+    #[error(transparent)]
+    Variable(#[from] VariableError),
+    #[error(transparent)]
+    Address(#[from] AddressError),
+    #[error(transparent)]
+    Proxy(#[from] ProxyError),
+    #[error("its connection is `{plugin}`, not SSH")]
+    NotSsh { plugin: String },
+    #[error("write the port into ansible_port, not into ansible_host")]
+    PortInAddress,
+    #[error("Ansible takes the comment after ansible_user for a part of it: move it to a line of its own")]
+    CommentAfterUser,
+    #[error("a quote in {variable} is not closed")]
+    UnclosedQuote { variable: &'static str },
+    #[error("it needs options of ssh")]
+    NeedsSshOptions,
+}
+
 /// Whether [`host`] reads this variable.
 pub(super) fn is_read(name: &str) -> bool {
     is_of_address(name)
@@ -47,19 +69,19 @@ pub(super) fn has_address_variable(scope: &Scope<'_>) -> bool {
     scope.get(HOST).is_some()
 }
 
-/// A host with its address and login. The error says why it is left out.
-pub(super) fn host(scope: &Scope<'_>, origin: Origin, notes: &mut Notes) -> Result<Host, String> {
+/// Builds a host, with its address and login, from its variables.
+pub(super) fn host(scope: &Scope<'_>, origin: Origin, notes: &mut Notes) -> Result<Host, HostError> {
     if let Some(plugin) = scope.text(CONNECTION)?
         && !plugin.rsplit('.').next().is_some_and(|name| SSH_PLUGINS.contains(&name))
     {
-        return Err(format!("its connection is `{plugin}`, not SSH"));
+        return Err(HostError::NotSsh { plugin });
     }
     let arguments = arguments(scope, origin, notes)?;
     let hostname = scope.text(HOST)?.unwrap_or_else(|| scope.host.to_string());
     // `ssh` also takes `user@host`.
     let address = address::parse(&hostname)?;
     if address.port.is_some() {
-        return Err("write the port into ansible_port, not into ansible_host".to_string());
+        return Err(HostError::PortInAddress);
     }
     let key = scope.get(KEY).map(|key| key.key()).or_else(|| scope.get(KEY_FILE).map(|path| path.key_file()));
     let login = Login {
@@ -73,10 +95,7 @@ pub(super) fn host(scope: &Scope<'_>, origin: Origin, notes: &mut Notes) -> Resu
         ..Login::default()
     };
     if login.user.as_ref().is_some_and(|user| user.contains(" #") || user.contains(" ;")) {
-        return Err(
-            "Ansible takes the comment after ansible_user for a part of it: move it to a line of its own"
-                .into(),
-        );
+        return Err(HostError::CommentAfterUser);
     }
     let port =
         variable_or_option(scope, PORT, &arguments, "port")?.as_deref().map(address::port).transpose()?;
@@ -102,22 +121,22 @@ fn variable_or_option(
     names: &[&'static str],
     arguments: &Arguments,
     option: &str,
-) -> Result<Option<String>, String> {
+) -> Result<Option<String>, VariableError> {
     scope.text(names).map(|text| text.or_else(|| arguments.get(option).map(str::to_string)))
 }
 
-fn arguments(scope: &Scope<'_>, origin: Origin, notes: &mut Notes) -> Result<Arguments, String> {
+fn arguments(scope: &Scope<'_>, origin: Origin, notes: &mut Notes) -> Result<Arguments, HostError> {
     let mut words = Vec::new();
     for &name in ARGUMENTS {
         let text = scope.text(&[name])?.unwrap_or_default();
-        words.extend(shlex::split(&text).ok_or_else(|| format!("a quote in {name} is not closed"))?);
+        words.extend(shlex::split(&text).ok_or(HostError::UnclosedQuote { variable: name })?);
     }
     let arguments = Arguments::parse(words);
     for (option, _) in arguments.options.iter().filter(|(option, _)| !is_imported_option(option)) {
         // A pasted host is left out if an ignored option may change its destination, because peers connect to it before anybody reviews
         // a document for it.
         if origin == Origin::Pasted && !HARMLESS.iter().any(|start| option.starts_with(start)) {
-            return Err("it needs options of ssh".to_string());
+            return Err(HostError::NeedsSshOptions);
         }
         notes.leave_out(option, "this option of ssh is not imported");
     }

@@ -2,8 +2,10 @@
 
 use std::rc::Rc;
 
+use super::error::InventoryError;
 use super::inventory::{Inventory, UNGROUPED, Value, Variable, Variables};
 use crate::address::{self, is_ip};
+use crate::error::Error;
 use crate::files::{File, Origin};
 use crate::notes::Notes;
 
@@ -15,13 +17,12 @@ enum Section {
 }
 
 /// A malformed line is an error in a file, as it is for Ansible. In a pasted text it is left out, because a person checks the hosts.
-pub(super) fn read(file: &File, inventory: &mut Inventory, notes: &mut Notes) -> Result<(), String> {
+pub(super) fn read(file: &File, inventory: &mut Inventory, notes: &mut Notes) -> Result<(), Error> {
     let mut group = UNGROUPED;
     let mut section = Section::Hosts;
     for (place, line) in file.lines().filter(|(_, line)| !line.starts_with(['#', ';'])) {
-        let here = |why: &str| format!("{place}: {why}");
         if let Some(header) = header(line) {
-            (group, section) = header.map_err(here)?;
+            (group, section) = header.map_err(|error| error.at(&place))?;
             if !matches!(section, Section::Variables) {
                 inventory.define_group(group, &place);
             }
@@ -34,7 +35,7 @@ pub(super) fn read(file: &File, inventory: &mut Inventory, notes: &mut Notes) ->
                     continue;
                 }
                 Ok(None) => continue,
-                Err(why) => why,
+                Err(error) => error,
             },
             Section::Variables => match line.split_once('=') {
                 Some((name, text)) => {
@@ -42,7 +43,7 @@ pub(super) fn read(file: &File, inventory: &mut Inventory, notes: &mut Notes) ->
                     inventory.set_group_variable(group, name.trim(), variable)?;
                     continue;
                 }
-                None => "write a variable as `name=value`".to_string(),
+                None => InventoryError::MalformedGroupVariable,
             },
             Section::Children => {
                 match line.split('#').next().map(str::trim).filter(|name| is_group_name(name)) {
@@ -50,32 +51,30 @@ pub(super) fn read(file: &File, inventory: &mut Inventory, notes: &mut Notes) ->
                         inventory.add_child(group, child, &place);
                         continue;
                     }
-                    None => "write one group on each line".to_string(),
+                    None => InventoryError::MalformedChild,
                 }
             }
         };
         // A malformed header is an error even in pasted text, because the hosts below it would get the variables of the previous group.
         if !matches!(file.origin, Origin::Pasted) || line.starts_with('[') {
-            return Err(here(&malformed));
+            return Err(malformed.at(&place));
         }
-        notes.leave_out_line(&place, &malformed);
+        notes.leave_out_line(&place, &malformed.to_string());
     }
     Ok(())
 }
 
 /// The pattern of a line with hosts, and their variables.
-fn hosts(line: &str, place: &str) -> Result<Option<(String, Variables)>, String> {
-    let words = shlex::split(without_comment(line)).ok_or("a quote is not closed")?;
+fn hosts(line: &str, place: &str) -> Result<Option<(String, Variables)>, InventoryError> {
+    let words = shlex::split(without_comment(line)).ok_or(InventoryError::UnclosedQuote)?;
     let Some((pattern, assignments)) = words.split_first() else { return Ok(None) };
     if pattern.is_empty() || pattern.ends_with(':') || pattern.contains('=') {
-        return Err("a line begins with a host; variables of a group go under `[GROUP:vars]`".to_string());
+        return Err(InventoryError::MissingHost);
     }
     address::expand(address::split_port(pattern)?.0)?;
     let mut variables = Variables::new();
     for assignment in assignments {
-        let (name, text) = assignment
-            .split_once('=')
-            .ok_or("after the host, write `name=value`; a value with blanks needs quotes")?;
+        let (name, text) = assignment.split_once('=').ok_or(InventoryError::MalformedHostVariable)?;
         variables.insert(name.into(), Rc::new(Variable { value: value(text), place: place.to_string() }));
     }
     Ok(Some((pattern.clone(), variables)))
@@ -86,7 +85,7 @@ pub(crate) fn is_section(line: &str) -> bool {
 }
 
 /// Reads `[group]` or `[group:type]`. `None` if the line is no header; a host may begin with a bracket too.
-fn header(line: &str) -> Option<Result<(&str, Section), &'static str>> {
+fn header(line: &str) -> Option<Result<(&str, Section), InventoryError>> {
     let inner = line
         .split('#')
         .next()?
@@ -100,8 +99,7 @@ fn header(line: &str) -> Option<Result<(&str, Section), &'static str>> {
         (name, "children") => Some((name, Section::Children)),
         _ => None,
     };
-    let wrong = "a section is `[GROUP]`, `[GROUP:vars]` or `[GROUP:children]`, without blanks";
-    Some(header.filter(|(name, _)| is_group_name(name)).ok_or(wrong))
+    Some(header.filter(|(name, _)| is_group_name(name)).ok_or(InventoryError::MalformedSection))
 }
 
 fn is_group_name(name: &str) -> bool {

@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
+use super::error::InventoryError;
 use crate::address;
+use crate::error::Error;
 use crate::host::check_count;
 
 /// The group that contains all others.
@@ -93,12 +95,12 @@ impl Inventory {
         group: &str,
         name: &str,
         variable: Variable,
-    ) -> Result<(), String> {
+    ) -> Result<(), Error> {
         let place = &variable.place;
         let group = self.group(group, place);
         if name == "ansible_group_priority" {
             let priority = if let Value::Text(text) = &variable.value { text.parse().ok() } else { None };
-            group.priority = Some(priority.ok_or_else(|| format!("{place}: {name} is not a whole number"))?);
+            group.priority = Some(priority.ok_or_else(|| InventoryError::InvalidPriority.at(place))?);
         } else {
             group.variables.insert(name.into(), Rc::new(variable));
         }
@@ -112,11 +114,11 @@ impl Inventory {
         group: &str,
         variables: &Variables,
         place: &str,
-    ) -> Result<(), String> {
-        let here = |why: String| format!("{place}: {why}");
-        let (pattern, port) = address::split_port(pattern).map_err(here)?;
+    ) -> Result<(), Error> {
+        let invalid_address = |error| InventoryError::Address(error).at(place);
+        let (pattern, port) = address::split_port(pattern).map_err(invalid_address)?;
         let group: Rc<str> = group.into();
-        for name in address::expand(pattern).map_err(here)? {
+        for name in address::expand(pattern).map_err(invalid_address)? {
             let position = *self.positions.entry(name.clone()).or_insert(self.hosts.len());
             if position == self.hosts.len() {
                 check_count(position + 1, place)?;
@@ -131,9 +133,7 @@ impl Inventory {
             host.variables.extend(variables.clone());
             self.entries += 1 + variables.len();
             if self.entries > ENTRIES_MAX {
-                return Err(here(format!(
-                    "the hosts have more than {ENTRIES_MAX} groups and variables in all"
-                )));
+                return Err(InventoryError::TooManyEntries { max: ENTRIES_MAX }.at(place));
             }
         }
         Ok(())
@@ -147,18 +147,17 @@ impl Inventory {
     }
 
     /// Checks the groups, and returns the groups of each host, in the order of [`Inventory::hosts`].
-    pub(super) fn memberships(&self) -> Result<Vec<Membership<'_>>, String> {
+    pub(super) fn memberships(&self) -> Result<Vec<Membership<'_>>, Error> {
         let mut depths = BTreeMap::from([(ALL, 0)]);
         for (name, Group { is_defined, place, .. }) in &self.groups {
             if !is_defined {
-                return Err(format!(
-                    "{place}: there is no group {name}: add a section `[{name}]` or `[{name}:children]`"
-                ));
+                return Err(InventoryError::UndefinedGroup { group: name.to_string() }.at(place));
             }
-            let depth = self.depth(name, DEPTH_MAX, &mut depths).filter(|depth| *depth <= DEPTH_MAX);
-            depth.ok_or_else(|| {
-                format!("{place}: the parents of group {name} form a loop, or are more than {DEPTH_MAX} deep")
-            })?;
+            if self.depth(name, DEPTH_MAX, &mut depths).is_none_or(|depth| depth > DEPTH_MAX) {
+                return Err(
+                    InventoryError::ParentsTooDeep { group: name.to_string(), max: DEPTH_MAX }.at(place)
+                );
+            }
         }
         self.hosts.iter().map(|host| self.membership(host, &depths)).collect()
     }
@@ -192,7 +191,7 @@ impl Inventory {
         &'a self,
         host: &'a Member,
         depths: &BTreeMap<&str, usize>,
-    ) -> Result<Membership<'a>, String> {
+    ) -> Result<Membership<'a>, Error> {
         let mut names = BTreeSet::from([ALL, UNGROUPED]);
         let mut innermost: Vec<&str> =
             host.groups.iter().map(|name| &**name).filter(|name| names.insert(*name)).collect();
@@ -206,7 +205,7 @@ impl Inventory {
                 }
             }
             if names.len() > GROUPS_MAX {
-                return Err(format!("host {} is in more than {GROUPS_MAX} groups", host.name));
+                return Err(Error::TooManyGroups { host: host.name.clone(), max: GROUPS_MAX });
             }
         }
         innermost.retain(|name| !parents.contains(name));

@@ -2,6 +2,7 @@
 //! vars plugin `host_group_vars`.
 
 mod connection;
+mod error;
 mod ini;
 mod inventory;
 mod scope;
@@ -13,12 +14,14 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
+pub(crate) use self::error::InventoryError;
 pub(crate) use self::ini::is_section;
 use self::inventory::{ALL, Inventory, Member, Membership, UNGROUPED};
 use self::scope::Scope;
 pub(crate) use self::sources::begins_like_yaml;
 use self::sources::{Found, Sources};
-use super::files::{File, Origin};
+use super::error::Error;
+use super::files::{File, FileError, Origin};
 use super::host::{GROUP_LABEL, Host, link_jumps};
 use super::notes::{Notes, SubjectKind};
 use super::pasted::{Wanted, check_hostname};
@@ -32,9 +35,9 @@ pub fn read(
     playbook_dir: Option<&Path>,
     labels: Option<&[String]>,
     notes: &mut Notes,
-) -> Result<Vec<Host>, String> {
+) -> Result<Vec<Host>, Error> {
     if let Some(directory) = playbook_dir.filter(|directory| !directory.is_dir()) {
-        return Err(format!("{} is not a directory", directory.display()));
+        return Err(FileError::NotADirectory { name: directory.display().to_string() }.into());
     }
     let mut sources = Sources::default();
     let mut inventory = Inventory::new();
@@ -65,7 +68,7 @@ fn existing_subdirectories(directories: &[&Path], name: &str) -> Vec<PathBuf> {
 }
 
 /// The hosts of an inventory that is no file of this machine. Their groups always become labels.
-pub(super) fn read_pasted(file: &File, wanted: Wanted<'_>, notes: &mut Notes) -> Result<Vec<Host>, String> {
+pub(super) fn read_pasted(file: &File, wanted: Wanted<'_>, notes: &mut Notes) -> Result<Vec<Host>, Error> {
     let mut inventory = Inventory::new();
     if begins_like_yaml(file) {
         yaml::read(file, &mut inventory, notes)?;
@@ -128,7 +131,7 @@ impl<'a> Importer<'a> {
         }
     }
 
-    fn hosts(&mut self, inventory: &Inventory) -> Result<Vec<Host>, String> {
+    fn hosts(&mut self, inventory: &Inventory) -> Result<Vec<Host>, Error> {
         let mut hosts = Vec::new();
         for (member, membership) in inventory.hosts.iter().zip(inventory.memberships()?) {
             hosts.extend(self.host(member, &membership)?);
@@ -137,7 +140,7 @@ impl<'a> Importer<'a> {
     }
 
     /// `None` if the host is left out.
-    fn host(&mut self, member: &Member, membership: &Membership<'_>) -> Result<Option<Host>, String> {
+    fn host(&mut self, member: &Member, membership: &Membership<'_>) -> Result<Option<Host>, Error> {
         let groups = &membership.groups;
         // Ansible reads `all` in all directories before any other group.
         let mut of_groups = Vec::new();
@@ -174,7 +177,7 @@ impl<'a> Importer<'a> {
                 if !connection::has_address_variable(&scope) && check_hostname(&member.name).is_err() {
                     self.notes.classify(&member.name, SubjectKind::GarbledName);
                 }
-                self.notes.leave_out_of(groups.iter().map(|(name, _)| *name), &member.name, &why);
+                self.notes.leave_out_of(groups.iter().map(|(name, _)| *name), &member.name, &why.to_string());
                 Ok(None)
             }
         }
@@ -202,7 +205,7 @@ impl<'a> Importer<'a> {
                 Err(why) => self.notes.leave_out_of(
                     membership.groups.iter().map(|(group, _)| *group),
                     &format!("label {name}"),
-                    why,
+                    &why.to_string(),
                 ),
             }
         }

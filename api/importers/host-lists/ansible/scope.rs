@@ -8,6 +8,32 @@ const REFERENCES_MAX: usize = 32;
 /// The longest value that is filled in.
 const TEXT_BYTES_MAX: usize = 16 << 10;
 
+/// Why the value of a variable can't be used.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ValueError {
+    #[error("it has a template that is more than the name of a known variable")]
+    UnsupportedTemplate,
+    #[error("its template refers to itself, or to too many variables")]
+    TooManyReferences,
+    #[error("it is encrypted")]
+    Encrypted,
+    #[error("it is a list or a map")]
+    NotAText,
+    #[error("it is too long")]
+    TooLong,
+    #[error("it may contain a secret, and every viewer can read labels")]
+    SecretInLabel,
+}
+
+/// A [`ValueError`] with the variable that has it.
+#[derive(Debug, thiserror::Error)]
+#[error("{origin}: {cause}")]
+pub(super) struct VariableError {
+    /// The name of the variable and the line that sets it, such as `ansible_host of hosts.ini:3`.
+    origin: String,
+    cause: ValueError,
+}
+
 pub(super) struct Scope<'a> {
     pub(super) host: &'a str,
     /// The sets of variables that apply to the host. A later set overrides an earlier one.
@@ -33,40 +59,40 @@ impl<'a> Scope<'a> {
     }
 
     /// The text of a variable, if it is set. The error says why it is unknown.
-    pub(super) fn text(&'a self, names: &[&'a str]) -> Result<Option<String>, String> {
+    pub(super) fn text(&'a self, names: &[&'a str]) -> Result<Option<String>, VariableError> {
         let Some(setting) = self.get(names) else { return Ok(None) };
-        let text = setting.text().map_err(|why| format!("{}: {why}", setting.origin()))?;
+        let text = setting.text().map_err(|cause| VariableError { origin: setting.origin(), cause })?;
         Ok(Some(text).filter(|text| !text.is_empty()))
     }
 
     /// Fills in a value. `references` collects the names of the variables that it needs.
-    fn fill_in(&'a self, value: &'a Value, references: &mut Vec<&'a str>) -> Result<String, &'static str> {
-        const TEMPLATE: &str = "it has a template that is more than the name of a known variable";
+    fn fill_in(&'a self, value: &'a Value, references: &mut Vec<&'a str>) -> Result<String, ValueError> {
         let mut rest = match value {
-            Value::Text(text) if text.contains("{%") => return Err(TEMPLATE),
+            Value::Text(text) if text.contains("{%") => return Err(ValueError::UnsupportedTemplate),
             Value::Text(text) => text.as_str(),
-            Value::Encrypted(_) => return Err("it is encrypted"),
-            Value::Null | Value::Structure => return Err("it is a list or a map"),
+            Value::Encrypted(_) => return Err(ValueError::Encrypted),
+            Value::Null | Value::Structure => return Err(ValueError::NotAText),
         };
         let mut text = String::new();
         while let Some((before, after)) = rest.split_once("{{") {
-            let (name, after) = after.split_once("}}").ok_or(TEMPLATE)?;
+            let (name, after) = after.split_once("}}").ok_or(ValueError::UnsupportedTemplate)?;
             references.push(name.trim());
             if references.len() > REFERENCES_MAX {
-                return Err("its template refers to itself, or to too many variables");
+                return Err(ValueError::TooManyReferences);
             }
             text += before;
             match name.trim() {
                 "inventory_hostname" => text += self.host,
                 "inventory_hostname_short" => text += self.host.split('.').next().unwrap_or_default(),
                 name => {
-                    text += &self.fill_in(&self.get(&[name]).ok_or(TEMPLATE)?.variable.value, references)?
+                    let setting = self.get(&[name]).ok_or(ValueError::UnsupportedTemplate)?;
+                    text += &self.fill_in(&setting.variable.value, references)?;
                 }
             }
             rest = after;
         }
         if text.len() + rest.len() > TEXT_BYTES_MAX {
-            return Err("it is too long");
+            return Err(ValueError::TooLong);
         }
         Ok(text + rest)
     }
@@ -77,16 +103,16 @@ impl Setting<'_> {
         format!("{} of {}", self.name, self.variable.place)
     }
 
-    fn text(&self) -> Result<String, &'static str> {
+    fn text(&self) -> Result<String, ValueError> {
         self.scope.fill_in(&self.variable.value, &mut Vec::new())
     }
 
     /// The text for a label, which must not be made of secrets.
-    pub(super) fn label(&self) -> Result<String, &'static str> {
+    pub(super) fn label(&self) -> Result<String, ValueError> {
         let mut references = Vec::new();
         let text = self.scope.fill_in(&self.variable.value, &mut references)?;
         if references.into_iter().any(is_secret_name) {
-            return Err("it may contain a secret, and every viewer can read labels");
+            return Err(ValueError::SecretInLabel);
         }
         Ok(text)
     }

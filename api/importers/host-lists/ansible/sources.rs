@@ -4,10 +4,12 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
+use super::error::InventoryError;
 use super::inventory::{Inventory, Variables};
 use super::{ini, tree, yaml};
 use crate::address::is_ip;
-use crate::files::{File, Reader};
+use crate::error::Error;
+use crate::files::{File, FileError, Reader};
 use crate::notes::Notes;
 
 /// How deep directories may be nested.
@@ -44,7 +46,7 @@ impl Sources {
         depth: usize,
         inventory: &mut Inventory,
         notes: &mut Notes,
-    ) -> Result<(), String> {
+    ) -> Result<(), Error> {
         if !path.is_dir() {
             return self.read_file(path, inventory, notes);
         }
@@ -59,20 +61,17 @@ impl Sources {
         Ok(())
     }
 
-    fn read_file(&mut self, path: &Path, inventory: &mut Inventory, notes: &mut Notes) -> Result<(), String> {
+    fn read_file(&mut self, path: &Path, inventory: &mut Inventory, notes: &mut Notes) -> Result<(), Error> {
         let file = self.reader.read(path, notes)?;
         if file.text.starts_with("#!") {
             notes.leave_out(&file.name, yaml::DYNAMIC);
             return Ok(());
         }
         if file.text.starts_with(VAULT) {
-            return Err(format!("{} is encrypted: import what `ansible-vault view` prints", file.name));
+            return Err(FileError::EncryptedInventory { name: file.name }.into());
         }
         match extension(path) {
-            "toml" => Err(format!(
-                "{} is TOML: import what `ansible-inventory -i FILE --list --yaml` prints",
-                file.name
-            )),
+            "toml" => Err(FileError::TomlInventory { name: file.name }.into()),
             "yml" | "yaml" | "json" => yaml::read(&file, inventory, notes),
             _ if begins_like_yaml(&file) => yaml::read(&file, inventory, notes),
             _ => ini::read(&file, inventory, notes),
@@ -85,7 +84,7 @@ impl Sources {
         directory: &Path,
         name: &str,
         notes: &mut Notes,
-    ) -> Result<Rc<Found>, String> {
+    ) -> Result<Rc<Found>, Error> {
         // Such a name would lead out of the directory.
         if name.contains('/') || name.trim_matches('.').is_empty() {
             return Ok(Rc::default());
@@ -117,7 +116,7 @@ impl Sources {
         depth: usize,
         found: &mut Found,
         notes: &mut Notes,
-    ) -> Result<(), String> {
+    ) -> Result<(), Error> {
         if path.is_dir() {
             for entry in self.list(path, depth)? {
                 let extensions = if entry.is_dir() { &EXTENSIONS[..1] } else { &EXTENSIONS[..] };
@@ -137,14 +136,12 @@ impl Sources {
         Ok(())
     }
 
-    fn list(&mut self, directory: &Path, depth: usize) -> Result<Vec<PathBuf>, String> {
+    fn list(&mut self, directory: &Path, depth: usize) -> Result<Vec<PathBuf>, Error> {
         if depth == DEPTH_MAX {
-            return Err(format!(
-                "{}: directories are nested more than {DEPTH_MAX} deep",
-                directory.display()
-            ));
+            let place = directory.display().to_string();
+            return Err(InventoryError::DirectoriesTooDeep { max: DEPTH_MAX }.at(&place));
         }
-        self.reader.list(directory)
+        Ok(self.reader.list(directory)?)
     }
 }
 

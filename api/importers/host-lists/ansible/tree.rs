@@ -4,9 +4,11 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use rscaler_documents::{Error, Event, Events, JsonEvents, Style, Token};
+use rscaler_documents::{Event, Events, JsonEvents, Style, Token};
 
+use super::error::InventoryError;
 use super::inventory::Value;
+use crate::error::Error;
 use crate::files::File;
 use crate::notes::Notes;
 
@@ -33,11 +35,13 @@ pub(super) struct Entry {
 }
 
 /// The entries of the map that a file consists of. An empty file has none.
-pub(super) fn parse(file: &File, notes: &mut Notes) -> Result<Vec<Entry>, String> {
+pub(super) fn parse(file: &File, notes: &mut Notes) -> Result<Vec<Entry>, Error> {
     // Not all of JSON is YAML: Python writes an emoji as two escapes, which YAML refuses.
     let events: AnyEvents<'_> = match JsonEvents::new(&file.text) {
         Ok(events) => Box::new(events),
-        Err(_) => Box::new(Events::new(&file.text).map_err(|error| format!("{}: {error}", file.name))?),
+        Err(_) => {
+            Box::new(Events::new(&file.text).map_err(|error| InventoryError::Syntax(error).at(&file.name))?)
+        }
     };
     let mut loader = Loader { file, notes, events, line: 1, values: 0, anchors: BTreeMap::new() };
     let mut entries = None;
@@ -45,16 +49,16 @@ pub(super) fn parse(file: &File, notes: &mut Notes) -> Result<Vec<Entry>, String
         match &*loader.node(event, 0)? {
             Node::Scalar(Value::Null) => {}
             Node::Map(_) if entries.is_some() => {
-                return Err(format!("{}: Ansible reads one document from a file", file.name));
+                return Err(InventoryError::SeveralDocuments.at(&file.name));
             }
             Node::Map(found) => entries = Some(found.clone()),
-            _ => return Err(format!("{}: Ansible expects lines like `name: value` in it", file.name)),
+            _ => return Err(InventoryError::DocumentNotAMap.at(&file.name)),
         }
     }
     Ok(entries.unwrap_or_default())
 }
 
-type AnyEvents<'a> = Box<dyn Iterator<Item = Result<Event, Error>> + 'a>;
+type AnyEvents<'a> = Box<dyn Iterator<Item = Result<Event, rscaler_documents::Error>> + 'a>;
 
 struct Loader<'a> {
     file: &'a File,
@@ -68,27 +72,32 @@ struct Loader<'a> {
 }
 
 impl Loader<'_> {
-    fn here(&self, why: &str) -> String {
-        format!("{}: {why}", self.file.place(self.line))
+    fn at_current_line(&self, error: InventoryError) -> Error {
+        error.at(&self.file.place(self.line))
     }
 
     /// The first event of the next value. `None` at the end of the list, the map or the file.
-    fn next_child(&mut self) -> Result<Option<Event>, String> {
-        let event = self.events.next().transpose().map_err(|error| format!("{}: {error}", self.file.name))?;
+    fn next_child(&mut self) -> Result<Option<Event>, Error> {
+        let event = self
+            .events
+            .next()
+            .transpose()
+            .map_err(|error| InventoryError::Syntax(error).at(&self.file.name))?;
         Ok(event.filter(|event| !matches!(event.token, Token::End)))
     }
 
-    fn node(&mut self, event: Event, depth: usize) -> Result<Rc<Node>, String> {
+    fn node(&mut self, event: Event, depth: usize) -> Result<Rc<Node>, Error> {
         self.line = event.at.line;
         if depth > DEPTH_MAX {
-            return Err(self.here(&format!("it is nested more than {DEPTH_MAX} deep")));
+            return Err(self.at_current_line(InventoryError::ValuesTooDeep { max: DEPTH_MAX }));
         }
         let before = self.values;
         self.count(1)?;
         let node = Rc::new(match event.token {
             Token::Alias(anchor) => {
                 let found = self.anchors.get(&anchor).cloned();
-                let (node, values) = found.ok_or_else(|| self.here("there is no anchor for this alias"))?;
+                let (node, values) =
+                    found.ok_or_else(|| self.at_current_line(InventoryError::UnknownAnchor))?;
                 self.count(values)?;
                 return Ok(node);
             }
@@ -116,17 +125,15 @@ impl Loader<'_> {
         Ok(node)
     }
 
-    fn count(&mut self, values: usize) -> Result<(), String> {
+    fn count(&mut self, values: usize) -> Result<(), Error> {
         self.values += values;
         if self.values > VALUES_MAX {
-            return Err(
-                self.here(&format!("the file has more than {VALUES_MAX} values, with those of its aliases"))
-            );
+            return Err(self.at_current_line(InventoryError::TooManyValues { max: VALUES_MAX }));
         }
         Ok(())
     }
 
-    fn entries(&mut self, depth: usize) -> Result<Vec<Entry>, String> {
+    fn entries(&mut self, depth: usize) -> Result<Vec<Entry>, Error> {
         let mut merged = Vec::new();
         let mut own = Vec::new();
         while let Some(event) = self.next_child()? {
@@ -134,9 +141,7 @@ impl Loader<'_> {
             let key: Rc<str> = match &*self.node(event, depth)? {
                 Node::Scalar(Value::Text(key)) => key.as_str().into(),
                 Node::Scalar(_) => "null".into(),
-                _ => {
-                    return Err(self.here("a key must be a name; a value that begins with `{{` needs quotes"));
-                }
+                _ => return Err(self.at_current_line(InventoryError::KeyNotAName)),
             };
             let Some(event) = self.next_child()? else { break };
             let value = self.node(event, depth)?;
@@ -149,7 +154,7 @@ impl Loader<'_> {
             // Of several merged maps, the first one wins.
             for map in maps.iter().rev() {
                 let Node::Map(entries) = &**map else {
-                    return Err(self.here("`<<` takes a map, or a list of maps"));
+                    return Err(self.at_current_line(InventoryError::InvalidMerge));
                 };
                 merged.extend_from_slice(entries);
             }

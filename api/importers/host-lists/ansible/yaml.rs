@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use super::error::InventoryError;
 use super::inventory::{Inventory, Value, Variable, Variables};
 use super::tree::{self, Entry, Node};
-use crate::files::{File, Origin};
+use crate::error::Error;
+use crate::files::{File, FileError, Origin};
 use crate::notes::Notes;
 
 /// Why an inventory that is a program, or the settings of one, is left out.
@@ -14,7 +16,7 @@ pub(super) const DYNAMIC: &str =
 /// How deep groups may be nested in a file. With aliases, that can be deeper than the text is.
 const DEPTH_MAX: usize = 32;
 
-pub(super) fn read(file: &File, inventory: &mut Inventory, notes: &mut Notes) -> Result<(), String> {
+pub(super) fn read(file: &File, inventory: &mut Inventory, notes: &mut Notes) -> Result<(), Error> {
     let groups = tree::parse(file, notes)?;
     if groups
         .iter()
@@ -25,10 +27,7 @@ pub(super) fn read(file: &File, inventory: &mut Inventory, notes: &mut Notes) ->
     }
     let meta = child(&groups, "_meta");
     if meta.is_some() && file.origin == Origin::Local {
-        return Err(format!(
-            "{} is the JSON of a dynamic inventory: add `--yaml` to `ansible-inventory --list`",
-            file.name
-        ));
+        return Err(FileError::DynamicInventory { name: file.name.clone() }.into());
     }
     let mut reader = GroupReader { file, inventory, notes };
     for group in groups.iter().filter(|group| &*group.key != "_meta") {
@@ -66,11 +65,11 @@ struct GroupReader<'a> {
 }
 
 impl GroupReader<'_> {
-    fn group(&mut self, group: &Entry, depth: usize) -> Result<(), String> {
+    fn group(&mut self, group: &Entry, depth: usize) -> Result<(), Error> {
         let name = &*group.key;
         let place = self.file.place(group.line);
         if depth > DEPTH_MAX {
-            return Err(format!("{place}: groups are nested more than {DEPTH_MAX} deep"));
+            return Err(InventoryError::GroupsTooDeep { max: DEPTH_MAX }.at(&place));
         }
         self.inventory.define_group(name, &place);
         // A dynamic inventory may give a group as the list of its hosts.
@@ -98,7 +97,7 @@ impl GroupReader<'_> {
                 }
                 other => entries(other).map(<[Entry]>::to_vec),
             };
-            let items = items.ok_or_else(|| format!("{place}: write each entry as `name:`, without `-`"))?;
+            let items = items.ok_or_else(|| InventoryError::EntriesNotAMap.at(&place))?;
             for item in &items {
                 let place = self.file.place(item.line);
                 match &*section.key {
@@ -111,7 +110,7 @@ impl GroupReader<'_> {
                     }
                     _ => {
                         let own = entries(&item.value)
-                            .ok_or_else(|| format!("{place}: a host has variables like `name: value`"))?;
+                            .ok_or_else(|| InventoryError::HostVariablesNotAMap.at(&place))?;
                         self.inventory.add_hosts(&item.key, name, &variables(self.file, own), &place)?;
                     }
                 }

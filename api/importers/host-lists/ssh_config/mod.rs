@@ -1,15 +1,20 @@
 //! The configuration of OpenSSH's client, as ssh_config(5) describes it. Each name in a `Host` line is a host.
 
+mod error;
 mod options;
 mod parse;
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
+pub(crate) use self::error::ConfigError;
+use self::error::HostError;
 use self::options::{Lookup, Options};
+use super::error::Error;
 use super::files::{File, Origin, Reader};
-use super::host::{Host, HostKey, JUMPS_MAX, TOO_MANY_JUMPS};
+use super::host::{Host, HostKey, JUMPS_MAX};
 use super::notes::Notes;
+use super::proxy::ProxyError;
 use super::secrets::Secret;
 use super::{address, algorithms, local, proxy};
 
@@ -23,13 +28,13 @@ pub fn read(
     user: Option<&str>,
     local_user: Option<&str>,
     notes: &mut Notes,
-) -> Result<Vec<Host>, String> {
+) -> Result<Vec<Host>, Error> {
     let mut reader = Reader::default();
     let file = reader.read(path, notes)?;
     hosts_of(&file, reader, user, local_user, notes)
 }
 
-pub(super) fn read_pasted(file: &File, notes: &mut Notes) -> Result<Vec<Host>, String> {
+pub(super) fn read_pasted(file: &File, notes: &mut Notes) -> Result<Vec<Host>, Error> {
     hosts_of(file, Reader::default(), None, None, notes)
 }
 
@@ -39,7 +44,7 @@ fn hosts_of(
     user: Option<&str>,
     local_user: Option<&str>,
     notes: &mut Notes,
-) -> Result<Vec<Host>, String> {
+) -> Result<Vec<Host>, Error> {
     let config = parse::parse(file, reader, notes)?;
     let local_user = local_user.unwrap_or_default();
     let lookup = Lookup::new(&config, user.unwrap_or(local_user), local_user, file.origin)?;
@@ -47,14 +52,9 @@ fn hosts_of(
     for alias in &config.aliases {
         let wanted = Host { name: alias.clone(), ..Host::default() };
         match resolve(&lookup, &wanted, &[], 0, notes) {
-            Ok(host)
-                if host.login.user.as_deref() == Some("git")
-                    || GIT_SERVERS.contains(&host.hostname.as_str()) =>
-            {
-                notes.leave_out(alias, "a Git server runs no commands");
-            }
+            Ok(host) if is_git_server(&host) => notes.leave_out(alias, "a Git server runs no commands"),
             Ok(host) => hosts.push(host),
-            Err(why) => notes.leave_out(alias, &why),
+            Err(why) => notes.leave_out(alias, &why.to_string()),
         }
     }
     let mut names = BTreeMap::new();
@@ -70,6 +70,10 @@ fn hosts_of(
     Ok(kept)
 }
 
+fn is_git_server(host: &Host) -> bool {
+    host.login.user.as_deref() == Some("git") || GIT_SERVERS.contains(&host.hostname.as_str())
+}
+
 /// The host that `ssh` reaches with the name, user, port and key of `wanted`. `outer` are the jump hosts that are listed
 /// before it in a `ProxyJump`, and replace its own.
 fn resolve(
@@ -78,9 +82,9 @@ fn resolve(
     outer: &[Host],
     depth: usize,
     notes: &mut Notes,
-) -> Result<Host, String> {
+) -> Result<Host, HostError> {
     if depth > JUMPS_MAX {
-        return Err(TOO_MANY_JUMPS.to_string());
+        return Err(ProxyError::TooManyJumps.into());
     }
     let alias = wanted.name.as_str();
     let mut options = Options::default();
@@ -151,7 +155,7 @@ fn key(
     options: &Options,
     tokens: &[(char, &str)],
     notes: &mut Notes,
-) -> Result<Option<Secret>, String> {
+) -> Result<Option<Secret>, HostError> {
     let keys: Vec<&String> = options.keys.iter().filter(|path| !path.eq_ignore_ascii_case("none")).collect();
     let Some(first) = keys.first() else { return Ok(None) };
     if keys.iter().all(|other| other == first) {
@@ -167,12 +171,12 @@ fn key(
 }
 
 /// Expands the path and removes `.pub`, because a public key stands for its private one in an agent.
-fn private_key_path(path: &str, tokens: &[(char, &str)]) -> Result<String, String> {
+fn private_key_path(path: &str, tokens: &[(char, &str)]) -> Result<String, HostError> {
     expand(path, tokens, Origin::Local).map(|path| path.strip_suffix(".pub").unwrap_or(&path).to_string())
 }
 
 /// Replaces tokens such as `%h`, and variables of the environment such as `${HOME}`.
-fn expand(text: &str, tokens: &[(char, &str)], origin: Origin) -> Result<String, String> {
+fn expand(text: &str, tokens: &[(char, &str)], origin: Origin) -> Result<String, HostError> {
     let mut expanded = String::new();
     let mut chars = text.chars();
     while let Some(c) = chars.next() {
@@ -183,15 +187,20 @@ fn expand(text: &str, tokens: &[(char, &str)], origin: Origin) -> Result<String,
                 .chain(&[('%', "%")])
                 .find(|(known, _)| *known == token)
                 .map(|(_, value)| *value);
-            expanded += value.ok_or_else(|| format!("the token `%{token}` in `{text}` can't be replaced"))?;
+            expanded += value.ok_or_else(|| HostError::UnknownToken { token, text: text.to_string() })?;
         } else if c == '$'
             && let Some((name, rest)) = chars.as_str().strip_prefix('{').and_then(|rest| rest.split_once('}'))
         {
             if origin == Origin::Pasted {
-                return Err(format!("the variable {name} in `{text}` can't be replaced"));
+                return Err(HostError::VariableInPastedText {
+                    name: name.to_string(),
+                    text: text.to_string(),
+                });
             }
-            expanded +=
-                &std::env::var(name).map_err(|_| format!("the variable {name} in `{text}` is not set"))?;
+            let Ok(value) = std::env::var(name) else {
+                return Err(HostError::UnsetVariable { name: name.to_string(), text: text.to_string() });
+            };
+            expanded += &value;
             chars = rest.chars();
         } else {
             expanded.push(c);

@@ -2,9 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::error::HostError;
 use super::expand;
 use super::parse::{Condition, Config, Criterion};
 use crate::address::is_ip;
+use crate::error::Error;
 use crate::files::Origin;
 use crate::notes::Notes;
 
@@ -45,7 +47,7 @@ impl Options {
             .is_some_and(|value| !["no", "false"].contains(&value.to_lowercase().as_str()))
     }
 
-    fn hostname(&self, alias: &str, origin: Origin) -> Result<String, String> {
+    fn hostname(&self, alias: &str, origin: Origin) -> Result<String, HostError> {
         let hostname = expand(self.get("hostname").unwrap_or("%h"), &[('h', alias)], origin)?;
         Ok(if is_ip(&hostname) { hostname } else { hostname.to_lowercase() })
     }
@@ -78,7 +80,7 @@ impl<'a> Lookup<'a> {
         default_user: &'a str,
         local_user: &'a str,
         origin: Origin,
-    ) -> Result<Self, String> {
+    ) -> Result<Self, Error> {
         let mut lookup = Lookup {
             config,
             by_name: BTreeMap::new(),
@@ -109,8 +111,7 @@ impl<'a> Lookup<'a> {
             comparisons +=
                 names.map_or(config.aliases.len(), BTreeSet::len) * (patterns + block.options.len());
             if comparisons > COMPARISONS_MAX {
-                return Err("the configuration has too many patterns for so many hosts: import it in parts"
-                    .to_string());
+                return Err(Error::TooManyPatterns);
             }
             match names {
                 Some(names) => {
@@ -128,7 +129,7 @@ impl<'a> Lookup<'a> {
         alias: &str,
         options: &mut Options,
         notes: &mut Notes,
-    ) -> Result<String, String> {
+    ) -> Result<String, HostError> {
         self.apply(&Pass { alias, name: alias, is_final: false }, options, notes)?;
         let hostname = options.hostname(alias, self.origin)?;
         if self.config.has_final || options.canonicalizes() {
@@ -137,7 +138,7 @@ impl<'a> Lookup<'a> {
         Ok(hostname)
     }
 
-    fn apply(&self, pass: &Pass<'_>, options: &mut Options, notes: &mut Notes) -> Result<(), String> {
+    fn apply(&self, pass: &Pass<'_>, options: &mut Options, notes: &mut Notes) -> Result<(), HostError> {
         let mut positions = self.general.clone();
         positions.extend(self.by_name.get(pass.name).into_iter().flatten());
         positions.sort_unstable();

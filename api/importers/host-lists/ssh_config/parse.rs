@@ -5,6 +5,8 @@ use std::path::{Path, PathBuf};
 
 use wildmatch::WildMatch;
 
+use super::error::ConfigError;
+use crate::error::Error;
 use crate::files::{File, Origin, Reader};
 use crate::host::check_count;
 use crate::notes::{Notes, SubjectKind};
@@ -104,7 +106,7 @@ fn matches_any(patterns: &[WildMatch], text: &str) -> bool {
 }
 
 /// `reader` has read `file`, and reads the files that it includes.
-pub(super) fn parse(file: &File, reader: Reader, notes: &mut Notes) -> Result<Config, String> {
+pub(super) fn parse(file: &File, reader: Reader, notes: &mut Notes) -> Result<Config, Error> {
     let base = if Path::new(&file.name).starts_with("/etc/ssh") { "/etc/ssh" } else { "~/.ssh" };
     let mut parser = Parser { config: Config::default(), aliases: BTreeSet::new(), reader, base, notes };
     parser.file(file, None, 0)?;
@@ -121,14 +123,13 @@ struct Parser<'a> {
 }
 
 impl Parser<'_> {
-    fn file(&mut self, file: &File, parent: Option<usize>, depth: usize) -> Result<(), String> {
+    fn file(&mut self, file: &File, parent: Option<usize>, depth: usize) -> Result<(), Error> {
         let mut block = self.begin(parent, Condition::Always);
         for (place, line) in file.lines().filter(|(_, line)| !line.starts_with('#')) {
-            let here = |why: String| format!("{place}: {why}");
             let (written, rest) = split_keyword(line);
-            let words = split(rest).ok_or_else(|| here("a quote is not closed".to_string()))?;
+            let words = split(rest).ok_or_else(|| ConfigError::UnclosedQuote.at(&place))?;
             if written.is_empty() || !written.chars().all(|c| c.is_ascii_alphanumeric()) || words.is_empty() {
-                return Err(here("a line has an option and its value, such as `Host web01`".to_string()));
+                return Err(ConfigError::MalformedLine.at(&place));
             }
             match written.to_lowercase().as_str() {
                 "host" => {
@@ -137,7 +138,7 @@ impl Parser<'_> {
                         self.begin(parent, Condition::Host(Patterns::new(words.iter().map(String::as_str))));
                 }
                 "match" => {
-                    let criteria = criteria(&words).map_err(here)?;
+                    let criteria = criteria(&words).map_err(|error| error.at(&place))?;
                     self.config.has_final |=
                         criteria.iter().any(|one| one.name == "final" && !one.is_negated);
                     block = self.begin(parent, Condition::Match { criteria, place });
@@ -146,9 +147,7 @@ impl Parser<'_> {
                     self.notes.leave_out_line(&place, "included files are not read; paste them too");
                 }
                 "include" if depth == INCLUDE_DEPTH_MAX => {
-                    return Err(here(format!(
-                        "files include each other in a loop, or more than {INCLUDE_DEPTH_MAX} deep"
-                    )));
+                    return Err(ConfigError::IncludesTooDeep { max: INCLUDE_DEPTH_MAX }.at(&place));
                 }
                 "include" => {
                     for pattern in &words {
@@ -161,7 +160,7 @@ impl Parser<'_> {
                 }
                 keyword => match OPTIONS.into_iter().find(|option| *option == keyword) {
                     Some(option) => {
-                        let value = value(option, rest, words).map_err(here)?;
+                        let value = value(option, rest, words).map_err(|error| error.at(&place))?;
                         self.config.blocks[block].options.push((option, value));
                     }
                     None if keyword.len() <= SHORT_KEYWORD_BYTES_MAX => {
@@ -182,7 +181,7 @@ impl Parser<'_> {
         self.config.blocks.len() - 1
     }
 
-    fn add_aliases(&mut self, patterns: &[String], place: &str) -> Result<(), String> {
+    fn add_aliases(&mut self, patterns: &[String], place: &str) -> Result<(), Error> {
         for pattern in patterns.iter().filter(|pattern| !pattern.starts_with('!') && *pattern != "*") {
             if pattern.contains(['*', '?']) {
                 self.notes.leave_out(
@@ -226,38 +225,33 @@ impl Parser<'_> {
     }
 }
 
-fn value(option: &str, rest: &str, words: Vec<String>) -> Result<String, String> {
+fn value(option: &str, rest: &str, words: Vec<String>) -> Result<String, ConfigError> {
     if option == "proxycommand" {
         return Ok(rest.to_string());
     }
-    let [value] =
-        <[String; 1]>::try_from(words).map_err(|_| "this option takes one value; put it in quotes")?;
+    let [value] = <[String; 1]>::try_from(words).map_err(|_| ConfigError::SeveralValues)?;
     if option == "port" {
         address::port(&value)?;
     }
     Ok(value)
 }
 
-fn criteria(words: &[String]) -> Result<Vec<Criterion>, String> {
+fn criteria(words: &[String]) -> Result<Vec<Criterion>, ConfigError> {
     let mut criteria = Vec::new();
     let mut words = words.iter().map(String::as_str);
     while let Some(word) = words.next() {
         let (name, attached) = word.split_once('=').map_or((word, None), |(name, value)| (name, Some(value)));
         let is_negated = name.starts_with('!');
         let name = name.trim_start_matches('!').to_lowercase();
-        let mut argument = || attached.or_else(|| words.next()).ok_or("a criterion of Match lacks its value");
+        let mut next_value = || attached.or_else(|| words.next()).ok_or(ConfigError::MissingCriterionValue);
         let patterns = match name.as_str() {
             "all" | "canonical" | "final" => Patterns::default(),
-            "host" | "originalhost" => Patterns::new(argument()?.to_lowercase().split(',')),
-            "user" | "localuser" | "tagged" => Patterns::new(argument()?.split(',')),
+            "host" | "originalhost" => Patterns::new(next_value()?.to_lowercase().split(',')),
+            "user" | "localuser" | "tagged" => Patterns::new(next_value()?.split(',')),
             "exec" | "localnetwork" | "version" | "command" | "sessiontype" => {
-                argument().map(|_| Patterns::default())?
+                next_value().map(|_| Patterns::default())?
             }
-            _ => {
-                return Err(
-                    "Match takes criteria such as `host`, `originalhost`, `user` or `all`".to_string()
-                );
-            }
+            _ => return Err(ConfigError::UnknownCriterion),
         };
         criteria.push(Criterion { name, is_negated, patterns });
     }

@@ -1,10 +1,14 @@
 //! CSV files as spreadsheets save them: a row for each host, under a header that names the columns.
 
 mod columns;
+mod error;
 mod rows;
 
 use self::columns::Column;
+use self::error::RowError;
+pub(crate) use self::error::TableError;
 use self::rows::{Row, Sheet};
+use super::error::Error;
 use super::files::File;
 use super::host::{Host, check_count};
 use super::notes::Notes;
@@ -22,7 +26,7 @@ pub(super) fn read(
     file: &File,
     titles: Option<&[String]>,
     notes: &mut Notes,
-) -> Result<Option<Vec<(String, Host)>>, String> {
+) -> Result<Option<Vec<(String, Host)>>, Error> {
     let found = match titles {
         Some(titles) => Sheet::with_columns(file, titles.len()).map(|sheet| (sheet, 0)),
         None => Sheet::with_header(file),
@@ -35,13 +39,13 @@ pub(super) fn read(
         row.cells.iter().for_each(|cell| notes.note_possibly_listed(cell));
     }
     let titles = titles.map(<[String]>::to_vec).or_else(|| rows.next().map(|row| row.cells));
-    let header = Header::new(titles.unwrap_or_default()).map_err(|why| format!("{}: {why}", file.name))?;
+    let header = Header::new(titles.unwrap_or_default()).map_err(|error| error.at(&file.name))?;
     notes.remark(&file.name, &header.explanation());
     let mut hosts = Vec::new();
     for row in rows {
         let place = file.place(row.line);
         if row.has_open_quote {
-            return Err(format!("{place}: a quote is not closed"));
+            return Err(TableError::UnclosedQuote.at(&place));
         }
         if is_formula_error(&row.cells[0]) {
             notes.leave_out_line(&place, "its first cell is the error of a formula");
@@ -58,7 +62,7 @@ pub(super) fn read(
                 }
                 hosts.push((place.clone(), host));
             }
-            Err(why) => notes.leave_out_line(&place, &why),
+            Err(why) => notes.leave_out_line(&place, &why.to_string()),
         }
         check_count(hosts.len(), &place)?;
     }
@@ -85,9 +89,9 @@ struct Header {
 }
 
 impl Header {
-    fn new(titles: Vec<String>) -> Result<Header, String> {
+    fn new(titles: Vec<String>) -> Result<Header, TableError> {
         if titles.len() > COLUMNS_MAX {
-            return Err(format!("it has more than {COLUMNS_MAX} columns"));
+            return Err(TableError::TooManyColumns { max: COLUMNS_MAX });
         }
         let mut columns = Vec::new();
         for (position, title) in titles.iter().enumerate() {
@@ -95,13 +99,13 @@ impl Header {
             let mut earlier = titles[..position].iter();
             if column != Column::Label && earlier.any(|other| columns::plain(other) == columns::plain(title))
             {
-                return Err(format!("two columns are named `{title}`: rename or delete one"));
+                return Err(TableError::DuplicateColumn { title: title.clone() });
             }
             columns.push(if columns.contains(&column) { Column::Label } else { column });
         }
         let mut addresses = columns::address_columns(&titles);
         let name = columns::name_column(&titles).or(addresses.first().copied());
-        let name = name.ok_or("one column must be `name`, `hostname` or `ip`")?;
+        let name = name.ok_or(TableError::MissingHostColumn)?;
         // A name is only an address if its title says so, or if there is no other.
         addresses.retain(|position| *position != name);
         if addresses.is_empty() || columns::is_address(&titles[name]) {
@@ -124,21 +128,19 @@ impl Header {
         position >= row.width || row.cells.get(position).is_some_and(|cell| is_formula_error(cell))
     }
 
-    fn host(&self, row: &Row, place: &str, notes: &mut Notes) -> Result<Host, String> {
+    fn host(&self, row: &Row, place: &str, notes: &mut Notes) -> Result<Host, RowError> {
         if row.cells.len() > self.titles.len() {
-            return Err(
-                "it has more cells than the header; a value that contains the separator needs quotes"
-                    .to_string(),
-            );
+            return Err(RowError::TooManyCells);
         }
         if cell(row, self.name)
             .is_some_and(|name| columns::plain(name) == columns::plain(&self.titles[self.name]))
         {
-            return Err("it repeats the header".to_string());
+            return Err(RowError::RepeatsHeader);
         }
         let mut given = self.addresses.iter().filter_map(|position| Some((*position, cell(row, *position)?)));
-        let (address_at, text) =
-            given.find(|(position, text)| self.may_be_address(*position, text)).ok_or("it has no address")?;
+        let (address_at, text) = given
+            .find(|(position, text)| self.may_be_address(*position, text))
+            .ok_or(RowError::MissingAddress)?;
         let mut host = Host::from(address::parse(address::without_prefix_length(text))?);
         if self.name != address_at
             && let Some(name) = cell(row, self.name)
@@ -185,22 +187,21 @@ fn cell(row: &Row, position: usize) -> Option<&str> {
 }
 
 /// Gives a host the value of one cell.
-fn fill_in(host: &mut Host, column: Column, title: &str, value: &str, place: &str) -> Result<(), String> {
+fn fill_in(host: &mut Host, column: Column, title: &str, value: &str, place: &str) -> Result<(), RowError> {
     let identity = value.to_string();
     let origin = format!("`{title}` of {place}");
-    let differs = || format!("the column `{title}` differs from what is written in the address");
     match column {
         Column::Port => {
             // A spreadsheet may show a whole number with decimals.
             let whole = [".0", ",0", ".00", ",00"].iter().find_map(|zeros| value.strip_suffix(zeros));
             let port = address::port(whole.unwrap_or(value))?;
             if host.port.replace(port).is_some_and(|other| other != port) {
-                return Err(differs());
+                return Err(RowError::ConflictsWithAddress { title: title.to_string() });
             }
         }
         Column::User => {
             if host.login.user.replace(value.to_string()).is_some_and(|other| other != value) {
-                return Err(differs());
+                return Err(RowError::ConflictsWithAddress { title: title.to_string() });
             }
         }
         Column::Cluster => host.cluster = Some(value.to_string()),
