@@ -43,13 +43,24 @@ struct Lines {
     from: usize,
 }
 
+/// Why the next line of an answer can't be read.
+#[derive(Debug, thiserror::Error)]
+enum LineError {
+    #[error("a line of the answer has no end")]
+    TooLong,
+    #[error("nothing came for {} s", SILENCE_MAX.as_secs())]
+    TimedOut,
+    #[error(transparent)]
+    Body(Error),
+}
+
 impl Lines {
     fn new(body: ByteStream, from: usize) -> Lines {
         Lines { body, buffer: BytesMut::new(), from }
     }
 
     /// The next line, without its line break; `None` at the end of the body.
-    async fn next(&mut self) -> Result<Option<String>, String> {
+    async fn next(&mut self) -> Result<Option<String>, LineError> {
         let mut searched = 0;
         loop {
             if let Some(at) = self.buffer[searched..].iter().position(|byte| *byte == b'\n') {
@@ -62,12 +73,12 @@ impl Lines {
             }
             searched = self.buffer.len();
             if searched > LINE_BYTES_MAX {
-                return Err("a line of the answer has no end".to_string());
+                return Err(LineError::TooLong);
             }
             match tokio::time::timeout(SILENCE_MAX, self.body.next()).await {
-                Err(_) => return Err(format!("nothing came for {} s", SILENCE_MAX.as_secs())),
+                Err(_) => return Err(LineError::TimedOut),
                 Ok(None) => return Ok(None),
-                Ok(Some(Err(error))) => return Err(error.to_string()),
+                Ok(Some(Err(error))) => return Err(LineError::Body(error)),
                 Ok(Some(Ok(mut chunk))) => {
                     self.buffer.extend_from_slice(&chunk);
                     chunk.advance(chunk.len());

@@ -8,13 +8,28 @@ const COMPILED_BYTES_MAX: usize = 1 << 20;
 /// Enough for a pattern that looks ahead and has several `.*`, on the longest name of an MBean.
 const BACKTRACKS_MAX: usize = 200_000;
 
+/// What is wrong with a pattern, or with a text that refers to its groups.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum PatternError {
+    #[error("this regular expression is wrong, or not supported: {0}")]
+    InvalidRegex(fancy_regex::Error),
+    #[error("a backslash at the end escapes nothing")]
+    TrailingBackslash,
+    #[error(r"write `$1` for a group, and `\$` for a dollar")]
+    DollarWithoutGroup,
+    #[error("the pattern has no group named `{name}`")]
+    UnknownGroupName { name: String },
+    #[error("the pattern has no group {number}")]
+    UnknownGroupNumber { number: usize },
+}
+
 /// Compiles a pattern that may match anywhere in a line. Of several places, the last counts, as in the JMX exporter.
-pub(crate) fn compile(pattern: &str) -> Result<Regex, String> {
+pub(crate) fn compile(pattern: &str) -> Result<Regex, PatternError> {
     RegexBuilder::new(&format!("^.*(?:{}).*$", translate(pattern)))
         .delegate_size_limit(COMPILED_BYTES_MAX)
         .backtrack_limit(BACKTRACKS_MAX)
         .build()
-        .map_err(|error| format!("this regular expression is wrong, or not supported: {error}"))
+        .map_err(PatternError::InvalidRegex)
 }
 
 /// Rewrites what Java and the crate `regex` read differently.
@@ -60,24 +75,21 @@ enum Piece {
 
 impl Template {
     /// `$12` is the group 12 if the pattern has one, and otherwise the first group and a 2.
-    pub(crate) fn new(text: &str, pattern: &Regex) -> Result<Template, String> {
+    pub(crate) fn new(text: &str, pattern: &Regex) -> Result<Template, PatternError> {
         let mut pieces = Vec::new();
         let mut chars = text.chars().peekable();
         while let Some(c) = chars.next() {
             pieces.push(match c {
-                '\\' => Piece::Char(chars.next().ok_or("a backslash at the end escapes nothing")?),
+                '\\' => Piece::Char(chars.next().ok_or(PatternError::TrailingBackslash)?),
                 '$' if chars.next_if_eq(&'{').is_some() => {
                     let name: String = chars.by_ref().take_while(|c| *c != '}').collect();
                     let group = pattern.capture_names().position(|group_name| group_name == Some(&name));
-                    Piece::Group(group.ok_or_else(|| format!("the pattern has no group named `{name}`"))?)
+                    Piece::Group(group.ok_or(PatternError::UnknownGroupName { name })?)
                 }
                 '$' => {
-                    let mut group = chars
-                        .next()
-                        .and_then(digit)
-                        .ok_or(r"write `$1` for a group, and `\$` for a dollar")?;
+                    let mut group = chars.next().and_then(digit).ok_or(PatternError::DollarWithoutGroup)?;
                     if group >= pattern.captures_len() {
-                        return Err(format!("the pattern has no group {group}"));
+                        return Err(PatternError::UnknownGroupNumber { number: group });
                     }
                     while let Some(longer) =
                         chars.peek().copied().and_then(digit).map(|digit| group * 10 + digit)

@@ -10,7 +10,7 @@ use fancy_regex::Regex;
 use rscaler_labels::{Labels, Metadata, NAME};
 use rscaler_model::{JvmCounter, JvmRule, JvmRuleType};
 
-use crate::pattern::{self, Template};
+use crate::pattern::{self, PatternError, Template};
 use crate::{Answer, Metrics, ObjectName, Request, Selection, Value, ValueKind};
 
 /// Prometheus's Java client removes these from the end of a name.
@@ -53,10 +53,25 @@ struct Placed<'a> {
     value: &'a Value,
 }
 
+/// A field of a rule that can't be compiled.
+struct InvalidField {
+    field: &'static str,
+    cause: PatternError,
+}
+
+/// The pattern of a rule could not be matched against a line within its limits.
+#[derive(Debug, thiserror::Error)]
+#[error("the pattern of rule {rule_number} takes too long on `{line:.200}`")]
+struct PatternTooSlow {
+    /// Counted from 1.
+    rule_number: usize,
+    line: String,
+}
+
 impl Rule {
-    fn new(given: &JvmRule) -> Result<Rule, (&'static str, String)> {
-        let pattern =
-            pattern::compile(given.pattern.as_deref().unwrap_or_default()).map_err(|why| ("pattern", why))?;
+    fn new(given: &JvmRule) -> Result<Rule, InvalidField> {
+        let pattern = pattern::compile(given.pattern.as_deref().unwrap_or_default())
+            .map_err(|cause| InvalidField { field: "pattern", cause })?;
         let name = given.name.as_ref().map(|name| template("name", name, &pattern)).transpose()?;
         let value = given.value.as_ref().filter(|value| !value.is_empty());
         let value = value.map(|value| template("value", value, &pattern)).transpose()?;
@@ -69,8 +84,8 @@ impl Rule {
     }
 }
 
-fn template(field: &'static str, text: &str, pattern: &Regex) -> Result<Template, (&'static str, String)> {
-    Template::new(text, pattern).map_err(|why| (field, why))
+fn template(field: &'static str, text: &str, pattern: &Regex) -> Result<Template, InvalidField> {
+    Template::new(text, pattern).map_err(|cause| InvalidField { field, cause })
 }
 
 impl Rules {
@@ -81,7 +96,12 @@ impl Rules {
         let usual = (counter.rules.is_empty() && !counter.include.is_empty()).then(JvmRule::default);
         let mut rules = Vec::new();
         for (position, rule) in counter.rules.iter().chain(&usual).enumerate() {
-            rules.push(Rule::new(rule).map_err(|(field, why)| (format!("/rules/{position}/{field}"), why))?);
+            match Rule::new(rule) {
+                Ok(rule) => rules.push(rule),
+                Err(InvalidField { field, cause }) => {
+                    return Err((format!("/rules/{position}/{field}"), cause.to_string()));
+                }
+            }
         }
         let patterns =
             if counter.include.is_empty() { vec!["*:*".to_string()] } else { counter.include.clone() };
@@ -110,7 +130,7 @@ impl Rules {
                 match self.series(&Placed::new(&name, value), deadline) {
                     Ok(Some(series)) => families.entry(series.name.clone()).or_default().push(series),
                     Ok(None) => {}
-                    Err(why) => trouble = trouble.or(Some(why)),
+                    Err(why) => trouble = trouble.or_else(|| Some(why.to_string())),
                 }
                 if Instant::now() > deadline {
                     trouble = Some(
@@ -127,7 +147,7 @@ impl Rules {
     }
 
     /// Converts a value to a series with the first rule that matches it.
-    fn series(&self, placed: &Placed<'_>, deadline: Instant) -> Result<Option<Series>, String> {
+    fn series(&self, placed: &Placed<'_>, deadline: Instant) -> Result<Option<Series>, PatternTooSlow> {
         let mut line = placed.prefix();
         let value = placed.value;
         let prefix_end = line.len();
@@ -144,7 +164,7 @@ impl Rules {
                 if rule.given.hides_value { "<cache>" } else { &value.text },
             ]);
             let Ok(groups) = rule.pattern.captures(line.as_str()) else {
-                return Err(format!("the pattern of rule {} takes too long on `{line:.200}`", position + 1));
+                return Err(PatternTooSlow { rule_number: position + 1, line });
             };
             let Some(groups) = groups else { continue };
             let factor = rule.given.value_factor.unwrap_or(1.0);
