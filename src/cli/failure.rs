@@ -26,6 +26,11 @@ pub enum Failure {
 }
 
 impl Failure {
+    /// Turns the error of a parser into a mistake in the arguments, which has exit status 2.
+    pub(crate) fn usage(error: anyhow::Error) -> Failure {
+        Failure::Usage(format!("{error:#}"))
+    }
+
     /// The process's exit status.
     pub fn exit_status(&self) -> u8 {
         match self {

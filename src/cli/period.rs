@@ -1,5 +1,6 @@
 //! The options that choose a period: two times, or a part of the calendar in the time zone of this machine.
 
+use anyhow::bail;
 use clap::Args;
 use jiff::civil::Date;
 use jiff::{ToSpan, Zoned};
@@ -45,7 +46,7 @@ pub(super) fn parameter(time: Expiry) -> String {
 }
 
 /// The start and the end, in ms since the Unix epoch. A week begins on Monday.
-fn in_calendar(text: &str, now: &Zoned) -> Result<(i64, i64), String> {
+fn in_calendar(text: &str, now: &Zoned) -> anyhow::Result<(i64, i64)> {
     let today = now.date();
     let monday = today - today.weekday().to_monday_zero_offset().days();
     let (first, length) = match text.to_lowercase().replace([' ', '_'], "-").as_str() {
@@ -59,14 +60,14 @@ fn in_calendar(text: &str, now: &Zoned) -> Result<(i64, i64), String> {
         "last-year" => (today.first_of_year() - 1.year(), 1.year()),
         _ if let Ok(day) = Date::strptime("%Y-%m-%d", text) => (day, 1.day()),
         _ if let Ok(day) = Date::strptime("%Y-%m-%d", format!("{text}-01")) => (day, 1.month()),
-        _ => return Err(format!("it takes {CALENDAR}. For a duration, use --since")),
+        _ => bail!("it takes {CALENDAR}. For a duration, use --since"),
     };
     Ok((midnight_ms(first, now)?, midnight_ms(first.saturating_add(length), now)?))
 }
 
 /// The start of the day in the time zone of `now`.
-fn midnight_ms(day: Date, now: &Zoned) -> Result<i64, String> {
-    let zoned = day.to_zoned(now.time_zone().clone()).map_err(|error| error.to_string())?;
+fn midnight_ms(day: Date, now: &Zoned) -> anyhow::Result<i64> {
+    let zoned = day.to_zoned(now.time_zone().clone())?;
     Ok(zoned.timestamp().as_millisecond())
 }
 

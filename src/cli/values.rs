@@ -1,7 +1,11 @@
 //! Reads the values of arguments. An error says what would be right; clap adds the value and the argument.
+//!
+//! clap prints only the outermost message of an error, and none of its causes. So each error here is one complete message.
 
+use std::num::NonZeroU32;
 use std::str::FromStr;
 
+use anyhow::{Context, anyhow, bail, ensure};
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use rscaler_model::LabelCondition;
@@ -9,38 +13,39 @@ use rscaler_types::{Expiry, Kind, Name, Percent, Span, Stream};
 
 use crate::objects::kind;
 
-fn read<T: FromStr>(text: &str, right: &str) -> Result<T, String> {
-    text.parse().map_err(|_| format!("it takes {right}"))
+/// Parses a value. `expected` describes the valid values for the error message.
+fn read<T: FromStr>(text: &str, expected: &str) -> anyhow::Result<T> {
+    text.parse().map_err(|_| anyhow!("it takes {expected}"))
 }
 
 /// The name of an object.
-pub(crate) fn name(text: &str) -> Result<Name, String> {
+pub(crate) fn name(text: &str) -> anyhow::Result<Name> {
     read(text, "a name: lower-case letters, digits, `-`, `_` and `.`, such as web-01")
 }
 
 /// The name of an object of this kind, as NAME or KIND/NAME.
-pub(crate) fn name_of(kind: Kind) -> impl Fn(&str) -> Result<Name, String> + Clone + Send + Sync + 'static {
+pub(crate) fn name_of(kind: Kind) -> impl Fn(&str) -> anyhow::Result<Name> + Clone + Send + Sync + 'static {
     move |text| name(without_kind(kind, text)?)
 }
 
 /// The name of a host or a pattern of names, with or without `host/`.
-pub(crate) fn host_pattern(text: &str) -> Result<String, String> {
+pub(crate) fn host_pattern(text: &str) -> anyhow::Result<String> {
     without_kind(Kind::Node, text).map(str::to_string)
 }
 
 /// Like `host_pattern`, for `--exclude`. An empty value is refused, because it usually comes from an unset variable in a script.
-pub(crate) fn excluded_hosts(text: &str) -> Result<String, String> {
+pub(crate) fn excluded_hosts(text: &str) -> anyhow::Result<String> {
     if text.is_empty() || text.starts_with('!') {
-        return Err("it takes the name of a host, or a pattern such as 'web1*'".to_string());
+        bail!("it takes the name of a host, or a pattern such as 'web1*'");
     }
     host_pattern(text)
 }
 
-fn without_kind(kind: Kind, text: &str) -> Result<&str, String> {
+fn without_kind(kind: Kind, text: &str) -> anyhow::Result<&str> {
     match text.split_once('/') {
         None => Ok(text),
         Some((word, name)) if kind::of(word) == Some(kind) => Ok(name),
-        Some(_) => Err(format!("it takes NAME or {}/NAME", kind::singular(kind))),
+        Some(_) => bail!("it takes NAME or {}/NAME", kind::singular(kind)),
     }
 }
 
@@ -51,13 +56,10 @@ pub(crate) fn without_noun<'a>(noun: &str, text: &'a str) -> &'a str {
 }
 
 /// Refuses a selector without a condition, which an unset variable of a script gives. It would choose all objects.
-pub(crate) fn check_selector(text: &str) -> Result<(), String> {
-    match text.parse::<rscaler_model::LabelSelector>() {
-        Ok(selector) if selector.0.is_empty() => {
-            Err("--label is empty, and would choose all objects: give labels such as app=web".to_string())
-        }
-        _ => Ok(()),
-    }
+pub(crate) fn check_selector(text: &str) -> anyhow::Result<()> {
+    let is_empty = text.parse::<rscaler_model::LabelSelector>().is_ok_and(|selector| selector.0.is_empty());
+    ensure!(!is_empty, "--label is empty, and would choose all objects: give labels such as app=web");
+    Ok(())
 }
 
 /// Describes a likely typing mistake in a selector. The selector is still valid, because label values may contain any characters.
@@ -90,32 +92,30 @@ pub(crate) fn warn_of_slip(selector: &str) {
 }
 
 /// A selector that has a condition.
-pub(crate) fn selector(text: &str) -> Result<rscaler_model::LabelSelector, String> {
-    check_selector(text).and_then(|()| text.parse())
+pub(crate) fn selector(text: &str) -> anyhow::Result<rscaler_model::LabelSelector> {
+    check_selector(text)?;
+    text.parse().map_err(anyhow::Error::msg)
 }
 
 /// The actor of an event.
-pub(crate) fn actor(text: &str) -> Result<String, String> {
-    let is_one =
+pub(crate) fn actor(text: &str) -> anyhow::Result<String> {
+    let is_actor =
         text == "system" || ["user/", "token/", "oidc/", "peer/"].iter().any(|kind| text.starts_with(kind));
-    if is_one {
-        Ok(text.to_string())
-    } else {
-        Err("it takes user/NAME, token/NAME, oidc/PROVIDER/NAME, peer/ID or system".to_string())
-    }
+    ensure!(is_actor, "it takes user/NAME, token/NAME, oidc/PROVIDER/NAME, peer/ID or system");
+    Ok(text.to_string())
 }
 
-pub(crate) fn duration(text: &str) -> Result<Span, String> {
+pub(crate) fn duration(text: &str) -> anyhow::Result<Span> {
     read(text, "a duration such as 90s, 5m, 1h30m or 7d")
 }
 
 /// A time, or a duration from now on.
-pub(crate) fn expiry(text: &str) -> Result<Expiry, String> {
+pub(crate) fn expiry(text: &str) -> anyhow::Result<Expiry> {
     read(text, "a duration such as 90d, or a time such as 2026-02-03T04:05:06Z")
 }
 
 /// A time, or how long ago it was. A date stands for its beginning on this machine.
-pub(crate) fn past(text: &str) -> Result<Expiry, String> {
+pub(crate) fn past(text: &str) -> anyhow::Result<Expiry> {
     let midnight = Date::strptime("%Y-%m-%d", text).and_then(|date| date.to_zoned(TimeZone::system()));
     let text = midnight.map_or_else(|_| text.to_string(), |midnight| midnight.timestamp().to_string());
     read(
@@ -125,31 +125,27 @@ pub(crate) fn past(text: &str) -> Result<Expiry, String> {
 }
 
 /// A number that is not 0.
-pub(crate) fn count(text: &str) -> Result<u32, String> {
-    read(text, "a number from 1 on").and_then(|count| match count {
-        0 => Err("it takes a number from 1 on".to_string()),
-        count => Ok(count),
-    })
+pub(crate) fn count(text: &str) -> anyhow::Result<u32> {
+    read(text, "a number from 1 on").map(NonZeroU32::get)
 }
 
 /// A number of hosts, where 0 stands for all.
-pub(crate) fn limit(text: &str) -> Result<u32, String> {
+pub(crate) fn limit(text: &str) -> anyhow::Result<u32> {
     read(text, "a number of hosts, or 0 for no limit")
 }
 
 /// The number of a run, a task or a session, as `7` or `run/7`.
 pub(crate) fn number_of(
     noun: &'static str,
-) -> impl Fn(&str) -> Result<u64, String> + Clone + Send + Sync + 'static {
+) -> impl Fn(&str) -> anyhow::Result<u64> + Clone + Send + Sync + 'static {
     move |text| {
         read(without_noun(noun, text), &format!("the number of a {noun}, as `rscaler {noun}s list` shows it"))
     }
 }
 
 /// A stream of a task's output.
-pub(crate) fn stream(text: &str) -> Result<Stream, String> {
-    let stream = serde_json::from_value(text.into());
-    stream.map_err(|_| "it takes stdout, stderr, note or results".to_string())
+pub(crate) fn stream(text: &str) -> anyhow::Result<Stream> {
+    serde_json::from_value(text.into()).ok().context("it takes stdout, stderr, note or results")
 }
 
 /// A percentage as it was written.
@@ -160,11 +156,11 @@ pub(crate) struct Percentage {
 }
 
 /// A percentage, with or without its sign.
-pub(crate) fn percentage(text: &str) -> Result<Percentage, String> {
+pub(crate) fn percentage(text: &str) -> anyhow::Result<Percentage> {
     let number = text.strip_suffix('%');
     match read(number.unwrap_or(text).trim_end(), "a percentage such as 25%")? {
         share @ 0..=100 => Ok(Percentage { share: Percent(share), has_sign: number.is_some() }),
-        _ => Err("it takes a percentage, at most 100%".to_string()),
+        _ => bail!("it takes a percentage, at most 100%"),
     }
 }
 
@@ -177,7 +173,10 @@ mod tests {
         let midnight = Date::constant(2026, 2, 3)
             .to_zoned(TimeZone::system())
             .map(|midnight| midnight.timestamp().to_string());
-        assert_eq!(past("2026-02-03"), Ok(past(&midnight.unwrap_or_default()).expect("it is a time")));
+        assert_eq!(
+            past("2026-02-03").expect("it is a date"),
+            past(&midnight.unwrap_or_default()).expect("it is a time")
+        );
         assert!(past("2026-02-03T04:05").is_err(), "its hours must not be dropped");
     }
 
@@ -203,7 +202,10 @@ mod tests {
             (percentage("150%").err(), "at most 100%"),
             (percentage("some").err(), "such as 25%"),
         ] {
-            assert!(refused.as_ref().is_some_and(|refused| refused.contains(says)), "{says}: {refused:?}");
+            assert!(
+                refused.as_ref().is_some_and(|refused| refused.to_string().contains(says)),
+                "{says}: {refused:?}"
+            );
         }
     }
 }

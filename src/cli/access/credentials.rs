@@ -3,6 +3,7 @@
 
 use std::io::{IsTerminal, Read};
 
+use anyhow::Context as _;
 use clap::{Args, Subcommand, ValueEnum};
 use rscaler_client::Client;
 use rscaler_types::{Expiry, GivenRights, Grant, Kind, Labels, Name, Resource, Token, User};
@@ -64,12 +65,12 @@ pub struct RightsArgs {
     secrets: Option<bool>,
 }
 
-fn grant(text: &str) -> Result<Grant, String> {
-    let wrong = "it takes a role with clusters or labels, such as operator:web,shop or viewer:zone=b";
-    let (role, place) = text.split_once(':').ok_or(wrong)?;
-    let role = Grant::from(rscaler_types::Role::from(Role::from_str(role, false).map_err(|_| wrong)?));
+fn grant(text: &str) -> anyhow::Result<Grant> {
+    const USAGE: &str = "it takes a role with clusters or labels, such as operator:web,shop or viewer:zone=b";
+    let (role, place) = text.split_once(':').context(USAGE)?;
+    let role = Grant::from(rscaler_types::Role::from(Role::from_str(role, false).ok().context(USAGE)?));
     if place.contains('=') {
-        return Ok(Grant { labels: Labels(place.parse()?), ..role });
+        return Ok(Grant { labels: Labels(place.parse().map_err(anyhow::Error::msg)?), ..role });
     }
     Ok(Grant { clusters: place.split(',').map(values::name).collect::<Result<_, _>>()?, ..role })
 }

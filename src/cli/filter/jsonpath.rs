@@ -1,5 +1,6 @@
 //! The JSONPath templates of kubectl, without slices, unions and `..`.
 
+use anyhow::{Context, bail, ensure};
 use serde_json::Value;
 
 /// The parts of a Kubernetes object. Our documents are flat, so a path passes through the parts that they lack.
@@ -44,14 +45,12 @@ fn text_of(value: &Value) -> String {
 }
 
 impl Path {
-    pub(crate) fn parse(text: &str) -> Result<Path, String> {
+    pub(crate) fn parse(text: &str) -> anyhow::Result<Path> {
         let mut rest = text.trim().trim_start_matches(['{', '$', '@']).trim_end_matches('}');
         let mut steps = Vec::new();
         while !matches!(rest, "" | ".") {
             let Some((step, after)) = Step::parse(rest) else {
-                return Err(format!(
-                    "`{text}` is not a path such as .name, .steps[0] or .items[*].name; --jq can do more"
-                ));
+                bail!("`{text}` is not a path such as .name, .steps[0] or .items[*].name; --jq can do more");
             };
             steps.push(step);
             rest = after;
@@ -126,19 +125,19 @@ impl Step {
 }
 
 impl Template {
-    pub(crate) fn parse(text: &str) -> Result<Template, String> {
+    pub(crate) fn parse(text: &str) -> anyhow::Result<Template> {
         const USAGE: &str = "write paths in braces, such as {.items[*].name}, and one {end} for each {range}";
         let mut pieces = text.split('{');
         let mut parts = vec![Part::Text(pieces.next().unwrap_or_default().to_string())];
         // For each open range: its path, and the parts before it.
         let mut ranges: Vec<(Path, Vec<Part>)> = Vec::new();
         for piece in pieces {
-            let (inner, after) = piece.split_once('}').ok_or(USAGE)?;
+            let (inner, after) = piece.split_once('}').context(USAGE)?;
             let inner = inner.trim();
             if let Some(path) = inner.strip_prefix("range ") {
                 ranges.push((Path::parse(path)?, std::mem::take(&mut parts)));
             } else if inner == "end" {
-                let (path, before) = ranges.pop().ok_or(USAGE)?;
+                let (path, before) = ranges.pop().context(USAGE)?;
                 let body = std::mem::replace(&mut parts, before);
                 parts.push(Part::Range(path, Template(body)));
             } else if let Some(text) = unquoted(inner) {
@@ -148,7 +147,8 @@ impl Template {
             }
             parts.push(Part::Text(after.to_string()));
         }
-        if text.contains('{') && ranges.is_empty() { Ok(Template(parts)) } else { Err(USAGE.to_string()) }
+        ensure!(text.contains('{') && ranges.is_empty(), USAGE);
+        Ok(Template(parts))
     }
 
     pub(crate) fn fill(&self, data: &Value) -> String {

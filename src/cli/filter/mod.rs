@@ -6,6 +6,7 @@ use std::io::{IsTerminal, Write};
 use std::process::{Command, Stdio};
 use std::sync::OnceLock;
 
+use anyhow::Context;
 use clap::Args;
 use serde_json::Value;
 
@@ -38,8 +39,9 @@ pub(crate) enum Header {
     Hidden,
 }
 
-fn column(text: &str) -> Result<(String, Path), String> {
-    let (title, path) = text.split_once(':').ok_or("write TITLE:PATH for each column, such as NAME:.name")?;
+fn column(text: &str) -> anyhow::Result<(String, Path)> {
+    let (title, path) =
+        text.split_once(':').context("write TITLE:PATH for each column, such as NAME:.name")?;
     Ok((title.to_string(), Path::parse(path)?))
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use anyhow::Context as _;
 use clap::Subcommand;
 use rscaler_client::{Client, ITEMS_MAX};
 use rscaler_model::FollowedTag;
@@ -95,9 +96,9 @@ async fn import(
     Ok(())
 }
 
-fn tag(text: &str) -> Result<(String, String), String> {
+fn tag(text: &str) -> anyhow::Result<(String, String)> {
     let tag = text.strip_prefix("tag:").and_then(|tag| tag.split_once('='));
-    let (key, value) = tag.ok_or("write it as tag:KEY=VALUE, such as tag:role=web")?;
+    let (key, value) = tag.context("write it as tag:KEY=VALUE, such as tag:role=web")?;
     Ok((key.to_string(), value.to_string()))
 }
 

@@ -1,5 +1,6 @@
 //! `scale`: how many hosts a cluster has and should have.
 
+use anyhow::Context as _;
 use clap::{Args, Subcommand};
 use rscaler_client::Client;
 use rscaler_types::{
@@ -303,13 +304,12 @@ fn show_forecast(forecast: &[Forecast]) -> Done {
     Ok(())
 }
 
-fn node_count(text: &str) -> Result<u32, String> {
+fn node_count(text: &str) -> anyhow::Result<u32> {
     let is_number = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     let number = if is_number { text.parse().ok() } else { None };
-    number.ok_or_else(|| {
-        "give the whole number of hosts that the cluster should have, such as 6, or begin with one of the commands explain, test and replace"
-            .to_string()
-    })
+    number.context(
+        "give the whole number of hosts that the cluster should have, such as 6, or begin with one of the commands explain, test and replace",
+    )
 }
 
 fn nodes(count: u32) -> String {

@@ -3,6 +3,7 @@
 use std::io::Write;
 use std::time::Duration;
 
+use anyhow::Context as _;
 use clap::Subcommand;
 use rscaler_client::Client;
 use rscaler_types::{Kind, Name, TerminalSession};
@@ -66,9 +67,9 @@ const COLUMNS: &[Column<TerminalSession>] = &[
     ("exit", |session| cell(&session.exit_code)),
 ];
 
-fn speed(text: &str) -> Result<f64, String> {
+fn speed(text: &str) -> anyhow::Result<f64> {
     let speed = text.parse::<f64>().ok().filter(|speed| (0.1..=100.0).contains(speed));
-    speed.ok_or_else(|| "a factor from 0.1 to 100".to_string())
+    speed.context("a factor from 0.1 to 100")
 }
 
 pub(crate) async fn sessions(client: &Client, format: Format, command: SessionsCommand) -> Done {

@@ -360,7 +360,7 @@ mod tests {
     use super::*;
 
     fn fields(object: &str, word: &str) -> Result<Value, String> {
-        let subject = SubjectParser::OneKind.read(object)?;
+        let subject = SubjectParser::OneKind.read(object).map_err(|error| error.to_string())?;
         let read = object_and_fields(&subject, &[word.to_string()]);
         read.map(|(_, _, fields)| fields.into()).map_err(|failure| failure.message().unwrap())
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use anyhow::{Context as _, bail};
 use clap::Args;
 use rscaler_types::Kind;
 use serde::Serialize;
@@ -80,7 +81,7 @@ pub fn explain(api: &Value, format: Format, args: ExplainArgs) -> Done {
         });
         return output::items(format, &listed, KIND_COLUMNS);
     };
-    let place = find(api, &path).map_err(Failure::Usage)?;
+    let place = find(api, &path).map_err(Failure::usage)?;
     let explanation = Explanation {
         own: place.explained(&path),
         fields: explain_all(place.fields()),
@@ -121,10 +122,10 @@ pub(crate) fn field_names(api: &Value, kind: Kind) -> Vec<&str> {
     fields.map(String::as_str).collect()
 }
 
-fn find<'a>(api: &'a Value, path: &str) -> Result<Place<'a>, String> {
+fn find<'a>(api: &'a Value, path: &str) -> anyhow::Result<Place<'a>> {
     let mut parts = path.split('.');
     let mut walked = parts.next().unwrap_or_default().to_string();
-    let mut place = Place::of(api, kind_of(&walked).map_err(|why| format!("`{walked}`: {why}"))?);
+    let mut place = Place::of(api, kind_of(&walked).with_context(|| format!("`{walked}`"))?);
     for part in parts {
         let types = place.types();
         let mut inner = place.fields();
@@ -142,12 +143,12 @@ fn find<'a>(api: &'a Value, path: &str) -> Result<Place<'a>, String> {
             (None, [_, ..]) => {
                 let paths: Vec<String> =
                     owners.iter().map(|(name, _)| format!("{walked}.{name}.{part}")).collect();
-                return Err(format!("`{part}` depends on the type: choose one of {}", paths.join(", ")));
+                bail!("`{part}` depends on the type: choose one of {}", paths.join(", "));
             }
             (None, []) => {
                 let advice = suggest::did_you_mean(part, inner.keys().copied());
                 let advice = advice.unwrap_or_else(|| format!("`rscaler explain {walked}` lists its fields"));
-                return Err(format!("`{walked}` has no field `{part}`; {advice}"));
+                bail!("`{walked}` has no field `{part}`; {advice}");
             }
         };
         walked = format!("{walked}.{part}");

@@ -85,7 +85,7 @@ async fn compare(client: &Client, format: Format, args: DiffArgs) -> Done {
 
 pub(crate) async fn apply(client: &Client, format: Format, args: ApplyArgs) -> Done {
     if let Some(selector) = &args.label {
-        crate::values::check_selector(selector).map_err(Failure::Usage)?;
+        crate::values::check_selector(selector).map_err(Failure::usage)?;
         crate::values::warn_of_slip(selector);
     }
     let sources = Sources::read(&args.files)?;

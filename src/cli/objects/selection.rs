@@ -2,6 +2,7 @@
 
 use std::ffi::OsStr;
 
+use anyhow::bail;
 use clap::builder::{PossibleValue, TypedValueParser};
 use clap::{Arg, Args, Command};
 use rscaler_client::{Client, Error, ITEMS_MAX};
@@ -40,7 +41,7 @@ pub(crate) enum SubjectParser {
 }
 
 impl SubjectParser {
-    pub(crate) fn read(self, text: &str) -> Result<Subject, String> {
+    pub(crate) fn read(self, text: &str) -> anyhow::Result<Subject> {
         let (kinds, name) = match text.split_once('/') {
             Some((word, name)) => (vec![kind_of(word)?], Some(values::name(name)?)),
             None if self == SubjectParser::OneKind => (vec![kind_of(text)?], None),
@@ -67,24 +68,22 @@ impl TypedValueParser for SubjectParser {
 }
 
 /// The kind with this name. The error suggests a similar noun.
-pub(crate) fn kind_of(word: &str) -> Result<Kind, String> {
-    kind::of(word).ok_or_else(|| {
-        if let Some(noun) = Noun::of(word) {
-            return format!("{0} are not objects: see `rscaler {0} --help`", noun.plural());
-        }
-        if let Some((_, ours)) =
-            OF_KUBERNETES.iter().find(|(theirs, _)| theirs.contains(&word.trim_end_matches('s')))
-        {
-            return format!(
-                "there is no such kind; the closest is `{ours}`, and `rscaler explain` lists the kinds"
-            );
-        }
-        let similar = suggest::did_you_mean(word, Noun::all().flat_map(Noun::names));
-        let advice = format!(
-            "name the kind before the object, as in `host {word}`. `rscaler explain` lists the kinds"
-        );
-        format!("there is no such kind; {}", similar.unwrap_or(advice))
-    })
+pub(crate) fn kind_of(word: &str) -> anyhow::Result<Kind> {
+    if let Some(kind) = kind::of(word) {
+        return Ok(kind);
+    }
+    if let Some(noun) = Noun::of(word) {
+        bail!("{0} are not objects: see `rscaler {0} --help`", noun.plural());
+    }
+    if let Some((_, ours)) =
+        OF_KUBERNETES.iter().find(|(theirs, _)| theirs.contains(&word.trim_end_matches('s')))
+    {
+        bail!("there is no such kind; the closest is `{ours}`, and `rscaler explain` lists the kinds");
+    }
+    let advice = suggest::did_you_mean(word, Noun::all().flat_map(Noun::names)).unwrap_or_else(|| {
+        format!("name the kind before the object, as in `host {word}`. `rscaler explain` lists the kinds")
+    });
+    bail!("there is no such kind; {advice}")
 }
 
 impl Subject {
@@ -106,7 +105,7 @@ impl Subject {
     }
 
     /// Parses `KIND/NAME`, or a name of this kind.
-    fn parse_object(&self, text: &str) -> Result<(Kind, Name), String> {
+    fn parse_object(&self, text: &str) -> anyhow::Result<(Kind, Name)> {
         match text.split_once('/') {
             Some((word, name)) => Ok((kind_of(word)?, values::name(name)?)),
             None => Ok((self.kind(), values::name(text)?)),
@@ -250,7 +249,7 @@ impl Selection {
         if self.is_empty() && !all {
             return Err(subject.lacks_name().and(". Or choose them with --label, --cluster or --all"));
         }
-        self.label.as_deref().map_or(Ok(()), values::check_selector).map_err(Failure::Usage)?;
+        self.label.as_deref().map_or(Ok(()), values::check_selector).map_err(Failure::usage)?;
         if let Some(slip) = self.label.as_deref().and_then(values::slip_in_selector) {
             return Err(Failure::Usage(format!("{slip}. Nothing was changed")));
         }
@@ -318,7 +317,7 @@ mod tests {
 
     fn objects(line: &str) -> Result<String, String> {
         let words: Vec<String> = line.split(' ').map(str::to_string).collect();
-        let subject = SubjectParser::ManyKinds.read(&words[0])?;
+        let subject = SubjectParser::ManyKinds.read(&words[0]).map_err(|error| error.to_string())?;
         let objects = subject.objects(&words[1..]).map_err(|failure| failure.message().unwrap())?;
         Ok(objects.iter().map(|(kind, name)| format!("{kind}/{name}")).collect::<Vec<_>>().join(" "))
     }

@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
+use anyhow::Context as _;
 use clap::Args;
 use rscaler_client::{Client, ITEMS_MAX};
 use rscaler_types::{ClusterScaling, Kind, Name};
@@ -51,7 +52,7 @@ enum Condition {
 }
 
 impl Condition {
-    fn parse(text: &str) -> Result<Condition, String> {
+    fn parse(text: &str) -> anyhow::Result<Condition> {
         let text = match text {
             "create" => return Ok(Condition::Created),
             "delete" => return Ok(Condition::Deleted),
@@ -60,7 +61,7 @@ impl Condition {
             _ => text.trim_start_matches("jsonpath=").replacen("condition=", "state=", 1),
         };
         let (name, value) =
-            text.rsplit_once('=').ok_or("it takes FIELD=VALUE such as state=ok, `create` or `delete`")?;
+            text.rsplit_once('=').context("it takes FIELD=VALUE such as state=ok, `create` or `delete`")?;
         Ok(Condition::Field { name: name.to_string(), path: Path::parse(name)?, value: value.to_string() })
     }
 
@@ -105,7 +106,7 @@ pub(crate) async fn wait(client: &Client, format: Format, args: WaitArgs) -> Don
             timeout.limit(have_their_size(client, kind, &names)).await?
         }
         (None, Kind::Node | Kind::Trigger) => {
-            let condition = Condition::parse("state=ok").map_err(Failure::Usage)?;
+            let condition = Condition::parse("state=ok").map_err(Failure::usage)?;
             timeout.limit(holds(client, kind, &names, &condition)).await?;
         }
         (None, _) => return Err(Failure::Usage(format!("{} have no state: give --for", kind::plural(kind)))),

@@ -3,6 +3,7 @@
 
 use std::path::PathBuf;
 
+use anyhow::Context as _;
 use clap::Args;
 use futures::StreamExt;
 use rscaler_client::Client;
@@ -39,12 +40,12 @@ pub struct ApiArgs {
     paginate: bool,
 }
 
-fn text_field(text: &str) -> Result<(String, Value), String> {
-    let (name, value) = text.split_once('=').ok_or("write NAME=VALUE")?;
+fn text_field(text: &str) -> anyhow::Result<(String, Value)> {
+    let (name, value) = text.split_once('=').context("write NAME=VALUE")?;
     Ok((name.to_string(), value.into()))
 }
 
-fn typed_field(text: &str) -> Result<(String, Value), String> {
+fn typed_field(text: &str) -> anyhow::Result<(String, Value)> {
     let (name, value) = text_field(text)?;
     Ok((name, value.as_str().and_then(|text| serde_json::from_str(text).ok()).unwrap_or(value)))
 }

@@ -2,6 +2,7 @@
 
 use std::io::{IsTerminal, Write};
 
+use anyhow::{Context, bail};
 use rscaler_types::{Argument, Arguments, Name, Parameter};
 
 use crate::failure::Failure;
@@ -10,23 +11,21 @@ use crate::prompt;
 use crate::repeated::{self, Winner};
 
 /// Reads the value of `--with`. A name alone stands for the environment variable of that name, which other users can't see.
-pub(crate) fn parse(text: &str) -> Result<(String, String), String> {
+pub(crate) fn parse(text: &str) -> anyhow::Result<(String, String)> {
     match text.split_once('=') {
         Some((name, value)) => Ok((name.to_string(), value.to_string())),
         None => match std::env::var(text) {
             Ok(value) => Ok((text.to_string(), value)),
-            Err(_) => Err("write NAME=VALUE, or the NAME of an environment variable that is set".to_string()),
+            Err(_) => bail!("write NAME=VALUE, or the NAME of an environment variable that is set"),
         },
     }
 }
 
 /// Reads the value of `--with-secret`.
-pub(crate) fn parse_secret(text: &str) -> Result<(String, Name), String> {
+pub(crate) fn parse_secret(text: &str) -> anyhow::Result<(String, Name)> {
     let parsed =
         text.split_once('=').and_then(|(name, secret)| Some((name.to_string(), Name::new(secret).ok()?)));
-    parsed.ok_or_else(|| {
-        "write the parameter and the name of a stored secret, such as password=web-db".to_string()
-    })
+    parsed.context("write the parameter and the name of a stored secret, such as password=web-db")
 }
 
 /// Like [`complete`], with the stored secrets of `--with-secret`.

@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rscaler_model::{Credential, ValidationErrors};
-use rscaler_types::{Document, FieldError, Fields, Kind, Name, lowercase_without_accents, read_document};
+use rscaler_types::{
+    Document, FieldError, Fields, Kind, Name, Problem, lowercase_without_accents, read_document,
+};
 use serde_json::{Value, json};
 
 use crate::failure::{Done, field_of};
@@ -15,6 +17,16 @@ use crate::output::Format;
 pub(super) struct Titles {
     pub(super) commands: &'static str,
     pub(super) differences: &'static str,
+}
+
+/// Why the control plane would refuse a document.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum DocumentError {
+    #[error("{}", join_field_errors(.0))]
+    InvalidFields(Vec<FieldError>),
+    /// The document was refused while its credentials were filled in.
+    #[error("{}", .0.detail)]
+    Refused(Box<Problem>),
 }
 
 /// The result of an import.
@@ -49,7 +61,11 @@ impl Import {
     }
 
     /// Like [`Import::add`], with a name that was reserved before. The error says why the control plane would refuse it.
-    pub(super) fn add_as<T: Document>(&mut self, name: &Name, mut fields: Value) -> Result<(), String> {
+    pub(super) fn add_as<T: Document>(
+        &mut self,
+        name: &Name,
+        mut fields: Value,
+    ) -> Result<(), DocumentError> {
         fields["name"] = json!(name);
         if let Some(fields) = fields.as_object_mut() {
             fields.retain(|_, value| !value.is_null());
@@ -137,16 +153,17 @@ fn numbered_name(base: &str, number: usize) -> Name {
 }
 
 /// Checks a document like the control plane does, except for what depends on other objects.
-pub(super) fn check<T: Document>(document: &Value) -> Result<(), String> {
+pub(super) fn check<T: Document>(document: &Value) -> Result<(), DocumentError> {
     let fields = read_document::<T>(document.clone()).and_then(|draft| draft.spec.convert());
-    let fields = fields
-        .map_err(|errors| told(errors.iter().map(|error| (error.pointer.as_str(), error.detail.as_str()))))?;
+    let fields = fields.map_err(|errors| {
+        invalid_fields(errors.iter().map(|error| (error.pointer.as_str(), error.detail.as_str())))
+    })?;
     let spec = match fields {
         Fields::Ready(spec) => spec,
         Fields::Credentials(convert) => {
             // The checks of the other fields only depend on whether a credential is given, so a placeholder is enough.
             convert(&mut |_, given| Ok(given.map(|_| Credential::Secret(Name::first()))))
-                .map_err(|problem| problem.detail)?
+                .map_err(|problem| DocumentError::Refused(Box::new(problem)))?
         }
         Fields::Secret(_) | Fields::User(_) | Fields::Token(_) => return Ok(()),
     };
@@ -155,13 +172,18 @@ pub(super) fn check<T: Document>(document: &Value) -> Result<(), String> {
     if errors.found.is_empty() {
         return Ok(());
     }
-    Err(told(errors.found.iter().map(|(pointer, detail)| (pointer.as_str(), detail.as_str()))))
+    Err(invalid_fields(errors.found.iter().map(|(pointer, detail)| (pointer.as_str(), detail.as_str()))))
+}
+
+/// Builds the error from pairs of a JSON pointer and a detail. Long keys and values in them are cut.
+fn invalid_fields<'a>(errors: impl Iterator<Item = (&'a str, &'a str)>) -> DocumentError {
+    DocumentError::InvalidFields(errors.map(|(pointer, detail)| FieldError::new(pointer, detail)).collect())
 }
 
 /// Joins field errors into one line, such as `hostname: write the host name alone; port: give a port, 1 to 65535`.
-fn told<'a>(errors: impl Iterator<Item = (&'a str, &'a str)>) -> String {
-    let errors = errors.map(|(pointer, detail)| FieldError::new(pointer, detail));
+fn join_field_errors(errors: &[FieldError]) -> String {
     errors
+        .iter()
         .map(|error| format!("{}: {}", field_of(&error.pointer), error.detail))
         .collect::<Vec<_>>()
         .join("; ")

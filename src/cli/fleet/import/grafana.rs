@@ -1,10 +1,12 @@
 //! `import grafana`.
 
+use std::fmt::Display;
 use std::fs::File;
 use std::io::{Read, stdin};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use anyhow::{bail, ensure};
 use clap::Args;
 use rscaler_client::Client;
 use rscaler_grafana::BYTES_MAX;
@@ -21,8 +23,6 @@ const TITLES: Titles = Titles { commands: "", differences: "Check this:" };
 /// How long to wait for a peer's conversion. The import also works without a peer, so this is only a little longer than a peer spends on
 /// trying the queries.
 const PATIENCE: Duration = Duration::from_secs(20);
-
-type Converted = GrafanaImport;
 
 /// Options of `import grafana`.
 #[derive(Args, Debug)]
@@ -57,17 +57,19 @@ pub(super) async fn run(
     let client = if args.offline { None } else { connect().ok() };
     let mut why_untried = client.is_none().then(|| "no control plane is known".to_string());
     for file in &args.files {
-        let failed = |why: String| Failure::Failed(printable(&format!("{}: {why}", file.display())));
-        let source = read(file).map_err(|why| failed(format!("{why:#}")))?;
+        let source = read(file).map_err(|why| failure_in(file, format!("{why:#}")))?;
         let tried = match &client {
-            Some(client) if why_untried.is_none() => {
-                convert_on_peer(client, &source, &args.jobs).await.map_err(|why| why_untried = Some(why)).ok()
-            }
+            Some(client) if why_untried.is_none() => convert_on_peer(client, &source, &args.jobs)
+                .await
+                .map_err(|why| why_untried = Some(why.to_string()))
+                .ok(),
             _ => None,
         };
         let converted = match tried {
             Some(converted) => converted,
-            None => rscaler_grafana::convert(&source, &args.jobs, None).map_err(failed)?,
+            None => {
+                rscaler_grafana::convert(&source, &args.jobs, None).map_err(|why| failure_in(file, why))?
+            }
         };
         let GrafanaImport { mut dashboard, left_out, .. } = converted;
         let GrafanaImport { jobs, without_samples, .. } = converted;
@@ -79,7 +81,7 @@ pub(super) async fn run(
             import.differences.extend(earlier_name(&field(&dashboard, "title"), &name));
         }
         dashboard["cluster"] = json!(args.cluster);
-        import.add_as::<Dashboard>(&name, dashboard).map_err(failed)?;
+        import.add_as::<Dashboard>(&name, dashboard).map_err(|why| failure_in(file, why))?;
         import.left_out.extend(left_out.iter().map(|note| format!("{name}: {} ({})", note.what, note.place)));
         let empty = without_samples.iter().map(|note| format!("{} ({})", note.what, note.place));
         import.differences.extend(jobs.iter().map(advice).chain(empty).map(|line| format!("{name}: {line}")));
@@ -93,19 +95,22 @@ pub(super) async fn run(
     Ok(())
 }
 
+fn failure_in(file: &Path, why: impl Display) -> Failure {
+    Failure::Failed(printable(&format!("{}: {why}", file.display())))
+}
+
 /// Lets a peer convert the dashboard, because only a peer can adapt the queries to the stored series and try them.
 async fn convert_on_peer(
     client: &Client,
     source: &Value,
     jobs: &[(String, String)],
-) -> Result<Converted, String> {
-    let answer = tokio::time::timeout(PATIENCE, client.convert_grafana(source, jobs)).await;
-    let answer =
-        answer.map_err(|_| "the control plane does not answer in time")?.map_err(|why| why.to_string())?;
-    if answer["without_samples"].is_null() {
-        return Err("the peer runs an earlier version".to_string());
-    }
-    serde_json::from_value(answer).map_err(|why| why.to_string())
+) -> anyhow::Result<GrafanaImport> {
+    let Ok(answer) = tokio::time::timeout(PATIENCE, client.convert_grafana(source, jobs)).await else {
+        bail!("the control plane does not answer in time");
+    };
+    let answer = answer?;
+    ensure!(!answer["without_samples"].is_null(), "the peer runs an earlier version");
+    Ok(serde_json::from_value(answer)?)
 }
 
 /// The warning about a dashboard that 0.1.0 has imported under another name, so that `apply` would add a second one.
@@ -134,7 +139,7 @@ fn read(file: &Path) -> anyhow::Result<Value> {
     let source: Box<dyn Read> = if file == "-" { Box::new(stdin()) } else { Box::new(File::open(file)?) };
     let mut bytes = Vec::new();
     source.take(BYTES_MAX as u64 + 1).read_to_end(&mut bytes)?;
-    anyhow::ensure!(bytes.len() <= BYTES_MAX, "it has more than 8 MiB");
+    ensure!(bytes.len() <= BYTES_MAX, "it has more than 8 MiB");
     let json = serde_json::from_str(&rscaler_documents::decode(&bytes)?);
     json.map_err(|why| anyhow::anyhow!("this is not JSON: {why}"))
 }

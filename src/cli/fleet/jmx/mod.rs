@@ -3,6 +3,7 @@
 mod browsed;
 mod counter;
 
+use anyhow::bail;
 use clap::Subcommand;
 use rscaler_client::{Client, Error};
 use rscaler_documents::starter;
@@ -82,12 +83,12 @@ pub struct NodeJvm {
     jvm: String,
 }
 
-fn node_jvm(text: &str) -> Result<NodeJvm, String> {
+fn node_jvm(text: &str) -> anyhow::Result<NodeJvm> {
     match text.split_once('/') {
         Some((node, jvm)) if !node.is_empty() && !jvm.is_empty() && !jvm.contains('/') => {
             Ok(NodeJvm { node: node.to_string(), jvm: jvm.to_string() })
         }
-        _ => Err("a host and its JVM with a slash between them, such as web01/tomcat".to_string()),
+        _ => bail!("a host and its JVM with a slash between them, such as web01/tomcat"),
     }
 }
 

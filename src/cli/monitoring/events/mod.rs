@@ -107,7 +107,7 @@ struct FilterArgs {
     until: Option<Expiry>,
 }
 
-fn object(text: &str) -> Result<(Kind, Option<String>), String> {
+fn object(text: &str) -> anyhow::Result<(Kind, Option<String>)> {
     let (kind, name) = text.split_once('/').map_or((text, None), |(kind, name)| (kind, Some(name)));
     let kind = kind_of(kind)?;
     Ok((kind, name.map(values::name).transpose()?.map(|name| name.to_string())))

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use anyhow::{Context, anyhow, bail, ensure};
 use rscaler_labels::Labels;
 use rscaler_promql::{Query, expand_values, parse_selector};
 use rscaler_rules::Rule;
@@ -25,8 +26,22 @@ const SAMPLES_MAX: usize = 10_000_000;
 /// The tolerance for comparing values. Sums may differ slightly, because Prometheus may add in another order.
 const TOLERANCE: f64 = 1e-12;
 
-/// The JSON pointer of a check within its test, and what is wrong.
-type Checked = (String, Result<(), String>);
+/// The result of one check of a test.
+pub(super) struct CheckResult {
+    /// The JSON pointer of the check within its test.
+    pub(super) pointer: String,
+    /// The error says why the check has failed.
+    pub(super) outcome: anyhow::Result<()>,
+}
+
+/// An entry of `alert_rule_test` or `promql_expr_test`.
+struct TimedCheck<'a> {
+    /// The JSON pointer of the check within its test.
+    pointer: String,
+    /// Its `eval_time`, which counts from the start of the test.
+    after_ms: i64,
+    fields: &'a Value,
+}
 
 /// # Errors
 /// The test can't be read, or a rule fails.
@@ -34,7 +49,7 @@ pub(super) fn run(
     test: &Value,
     rules: &[(Rule, file::Rule)],
     interval_ms: i64,
-) -> Result<Vec<Checked>, String> {
+) -> anyhow::Result<Vec<CheckResult>> {
     only_fields(test, &TEST_FIELDS)?;
     let start_ms = start_ms(test)?;
     let mut replay = Replay::new(rules, interval_ms);
@@ -42,17 +57,12 @@ pub(super) fn run(
     replay.external_url = text(test, "external_url")?.unwrap_or_default();
     let of_alerts = timed(test, "alert_rule_test")?;
     let of_expressions = timed(test, "promql_expr_test")?;
-    let last = of_alerts
-        .iter()
-        .chain(&of_expressions)
-        .map(|(_, after_ms, _)| after_ms / interval_ms)
-        .max()
-        .unwrap_or(0);
-    if last > EVALUATIONS_MAX {
-        return Err(format!(
-            "it needs {last} evaluations, but the limit is {EVALUATIONS_MAX}: choose a longer `evaluation_interval`"
-        ));
-    }
+    let last =
+        of_alerts.iter().chain(&of_expressions).map(|check| check.after_ms / interval_ms).max().unwrap_or(0);
+    ensure!(
+        last <= EVALUATIONS_MAX,
+        "it needs {last} evaluations, but the limit is {EVALUATIONS_MAX}: choose a longer `evaluation_interval`"
+    );
     let spacing_ms =
         duration(test, "interval")?.map_or(interval_ms, |interval| interval.0.as_millis() as i64).max(1);
     // Returns how many values of a series have arrived by a step. As in promtool, no query sees later ones.
@@ -69,41 +79,42 @@ pub(super) fn run(
             );
         }
         replay.step(start_ms + step * interval_ms)?;
-        let due = of_alerts.iter().filter(|(_, after_ms, _)| after_ms / interval_ms == step);
-        results.extend(due.map(|(pointer, _, check)| (pointer.clone(), check_alerts(&replay, check))));
+        for check in of_alerts.iter().filter(|check| check.after_ms / interval_ms == step) {
+            let outcome = check_alerts(&replay, check.fields);
+            results.push(CheckResult { pointer: check.pointer.clone(), outcome });
+        }
     }
-    let checked = of_expressions
-        .into_iter()
-        .map(|(pointer, after_ms, check)| (pointer, check_expression(&replay, check, start_ms + after_ms)));
-    results.extend(checked);
+    for check in of_expressions {
+        let outcome = check_expression(&replay, check.fields, start_ms + check.after_ms);
+        results.push(CheckResult { pointer: check.pointer, outcome });
+    }
     Ok(results)
 }
 
-fn only_fields(object: &Value, known: &[&str]) -> Result<(), String> {
-    let unknown = other_fields(object, known).into_iter().next();
-    unknown.map_or(Ok(()), |unknown| {
-        Err(format!("`{unknown}` is not a field here; the fields are {}", known.join(", ")))
-    })
+fn only_fields(object: &Value, known: &[&str]) -> anyhow::Result<()> {
+    if let Some(unknown) = other_fields(object, known).first() {
+        bail!("`{unknown}` is not a field here; the fields are {}", known.join(", "));
+    }
+    Ok(())
 }
 
-fn items<'a>(object: &'a Value, field: &str) -> Result<&'a [Value], String> {
-    list(&object[field]).ok_or(format!("`{field}` must be a list"))
+fn items<'a>(object: &'a Value, field: &str) -> anyhow::Result<&'a [Value]> {
+    list(&object[field]).with_context(|| format!("`{field}` must be a list"))
 }
 
-fn start_ms(test: &Value) -> Result<i64, String> {
+fn start_ms(test: &Value) -> anyhow::Result<i64> {
     let Some(start) = text(test, "start_timestamp")? else { return Ok(0) };
     let time = start
         .parse()
         .ok()
         .and_then(|seconds| jiff::Timestamp::from_second(seconds).ok())
-        .or(start.parse().ok());
-    Ok(time
-        .ok_or("`start_timestamp` must be Unix seconds, or a time such as 2026-02-03T04:05:06Z")?
-        .as_millisecond())
+        .or(start.parse().ok())
+        .context("`start_timestamp` must be Unix seconds, or a time such as 2026-02-03T04:05:06Z")?;
+    Ok(time.as_millisecond())
 }
 
 /// Returns the first `most` values of each input series. If a series is given twice, the last one is used.
-fn input(test: &Value, most: usize) -> Result<BTreeMap<Labels, Vec<Option<f64>>>, String> {
+fn input(test: &Value, most: usize) -> anyhow::Result<BTreeMap<Labels, Vec<Option<f64>>>> {
     let mut all = BTreeMap::new();
     let mut count = 0;
     for series in items(test, "input_series")? {
@@ -115,11 +126,10 @@ fn input(test: &Value, most: usize) -> Result<BTreeMap<Labels, Vec<Option<f64>>>
             } else {
                 "write values such as `1 2+3x10 _x5 stale`"
             };
-            values
-                .extend(expand_values(word, most - values.len()).ok_or_else(|| format!("`{word}`: {why}"))?);
-            if count + values.len() > SAMPLES_MAX {
-                return Err(format!("a test may have at most {SAMPLES_MAX} samples"));
-            }
+            values.extend(
+                expand_values(word, most - values.len()).with_context(|| format!("`{word}`: {why}"))?,
+            );
+            ensure!(count + values.len() <= SAMPLES_MAX, "a test may have at most {SAMPLES_MAX} samples");
         }
         count += values.len();
         all.insert(series_labels(&text(series, "series")?.unwrap_or_default())?, values);
@@ -127,49 +137,48 @@ fn input(test: &Value, most: usize) -> Result<BTreeMap<Labels, Vec<Option<f64>>>
     Ok(all)
 }
 
-fn series_labels(text: &str) -> Result<Labels, String> {
+fn series_labels(text: &str) -> anyhow::Result<Labels> {
     if text.chars().all(|character| character.is_whitespace() || "{}".contains(character)) {
         return Ok(Labels::default());
     }
-    let matchers = parse_selector(text).map_err(|error| format!("`{text}`: {error}"))?;
+    let matchers = parse_selector(text).map_err(|error| anyhow!("`{text}`: {error}"))?;
     let pairs: Option<Vec<_>> =
         matchers.iter().map(|matcher| Some((matcher.name(), matcher.exact()?))).collect();
-    pairs.map(Labels::new).ok_or(format!("`{text}`: the labels of a series are written with `=`"))
+    pairs.map(Labels::new).with_context(|| format!("`{text}`: the labels of a series are written with `=`"))
 }
 
-/// The checks in a field, each with its pointer and its `eval_time` in ms.
-fn timed<'a>(test: &'a Value, field: &str) -> Result<Vec<(String, i64, &'a Value)>, String> {
+/// Reads the list of checks in a field of a test.
+fn timed<'a>(test: &'a Value, field: &str) -> anyhow::Result<Vec<TimedCheck<'a>>> {
     let mut checks = Vec::new();
     for (position, check) in items(test, field)?.iter().enumerate() {
         let after_ms = duration(check, "eval_time")?.unwrap_or_default().0.as_millis() as i64;
-        checks.push((format!("/{field}/{position}"), after_ms, check));
+        checks.push(TimedCheck { pointer: format!("/{field}/{position}"), after_ms, fields: check });
     }
     Ok(checks)
 }
 
-fn check_alerts(replay: &Replay<'_>, check: &Value) -> Result<(), String> {
+fn check_alerts(replay: &Replay<'_>, check: &Value) -> anyhow::Result<()> {
     only_fields(check, &["eval_time", "alertname", "exp_alerts"])?;
-    let name = text(check, "alertname")?.ok_or("this check needs `alertname`")?;
+    let name = text(check, "alertname")?.context("this check needs `alertname`")?;
     let mut expected = items(check, "exp_alerts")?
         .iter()
         .map(|alert| expected_alert(alert, &name))
-        .collect::<Result<Vec<_>, String>>()?;
+        .collect::<anyhow::Result<Vec<_>>>()?;
     // As in promtool, an alert that does not exist does not fire.
     let mut found = match replay.firing(&name) {
-        None if !expected.is_empty() => return Err(format!("{name}: no rule has this name")),
+        None if !expected.is_empty() => bail!("{name}: no rule has this name"),
         found => found.unwrap_or_default(),
     };
     expected.sort();
     found.sort();
     if expected == found {
-        Ok(())
-    } else {
-        Err(difference(&name, check, alert_lines(&expected), alert_lines(&found)))
+        return Ok(());
     }
+    Err(mismatch(&name, check, alert_lines(&expected), alert_lines(&found)))
 }
 
 /// Reads the labels and the annotations of an entry of `exp_alerts`.
-fn expected_alert(alert: &Value, name: &str) -> Result<(Labels, Labels), String> {
+fn expected_alert(alert: &Value, name: &str) -> anyhow::Result<(Labels, Labels)> {
     only_fields(alert, &["exp_labels", "exp_annotations"])?;
     Ok((
         as_labels(texts(alert, "exp_labels")?).with("alertname", name),
@@ -185,18 +194,18 @@ fn alert_lines(alerts: &[(Labels, Labels)]) -> Vec<String> {
     alerts.iter().map(|(labels, annotations)| format!("{labels} {annotations}")).collect()
 }
 
-fn check_expression(replay: &Replay<'_>, check: &Value, at_ms: i64) -> Result<(), String> {
+fn check_expression(replay: &Replay<'_>, check: &Value, at_ms: i64) -> anyhow::Result<()> {
     only_fields(check, &["eval_time", "expr", "exp_samples"])?;
-    let expr = text(check, "expr")?.ok_or("this check needs `expr`")?;
+    let expr = text(check, "expr")?.context("this check needs `expr`")?;
     let mut expected = items(check, "exp_samples")?
         .iter()
         .map(expected_sample)
-        .collect::<Result<Vec<(Labels, f64)>, String>>()?;
+        .collect::<anyhow::Result<Vec<(Labels, f64)>>>()?;
     let answer = Query::parse(&expr).and_then(|query| query.instant(&replay.storage, at_ms, &replay.options));
-    let mut found = match answer.map_err(|error| format!("{expr}: {error}"))?.value {
+    let mut found = match answer.map_err(|error| anyhow!("{expr}: {error}"))?.value {
         rscaler_promql::Value::Vector(_, found) => found,
         rscaler_promql::Value::Scalar(_, value) => vec![(Labels::default(), value)],
-        _ => return Err(format!("{expr}: it gives neither a number nor a value for each series")),
+        _ => bail!("{expr}: it gives neither a number nor a value for each series"),
     };
     expected.sort_by(|one, other| one.0.cmp(&other.0));
     found.sort_by(|one, other| one.0.cmp(&other.0));
@@ -205,17 +214,17 @@ fn check_expression(replay: &Replay<'_>, check: &Value, at_ms: i64) -> Result<()
     {
         return Ok(());
     }
-    Err(difference(&expr, check, sample_lines(&expected), sample_lines(&found)))
+    Err(mismatch(&expr, check, sample_lines(&expected), sample_lines(&found)))
 }
 
-fn expected_sample(sample: &Value) -> Result<(Labels, f64), String> {
+fn expected_sample(sample: &Value) -> anyhow::Result<(Labels, f64)> {
     only_fields(sample, &["labels", "value"])?;
     let value = text(sample, "value")?.unwrap_or("0".to_string()).replace('_', "");
     // YAML writes `.inf` and `.nan`.
     let number = value
         .parse()
         .or(value.replacen('.', "", 1).parse())
-        .map_err(|_| format!("`{value}` is not a number"))?;
+        .map_err(|_| anyhow!("`{value}` is not a number"))?;
     Ok((series_labels(&text(sample, "labels")?.unwrap_or_default())?, number))
 }
 
@@ -227,8 +236,9 @@ fn sample_lines(samples: &[(Labels, f64)]) -> Vec<String> {
     samples.iter().map(|(labels, value)| format!("{labels} {value}")).collect()
 }
 
-fn difference(what: &str, check: &Value, expected: Vec<String>, found: Vec<String>) -> String {
-    format!(
+/// The error of a check that has found something else than it expects.
+fn mismatch(what: &str, check: &Value, expected: Vec<String>, found: Vec<String>) -> anyhow::Error {
+    anyhow!(
         "{} at {}\nexpected: {}\nfound:    {}",
         what.trim(),
         check["eval_time"].as_str().unwrap_or("0"),

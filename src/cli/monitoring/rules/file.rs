@@ -35,6 +35,31 @@ pub(crate) struct Rule {
     pub(crate) ignored: Vec<String>,
 }
 
+/// Why a rule, or a field of a test file, can't be read.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ReadError {
+    #[error("`{field}` must be a text: put it in quotes")]
+    NotAText { field: String },
+    #[error("`{field}` must be a map of names and texts")]
+    NotAMap { field: String },
+    #[error("`{field}` must be a duration such as 5m or 1h30m")]
+    NotADuration { field: String },
+    #[error("`{field}` is not a field of a rule; the fields are {}", RULE_FIELDS.join(", "))]
+    UnknownField { field: String },
+    #[error("`{field}` is for alerting rules")]
+    OnlyForAlerts { field: &'static str },
+    #[error("it needs either `alert` or `record`")]
+    AlertOrRecord,
+    #[error("`record` is only a name: put the labels into `labels`")]
+    LabelsInRecord,
+    #[error("`limit` must be a whole number")]
+    InvalidLimit,
+    #[error("it needs `expr`")]
+    MissingExpr,
+    #[error("its group needs a `name`")]
+    MissingGroupName,
+}
+
 /// Reads the files of Prometheus.
 pub(crate) fn read(sources: &Sources) -> Files {
     read_only(sources, |_| true)
@@ -128,25 +153,22 @@ impl Files {
     }
 }
 
-fn rule(group: &Value, position: usize, fields: &Value, place: &str) -> Result<Rule, String> {
-    if let Some(unknown) = other_fields(fields, &RULE_FIELDS).first() {
-        return Err(format!(
-            "`{unknown}` is not a field of a rule; the fields are {}",
-            RULE_FIELDS.join(", ")
-        ));
+fn rule(group: &Value, position: usize, fields: &Value, place: &str) -> Result<Rule, ReadError> {
+    if let Some(field) = other_fields(fields, &RULE_FIELDS).into_iter().next() {
+        return Err(ReadError::UnknownField { field });
     }
     let (name, is_alert) = match (text(fields, "alert")?, text(fields, "record")?) {
         (Some(name), None) => (name, true),
         (None, Some(name)) => (name, false),
-        _ => return Err("it needs either `alert` or `record`".to_string()),
+        _ => return Err(ReadError::AlertOrRecord),
     };
     if !is_alert {
         let alert_fields = ["for", "keep_firing_for", "annotations"];
         if let Some(field) = alert_fields.into_iter().find(|field| !fields[field].is_null()) {
-            return Err(format!("`{field}` is for alerting rules"));
+            return Err(ReadError::OnlyForAlerts { field });
         }
         if name.contains(['{', '}']) {
-            return Err("`record` is only a name: put the labels into `labels`".to_string());
+            return Err(ReadError::LabelsInRecord);
         }
     }
     let mut labels = texts(group, "labels")?;
@@ -154,11 +176,11 @@ fn rule(group: &Value, position: usize, fields: &Value, place: &str) -> Result<R
     let limit = text(group, "limit")?
         .map(|limit| limit.parse::<usize>())
         .transpose()
-        .map_err(|_| "`limit` must be a whole number")?;
+        .map_err(|_| ReadError::InvalidLimit)?;
     let definition = Definition {
         name,
         is_alert,
-        expr: text(fields, "expr")?.ok_or("it needs `expr`")?.trim().to_string(),
+        expr: text(fields, "expr")?.ok_or(ReadError::MissingExpr)?.trim().to_string(),
         labels,
         annotations: texts(fields, "annotations")?,
         offset_ms: duration(group, "query_offset")?.unwrap_or_default().0.as_millis() as i64,
@@ -166,7 +188,7 @@ fn rule(group: &Value, position: usize, fields: &Value, place: &str) -> Result<R
     };
     Ok(Rule {
         place: place.to_string(),
-        group: text(group, "name")?.ok_or("its group needs a `name`")?,
+        group: text(group, "name")?.ok_or(ReadError::MissingGroupName)?,
         position,
         definition,
         interval: duration(group, "interval")?.filter(|interval| !interval.0.is_zero()),
@@ -186,29 +208,29 @@ pub(super) fn other_fields(object: &Value, known: &[&str]) -> Vec<String> {
     names.filter(|name| !known.contains(&name.as_str())).cloned().collect()
 }
 
-pub(super) fn text(object: &Value, field: &str) -> Result<Option<String>, String> {
+pub(super) fn text(object: &Value, field: &str) -> Result<Option<String>, ReadError> {
     match &object[field] {
         Value::Null => Ok(None),
         Value::String(text) => Ok(Some(text.clone())),
-        _ => Err(format!("`{field}` must be a text: put it in quotes")),
+        _ => Err(ReadError::NotAText { field: field.to_string() }),
     }
 }
 
-pub(super) fn texts(object: &Value, field: &str) -> Result<BTreeMap<String, String>, String> {
+pub(super) fn texts(object: &Value, field: &str) -> Result<BTreeMap<String, String>, ReadError> {
     let map = &object[field];
     match map {
         Value::Null => Ok(BTreeMap::new()),
         Value::Object(all) => {
             all.keys().map(|key| Ok((key.clone(), text(map, key)?.unwrap_or_default()))).collect()
         }
-        _ => Err(format!("`{field}` must be a map of names and texts")),
+        _ => Err(ReadError::NotAMap { field: field.to_string() }),
     }
 }
 
-pub(super) fn duration(object: &Value, field: &str) -> Result<Option<Span>, String> {
+pub(super) fn duration(object: &Value, field: &str) -> Result<Option<Span>, ReadError> {
     let Some(text) = text(object, field)? else { return Ok(None) };
     match rscaler_promql::parse_duration_ms(&text).and_then(|ms| u64::try_from(ms).ok()) {
         Some(ms) => Ok(Some(Span(Duration::from_millis(ms)))),
-        None => Err(format!("`{field}` must be a duration such as 5m or 1h30m")),
+        None => Err(ReadError::NotADuration { field: field.to_string() }),
     }
 }

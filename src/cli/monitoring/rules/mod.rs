@@ -6,10 +6,12 @@ mod replay;
 
 use std::path::{Component, Path, PathBuf};
 
+use anyhow::{Context, anyhow, bail, ensure};
 use serde::Serialize;
 use serde_json::Value;
 use wildmatch::WildMatch;
 
+use self::checks::CheckResult;
 use self::file::{duration, list, other_fields};
 use crate::failure::{Done, Failure};
 use crate::objects::sources::Sources;
@@ -33,8 +35,8 @@ pub(crate) fn test(format: Format, files: &[PathBuf]) -> Done {
     let mut reports = Vec::new();
     for path in files {
         let mut report = Report { file: path.clone(), ..Report::default() };
-        if let Err(why) = test_file(path, &mut report) {
-            report.failures.push(why);
+        if let Err(error) = test_file(path, &mut report) {
+            report.failures.push(format!("{error:#}"));
         }
         if format == Format::Table {
             let word =
@@ -62,17 +64,39 @@ pub(crate) fn test(format: Format, files: &[PathBuf]) -> Done {
     if failed == 0 { Ok(()) } else { Err(Failure::Status(1)) }
 }
 
-fn test_file(path: &Path, report: &mut Report) -> Result<(), String> {
+fn test_file(path: &Path, report: &mut Report) -> anyhow::Result<()> {
     let sources = read_sources(&[path.to_path_buf()])?;
     let [document] = &sources.texts()[..] else {
-        return Err("a test file has one document, with `rule_files` and `tests`".into());
+        bail!("a test file has one document, with `rule_files` and `tests`");
     };
     if let Some(unknown) = other_fields(document, &FILE_FIELDS).first() {
-        return Err(format!(
-            "`{unknown}` is not a field of a test file; the fields are {}",
-            FILE_FIELDS.join(", ")
-        ));
+        bail!("`{unknown}` is not a field of a test file; the fields are {}", FILE_FIELDS.join(", "));
     }
+    let rules = read_rules(path, document)?;
+    let interval_ms = duration(document, "evaluation_interval")?
+        .map(|interval| interval.0.as_millis() as i64)
+        .filter(|interval_ms| *interval_ms > 0)
+        .unwrap_or(60_000);
+    let tests = list(&document["tests"]).context("`tests` must be a list")?;
+    for (position, test) in tests.iter().enumerate() {
+        let place = |pointer: &str| sources.line(0, &format!("/tests/{position}{pointer}"));
+        match checks::run(test, &rules, interval_ms) {
+            Ok(results) => {
+                for CheckResult { pointer, outcome } in results {
+                    match outcome {
+                        Ok(()) => report.passed += 1,
+                        Err(error) => report.failures.push(format!("{}: {error:#}", place(&pointer))),
+                    }
+                }
+            }
+            Err(error) => report.failures.push(format!("{}: {error:#}", place(""))),
+        }
+    }
+    Ok(())
+}
+
+/// Reads the rules in the `rule_files` of a test file, in the order in which they are evaluated.
+fn read_rules(path: &Path, document: &Value) -> anyhow::Result<Vec<(rscaler_rules::Rule, file::Rule)>> {
     let mut paths = Vec::new();
     for pattern in name_list(document, "rule_files")? {
         let mut found = expand(&path.parent().unwrap_or(Path::new("")).join(pattern));
@@ -87,46 +111,26 @@ fn test_file(path: &Path, report: &mut Report) -> Result<(), String> {
         Some(format!("{}: `{}` is not a field of a group", rule.place, rule.ignored.first()?))
     });
     files.left_out.extend(unknown);
-    if !files.left_out.is_empty() {
-        return Err(files.left_out.join("\n"));
-    }
+    ensure!(files.left_out.is_empty(), files.left_out.join("\n"));
     let order = name_list(document, "group_eval_order")?;
     files.rules.sort_by_key(|rule| order.iter().position(|name| *name == rule.group));
     let mut rules = Vec::new();
     for rule in files.rules {
         let parsed = rscaler_rules::Rule::new(rule.definition.clone())
-            .map_err(|why| format!("{}: {why}", rule.place))?;
+            .map_err(|why| anyhow!("{}: {why}", rule.place))?;
         rules.push((parsed, rule));
     }
-    let interval_ms = duration(document, "evaluation_interval")?
-        .map(|interval| interval.0.as_millis() as i64)
-        .filter(|interval_ms| *interval_ms > 0)
-        .unwrap_or(60_000);
-    let tests = list(&document["tests"]).ok_or("`tests` must be a list")?;
-    for (position, test) in tests.iter().enumerate() {
-        let place = |pointer: &str| sources.line(0, &format!("/tests/{position}{pointer}"));
-        match checks::run(test, &rules, interval_ms) {
-            Ok(results) => {
-                report.passed += results.iter().filter(|(_, result)| result.is_ok()).count();
-                let failed = results
-                    .into_iter()
-                    .filter_map(|(pointer, result)| Some(format!("{}: {}", place(&pointer), result.err()?)));
-                report.failures.extend(failed);
-            }
-            Err(why) => report.failures.push(format!("{}: {why}", place(""))),
-        }
-    }
-    Ok(())
+    Ok(rules)
 }
 
-fn read_sources(paths: &[PathBuf]) -> Result<Sources, String> {
-    Sources::read(paths).map_err(|failure| failure.message().unwrap_or_default())
+fn read_sources(paths: &[PathBuf]) -> anyhow::Result<Sources> {
+    Sources::read(paths).map_err(|failure| anyhow!(failure.message().unwrap_or_default()))
 }
 
-fn name_list<'a>(document: &'a Value, field: &str) -> Result<Vec<&'a str>, String> {
+fn name_list<'a>(document: &'a Value, field: &str) -> anyhow::Result<Vec<&'a str>> {
     let names =
         list(&document[field]).and_then(|all| all.iter().map(Value::as_str).collect::<Option<Vec<_>>>());
-    names.ok_or(format!("`{field}` must be a list of names"))
+    names.with_context(|| format!("`{field}` must be a list of names"))
 }
 
 /// The files that match a path with `*` and `?`, in the order of their names.

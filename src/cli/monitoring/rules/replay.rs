@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use anyhow::anyhow;
 use rscaler_decide::hold::advance_result;
 use rscaler_labels::{Labels, NAME, STALE};
 use rscaler_model::{Phase, Timestamp};
@@ -52,12 +53,12 @@ impl<'a> Replay<'a> {
     ///
     /// # Errors
     /// A rule fails.
-    pub(super) fn step(&mut self, at_ms: i64) -> Result<(), String> {
+    pub(super) fn step(&mut self, at_ms: i64) -> anyhow::Result<()> {
         // A series that one rule stops writing is not marked as stale if an earlier rule has written it in this step.
         let mut present = BTreeSet::new();
         for (position, (rule, source)) in self.rules.iter().enumerate() {
             let results = rule.evaluate(&self.context(at_ms), usize::MAX);
-            let results = results.map_err(|why| format!("the rule at {} fails: {why}", source.place))?.series;
+            let results = results.map_err(|why| anyhow!("the rule at {} fails: {why}", source.place))?.series;
             let values: BTreeMap<Labels, f64> = match source.definition.is_alert {
                 true => advance(&mut self.alerts[position], source, results, at_ms),
                 false => results.into_iter().map(|series| (series.labels, series.value)).collect(),

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 
 use clap::Args;
 use rscaler_host_lists::{Host, HostKey, LABELS_MAX, Notes, Route, Secret, is_secret_value, local};
+use rscaler_model::InvalidName;
 use rscaler_types::{Cluster, Kind, Name, Node, SshProfile};
 use serde_json::{Value, json};
 
-use crate::fleet::import::documents::{Import, check};
+use crate::fleet::import::documents::{DocumentError, Import, check};
 use crate::values;
 
 /// The cluster of hosts for which nobody names one.
@@ -64,6 +65,19 @@ pub(super) fn convert(hosts: &[Host], options: &Options, local_user: Option<&str
     import
 }
 
+/// Why a host gets no document.
+#[derive(Debug, thiserror::Error)]
+enum HostError {
+    #[error(transparent)]
+    Document(#[from] DocumentError),
+    #[error("ssh_profile: {0}")]
+    ProfileName(InvalidName),
+    #[error("its jump host {jump_host} has no user: list it with one, or give --user")]
+    JumpHostWithoutUser { jump_host: String },
+    #[error("its jump host {jump_host} was left out")]
+    JumpHostLeftOut { jump_host: String },
+}
+
 struct Converter<'a> {
     options: &'a Options,
     local_user: Option<&'a str>,
@@ -95,19 +109,18 @@ impl<'a> Converter<'a> {
         if let Some(node) = self.known.nodes.get(host) {
             return node.clone();
         }
-        let node = self.add_node(host).map_err(|why| self.notes.leave_out(&host.name, &why)).ok();
+        let node = self.add_node(host).map_err(|why| self.notes.leave_out(&host.name, &why.to_string())).ok();
         self.known.nodes.insert(host, node.clone());
         node
     }
 
-    fn add_node(&mut self, host: &'a Host) -> Result<Name, String> {
+    fn add_node(&mut self, host: &'a Host) -> Result<Name, HostError> {
         // Checked first, so that a host that is left out leaves no cluster, profile or secret behind.
         check::<Node>(&json!({"cluster": DEFAULT_CLUSTER, "hostname": host.hostname}))?;
         let (profile, jump) = match (&self.options.ssh_profile, &host.login.profile) {
             (Some(profile), _) => (Some(self.given_profile(host, profile.clone())), None),
             (None, Some(profile)) => {
-                let profile =
-                    Name::new(&profile.to_lowercase()).map_err(|error| format!("ssh_profile: {error}"))?;
+                let profile = Name::new(&profile.to_lowercase()).map_err(HostError::ProfileName)?;
                 (Some(self.given_profile(host, profile)), None)
             }
             (None, None) => {
@@ -135,12 +148,12 @@ impl<'a> Converter<'a> {
     }
 
     /// The name of the document for a jump host.
-    fn jump(&mut self, hop: &'a Host) -> Result<Name, String> {
+    fn jump(&mut self, hop: &'a Host) -> Result<Name, HostError> {
         let hop = *self.known.routes.entry(hop.route()).or_insert(hop);
         if hop.login.profile.is_none() && self.user(hop).is_none() {
-            return Err(format!("its jump host {} has no user: list it with one, or give --user", hop.name));
+            return Err(HostError::JumpHostWithoutUser { jump_host: hop.name.clone() });
         }
-        self.node(hop).ok_or_else(|| format!("its jump host {} was left out", hop.name))
+        self.node(hop).ok_or_else(|| HostError::JumpHostLeftOut { jump_host: hop.name.clone() })
     }
 
     fn user(&self, host: &'a Host) -> Option<&'a str> {
@@ -158,7 +171,7 @@ impl<'a> Converter<'a> {
     }
 
     /// The profile for the login of a host, or `None` if its user is unknown.
-    fn profile(&mut self, host: &'a Host, jump: Option<&Name>) -> Result<Option<Name>, String> {
+    fn profile(&mut self, host: &'a Host, jump: Option<&Name>) -> Result<Option<Name>, DocumentError> {
         let login = &host.login;
         let Some(user) = self.user(host) else {
             let text = "no user is named, so there is no SSH profile and no command runs; give --user or --ssh-profile";

@@ -81,10 +81,10 @@ fn import(
     format: Format,
     options: &Options,
     local_user: Option<&str>,
-    read: impl FnOnce(&mut Notes) -> Result<Vec<Host>, String>,
+    read: impl FnOnce(&mut Notes) -> Result<Vec<Host>, rscaler_host_lists::Error>,
 ) -> Done {
     let mut notes = Notes::default();
-    let hosts = read(&mut notes).map_err(|why| Failure::Failed(output::printable(&why)))?;
+    let hosts = read(&mut notes).map_err(|why| Failure::Failed(output::printable(&why.to_string())))?;
     let mut import = convert::convert(&hosts, options, local_user, notes);
     if import.documents.is_empty() {
         eprint!("{}", output::printable(&import.report(&TITLES)));

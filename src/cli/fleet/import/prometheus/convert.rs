@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use rscaler_model::InvalidName;
 use rscaler_types::{Counter, Kind, Name, Span, Trigger};
 use serde_json::{Value, json};
 
 use super::RulesArgs;
 use super::names::{ALERT_LABEL, Existing, GROUP_LABEL, Names};
-use crate::fleet::import::documents::Import;
+use crate::fleet::import::documents::{DocumentError, Import};
 use crate::monitoring::rules::file::{Files, Rule};
 
 /// The limits of the control plane for labels.
@@ -19,6 +20,20 @@ const NAMES_SHOWN: usize = 10;
 
 /// What works differently in a rule.
 type Notes = BTreeSet<String>;
+
+/// Why a rule gets no document.
+#[derive(Debug, thiserror::Error)]
+enum RuleError {
+    #[error(transparent)]
+    Document(#[from] DocumentError),
+    #[error(transparent)]
+    Name(#[from] InvalidName),
+    #[error("the label `{key}`: a name may have {KEY_BYTES_MAX} bytes, and a value {VALUE_BYTES_MAX}")]
+    LabelTooLong { key: String },
+    /// The import needs two labels for itself: the names of the rule and of its group.
+    #[error("it may have {} labels", LABELS_MAX - 2)]
+    TooManyLabels,
+}
 
 pub(super) fn convert(files: &Files, args: &RulesArgs, existing: &Existing) -> Import {
     let only = if args.clusters.len() == 1 { args.clusters.first() } else { None };
@@ -59,7 +74,7 @@ struct Converter<'a> {
 
 impl Converter<'_> {
     /// Adds the document of a rule. The error says why it is left out.
-    fn add(&mut self, rule: &Rule) -> Result<Notes, String> {
+    fn add(&mut self, rule: &Rule) -> Result<Notes, RuleError> {
         let args = self.args;
         let definition = &rule.definition;
         let mut notes: Notes =
@@ -115,16 +130,14 @@ fn unless_zero(span: Span) -> Option<Span> {
 }
 
 /// Returns the labels of a rule. Exceeding a limit is an error, because dropping a label could change how the alert is routed.
-fn labels(rule: &Rule) -> Result<BTreeMap<&str, &str>, String> {
+fn labels(rule: &Rule) -> Result<BTreeMap<&str, &str>, RuleError> {
     let own = rule.definition.labels.iter().map(|(key, value)| (key.as_str(), value.as_str()));
     let name = rule.definition.is_alert.then_some((ALERT_LABEL, rule.definition.name.as_str()));
     let labels: BTreeMap<_, _> =
         [(GROUP_LABEL, rule.group.as_str())].into_iter().chain(own).chain(name).collect();
     match labels.iter().find(|(key, value)| key.len() > KEY_BYTES_MAX || value.len() > VALUE_BYTES_MAX) {
-        Some((key, _)) => Err(format!(
-            "the label `{key}`: a name may have {KEY_BYTES_MAX} bytes, and a value {VALUE_BYTES_MAX}"
-        )),
-        None if labels.len() > LABELS_MAX => Err(format!("it may have {} labels", LABELS_MAX - 2)),
+        Some((key, _)) => Err(RuleError::LabelTooLong { key: key.to_string() }),
+        None if labels.len() > LABELS_MAX => Err(RuleError::TooManyLabels),
         None => Ok(labels),
     }
 }

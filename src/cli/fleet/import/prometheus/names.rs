@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rscaler_model::InvalidName;
 use rscaler_types::{Kind, Name, sha256_hex};
 use serde_json::Value;
 
@@ -49,7 +50,7 @@ impl<'a> Names<'a> {
     }
 
     /// Reserves a name for a rule, such as `host-down-page.web`. The returned flag is false if another object has the usual name.
-    pub(super) fn take(&mut self, kind: Kind, rule: &Rule) -> Result<(Name, bool), String> {
+    pub(super) fn take(&mut self, kind: Kind, rule: &Rule) -> Result<(Name, bool), InvalidName> {
         let wanted =
             words(rule).join("-") + &self.cluster.map(|cluster| format!(".{cluster}")).unwrap_or_default();
         // A rule keeps its name even if others of the same name now come before it.
@@ -72,7 +73,7 @@ impl<'a> Names<'a> {
             }
         });
         self.given.insert(name.clone());
-        Ok((Name::new(&name.1).map_err(|error| error.to_string())?, is_usual))
+        Ok((Name::new(&name.1)?, is_usual))
     }
 
     /// Whether the object with this key was made from the rule, and no other rule has taken its name.

@@ -2,6 +2,9 @@
 //!
 //! PyScaler runs all of them with Fabric's `fab`: on one node after the other, and in a login shell.
 
+use std::io;
+use std::path::PathBuf;
+
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use rscaler_types::{Kind, Name, Span};
@@ -15,6 +18,29 @@ use crate::fleet::import::documents::Import;
 const LAUNCH_TIMEOUT_MIN: Span = Span::secs(15 * 60);
 /// The shortest timeout for a Puppet action, which may have to install Puppet first.
 const PUPPET_TIMEOUT_MIN: Span = Span::secs(5 * 60);
+
+/// Why an action gets no document. A `path` is the one on PyScaler's host.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ActionError {
+    #[error("the dump does not say what it does: include the whole app `actions`")]
+    UnknownType,
+    #[error("its EC2 profile was left out")]
+    Ec2ProfileLeftOut,
+    #[error("its SSH profile was left out")]
+    SshProfileLeftOut,
+    #[error("`{command_line}` has an open quote")]
+    UnclosedQuote { command_line: String },
+    #[error("rscaler gives `fab` no options such as `{option}`")]
+    FabOption { option: String },
+    #[error("it needs {path}: give PyScaler's directory with --files")]
+    NoDirectoryGiven { path: String },
+    #[error("{} has no {path}", directory.display())]
+    FileNotFound { directory: PathBuf, path: String },
+    #[error("cannot read {}: {error}", file.display())]
+    UnreadableFile { file: PathBuf, error: io::Error },
+    #[error("{path} was left out")]
+    FileLeftOut { path: String },
+}
 
 /// What an email needs that is not in PyScaler's database.
 pub(super) struct Mail<'a> {
@@ -93,14 +119,14 @@ fn as_template(text: &str) -> Option<String> {
     Some(text).filter(|text| !text.trim().is_empty())
 }
 
-/// The fields that depend on the type of the action. An error says why it is left out.
+/// The fields that depend on the type of the action.
 fn fields(
     fixture: &Fixture,
     id: Number,
     profiles: &Profiles,
     read_file: &ReadFile<'_>,
     import: &mut Import,
-) -> Result<Value, String> {
+) -> Result<Value, ActionError> {
     if let Some(local) = fixture.local_scripts.get(&id) {
         let script = format!("#!/bin/bash -l\n{}\n", local.script);
         return Ok(json!({"type": "command", "script": script, "max_failures": "0%"}));
@@ -117,30 +143,33 @@ fn fields(
         return Ok(json!({"type": "puppet", "manifest": {"file": file}}));
     }
     if let Some(deployment) = fixture.deployments.get(&id) {
-        let ec2_profile = profiles.ec2.get(&deployment.ec2profile).ok_or("its EC2 profile was left out")?;
-        let ssh_profile = profiles.ssh.get(&deployment.sshprofile).ok_or("its SSH profile was left out")?;
+        let ec2_profile = profiles.ec2.get(&deployment.ec2profile).ok_or(ActionError::Ec2ProfileLeftOut)?;
+        let ssh_profile = profiles.ssh.get(&deployment.sshprofile).ok_or(ActionError::SshProfileLeftOut)?;
         let jvms: Vec<&Name> = deployment.jvmprofiles.iter().filter_map(|id| profiles.jvm.get(id)).collect();
         let fields = json!({"type": "deploy-node", "ec2_profile": ec2_profile, "ssh_profile": ssh_profile, "jvms": jvms});
         return Ok(fields);
     }
-    Err("the dump does not say what it does: include the whole app `actions`".to_string())
+    Err(ActionError::UnknownType)
 }
 
 /// The tasks on a command line of `fab`.
-fn tasks(command_line: &str) -> Result<Vec<String>, String> {
-    let words = shlex::split(command_line).ok_or(format!("`{command_line}` has an open quote"))?;
+fn tasks(command_line: &str) -> Result<Vec<String>, ActionError> {
+    let words = shlex::split(command_line)
+        .ok_or_else(|| ActionError::UnclosedQuote { command_line: command_line.to_string() })?;
     match words.iter().find(|word| word.starts_with('-')) {
-        Some(option) => Err(format!("rscaler gives `fab` no options such as `{option}`")),
+        Some(option) => Err(ActionError::FabOption { option: option.clone() }),
         None => Ok(words),
     }
 }
 
 /// Adds the document of a file, and returns its name.
-fn file(path: &str, read_file: &ReadFile<'_>, import: &mut Import) -> Result<Name, String> {
+fn file(path: &str, read_file: &ReadFile<'_>, import: &mut Import) -> Result<Name, ActionError> {
     let name = path.rsplit('/').next().unwrap_or(path);
     let content = match String::from_utf8(read_file(path)?) {
         Ok(text) => json!({"content": text}),
         Err(other) => json!({"content_base64": STANDARD.encode(other.as_bytes())}),
     };
-    import.add::<rscaler_types::File>(name, content).ok_or(format!("{path} was left out"))
+    import
+        .add::<rscaler_types::File>(name, content)
+        .ok_or_else(|| ActionError::FileLeftOut { path: path.to_string() })
 }

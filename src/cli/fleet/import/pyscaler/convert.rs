@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use rscaler_types::{Kind, Name, Span};
 use serde_json::json;
 
-use super::actions::{self, Mail};
+use super::actions::{self, ActionError, Mail};
 use super::fixture::{Fixture, Number, Table};
 use super::triggers;
 use crate::fleet::import::documents::Import;
@@ -20,8 +20,8 @@ pub(super) struct Profiles {
     pub(super) ec2: Names,
 }
 
-/// Reads a file by the path that it has on PyScaler's host. An error says why it can't be read.
-pub(super) type ReadFile<'a> = dyn Fn(&str) -> Result<Vec<u8>, String> + 'a;
+/// Reads a file by the path that it has on PyScaler's host.
+pub(super) type ReadFile<'a> = dyn Fn(&str) -> Result<Vec<u8>, ActionError> + 'a;
 
 /// Turns a whole fixture into documents.
 pub(super) fn convert(fixture: &Fixture, mail: &Mail<'_>, read_file: &ReadFile<'_>) -> Import {

@@ -44,17 +44,39 @@ pub(super) struct Fixture {
     pub(super) others: BTreeMap<String, usize>,
 }
 
+/// Why a text is not a dump of PyScaler.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum FixtureError {
+    #[error("this is XML: write it with `manage.py dumpdata --format json`")]
+    Xml,
+    #[error("this is not a fixture of Django: {0}")]
+    Json(serde_json::Error),
+    #[error("this is not a fixture of Django: {0}")]
+    Yaml(serde_norway::Error),
+    #[error("{model} {id}: {cause}")]
+    Record { model: String, id: Value, cause: RecordError },
+}
+
+/// What is wrong with one record.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum RecordError {
+    #[error(transparent)]
+    Fields(#[from] serde_json::Error),
+    #[error("{0} is not a whole number")]
+    NotAWholeNumber(Value),
+}
+
 /// A whole number. In fixtures that people wrote it may be text, as in the one that comes with PyScaler.
 #[derive(Deserialize, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[serde(try_from = "Value")]
 pub(super) struct Number(pub(super) i64);
 
 impl TryFrom<Value> for Number {
-    type Error = String;
+    type Error = RecordError;
 
-    fn try_from(value: Value) -> Result<Number, String> {
+    fn try_from(value: Value) -> Result<Number, RecordError> {
         let number = value.as_i64().or_else(|| value.as_str()?.trim().parse().ok());
-        number.map(Number).ok_or_else(|| format!("{value} is not a whole number"))
+        number.map(Number).ok_or(RecordError::NotAWholeNumber(value))
     }
 }
 
@@ -245,25 +267,25 @@ impl Fixture {
     ///
     /// # Errors
     /// What is wrong, with the line or the record.
-    pub(super) fn read(text: &str) -> Result<Fixture, String> {
+    pub(super) fn read(text: &str) -> Result<Fixture, FixtureError> {
         let text = text.trim_start_matches('\u{feff}').trim_start();
         let records: Vec<Record> = if text.starts_with('<') {
-            return Err("this is XML: write it with `manage.py dumpdata --format json`".to_string());
+            return Err(FixtureError::Xml);
         } else if text.starts_with('[') {
-            serde_json::from_str(text).map_err(|error| format!("this is not a fixture of Django: {error}"))?
+            serde_json::from_str(text).map_err(FixtureError::Json)?
         } else {
-            serde_norway::from_str(text)
-                .map_err(|error| format!("this is not a fixture of Django: {error}"))?
+            serde_norway::from_str(text).map_err(FixtureError::Yaml)?
         };
         let mut fixture = Fixture::default();
         for record in records {
-            let place = format!("{} {}", record.model, record.pk);
-            fixture.add(record).map_err(|error| format!("{place}: {error}"))?;
+            let model = record.model.clone();
+            let id = record.pk.clone();
+            fixture.add(record).map_err(|cause| FixtureError::Record { model, id, cause })?;
         }
         Ok(fixture)
     }
 
-    fn add(&mut self, record: Record) -> Result<(), String> {
+    fn add(&mut self, record: Record) -> Result<(), RecordError> {
         match record.model.as_str() {
             "control.cluster" => insert(&mut self.clusters, record),
             "control.node" => insert(&mut self.nodes, record),
@@ -314,8 +336,8 @@ impl Fixture {
     }
 }
 
-fn insert<T: DeserializeOwned>(table: &mut Table<T>, record: Record) -> Result<(), String> {
-    let row = serde_json::from_value(Value::Object(record.fields)).map_err(|error| error.to_string())?;
+fn insert<T: DeserializeOwned>(table: &mut Table<T>, record: Record) -> Result<(), RecordError> {
+    let row = serde_json::from_value(Value::Object(record.fields))?;
     table.insert(Number::try_from(record.pk)?, row);
     Ok(())
 }
@@ -351,7 +373,7 @@ mod tests {
                 "\"x\" is not a whole number",
             ),
         ] {
-            let error = Fixture::read(text).err().unwrap();
+            let error = Fixture::read(text).err().unwrap().to_string();
             assert!(error.contains(says), "{error}");
         }
     }

@@ -13,7 +13,7 @@ use clap::Args;
 use rscaler_model::File;
 use rustix::fs::{FileType, Mode};
 
-use self::actions::Mail;
+use self::actions::{ActionError, Mail};
 use self::fixture::Fixture;
 use super::documents::Titles;
 use crate::failure::{Done, Failure};
@@ -61,17 +61,19 @@ pub(super) fn run(format: Format, args: &PyscalerArgs) -> Done {
 }
 
 /// Reads a file of PyScaler from `dir`. `path` is the one on PyScaler's host, of which `dir` may have only the last parts.
-fn read_file(dir: Option<&Path>, path: &str) -> Result<Vec<u8>, String> {
-    let dir = dir.ok_or(format!("it needs {path}: give PyScaler's directory with --files"))?;
+fn read_file(dir: Option<&Path>, path: &str) -> Result<Vec<u8>, ActionError> {
+    let dir = dir.ok_or_else(|| ActionError::NoDirectoryGiven { path: path.to_string() })?;
     let names: Vec<_> =
         Path::new(path).components().filter(|part| matches!(part, Component::Normal(_))).collect();
     let mut places = (0..names.len()).map(|above| dir.join(names[above..].iter().collect::<PathBuf>()));
-    let place = places.find(|place| place.is_file()).ok_or(format!("{} has no {path}", dir.display()))?;
+    let Some(place) = places.find(|place| place.is_file()) else {
+        return Err(ActionError::FileNotFound { directory: dir.to_path_buf(), path: path.to_string() });
+    };
     let mut content = Vec::new();
     // One byte more than is allowed, so that a larger file is refused and not cut.
     let limit = File::BYTES_MAX as u64 + 1;
     let read = std::fs::File::open(&place).and_then(|file| file.take(limit).read_to_end(&mut content));
-    read.map_err(|error| format!("cannot read {}: {error}", place.display()))?;
+    read.map_err(|error| ActionError::UnreadableFile { file: place, error })?;
     Ok(content)
 }
 
