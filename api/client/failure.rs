@@ -14,7 +14,7 @@ use super::refusal::without_password;
 pub(super) struct NotReached {
     pub(super) why: String,
     /// Whether every further try would fail in the same way.
-    pub(super) lasts: bool,
+    pub(super) is_permanent: bool,
 }
 
 /// Replaces the last failure of an endpoint in `failures`. Returns each failed endpoint with its reason, for an error.
@@ -31,13 +31,13 @@ pub(super) fn note_failure(
 /// Explains an error by the most useful of its causes.
 pub(super) fn not_reached(error: &reqwest::Error) -> NotReached {
     if speaks_no_http(error) {
-        return NotReached { why: format!("it speaks no HTTP; {WRONG_PORT}"), lasts: true };
+        return NotReached { why: format!("it speaks no HTTP; {WRONG_PORT}"), is_permanent: true };
     }
     if let Some(why) = causes(error).find_map(tls_error).and_then(of_tls) {
-        return NotReached { why, lasts: true };
+        return NotReached { why, is_permanent: true };
     }
     let why = if error.is_timeout() { "it does not answer in time".to_string() } else { root_cause(error) };
-    NotReached { why, lasts: error.is_builder() }
+    NotReached { why, is_permanent: error.is_builder() }
 }
 
 /// Whether the server answered with something that is not HTTP. Then it did not carry out the request.
@@ -121,7 +121,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_wrong_with_a_certificate_is_said_in_words() {
+    fn a_certificate_error_is_explained_in_words() {
         let at = |seconds| UnixTime::since_unix_epoch(Duration::from_secs(seconds));
         for (error, words) in [
             (CertificateError::UnknownIssuer, UNTRUSTED),
@@ -157,7 +157,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_port_for_peers_is_told_from_the_apis() {
+    async fn the_port_for_peers_is_distinguished_from_the_api_port() {
         let refused = rustls::Error::AlertReceived(AlertDescription::NoApplicationProtocol);
         assert_eq!(of_tls(&refused).unwrap(), WRONG_PORT);
 
@@ -170,7 +170,7 @@ mod tests {
             let _ = tcp.write_all(b"\x15\x03\x03\0\x02\x02\x32").await;
         });
         let client = crate::Client::builder().endpoint(&url).build().unwrap();
-        let told = client.ready().await.unwrap_err().to_string();
-        assert!(told.contains(WRONG_PORT), "{told}");
+        let message = client.ready().await.unwrap_err().to_string();
+        assert!(message.contains(WRONG_PORT), "{message}");
     }
 }

@@ -54,7 +54,7 @@ pub use stream::fuzz_events;
 pub use stream::{ByteStream, FollowedOutput, WatchEvent, WatchStream};
 pub use trust::Trust;
 
-use body::{ANSWER_BYTES_MAX, Unread, read_bytes};
+use body::{ANSWER_BYTES_MAX, BodyError, read_bytes};
 use failure::{NotReached, not_reached, note_failure, speaks_no_http};
 use refusal::{Refusal, without_password};
 use rscaler_types::List;
@@ -178,7 +178,7 @@ pub struct Builder {
     endpoints: Vec<String>,
     token: Option<String>,
     trust: Trust,
-    patience: Option<Duration>,
+    retry_timeout: Option<Duration>,
     readable_problems: bool,
 }
 
@@ -188,7 +188,7 @@ pub fn for_people() -> Builder {
 }
 
 impl Builder {
-    /// Adds a peer: `https://host:port` or `http://host:port`. If there are several, they are tried in turn.
+    /// Adds a peer: `https://host:port` or `http://host:port`. If there are several, they are tried one after the other.
     pub fn endpoint(mut self, url: impl Into<String>) -> Builder {
         self.endpoints.push(url.into());
         self
@@ -207,8 +207,8 @@ impl Builder {
     }
 
     /// How long a request is repeated while no peer can take it, by default 15 s.
-    pub fn patience(mut self, patience: Duration) -> Builder {
-        self.patience = Some(patience);
+    pub fn patience(mut self, timeout: Duration) -> Builder {
+        self.retry_timeout = Some(timeout);
         self
     }
 
@@ -257,7 +257,7 @@ impl Builder {
             endpoints: endpoints.into(),
             current: Arc::new(AtomicUsize::new(0)),
             seen: Arc::new(AtomicU64::new(0)),
-            patience: self.patience.unwrap_or(Duration::from_secs(15)),
+            retry_timeout: self.retry_timeout.unwrap_or(Duration::from_secs(15)),
         })
     }
 }
@@ -271,7 +271,8 @@ pub struct Client {
     current: Arc<AtomicUsize>,
     /// The highest log index that an answer has shown.
     seen: Arc<AtomicU64>,
-    patience: Duration,
+    /// How long a request is repeated while no peer can take it.
+    retry_timeout: Duration,
 }
 
 /// A request that can be sent to any peer, and more than once.
@@ -282,7 +283,7 @@ pub(crate) struct Call {
     query: Vec<(String, String)>,
     headers: HeaderMap,
     body: Option<Bytes>,
-    /// Whether the answer is streamed, so that nobody knows how long it takes.
+    /// Whether the answer is streamed, so that its duration is unknown.
     streams: bool,
     /// Whether it may be sent again although a peer may have carried it out.
     is_repeatable: bool,
@@ -396,14 +397,14 @@ pub(crate) struct Answer {
 }
 
 /// An answer whose body has been read.
-pub(crate) struct Whole {
+pub(crate) struct FullResponse {
     endpoint: String,
     pub(crate) status: StatusCode,
     pub(crate) warnings: Vec<String>,
     pub(crate) body: Vec<u8>,
 }
 
-impl Whole {
+impl FullResponse {
     pub(crate) fn json<T: DeserializeOwned>(&self) -> Result<T, Error> {
         serde_json::from_slice(&self.body).map_err(|error| Error::Unexpected {
             endpoint: self.endpoint.clone(),
@@ -435,7 +436,7 @@ impl Client {
     /// Sends a request to one peer after the other, until one of them carries it out or refuses it, or until the retry time is over.
     pub(crate) fn send(&self, call: Call) -> BoxFuture<'_, Result<Answer, Error>> {
         Box::pin(async move {
-            let sent = self.send_patiently(call).await;
+            let sent = self.send_with_retries(call).await;
             if sent.as_ref().is_err_and(Error::is_no_answer) {
                 // After a recovery from one survivor, the log may be shorter than what was seen before. Requests that wait
                 // for the old index would fail for ever.
@@ -445,14 +446,15 @@ impl Client {
         })
     }
 
-    async fn send_patiently(&self, call: Call) -> Result<Answer, Error> {
+    async fn send_with_retries(&self, call: Call) -> Result<Answer, Error> {
         let begun = Instant::now();
-        let mut deadline = begun + self.patience;
+        let mut deadline = begun + self.retry_timeout;
         let mut rounds = 1;
         let mut failures: Vec<(String, NotReached)> = Vec::new();
         let mut tries = 0usize;
         let mut proxy_failures = 0;
-        let mut told: Option<Error> = None;
+        // The most important error of the earlier attempts. See `Error::weight`.
+        let mut earlier_error: Option<Error> = None;
         loop {
             let index = self.current.load(Ordering::Relaxed) % self.endpoints.len();
             let endpoint = &self.endpoints[index];
@@ -471,7 +473,7 @@ impl Client {
                     // If an earlier attempt may have been carried out, its error is returned, because this answer is not from a peer
                     // and says nothing about it.
                     Refusal::Final(error @ Error::Unexpected { .. }) => {
-                        return Err(told.filter(Error::may_have_changed).unwrap_or(error));
+                        return Err(earlier_error.filter(Error::may_have_changed).unwrap_or(error));
                     }
                     Refusal::Final(error) => return Err(error),
                     Refusal::Temporary { error, retry_after, is_rate_limit } => {
@@ -486,7 +488,7 @@ impl Client {
                             Error::Unreachable(note_failure(
                                 &mut failures,
                                 endpoint,
-                                NotReached { why, lasts: false },
+                                NotReached { why, is_permanent: false },
                             ))
                         } else {
                             call.broken(endpoint, why)
@@ -495,7 +497,7 @@ impl Client {
                 },
                 AttemptResult::NotReached(why) => {
                     let tried = note_failure(&mut failures, endpoint, why);
-                    if failures.iter().filter(|(_, not)| not.lasts).count() == self.endpoints.len() {
+                    if failures.iter().filter(|(_, not)| not.is_permanent).count() == self.endpoints.len() {
                         return Err(Error::Untrusted(tried));
                     }
                     Error::Unreachable(tried)
@@ -504,7 +506,7 @@ impl Client {
                     // The retry time starts again, because a peer that recovers from a stall closes the connections that waited for it,
                     // and then answers again.
                     if tries == 1 && begun.elapsed() < ANSWER_MAX {
-                        deadline = Instant::now() + self.patience;
+                        deadline = Instant::now() + self.retry_timeout;
                     }
                     call.broken(endpoint, why)
                 }
@@ -512,7 +514,7 @@ impl Client {
             if last.may_have_changed() && !call.is_repeatable {
                 return Err(last);
             }
-            let error = match told.take() {
+            let error = match earlier_error.take() {
                 Some(before) if before.weight() > last.weight() => before,
                 _ => last,
             };
@@ -522,12 +524,12 @@ impl Client {
             if is_late && (wait.is_some() || !has_untried_peers) {
                 return Err(error);
             }
-            told = Some(error);
+            earlier_error = Some(error);
             if let Some(wait) = wait {
                 tokio::time::sleep(wait.min(deadline.saturating_duration_since(Instant::now()))).await;
                 continue;
             }
-            self.leave(index);
+            self.switch_away_from(index);
             if tries.is_multiple_of(self.endpoints.len()) {
                 tokio::time::sleep(pause).await;
                 rounds += 1;
@@ -536,7 +538,7 @@ impl Client {
     }
 
     /// Makes the next peer the one that is tried first, unless another request has done so already.
-    fn leave(&self, index: usize) {
+    fn switch_away_from(&self, index: usize) {
         let next = (index + 1) % self.endpoints.len();
         let _ = self.current.compare_exchange(index, next, Ordering::Relaxed, Ordering::Relaxed);
     }
@@ -563,7 +565,7 @@ impl Client {
         let sent = tokio::select! {
             biased;
             sent = tokio::time::timeout(begin_max, request.send()) => sent,
-            () = self.stands_still(endpoint) => return AttemptResult::Broken("it stands still".to_string()),
+            () = self.wait_until_stalled(endpoint) => return AttemptResult::Broken("it stands still".to_string()),
         };
         match sent {
             Ok(Ok(response)) => {
@@ -579,7 +581,7 @@ impl Client {
     }
 
     /// Sends a request and reads the whole answer.
-    pub(crate) fn read(&self, call: Call) -> BoxFuture<'_, Result<Whole, Error>> {
+    pub(crate) fn read(&self, call: Call) -> BoxFuture<'_, Result<FullResponse, Error>> {
         Box::pin(async move {
             let mut tries = 0;
             loop {
@@ -588,18 +590,18 @@ impl Client {
                 let status = response.status();
                 let warnings = warnings(&response);
                 match read_bytes(response).await {
-                    Ok(body) => return Ok(Whole { endpoint, status, warnings, body }),
+                    Ok(body) => return Ok(FullResponse { endpoint, status, warnings, body }),
                     // Every peer would give the same answer.
-                    Err(Unread::TooLarge) => {
+                    Err(BodyError::TooLarge) => {
                         let why = format!("its answer has more than {} MiB", ANSWER_BYTES_MAX >> 20);
                         return Err(Error::Unexpected { endpoint, why });
                     }
                     // The peer ended in the middle of its answer. Another one gives the same answer to the same idempotency key.
-                    Err(Unread::Lost(_)) if call.is_repeatable && tries < self.endpoints.len() => {
+                    Err(BodyError::Lost(_)) if call.is_repeatable && tries < self.endpoints.len() => {
                         tries += 1;
-                        self.leave(from);
+                        self.switch_away_from(from);
                     }
-                    Err(Unread::Lost(why)) => return Err(call.broken(&endpoint, why)),
+                    Err(BodyError::Lost(why)) => return Err(call.broken(&endpoint, why)),
                 }
             }
         })
@@ -639,7 +641,7 @@ impl Client {
     }
 
     /// Sends a request whose answer has no body.
-    pub(crate) async fn tell(&self, call: Call) -> Result<(), Error> {
+    pub(crate) async fn send_ignoring_body(&self, call: Call) -> Result<(), Error> {
         self.send(call).await.map(|_| ())
     }
 }

@@ -1,4 +1,4 @@
-//! Reads an answer that reports no success, and tells the answers of peers from those of a proxy in front of them.
+//! Reads an answer that reports no success, and distinguishes the answers of peers from those of a proxy in front of them.
 
 use std::time::Duration;
 

@@ -7,12 +7,12 @@ use futures::future::join_all;
 
 use super::Client;
 
-/// How long to wait for an answer before asking whether the peer runs, and how long it has to say so.
+/// How long to wait for an answer before asking whether the peer runs, and how long it has to reply.
 const WAIT: Duration = Duration::from_secs(2);
 
 impl Client {
     /// Returns once the peer at `endpoint` does not answer `/healthz` while another one does. Cancel safe.
-    pub(super) async fn stands_still(&self, endpoint: &str) {
+    pub(super) async fn wait_until_stalled(&self, endpoint: &str) {
         let others = || self.endpoints.iter().filter(|other| *other != endpoint);
         loop {
             tokio::time::sleep(WAIT).await;

@@ -193,7 +193,7 @@ impl Watching {
                 }
             };
             if ended {
-                self.client.go_on(&mut self.lines).await;
+                self.client.abandon_stream(&mut self.lines).await;
                 continue;
             }
             if event.data.is_empty() {
@@ -262,7 +262,7 @@ impl Following {
                     self.complete = output.complete;
                     return Ok(Some(output));
                 }
-                Ok(None) | Err(_) => self.client.go_on(&mut self.lines).await,
+                Ok(None) | Err(_) => self.client.abandon_stream(&mut self.lines).await,
             }
         }
     }
@@ -271,10 +271,10 @@ impl Following {
 impl Client {
     /// Sends a request and returns the body as it arrives.
     pub(crate) async fn bytes(&self, call: Call) -> Result<ByteStream, Error> {
-        Ok(self.as_it_comes(self.send(call).await?))
+        Ok(self.body_stream(self.send(call).await?))
     }
 
-    fn as_it_comes(&self, answer: Answer) -> ByteStream {
+    fn body_stream(&self, answer: Answer) -> ByteStream {
         let endpoint = without_password(&self.endpoints[answer.from]);
         let body = answer.response.bytes_stream();
         Box::pin(body.map(move |chunk| {
@@ -284,13 +284,13 @@ impl Client {
 
     fn lines(&self, answer: Answer) -> Lines {
         let from = answer.from;
-        Lines::new(self.as_it_comes(answer), from)
+        Lines::new(self.body_stream(answer), from)
     }
 
     /// Drops a stream that ended early. The next request goes to another peer, because this one may hang.
-    async fn go_on(&self, lines: &mut Option<Lines>) {
+    async fn abandon_stream(&self, lines: &mut Option<Lines>) {
         if let Some(lines) = lines.take() {
-            self.leave(lines.from);
+            self.switch_away_from(lines.from);
         }
         tokio::time::sleep(RECONNECT_PAUSE).await;
     }

@@ -7,7 +7,7 @@ use super::Error;
 /// Decodes UTF-8 or UTF-16, and removes byte order marks: the first, and those that `cat` leaves at the start of a line.
 ///
 /// # Errors
-/// The bytes are in another encoding, which can't be told from them.
+/// The bytes are in another encoding, which can't be detected.
 pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, Error> {
     // Without a mark, UTF-16 shows in the zero byte of its first character, as the specification of YAML says.
     let text = match bytes {

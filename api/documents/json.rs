@@ -1,4 +1,4 @@
-//! The events of a JSON text. `serde_json` checks the syntax and decodes the texts, but it tells neither the line of a value nor
+//! The events of a JSON text. `serde_json` checks the syntax and decodes the texts, but it reports neither the line of a value nor
 //! how a number was written. So the checked text is split into its tokens here.
 
 use serde::de::IgnoredAny;

@@ -1,7 +1,7 @@
 //! Reads configuration documents from YAML and JSON, as people type them and as editors save them.
 //!
 //! [`decode`] turns bytes into text, and [`parse`] turns that into a [`Node`] for each document. A node keeps each scalar as it
-//! was typed, because only its field tells whether `1.10` is a number or a text. [`Node::to_document`] decides that by the schema
+//! was typed, because only its field determines whether `1.10` is a number or a text. [`Node::to_document`] decides that by the schema
 //! of the kind. Its result is for [`read_document`](rscaler_types::read_document), which is strict: nothing here refuses a value,
 //! it only writes unambiguous forms in the usual way.
 

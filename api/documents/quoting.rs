@@ -9,7 +9,7 @@ const PAIR_BYTES: usize = 12;
 
 /// The text with such scalars rewritten, and with the same lines. `None` if it has none.
 pub(super) fn repair(text: &str) -> Option<String> {
-    // Only the parser can tell a scalar from the same characters in a script. So it gets a copy with the same offsets, in
+    // Only the parser can distinguish a scalar from the same characters in a script. So it gets a copy with the same offsets, in
     // which they are harmless.
     let masked = text.replace("\\ud", "\\u0").replace("\\uD", "\\u0").replace('@', "a");
     if masked == text {

@@ -306,7 +306,7 @@ fn without_point(number: Number) -> Number {
     number.to_string().strip_suffix(".0").and_then(|whole| whole.parse().ok()).unwrap_or(number)
 }
 
-/// A finite number of YAML or JSON. `022` is none, because it is octal in YAML 1.1 and decimal elsewhere.
+/// A finite number of YAML or JSON. `022` does not count as a number, because it is octal in YAML 1.1 and decimal elsewhere.
 fn number(text: &str) -> Option<Number> {
     let Ok(number) = text.parse::<serde_norway::Number>() else { return text.parse().ok() };
     let whole = number.as_u64().map(Number::from).or(number.as_i64().map(Number::from));

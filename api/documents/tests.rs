@@ -160,7 +160,7 @@ fn files_are_read_as_editors_save_them() {
 }
 
 #[test]
-fn mistakes_are_told_with_their_line_and_what_would_be_right() {
+fn mistakes_are_reported_with_their_line_and_what_would_be_right() {
     let mistakes: [(&[u8], &str); 12] = [
         (b"a: b\nc: A\xf1o", "line 2 is in another encoding: save the file as UTF-8"),
         (b"a: b\nc: \x01", "control characters are not allowed at line 2"),
@@ -178,9 +178,9 @@ fn mistakes_are_told_with_their_line_and_what_would_be_right() {
         (br#"{"a": "\ud83d"}"#, "line 1 column 7 has half of a surrogate pair"),
         (br#"a: "\ud83d""#, "invalid Unicode character escape"),
     ];
-    for (text, says) in mistakes {
+    for (text, message_part) in mistakes {
         let error = read(text).unwrap_err().to_string();
-        assert!(error.contains(says), "{says}: {error}");
+        assert!(error.contains(message_part), "{message_part}: {error}");
     }
 }
 
@@ -218,7 +218,7 @@ fn bomb(level: &str) -> String {
 #[test]
 fn endless_texts_are_refused_where_they_exceed_a_limit() {
     let many = |part: &str| part.repeat(100_000);
-    for (text, says) in [
+    for (text, message_part) in [
         (many("["), "32 deep at line 1 column 33"),
         (many("[") + &many("]"), "32 deep at line 1 column 33"),
         (many("{"), "32 deep at line 1 column 33"),
@@ -240,7 +240,7 @@ fn endless_texts_are_refused_where_they_exceed_a_limit() {
         (many("%TAG !a! b\n"), "`%TAG`"),
     ] {
         let error = read(&text).unwrap_err().to_string();
-        assert!(error.contains(says), "{}: {error}", &text[..20]);
+        assert!(error.contains(message_part), "{}: {error}", &text[..20]);
     }
 }
 

@@ -119,7 +119,7 @@ pub enum Token {
     Alias(String),
     /// Its items follow.
     ListStart,
-    /// Its keys and values follow in turn.
+    /// Its keys and values follow alternately.
     MapStart,
     /// The end of a list or a map.
     End,

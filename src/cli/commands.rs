@@ -335,7 +335,7 @@ impl AdminCommand {
 }
 
 /// Runs a command that shows data, and then fails if there is no leader, because the data may be old. An object that
-/// was not found may exist then, so that is said as well.
+/// was not found may exist then, so the message mentions that as well.
 pub(crate) async fn shown(client: &Client, show: impl AsyncFnOnce(&Client) -> Done) -> Done {
     let done = show(client).await;
     if !matches!(&done, Ok(()) | Err(Failure::Refused(_))) {

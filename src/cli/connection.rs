@@ -16,8 +16,8 @@ pub fn open(at: &Where) -> Result<Client, Failure> {
 }
 
 /// Like `open`, but the client tries each peer only once.
-pub fn open_hurried(at: &Where) -> Result<Client, Failure> {
-    connect_hurried(at.resolve()?)
+pub fn open_without_retries(at: &Where) -> Result<Client, Failure> {
+    connect_without_retries(at.resolve()?)
 }
 
 /// A client for the peers of a context. It sends nothing yet.
@@ -26,7 +26,7 @@ pub fn connect(context: Context) -> Result<Client, Failure> {
 }
 
 /// Like `connect`, but the client tries each peer only once.
-pub fn connect_hurried(context: Context) -> Result<Client, Failure> {
+pub fn connect_without_retries(context: Context) -> Result<Client, Failure> {
     Ok(builder(context)?.patience(Duration::ZERO).build()?)
 }
 

@@ -352,7 +352,7 @@ pub(crate) fn run(at: &Where, format: Format, command: &ContextCommand) -> Done 
         }
         ContextCommand::Current => {
             return match &file.current {
-                Some(name) => output::say(name),
+                Some(name) => output::print_line(name),
                 None => {
                     Err(Failure::Failed("there is no current context: `rscaler login` makes one".to_string()))
                 }
@@ -361,7 +361,7 @@ pub(crate) fn run(at: &Where, format: Format, command: &ContextCommand) -> Done 
         ContextCommand::List => {
             for (name, context) in &file.contexts {
                 let mark = if file.current.as_ref() == Some(name) { "*" } else { " " };
-                output::say(&format!("{mark} {name}  {}", context.api))?;
+                output::print_line(&format!("{mark} {name}  {}", context.api))?;
             }
             return Ok(());
         }
@@ -431,10 +431,10 @@ mod tests {
         }
         let refused =
             file.name_for_login(Some("prod".to_string()), Some("https://c:7700"), "ada").unwrap_err();
-        let said = refused.message().unwrap();
+        let message = refused.message().unwrap();
         assert!(
-            said.starts_with("context `prod` is for https://a:7700,https://b:7700, not for https://c"),
-            "{said}"
+            message.starts_with("context `prod` is for https://a:7700,https://b:7700, not for https://c"),
+            "{message}"
         );
     }
 

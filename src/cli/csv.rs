@@ -19,19 +19,19 @@ pub(crate) fn check_format(format: Format) -> Done {
 
 /// Prints a row for each value, with its time and a column for each label.
 pub(crate) fn print(series: &[PromqlSeries]) -> Done {
-    say(write(series))
+    print_written(write(series))
 }
 
 /// Prints rows of numbers, texts and nulls.
 pub(crate) fn print_table(titles: Vec<String>, rows: Vec<Vec<Value>>, header: Header) -> Done {
-    say(write_table(&titles, &rows, header))
+    print_written(write_table(&titles, &rows, header))
 }
 
-fn say(written: csv::Result<Vec<u8>>) -> Done {
+fn print_written(written: csv::Result<Vec<u8>>) -> Done {
     let bytes = written.map_err(|error| Failure::Failed(error.to_string()))?;
     match String::from_utf8_lossy(&bytes).trim_end() {
         "" => Ok(()),
-        text => output::say(text),
+        text => output::print_line(text),
     }
 }
 

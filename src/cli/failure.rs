@@ -47,7 +47,7 @@ impl Failure {
         self.exit_status() == 3 && !matches!(self, Failure::Status(_))
     }
 
-    /// The message for standard error, if there is anything left to say.
+    /// The message for standard error, or `None` if the command has already printed it.
     pub fn message(&self) -> Option<String> {
         let reason = self.reason()?;
         Some(match self.advice() {
@@ -70,7 +70,7 @@ impl Failure {
     /// The message without the advice.
     pub fn reason(&self) -> Option<String> {
         match self {
-            Failure::Refused(problem) => Some(described(problem, field_of)),
+            Failure::Refused(problem) => Some(problem_message(problem, field_of)),
             Failure::Failed(text)
             | Failure::Usage(text)
             | Failure::NoAnswer(text)
@@ -88,8 +88,8 @@ impl Failure {
     pub(crate) fn naming(self, name: impl Fn(&str) -> String) -> Failure {
         match self {
             Failure::Refused(problem) if !problem.errors.is_empty() => {
-                let said = described(&problem, name);
-                if problem.status == 503 { Failure::NoAnswer(said) } else { Failure::Failed(said) }
+                let message = problem_message(&problem, name);
+                if problem.status == 503 { Failure::NoAnswer(message) } else { Failure::Failed(message) }
             }
             other => other,
         }
@@ -97,17 +97,17 @@ impl Failure {
 
     /// Adds text to the message.
     pub fn and(self, more: &str) -> Failure {
-        let said = self.message().unwrap_or_default() + more;
+        let message = self.message().unwrap_or_default() + more;
         match self.exit_status() {
-            2 => Failure::Usage(said),
-            3 => Failure::NoAnswer(said),
-            _ => Failure::Failed(said),
+            2 => Failure::Usage(message),
+            3 => Failure::NoAnswer(message),
+            _ => Failure::Failed(message),
         }
     }
 }
 
 /// The message of a problem: one line, or a line for each wrong field.
-fn described(problem: &Problem, name: impl Fn(&str) -> String) -> String {
+fn problem_message(problem: &Problem, name: impl Fn(&str) -> String) -> String {
     let errors: Vec<String> = problem
         .errors
         .iter()
@@ -118,16 +118,16 @@ fn described(problem: &Problem, name: impl Fn(&str) -> String) -> String {
         .collect();
     // If the only errors are in fields, the problem's detail repeats the first of them, and is then not printed.
     let repeats = problem.errors.first().is_some_and(|first| problem.detail.contains(&first.detail));
-    let mut said = match (errors.as_slice(), problem.detail.as_str()) {
+    let mut message = match (errors.as_slice(), problem.detail.as_str()) {
         ([], "") => format!("the peer answered {} {}", problem.status, problem.title),
         ([one], _) if repeats => return one.clone(),
         (several, _) if repeats => format!("{} mistakes:", several.len()),
         (_, detail) => detail.to_string(),
     };
     for error in errors {
-        let _ = write!(said, "\n  {error}");
+        let _ = write!(message, "\n  {error}");
     }
-    said
+    message
 }
 
 /// A JSON pointer as people write a path to a field: `/when/0/counter` is `when[0].counter`.
@@ -188,10 +188,10 @@ mod tests {
     }
 
     #[test]
-    fn a_problem_is_told_once_and_with_all_its_fields() {
+    fn a_problem_is_reported_once_and_with_all_its_fields() {
         let cluster = json!({"pointer": "/cluster", "detail": "there is no cluster `nope`"});
         let counter = json!({"pointer": "/when/0/counter", "detail": "there is no counter `x`"});
-        for (detail, errors, said) in [
+        for (detail, errors, message) in [
             ("no leader is known", json!([]), "no leader is known"),
             ("", json!([]), "the peer answered 422 Nope"),
             ("/cluster: there is no cluster `nope`", json!([cluster]), "cluster: there is no cluster `nope`"),
@@ -206,7 +206,7 @@ mod tests {
                 "somebody was quicker\n  cluster: there is no cluster `nope`",
             ),
         ] {
-            assert_eq!(refused(422, detail, errors).message().unwrap(), said);
+            assert_eq!(refused(422, detail, errors).message().unwrap(), message);
         }
     }
 

@@ -19,7 +19,7 @@ pub const HEADING: &str = "Lists";
 /// The least time between two readings of a watched list.
 const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 /// Columns that change all the time. A change of these alone does not print a row again.
-const RESTLESS: [&str; 9] =
+const VOLATILE_COLUMNS: [&str; 9] =
     ["age", "since", "started", "changed", "synced", "last contact", "applied", "lag", "value"];
 
 /// The options of all lists.
@@ -129,7 +129,7 @@ impl<'a, T: Serialize> List<'a, T> {
             }
             let items = self.arrange(options, items)?;
             if std::mem::take(&mut needs_header) {
-                output::say(&output::lines(&items, self.columns)[0])?;
+                output::print_line(&output::lines(&items, self.columns)[0])?;
             }
             let changes = self.changes(&mut known, &items);
             if changes.has_gap {
@@ -148,7 +148,7 @@ impl<'a, T: Serialize> List<'a, T> {
         let count_before = before.len();
         let mut rows = Vec::new();
         for (position, item) in items.iter().enumerate() {
-            let steady = self.columns.iter().filter(|(title, _)| !RESTLESS.contains(title));
+            let steady = self.columns.iter().filter(|(title, _)| !VOLATILE_COLUMNS.contains(title));
             let mut cells: Vec<String> = steady.map(|(_, cell)| cell(item)).collect();
             // A change of an object counts even if no column shows it.
             cells.extend(output::value(item).map(|object| object["version"].to_string()));
@@ -172,12 +172,12 @@ impl<'a, T: Serialize> List<'a, T> {
         let mut lines = None;
         rows.into_iter().try_for_each(|row| match format {
             Format::Table => {
-                output::say(&lines.get_or_insert_with(|| output::lines(items, self.columns))[row + 1])
+                output::print_line(&lines.get_or_insert_with(|| output::lines(items, self.columns))[row + 1])
             }
-            Format::Name => output::say(&(self.name)(&items[row])),
+            Format::Name => output::print_line(&(self.name)(&items[row])),
             Format::Json => filter::print(&(self.data)(&items[row]), Header::Hidden),
             Format::Yaml => {
-                output::say("---").and_then(|()| output::object(format, &(self.data)(&items[row])))
+                output::print_line("---").and_then(|()| output::object(format, &(self.data)(&items[row])))
             }
         })
     }
@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_of_the_newest_tells_of_a_gap_but_not_of_old_items() {
+    fn a_list_of_the_newest_reports_a_gap_but_not_old_items() {
         let list = List::new(COLUMNS, |row| field(row, "name")).of_newest(2);
         let mut known = HashMap::new();
         let mut read = |names: [&str; 2]| list.changes(&mut known, &names.map(|name| item(name, "ok", 1, 1)));

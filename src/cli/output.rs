@@ -35,7 +35,7 @@ pub(crate) fn items<T: Serialize>(format: Format, items: &[T], columns: &[Column
             eprintln!("none");
             Ok(())
         }
-        Format::Table | Format::Name => say(&table(items, columns, width())),
+        Format::Table | Format::Name => print_line(&table(items, columns, width())),
         Format::Json => filter::print(&value(items)?, Header::Shown),
         Format::Yaml => documents(&items.iter().map(value).collect::<Result<Vec<_>, _>>()?),
     }
@@ -45,7 +45,7 @@ pub(crate) fn documents(documents: &[impl Serialize]) -> Done {
     let texts: Result<Vec<String>, Failure> = documents.iter().map(yaml).collect();
     match texts?.join("---\n").trim_end() {
         "" => Ok(()),
-        text => say(text),
+        text => print_line(text),
     }
 }
 
@@ -63,7 +63,7 @@ pub fn object(format: Format, object: &impl Serialize) -> Done {
     let object = value(object)?;
     match format {
         Format::Json => filter::print(&object, Header::Shown),
-        Format::Yaml => say(yaml(&object)?.trim_end()),
+        Format::Yaml => print_line(yaml(&object)?.trim_end()),
         Format::Table | Format::Name => {
             let mut table = plain();
             for (field, value) in object.as_object().into_iter().flatten() {
@@ -71,13 +71,13 @@ pub fn object(format: Format, object: &impl Serialize) -> Done {
                     table.add_row([field.clone(), cell(value)]);
                 }
             }
-            say(&table.trim_fmt())
+            print_line(&table.trim_fmt())
         }
     }
 }
 
 /// Writes a line to standard output.
-pub fn say(text: &str) -> Done {
+pub fn print_line(text: &str) -> Done {
     let text = if std::io::stdout().is_terminal() { printable_with_colours(text) } else { text.to_string() };
     bytes((text + "\n").as_bytes())
 }
@@ -112,7 +112,7 @@ pub(crate) fn lines<T>(items: &[T], columns: &[Column<T>]) -> Vec<String> {
 
 /// Prints a table whose columns depend on the data.
 pub(crate) fn rows(header: Vec<String>, rows: impl Iterator<Item = Vec<String>>) -> Done {
-    say(&grid(header, rows, width()))
+    print_line(&grid(header, rows, width()))
 }
 
 pub(crate) fn grid(
@@ -277,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn what_hosts_say_cannot_drive_the_terminal() {
+    fn the_output_of_hosts_cannot_drive_the_terminal() {
         assert_eq!(printable("a\x1b[31mb\tc"), "a\\u{1b}[31mb\tc");
     }
 

@@ -63,12 +63,12 @@ pub(crate) fn check_selector(text: &str) -> anyhow::Result<()> {
 }
 
 /// Describes a likely typing mistake in a selector. The selector is still valid, because label values may contain any characters.
-pub(crate) fn slip_in_selector(text: &str) -> Option<String> {
+pub(crate) fn typo_in_selector(text: &str) -> Option<String> {
     let selector: rscaler_model::LabelSelector = text.parse().ok()?;
-    selector.0.iter().find_map(|(key, condition)| slip_in_condition(key, condition))
+    selector.0.iter().find_map(|(key, condition)| typo_in_condition(key, condition))
 }
 
-fn slip_in_condition(key: &str, condition: &LabelCondition) -> Option<String> {
+fn typo_in_condition(key: &str, condition: &LabelCondition) -> Option<String> {
     let (LabelCondition::Is(value) | LabelCondition::IsNot(value)) = condition else { return None };
     let advice = if condition.pattern().is_some() {
         return None;
@@ -85,9 +85,9 @@ fn slip_in_condition(key: &str, condition: &LabelCondition) -> Option<String> {
 }
 
 /// Warns of a likely mistake in a selector. It does not fail, because scripts may rely on the command accepting such a selector.
-pub(crate) fn warn_of_slip(selector: &str) {
-    if let Some(slip) = slip_in_selector(selector) {
-        eprintln!("warning: {}", crate::output::printable(&slip));
+pub(crate) fn warn_of_typo(selector: &str) {
+    if let Some(typo) = typo_in_selector(selector) {
+        eprintln!("warning: {}", crate::output::printable(&typo));
     }
 }
 
@@ -181,16 +181,16 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_comma_and_a_pattern_are_slips() {
-        for (selector, says) in [("a!=1 b=2", "commas"), ("a!=1|2", "`!~`"), ("b,a!=~1", "`!~`")] {
-            assert!(slip_in_selector(selector).is_some_and(|advice| advice.contains(says)), "{selector}");
+    fn a_missing_comma_and_a_pattern_are_likely_typos() {
+        for (selector, message_part) in [("a!=1 b=2", "commas"), ("a!=1|2", "`!~`"), ("b,a!=~1", "`!~`")] {
+            assert!(typo_in_selector(selector).is_some_and(|advice| advice.contains(message_part)), "{selector}");
         }
-        assert_eq!(slip_in_selector("team=web shop, a != 1,!old,b=~1|2"), None);
+        assert_eq!(typo_in_selector("team=web shop, a != 1,!old,b=~1|2"), None);
     }
 
     #[test]
-    fn what_would_be_right_is_said_of_each_value() {
-        for (refused, says) in [
+    fn the_error_for_each_value_says_what_would_be_right() {
+        for (refused, message_part) in [
             (name("Web 01").err(), "such as web-01"),
             (actor("ada").err(), "user/NAME"),
             (duration("1month").err(), "such as 90s, 5m, 1h30m or 7d"),
@@ -203,8 +203,8 @@ mod tests {
             (percentage("some").err(), "such as 25%"),
         ] {
             assert!(
-                refused.as_ref().is_some_and(|refused| refused.to_string().contains(says)),
-                "{says}: {refused:?}"
+                refused.as_ref().is_some_and(|refused| refused.to_string().contains(message_part)),
+                "{message_part}: {refused:?}"
             );
         }
     }

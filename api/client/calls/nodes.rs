@@ -97,7 +97,7 @@ impl Client {
 
     /// Deletes the SSH host keys that are recorded for a host.
     pub async fn forget_host_keys(&self, node: &str) -> Result<(), Error> {
-        self.tell(Call::new(Method::DELETE, node_path(node, "host-keys"))).await
+        self.send_ignoring_body(Call::new(Method::DELETE, node_path(node, "host-keys"))).await
     }
 
     /// The last reading of every counter on a host, also of counters that have not been read yet.
@@ -144,5 +144,5 @@ pub async fn read_now(client: &Client, node: &Name, counter: Option<&Name>) -> R
     if let Some(counter) = counter {
         call = call.query("counter", counter.as_str());
     }
-    client.tell(call).await
+    client.send_ignoring_body(call).await
 }

@@ -109,43 +109,43 @@ impl Client {
 
     /// Makes a learner a voter.
     pub async fn promote_peer(&self, id: u64) -> Result<(), Error> {
-        self.tell(Call::post(format!("/api/v1/peers/{id}/promote"))).await
+        self.send_ignoring_body(Call::post(format!("/api/v1/peers/{id}/promote"))).await
     }
 
     /// Makes a voter a learner. The error has status 409 if the remaining voters would have no majority.
     pub async fn demote_peer(&self, id: u64) -> Result<(), Error> {
-        self.tell(Call::post(format!("/api/v1/peers/{id}/demote"))).await
+        self.send_ignoring_body(Call::post(format!("/api/v1/peers/{id}/demote"))).await
     }
 
     /// Gives a peer no new work: other peers collect from its hosts. Tasks that it already runs continue.
     pub async fn drain_peer(&self, id: u64) -> Result<(), Error> {
-        self.tell(Call::post(format!("/api/v1/peers/{id}/drain"))).await
+        self.send_ignoring_body(Call::post(format!("/api/v1/peers/{id}/drain"))).await
     }
 
     /// Gives a drained peer work again.
     pub async fn resume_peer(&self, id: u64) -> Result<(), Error> {
-        self.tell(Call::post(format!("/api/v1/peers/{id}/resume"))).await
+        self.send_ignoring_body(Call::post(format!("/api/v1/peers/{id}/resume"))).await
     }
 
     /// Removes a peer at once and for good. Drain it first: the tasks that it runs are lost.
     pub async fn remove_peer(&self, id: u64) -> Result<(), Error> {
-        self.tell(Call::new(Method::DELETE, format!("/api/v1/peers/{id}"))).await
+        self.send_ignoring_body(Call::new(Method::DELETE, format!("/api/v1/peers/{id}"))).await
     }
 
     /// Fails as [`Client::remove_peer`] would, and removes nothing.
     pub async fn check_peer_removal(&self, id: u64) -> Result<(), Error> {
         let call = Call::new(Method::DELETE, format!("/api/v1/peers/{id}"));
-        self.tell(call.filter(&json!({"dry_run": true}))?).await
+        self.send_ignoring_body(call.filter(&json!({"dry_run": true}))?).await
     }
 
     /// Starts to replace the keys that seal secrets. It is done when every live peer has the new keys.
     pub async fn rotate_keys(&self) -> Result<(), Error> {
-        self.tell(Call::post("/api/v1/peers/rotate-keys")).await
+        self.send_ignoring_body(Call::post("/api/v1/peers/rotate-keys")).await
     }
 
     /// Hands leadership to a voter.
     pub async fn transfer_leader(&self, to: u64) -> Result<(), Error> {
-        self.tell(Call::post("/api/v1/peers/leader").json(&NewLeader { to })?).await
+        self.send_ignoring_body(Call::post("/api/v1/peers/leader").json(&NewLeader { to })?).await
     }
 
     /// Creates a token with which one new peer can join.
@@ -170,27 +170,27 @@ impl Client {
 
     /// Reports that a downloaded backup was stored.
     pub async fn backup_written(&self) -> Result<(), Error> {
-        self.tell(Call::post("/api/v1/backups/written")).await
+        self.send_ignoring_body(Call::post("/api/v1/backups/written")).await
     }
 
     /// Confirms that a copy of the keyring opens new backups. The error has status 409 if it does not.
     pub async fn confirm_keyring(&self, saved: &SavedKeyring) -> Result<(), Error> {
-        self.tell(Call::post("/api/v1/backups/keyring").json(saved)?).await
+        self.send_ignoring_body(Call::post("/api/v1/backups/keyring").json(saved)?).await
     }
 
     /// Lets later backups be made for a recovery key. The error has status 409 if there is another one that it may not replace.
     pub async fn set_recovery_key(&self, key: &NewRecoveryKey) -> Result<(), Error> {
-        self.tell(Call::post("/api/v1/backups/recovery-key").json(key)?).await
+        self.send_ignoring_body(Call::post("/api/v1/backups/recovery-key").json(key)?).await
     }
 
     /// Confirms that a person has the recovery key. The error has status 409 if backups are made for another one.
     pub async fn confirm_recovery_key(&self, saved: &SavedRecoveryKey) -> Result<(), Error> {
-        self.tell(Call::post("/api/v1/backups/recovery-key/confirm").json(saved)?).await
+        self.send_ignoring_body(Call::post("/api/v1/backups/recovery-key/confirm").json(saved)?).await
     }
 
     /// Resumes a control plane that was restored as paused.
     pub async fn resume_plane(&self) -> Result<(), Error> {
-        self.tell(Call::post("/api/v1/resume")).await
+        self.send_ignoring_body(Call::post("/api/v1/resume")).await
     }
 
     /// Exchanges a user's password for a token. The error has status 401 if the user or the password is wrong.
@@ -200,12 +200,12 @@ impl Client {
 
     /// Changes the password of the user who is logged in. This client's token keeps working; the user's other logins end.
     pub async fn change_password(&self, change: &PasswordChange) -> Result<(), Error> {
-        self.tell(Call::post("/api/v1/password").json(change)?.unrepeatable()).await
+        self.send_ignoring_body(Call::post("/api/v1/password").json(change)?.unrepeatable()).await
     }
 
     /// Revokes the token that this client uses, if a login created it.
     pub async fn logout(&self) -> Result<(), Error> {
-        self.tell(Call::post("/api/v1/logout")).await
+        self.send_ignoring_body(Call::post("/api/v1/logout")).await
     }
 
     /// The user or token that this client is authenticated as.
@@ -215,6 +215,6 @@ impl Client {
 
     /// Fails with status 503 and the reason if the peer can't serve requests.
     pub async fn ready(&self) -> Result<(), Error> {
-        self.tell(Call::get("/readyz")).await
+        self.send_ignoring_body(Call::get("/readyz")).await
     }
 }

@@ -110,7 +110,7 @@ impl Client {
 
     /// Asks a run and its tasks to end. The error has status 409 if the run has ended already.
     pub async fn cancel_run(&self, id: u64) -> Result<(), Error> {
-        self.tell(Call::post(format!("/api/v1/runs/{id}/cancel"))).await
+        self.send_ignoring_body(Call::post(format!("/api/v1/runs/{id}/cancel"))).await
     }
 
     /// Starts a new run with the same steps. The error has status 409 if the old run has not ended.
@@ -232,7 +232,7 @@ impl Client {
 
     /// Asks a task to end. The error has status 409 if it has ended already.
     pub async fn cancel_task(&self, id: u64) -> Result<(), Error> {
-        self.tell(Call::post(format!("/api/v1/tasks/{id}/cancel"))).await
+        self.send_ignoring_body(Call::post(format!("/api/v1/tasks/{id}/cancel"))).await
     }
 
     /// Answers the question of a task. The error has status 409 if the task does not ask it any more.

@@ -72,7 +72,7 @@ impl Client {
         self.fetch(Call::post(format!("{}/test", object_path(Kind::Action, name))).json(request)?).await
     }
 
-    /// Replays stored samples and tells when a trigger would have fired.
+    /// Replays stored samples and reports when a trigger would have fired.
     pub async fn test_trigger(&self, name: &str, request: &TestTrigger) -> Result<TriggerTest, Error> {
         self.fetch(Call::post(format!("{}/test", object_path(Kind::Trigger, name))).json(request)?).await
     }

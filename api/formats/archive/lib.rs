@@ -63,8 +63,8 @@ pub fn read(
     mut visit: impl FnMut(&Entry, &mut dyn Read) -> io::Result<()>,
 ) -> io::Result<Vec<Entry>> {
     let allowance = Cell::new(HEADER_BYTES_MAX);
-    let joined = Joined { pieces, current: Cursor::new(&[]) };
-    let mut archive = Archive::new(Limited { from: MultiGzDecoder::new(joined), allowance: &allowance });
+    let joined = PiecesReader { pieces, current: Cursor::new(&[]) };
+    let mut archive = Archive::new(LimitedReader { from: MultiGzDecoder::new(joined), allowance: &allowance });
     let mut entries = Vec::new();
     let mut bytes = 0_u64;
     for (count, stored) in archive.entries()?.enumerate() {
@@ -195,13 +195,13 @@ fn refused(why: String) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, why)
 }
 
-/// The pieces, one after the other.
-struct Joined<'a> {
+/// Reads the pieces one after the other, as one stream.
+struct PiecesReader<'a> {
     pieces: &'a [Arc<[u8]>],
     current: Cursor<&'a [u8]>,
 }
 
-impl Read for Joined<'_> {
+impl Read for PiecesReader<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         loop {
             match (self.current.read(buffer)?, self.pieces) {
@@ -215,12 +215,12 @@ impl Read for Joined<'_> {
 }
 
 /// Fails when more is read than `allowance` says.
-struct Limited<'a, R> {
+struct LimitedReader<'a, R> {
     from: R,
     allowance: &'a Cell<u64>,
 }
 
-impl<R: Read> Read for Limited<'_, R> {
+impl<R: Read> Read for LimitedReader<'_, R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let count = self.from.read(buffer)?;
         let left = self.allowance.get().checked_sub(count as u64);

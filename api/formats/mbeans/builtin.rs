@@ -14,7 +14,7 @@ const STATE: &str = "jvm_threads_state";
 const STATES: [&str; 7] = ["NEW", "RUNNABLE", "BLOCKED", "WAITING", "TIMED_WAITING", "TERMINATED", "UNKNOWN"];
 /// The metric whose labels say which Java it is.
 pub const RUNTIME_INFO: &str = "jvm_runtime_info";
-/// The metric that tells one run of a JVM from the next.
+/// The metric that distinguishes one run of a JVM from the next.
 pub const START_TIME: &str = "process_start_time_seconds";
 
 /// The metrics of the MBeans that match a pattern.
@@ -140,7 +140,7 @@ impl Builtin {
     }
 }
 
-/// The labels that tell the MBeans of a pattern apart.
+/// The labels that distinguish the MBeans of a pattern.
 fn labels(labelling: &'static str, mbean: &ObjectName<'_>) -> Vec<(&'static str, String)> {
     let name = mbean.get("name");
     // A Tomcat has the domain of its engine, and a JVM may have several.

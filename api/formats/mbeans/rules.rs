@@ -253,7 +253,7 @@ impl<'a> Placed<'a> {
     }
 }
 
-/// Adds the series of one metric. If some have equal labels, all get a label that tells them apart.
+/// Adds the series of one metric. If some have equal labels, all get a label that distinguishes them.
 fn add_family(family: &[Series], metrics: &mut Metrics) {
     let Some(first) = family.first() else { return };
     let kind =
@@ -377,7 +377,7 @@ mod tests {
     }
 
     #[test]
-    fn series_with_equal_labels_are_told_apart() {
+    fn series_with_equal_labels_get_a_distinguishing_label() {
         let counter = JvmCounter { rules: vec![rule("Size", "size", &[])], ..JvmCounter::default() };
         let read = read(&counter, &[("a:b=1", "Size=1"), ("a:b=2", "Size=2")]);
         assert_eq!(read, [r#"size{_objectname="a<b=1><>Size"} 1"#, r#"size{_objectname="a<b=2><>Size"} 2"#]);

@@ -33,7 +33,7 @@ type ScriptHash = Vec<u8>;
 type Analysis = Option<Arc<Usages>>;
 
 static PROGRAM: OnceLock<&'static str> = OnceLock::new();
-static TURNS: Semaphore = Semaphore::const_new(CHILDREN_MAX);
+static CHILD_PERMITS: Semaphore = Semaphore::const_new(CHILDREN_MAX);
 /// Caches analyses by the hash of the script, because the tasks of a step share one script and the web page polls the list of troubles.
 static CACHE: LazyLock<Cache<ScriptHash, Analysis, ByBytes>> =
     LazyLock::new(|| Cache::with_weighter(SCRIPTS_EXPECTED, CACHE_BYTES_MAX, ByBytes));
@@ -91,7 +91,7 @@ pub(crate) async fn analyse(script: &str) -> Analysis {
 }
 
 async fn analyse_anew(script: String) -> io::Result<Analysis> {
-    let _turn = TURNS.acquire().await.map_err(io::Error::other)?;
+    let _permit = CHILD_PERMITS.acquire().await.map_err(io::Error::other)?;
     let Some(program) = PROGRAM.get() else {
         return Ok(tokio::task::spawn_blocking(move || flow::analyse(&script)).await?.map(Arc::new));
     };

@@ -86,7 +86,7 @@ fn old_graphs_and_numbers_keep_their_meaning() {
 
 #[test]
 fn what_would_change_a_result_is_listed() {
-    for (source, told) in [
+    for (source, message_part) in [
         (json!({"type": "geomap"}), "the whole panel: there are no panels of the type `geomap`"),
         (json!({"type": "timeseries", "datasource": {"type": "loki"}}), "the data source `loki`"),
         (json!({"type": "table", "transformations": [{"id": "calculateField"}]}), "`calculateField`"),
@@ -100,7 +100,7 @@ fn what_would_change_a_result_is_listed() {
         (json!({"libraryPanel": {"uid": "x"}}), "library"),
     ] {
         let (_, notes) = panel(source);
-        assert!(notes.contains(told), "{told}: {notes}");
+        assert!(notes.contains(message_part), "{message_part}: {notes}");
     }
 }
 
@@ -155,8 +155,8 @@ fn an_option_is_named_unless_it_is_converted_or_has_its_default_or_changes_only_
     }
     let list = json!([{"type": "custom", "name": "v", "query": "a", "sort": 2}]);
     let import = convert(&json!({"panels": [], "timezone": "utc", "templating": {"list": list}})).unwrap();
-    let told = Vec::from_iter(import.left_out.iter().map(|note| format!("{}: {}", note.place, note.what)));
-    assert_eq!(told, ["variable `v`: the option `sort`", "the dashboard: the option `timezone: utc`"]);
+    let reported = Vec::from_iter(import.left_out.iter().map(|note| format!("{}: {}", note.place, note.what)));
+    assert_eq!(reported, ["variable `v`: the option `sort`", "the dashboard: the option `timezone: utc`"]);
 }
 
 #[test]
@@ -180,13 +180,13 @@ fn variables_keep_their_choices_but_not_the_hosts_of_their_author() {
 fn other_files_and_huge_ones_are_refused_with_the_reason() {
     let copies = vec![json!({"libraryPanel": {"uid": "x"}}); 100];
     let library = json!({"x": {"model": {"type": "text", "content": "x".repeat(1 << 20)}}});
-    for (source, told) in [
+    for (source, message_part) in [
         (json!([]), "no dashboard of Grafana"),
         (json!({"spec": {"elements": {}}}), "Classic"),
         (json!({"panels": vec![0; 1001]}), "1,000 panels"),
         (json!({"panels": copies, "__elements": library}), "8 MiB"),
     ] {
-        assert!(convert(&source).unwrap_err().to_string().contains(told), "{told}");
+        assert!(convert(&source).unwrap_err().to_string().contains(message_part), "{message_part}");
     }
 }
 

@@ -60,7 +60,7 @@ pub(crate) fn note_unknown_of_panel(kind: &str, source: &Value, notes: &mut Note
 
 /// Which values of an option need no note.
 #[derive(Clone, Copy)]
-enum Quiet {
+enum IgnoredValues {
     All,
     /// Only the values in this space-separated list need no note.
     Only(&'static str),
@@ -68,14 +68,14 @@ enum Quiet {
     Off,
 }
 
-impl Quiet {
+impl IgnoredValues {
     fn has(self, value: &Value) -> bool {
         let written = value.as_str().map_or_else(|| value.to_string(), String::from);
         match self {
             _ if value.is_null() || written.is_empty() => true,
-            Quiet::All => true,
-            Quiet::Only(values) => values.split_whitespace().any(|value| value == written),
-            Quiet::Off => matches!(written.as_str(), "false" | "0" | "auto" | "none" | "off"),
+            IgnoredValues::All => true,
+            IgnoredValues::Only(values) => values.split_whitespace().any(|value| value == written),
+            IgnoredValues::Off => matches!(written.as_str(), "false" | "0" | "auto" | "none" | "off"),
         }
     }
 }
@@ -83,7 +83,7 @@ impl Quiet {
 #[derive(Default)]
 struct Rules {
     /// The paths of each section.
-    sections: HashMap<&'static str, HashMap<&'static str, Quiet>>,
+    sections: HashMap<&'static str, HashMap<&'static str, IgnoredValues>>,
     /// The paths that have listed ones below them.
     groups: HashSet<&'static str>,
 }
@@ -97,21 +97,21 @@ impl Rules {
                 sections = line.trim_matches(['[', ']']);
                 continue;
             }
-            let (paths, quiet) = match line.split_once(" =") {
-                Some((path, values)) => (path, Quiet::Only(values)),
-                None => (line, Quiet::All),
+            let (paths, ignored) = match line.split_once(" =") {
+                Some((path, values)) => (path, IgnoredValues::Only(values)),
+                None => (line, IgnoredValues::All),
             };
             for path in paths.split_whitespace() {
-                sections.split(", ").for_each(|section| rules.add(section, path, quiet));
+                sections.split(", ").for_each(|section| rules.add(section, path, ignored));
             }
         }
         rules
     }
 
-    fn add(&mut self, section: &'static str, path: &'static str, quiet: Quiet) {
-        self.sections.entry(section).or_default().insert(path, quiet);
+    fn add(&mut self, section: &'static str, path: &'static str, ignored: IgnoredValues) {
+        self.sections.entry(section).or_default().insert(path, ignored);
         if section.starts_with("panel ") {
-            self.sections.entry(OF_OTHER_TYPES).or_default().insert(path, Quiet::All);
+            self.sections.entry(OF_OTHER_TYPES).or_default().insert(path, IgnoredValues::All);
         }
         self.groups.extend(path.match_indices('.').map(|(dot, _)| &path[..dot]));
     }
@@ -121,7 +121,7 @@ impl Rules {
 #[derive(Clone, Copy)]
 struct Rule<'a> {
     path: &'a str,
-    quiet: Quiet,
+    ignored: IgnoredValues,
 }
 
 struct Search<'a> {
@@ -135,14 +135,14 @@ impl Search<'_> {
     fn visit(&mut self, path: &str, value: &Value, inherited: Option<Rule>, depth: usize) {
         let listed = self.sections.iter().find_map(|section| RULES.sections.get(*section)?.get(path));
         let is_group = path.is_empty() || RULES.groups.contains(path);
-        let unlisted = Rule { path, quiet: Quiet::Off };
+        let unlisted = Rule { path, ignored: IgnoredValues::Off };
         let rule = match (listed, inherited) {
-            (Some(quiet), _) => Some(Rule { path, quiet: *quiet }),
+            (Some(ignored), _) => Some(Rule { path, ignored: *ignored }),
             (None, None) if !is_group => Some(unlisted),
             (None, _) => inherited,
         };
         match value {
-            _ if !is_group && matches!(rule, Some(Rule { quiet: Quiet::All, .. })) => {}
+            _ if !is_group && matches!(rule, Some(Rule { ignored: IgnoredValues::All, .. })) => {}
             Value::Array(items) if depth < DEPTH_MAX => {
                 items.iter().for_each(|item| self.visit(path, item, rule, depth + 1));
             }
@@ -159,12 +159,12 @@ impl Search<'_> {
     }
 
     fn check(&mut self, rule: Rule, value: &Value) {
-        if rule.quiet.has(value) {
+        if rule.ignored.has(value) {
             return;
         }
         let name = rule.path.trim_start_matches("options.").trim_start_matches("custom.");
         // Some other values of a choice are converted, so the note says which one is not.
-        let is_choice = matches!(rule.quiet, Quiet::Only(values) if !values.is_empty());
+        let is_choice = matches!(rule.ignored, IgnoredValues::Only(values) if !values.is_empty());
         let noun = self.noun;
         match value {
             Value::String(choice) if is_choice => self.notes.add(format!("the {noun} `{name}: {choice}`")),

@@ -1,4 +1,4 @@
-//! Keys and passwords, and how to tell that a variable or a column may hold one.
+//! Keys and passwords, and how to detect that a variable or a column may hold one.
 
 use rscaler_types::Name;
 

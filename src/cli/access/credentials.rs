@@ -269,7 +269,7 @@ pub(crate) async fn tokens(client: &Client, format: Format, command: TokenComman
                 return output::object(format, &made);
             }
             eprintln!("keep this token: it is not shown again");
-            output::say(&cell(&made.spec.token))
+            output::print_line(&cell(&made.spec.token))
         }
         TokenCommand::Delete { names, yes } => delete(client, Kind::Token, &names, yes).await,
     }

@@ -81,11 +81,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_wrong_password_is_told_with_what_to_do_next() {
+    fn a_wrong_password_is_reported_with_what_to_do_next() {
         let problem = serde_json::json!({"status": 401, "title": "Unauthorized", "detail": "the user or the password is wrong"});
         let failure = Failure::Refused(Box::new(serde_json::from_value(problem).unwrap()));
-        let said = explain(failure, "ada").message().unwrap();
-        assert!(said.starts_with("the user or the password is wrong: try again"), "{said}");
-        assert!(said.contains("`rscaler user password ada`") && !said.contains("RSCALER_TOKEN"), "{said}");
+        let message = explain(failure, "ada").message().unwrap();
+        assert!(message.starts_with("the user or the password is wrong: try again"), "{message}");
+        assert!(message.contains("`rscaler user password ada`") && !message.contains("RSCALER_TOKEN"), "{message}");
     }
 }

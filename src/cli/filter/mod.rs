@@ -84,7 +84,7 @@ pub(crate) fn is_installed() -> bool {
 pub(crate) fn print(data: &Value, header: Header) -> Done {
     match INSTALLED.get_or_init(Filter::default).text(data, header)?.as_str() {
         "" => Ok(()),
-        text => output::say(text.strip_suffix('\n').unwrap_or(text)),
+        text => output::print_line(text.strip_suffix('\n').unwrap_or(text)),
     }
 }
 

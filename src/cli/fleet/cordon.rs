@@ -67,7 +67,7 @@ async fn change(
     }
     states
         .iter()
-        .try_for_each(|host| output::say(&format!("host/{} is {}", host.node, service(&host.out_of_service))))
+        .try_for_each(|host| output::print_line(&format!("host/{} is {}", host.node, service(&host.out_of_service))))
 }
 
 /// `in service`, or `out of service` with the reasons.

@@ -45,7 +45,7 @@ pub(super) async fn prune(client: &Client, format: Format, args: PruneArgs) -> D
         return output::object(format, &json!({"hosts": hosts}));
     }
     let did = if args.dry_run { "would be deleted" } else { "deleted" };
-    hosts.iter().try_for_each(|host| output::say(&format!("host/{host} {did}")))
+    hosts.iter().try_for_each(|host| output::print_line(&format!("host/{host} {did}")))
 }
 
 /// The lines for `describe`.

@@ -238,22 +238,22 @@ fn show(format: Format, scaling: &ClusterScaling) -> Done {
     if format != Format::Table {
         return output::object(format, scaling);
     }
-    output::say(&summary(scaling))?;
+    output::print_line(&summary(scaling))?;
     show_forecast(&scaling.forecast)?;
     if !scaling.hosts.is_empty() {
-        output::say("")?;
+        output::print_line("")?;
         output::items(format, &scaling.hosts, HOSTS)?;
     }
     if !scaling.rules.is_empty() {
-        output::say("")?;
+        output::print_line("")?;
         output::items(format, &scaling.rules, RULES)?;
     }
     if !scaling.machines.is_empty() {
-        output::say("")?;
+        output::print_line("")?;
         output::items(format, &scaling.machines, MACHINES)?;
     }
     if !scaling.decisions.is_empty() {
-        output::say("")?;
+        output::print_line("")?;
         output::items(format, &scaling.decisions, DECISIONS)?;
     }
     Ok(())
@@ -265,18 +265,18 @@ fn show_test(format: Format, tested: &ScalingTest) -> Done {
     }
     if !tested.decisions.is_empty() {
         output::items(format, &tested.decisions, &DECISIONS[..3])?;
-        output::say("")?;
+        output::print_line("")?;
     }
-    output::say(&format!("with the policy  {}", draw(&tested.sizes, |size| size.nodes)))?;
-    output::say(&format!("as it was        {}", draw(&tested.sizes, |size| size.real_nodes)))?;
-    output::say(&format!(
+    output::print_line(&format!("with the policy  {}", draw(&tested.sizes, |size| size.nodes)))?;
+    output::print_line(&format!("as it was        {}", draw(&tested.sizes, |size| size.real_nodes)))?;
+    output::print_line(&format!(
         "\nSince {}, the hosts would have run for {} hours altogether. The real hosts ran for {} hours.",
         moment(&tested.from),
         tested.node_hours,
         tested.real_node_hours
     ))?;
     if let (Some(minutes), Some(real)) = (tested.minutes_above_target, tested.real_minutes_above_target) {
-        output::say(&format!(
+        output::print_line(&format!(
             "The load would have been above the target for {minutes} minutes. The real load was above it for {real} minutes."
         ))?;
     }
@@ -297,7 +297,7 @@ fn show_forecast(forecast: &[Forecast]) -> Done {
     if let Some(most) = forecast.iter().rev().max_by_key(|hour| hour.nodes) {
         let at = moment(&most.at);
         let needed = nodes(most.nodes);
-        output::say(&format!(
+        output::print_line(&format!(
             "Judging by earlier weeks, the cluster will need up to {needed} in the next 24 hours, at {at}."
         ))?;
     }

@@ -187,13 +187,13 @@ pub(crate) fn config(at: &Where) -> Done {
     for (name, value) in OPTIONS {
         text += &format!("\n    {name} {value}");
     }
-    output::say(&text)
+    output::print_line(&text)
 }
 
 /// Runs the hidden command.
 pub(crate) async fn tunnel(at: &Where, args: TunnelArgs) -> Done {
     let node = args.node.strip_suffix(SUFFIX).unwrap_or(&args.node);
-    let opened = match connection::open_hurried(at) {
+    let opened = match connection::open_without_retries(at) {
         Ok(client) => client.open_ssh(node, args.user.as_deref()).await.map_err(Failure::from),
         Err(failure) => Err(failure),
     };

@@ -84,7 +84,7 @@ pub(super) fn with_tip(tree: &Command, line: &[OsString], mut error: clap::Error
         }
         _ => Vec::new(),
     };
-    // This replaces clap's advice to pass an unknown option as a value, which nobody means.
+    // This replaces clap's advice to pass an unknown option as a value, because users almost never want that.
     if !tips.is_empty() {
         error.insert(
             ContextKind::Suggested,

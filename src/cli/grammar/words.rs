@@ -49,7 +49,7 @@ pub const VERBS: &[&[&str]] = &[
 ];
 
 /// Verbs of one kind whose command is not below the kind's noun. The command gets the object as its next word.
-const ELSEWHERE: [(Kind, &str, &str); 14] = [
+const VERBS_OF_OTHER_COMMANDS: [(Kind, &str, &str); 14] = [
     (Kind::Node, "run", "run --host"),
     (Kind::Node, "test", "test-connection"),
     (Kind::Node, "ssh", "ssh"),
@@ -251,7 +251,7 @@ impl Noun {
     }
 
     fn elsewhere(self) -> impl Iterator<Item = (Kind, &'static str, &'static str)> {
-        ELSEWHERE.into_iter().filter(move |(kind, _, _)| self == Noun::Kind(*kind))
+        VERBS_OF_OTHER_COMMANDS.into_iter().filter(move |(kind, _, _)| self == Noun::Kind(*kind))
     }
 
     /// Whether a command for all kinds can work on this noun.

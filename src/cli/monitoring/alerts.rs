@@ -156,7 +156,7 @@ fn mark_as_ended(mut alert: Alert) -> Alert {
 
 pub(super) fn print(format: Format, alerts: &[Alert]) -> Done {
     if alerts.is_empty() && format == Format::Table {
-        return output::say("no alerts");
+        return output::print_line("no alerts");
     }
     output::items(format, alerts, COLUMNS)
 }
@@ -171,7 +171,7 @@ mod tests {
     #[test]
     fn a_watch_follows_an_alert_to_its_end() {
         let mut shown = Vec::new();
-        let mut look = |states: &[&str]| {
+        let mut poll = |states: &[&str]| {
             let alert = |state| {
                 let alert = json!({"trigger": "disk", "state": state, "summary": "", "labels": {}, "annotations": {},
                                    "since": "2026-02-03T04:05:06Z"});
@@ -180,10 +180,10 @@ mod tests {
             let chosen = choose(states.iter().map(alert).collect(), Some("firing"), &mut shown);
             chosen.iter().map(|alert| alert.state).collect::<Vec<_>>()
         };
-        assert_eq!(look(&["pending"]), []);
-        assert_eq!(look(&["firing"]), [Standing::Firing]);
-        assert_eq!(look(&["recovering"]), [Standing::Recovering]);
-        assert_eq!(look(&[]), [Standing::Ok]);
-        assert_eq!(look(&[]), []);
+        assert_eq!(poll(&["pending"]), []);
+        assert_eq!(poll(&["firing"]), [Standing::Firing]);
+        assert_eq!(poll(&["recovering"]), [Standing::Recovering]);
+        assert_eq!(poll(&[]), [Standing::Ok]);
+        assert_eq!(poll(&[]), []);
     }
 }

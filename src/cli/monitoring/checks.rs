@@ -127,7 +127,7 @@ pub(crate) async fn checks(client: &Client, format: Format, args: ChecksArgs) ->
     for ClusterFailure { counter, cluster, reason } in failures {
         let line = format!("counter {counter} fails for cluster {cluster}: {}\n", cell(&reason));
         // Scripts expect only the readings of hosts on standard output, so for them this line goes to standard error.
-        if is_for_people { output::say(&line)? } else { eprint!("{line}") }
+        if is_for_people { output::print_line(&line)? } else { eprint!("{line}") }
     }
     Ok(())
 }

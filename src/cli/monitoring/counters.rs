@@ -122,20 +122,20 @@ fn show(trial: &CounterTrial) -> Done {
     let CounterTrial { counter, cluster, duration_ms, series, .. } = trial;
     let place = trial.node.as_ref().map_or("for".to_string(), |node| format!("on host {node} of"));
     if trial.absent {
-        return output::say(&format!(
+        return output::print_line(&format!(
             "{counter} {place} cluster {cluster}: the host does not have this service"
         ));
     }
-    output::say(&format!("{counter} {place} cluster {cluster}: {series} series in {duration_ms} ms"))?;
+    output::print_line(&format!("{counter} {place} cluster {cluster}: {series} series in {duration_ms} ms"))?;
     if !trial.samples.is_empty() {
         output::items(Format::Table, &trial.samples, COLUMNS)?;
     }
     if let Some(script) = &trial.output {
         for (stream, text) in [("stdout", &script.stdout), ("stderr", &script.stderr)] {
-            text.lines().try_for_each(|line| output::say(&format!(" {stream}: {}", printable(line))))?;
+            text.lines().try_for_each(|line| output::print_line(&format!(" {stream}: {}", printable(line))))?;
         }
         if let Some(code) = script.exit_code.filter(|code| *code != 0) {
-            output::say(&format!(" exit code: {code}"))?;
+            output::print_line(&format!(" exit code: {code}"))?;
         }
     }
     if trial.samples.len() < *series {

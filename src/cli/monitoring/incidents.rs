@@ -136,7 +136,7 @@ pub(crate) async fn run(client: &Client, format: Format, args: IncidentsArgs) ->
         None => return list(client, format, args).await,
         Some(IncidentCommand::Show { id }) => {
             let incident = client.incident(id).await?;
-            let text = story(&incident);
+            let text = incident_text(&incident);
             (incident, text)
         }
         Some(IncidentCommand::Acknowledge { id, note }) => (
@@ -159,7 +159,7 @@ pub(crate) async fn run(client: &Client, format: Format, args: IncidentsArgs) ->
             .await;
         }
     };
-    if format == Format::Table { output::say(&done) } else { output::object(format, &incident) }
+    if format == Format::Table { output::print_line(&done) } else { output::object(format, &incident) }
 }
 
 async fn list(client: &Client, format: Format, args: IncidentsArgs) -> Done {
@@ -197,8 +197,8 @@ async fn list(client: &Client, format: Format, args: IncidentsArgs) -> Done {
         return list.print(format, &args.options, read).await.map(drop);
     }
     match &read().await?[..] {
-        [] if from.is_some() => output::say("no incidents"),
-        [] => output::say("no open incidents: `--since 12h` adds those that are over"),
+        [] if from.is_some() => output::print_line("no incidents"),
+        [] => output::print_line("no open incidents: `--since 12h` adds those that are over"),
         incidents => output::items(format, incidents, COLUMNS),
     }
 }
@@ -242,7 +242,7 @@ fn summary(incident: &Incident) -> String {
     printable(incident.readable_summary.as_ref().unwrap_or(&incident.summary))
 }
 
-fn story(incident: &Incident) -> String {
+fn incident_text(incident: &Incident) -> String {
     let Incident { id, trigger, duration, .. } = incident;
     let place = incident
         .node

@@ -137,7 +137,7 @@ pub(super) async fn put_window(
     if format != Format::Table {
         return output::object(format, &window);
     }
-    output::say(&format!("{value} is muted until {}: {held}", moment(&to)))?;
+    output::print_line(&format!("{value} is muted until {}: {held}", moment(&to)))?;
     if matches!(field, "node" | "cluster" | "node_labels") {
         let host = if field == "node" { value } else { "HOST" };
         eprintln!("jobs and commands still run there: `rscaler cordon {host}` leaves a host out of them");
@@ -157,5 +157,5 @@ async fn are_of_nodes(client: &Client, selector: &str) -> Result<bool, Failure> 
 
 pub(crate) async fn unmute(client: &Client, what: Muted) -> Done {
     client.delete(Kind::MaintenanceWindow, &what.window()?).await?;
-    output::say(&format!("{} is no longer muted", what.field()?.1))
+    output::print_line(&format!("{} is no longer muted", what.field()?.1))
 }

@@ -80,10 +80,10 @@ pub(super) async fn show(
         Style::Csv => csv::print(&all),
         _ if all.is_empty() => Ok(()),
         _ if !has_times => table(&all),
-        Style::List => all.iter().try_for_each(|series| output::say(&list(series))),
+        Style::List => all.iter().try_for_each(|series| output::print_line(&list(series))),
         Style::Graph => {
             for (index, series) in all.iter().enumerate().take(GRAPHS_MAX) {
-                output::say(&graph(series, extremes.get(index).map_or(&[], Vec::as_slice)))?;
+                output::print_line(&graph(series, extremes.get(index).map_or(&[], Vec::as_slice)))?;
             }
             if all.len() > GRAPHS_MAX {
                 eprintln!(

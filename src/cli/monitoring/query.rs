@@ -141,7 +141,7 @@ async fn of_counter(client: &Client, format: Format, args: &QueryArgs, style: St
         }
     }
     for series in &answer.series {
-        output::say(&if graph {
+        output::print_line(&if graph {
             draw(&title(series), &series.points, &points_in(&extremes, series), &series.unit, now, step_ms)
         } else {
             list(series)
@@ -232,7 +232,7 @@ fn list(series: &SeriesPoints) -> String {
     out
 }
 
-/// A graph of one row of bars, at most [`COLUMNS_MAX`] characters wide, with the range of its times and values. It also tells
+/// A graph of one row of bars, at most [`COLUMNS_MAX`] characters wide, with the range of its times and values. It also shows
 /// the age of the newest value at `now`, in ms; but not if there are steps, because the value of a step is made of
 /// samples from any moment of it. `extremes` are values that the series had between its points.
 pub(super) fn draw(
@@ -312,8 +312,8 @@ mod tests {
         let args = ["query", "load1", "--cluster", "web", "--agg", "avrage"];
         let error =
             QueryArgs::augment_args(clap::Command::new("query")).try_get_matches_from(args).unwrap_err();
-        let said = error.to_string();
-        assert!(said.contains("--agg") && said.contains("avg, min"), "{said}");
+        let message = error.to_string();
+        assert!(message.contains("--agg") && message.contains("avg, min"), "{message}");
     }
 
     #[test]

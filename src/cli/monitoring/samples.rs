@@ -65,7 +65,7 @@ pub(crate) async fn run(client: &Client, format: Format, command: SamplesCommand
         }
         SamplesCommand::Usage => match client.sample_usage().await? {
             usage if format == Format::Table => {
-                output::say(&usage_text(&usage))?;
+                output::print_line(&usage_text(&usage))?;
                 // The warnings announce a lowered limit, which applies only after a delay. Errors are ignored: not every user may read the
                 // settings.
                 let coming = client.settings_with_warnings().await.map(|(_, warnings)| warnings);
@@ -90,12 +90,12 @@ async fn delete(client: &Client, format: Format, args: DeleteArgs) -> Done {
         return output::object(format, &deleted);
     }
     let done = match deleted {
-        SamplesDeleted { series: 0, .. } => return output::say(&format!("there are no samples {what}")),
+        SamplesDeleted { series: 0, .. } => return output::print_line(&format!("there are no samples {what}")),
         _ if dry_run => "would be deleted",
         SamplesDeleted { pending: true, .. } => "are being deleted",
         _ => "deleted",
     };
-    output::say(&format!("{} {done}", counts(&deleted)))
+    output::print_line(&format!("{} {done}", counts(&deleted)))
 }
 
 /// Describes what was deleted, such as `12 series of 1 host and 2 former hosts`.

@@ -205,7 +205,7 @@ pub(crate) async fn run(client: &Client, format: Format, command: TriggerCommand
                 return output::object(format, &status);
             }
             let trigger: Value = client.get(Kind::Trigger, name.as_str()).await?;
-            output::say(&format!("{name}: {}", summary(&status, &trigger).join("\n  ")))?;
+            output::print_line(&format!("{name}: {}", summary(&status, &trigger).join("\n  ")))?;
             let filter = RunFilter { messages_of: Some(name.clone()), ..RunFilter::default() };
             for run in client.runs(&filter, 5).await? {
                 let to = cell(&run.steps.first().map(|step| &step.action));
@@ -220,7 +220,7 @@ pub(crate) async fn run(client: &Client, format: Format, command: TriggerCommand
                 };
                 let result =
                     cell(&run.state) + &why.map(|why| format!(", {}", printable(&why))).unwrap_or_default();
-                output::say(&format!(
+                output::print_line(&format!(
                     "  message to {to} at {}, run {}: {title}: {result}",
                     moment(&run.created),
                     run.id
@@ -247,7 +247,7 @@ pub(crate) async fn run(client: &Client, format: Format, command: TriggerCommand
         TriggerCommand::Acknowledge { name, note } => {
             let state = client.acknowledge(name.as_str(), &Acknowledge { note }).await?;
             match format {
-                Format::Table => output::say(&format!("{name} is acknowledged")),
+                Format::Table => output::print_line(&format!("{name} is acknowledged")),
                 _ => output::object(format, &state),
             }
         }
@@ -266,10 +266,10 @@ pub(crate) async fn run(client: &Client, format: Format, command: TriggerCommand
                 );
             }
             if test.firings.is_empty() && test.samples == 0 {
-                return output::say("there are no samples to test it against");
+                return output::print_line("there are no samples to test it against");
             }
             if test.firings.is_empty() {
-                return output::say(&format!("`{name}` would not have fired"));
+                return output::print_line(&format!("`{name}` would not have fired"));
             }
             output::items(format, &test.firings, TEST_FIRINGS)
         }
@@ -305,8 +305,8 @@ mod tests {
         let succeeded =
             json!({"active": false, "fired": "2026-01-02T03:04:09Z", "run": 8, "run_state": "succeeded"});
         let all = trigger(json!([failed, later, succeeded]));
-        let said = last_fired(&all.firings[0]);
-        assert!(said.contains("run 7") && said.ends_with(": `tidy` failed on 1 of 1"), "{said}");
+        let message = last_fired(&all.firings[0]);
+        assert!(message.contains("run 7") && message.ends_with(": `tidy` failed on 1 of 1"), "{message}");
         assert!(last_fired(&all.firings[2]).ends_with(", run 8 succeeded"));
         assert!(last_run(&all).starts_with("9 "));
         assert!(last_run(&trigger(json!([failed, succeeded]))).starts_with("7 "));
@@ -321,15 +321,15 @@ mod tests {
     }
 
     #[test]
-    fn a_trigger_that_was_held_back_and_never_fired_is_not_said_to_have_fired() {
+    fn a_trigger_that_was_held_back_and_never_fired_is_not_shown_as_fired() {
         let held = json!([{"node": "web01", "active": false, "held_back": "maintenance now"}]);
         let mut firing = trigger(held).firings.remove(0);
         assert_eq!(last_fired(&firing), "would have fired on web01, but was held back: maintenance now");
         firing.fired = Some("2026-01-02T03:04:05Z".parse().unwrap());
-        let said = last_fired(&firing);
+        let message = last_fired(&firing);
         assert!(
-            said.starts_with("last fired on web01 ") && said.ends_with("; held back: maintenance now"),
-            "{said}"
+            message.starts_with("last fired on web01 ") && message.ends_with("; held back: maintenance now"),
+            "{message}"
         );
     }
 }

@@ -238,10 +238,10 @@ async fn send(
         match format {
             Format::Json => output::object(format, &super::with_kind(*kind, after))?,
             Format::Yaml => {
-                output::say("---")?;
+                output::print_line("---")?;
                 output::documents(&[kind::document(*kind, &after)])?;
             }
-            _ => output::say(&format!("{kind}/{name} {effect}"))?,
+            _ => output::print_line(&format!("{kind}/{name} {effect}"))?,
         }
     }
     Ok(())

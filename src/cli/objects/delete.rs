@@ -78,7 +78,7 @@ pub(crate) async fn delete(client: &Client, format: Format, args: DeleteArgs) ->
         let mut conflict = None;
         for (position, (kind, name)) in round.iter().enumerate() {
             let outcome = if args.dry_run {
-                pretend(client, *kind, name, &mut gone).await
+                simulate_deletion(client, *kind, name, &mut gone).await
             } else {
                 let deleted = client.delete_with_warnings(*kind, name.as_str()).await;
                 deleted
@@ -89,13 +89,13 @@ pub(crate) async fn delete(client: &Client, format: Format, args: DeleteArgs) ->
             let failure = match outcome {
                 Ok(Outcome::Deleted) => {
                     has_deleted_cluster |= *kind == Kind::Cluster;
-                    say_deleted(format, &format!("{kind}/{name}"), &args)?;
+                    print_deleted(format, &format!("{kind}/{name}"), &args)?;
                     continue;
                 }
                 Ok(Outcome::Missing(_)) if args.ignore_not_found => continue,
                 // The host is already gone, because deleting a cluster also deletes the hosts that its `follow` added.
                 Ok(Outcome::Missing(_)) if *kind == Kind::Node && has_deleted_cluster => {
-                    say_deleted(format, &format!("{kind}/{name}"), &args)?;
+                    print_deleted(format, &format!("{kind}/{name}"), &args)?;
                     continue;
                 }
                 // An object that uses this one may be deleted later in this round.
@@ -139,7 +139,7 @@ impl Outcome {
 }
 
 /// Simulates a deletion, assuming that the objects in `gone` are deleted. Adds the object to `gone` if its deletion would succeed.
-async fn pretend(
+async fn simulate_deletion(
     client: &Client,
     kind: Kind,
     name: &Name,
@@ -196,10 +196,10 @@ async fn followed_hosts(client: &Client, cluster: &Name) -> Result<BTreeSet<(Kin
     Ok(names.map(|name| (Kind::Node, name)).collect())
 }
 
-fn say_deleted(format: Format, object: &str, args: &DeleteArgs) -> Done {
+fn print_deleted(format: Format, object: &str, args: &DeleteArgs) -> Done {
     match format {
-        Format::Name => output::say(object),
-        _ if args.dry_run => output::say(&format!("{object} would be deleted")),
+        Format::Name => output::print_line(object),
+        _ if args.dry_run => output::print_line(&format!("{object} would be deleted")),
         _ => {
             eprintln!("{object} deleted");
             Ok(())

@@ -96,7 +96,7 @@ pub(crate) async fn describe(client: &Client, format: Format, args: DescribeArgs
             continue;
         }
         let gap = if position == 0 { "" } else { "\n" };
-        output::say(&format!("{gap}{}", text(*kind, name, &description)?))?;
+        output::print_line(&format!("{gap}{}", text(*kind, name, &description)?))?;
     }
     match (format, descriptions.as_slice()) {
         (Format::Table, _) => Ok(()),

@@ -52,9 +52,9 @@ pub(crate) async fn edit(client: &Client, args: EditArgs) -> Done {
         let edited = match run_editor(&file.path) {
             Ok(()) => match rscaler_documents::decode(&std::fs::read(&file.path)?) {
                 Ok(edited) => without_notes(&edited),
-                Err(error) => return Err(file.kept_where(true, Failure::Failed(error.to_string()))),
+                Err(error) => return Err(file.keep_if(true, Failure::Failed(error.to_string()))),
             },
-            Err(failure) => return Err(file.kept_where(text != present, failure)),
+            Err(failure) => return Err(file.keep_if(text != present, failure)),
         };
         let again = notes.len() > 1;
         if edited.trim().is_empty() || edited == text {
@@ -62,7 +62,7 @@ pub(crate) async fn edit(client: &Client, args: EditArgs) -> Done {
                 eprintln!("nothing was changed");
                 return Ok(());
             }
-            return Err(file.kept_where(
+            return Err(file.keep_if(
                 true,
                 Failure::Failed("the refused document was not corrected: nothing was changed".into()),
             ));
@@ -89,7 +89,7 @@ pub(crate) async fn edit(client: &Client, args: EditArgs) -> Done {
         if failure.is_version_moved() {
             (present, version) = match read(client, kind, name).await {
                 Ok(read) => read,
-                Err(failure) => return Err(file.kept_where(true, failure)),
+                Err(failure) => return Err(file.keep_if(true, failure)),
             };
             notes.push(
                 "Somebody else has changed it meanwhile. Add their changes to yours; it is now:".to_string(),
@@ -98,9 +98,9 @@ pub(crate) async fn edit(client: &Client, args: EditArgs) -> Done {
         }
         eprintln!("rscaler: {why}");
         if !ask_again()? {
-            let said = Failure::Failed("nothing was changed".to_string());
+            let unchanged = Failure::Failed("nothing was changed".to_string());
             let advice = if failure.is_version_moved() { EDIT_AGAIN } else { advice(kind, &before, &text) };
-            return Err(file.kept_with(true, said, advice));
+            return Err(file.keep_with_advice_if(true, unchanged, advice));
         }
     }
 }
@@ -176,12 +176,12 @@ impl Draft {
     }
 
     /// Keeps the file if `keep` is true, and then adds its path to the failure.
-    fn kept_where(self, keep: bool, failure: Failure) -> Failure {
-        self.kept_with(keep, failure, APPLY)
+    fn keep_if(self, keep: bool, failure: Failure) -> Failure {
+        self.keep_with_advice_if(keep, failure, APPLY)
     }
 
-    /// Like `kept_where`, but with the given advice about the file.
-    fn kept_with(self, keep: bool, failure: Failure, advice: &str) -> Failure {
+    /// Like `keep_if`, but with the given advice about the file.
+    fn keep_with_advice_if(self, keep: bool, failure: Failure, advice: &str) -> Failure {
         if !keep {
             return failure;
         }
@@ -235,14 +235,14 @@ mod tests {
         assert_eq!((mode(path.parent().unwrap()), mode(&path)), (0o700, 0o600));
         std::fs::remove_file(&path).unwrap();
         std::fs::write(&path, "kind: cluster").unwrap();
-        let failure = draft.kept_where(true, Failure::Failed("refused".to_string()));
+        let failure = draft.keep_if(true, Failure::Failed("refused".to_string()));
         assert!(failure.message().unwrap().contains(path.to_str().unwrap()));
         assert_eq!((mode(path.parent().unwrap()), mode(&path)), (0o700, 0o600));
         std::fs::remove_dir_all(path.parent().unwrap()).unwrap();
 
         let draft = Draft::new(Kind::Cluster, "web").unwrap();
         let path = draft.path.clone();
-        draft.kept_where(false, Failure::Failed("refused".to_string()));
+        draft.keep_if(false, Failure::Failed("refused".to_string()));
         assert!(!path.parent().unwrap().exists());
     }
 

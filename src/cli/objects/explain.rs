@@ -92,7 +92,7 @@ pub fn explain(api: &Value, format: Format, args: ExplainArgs) -> Done {
     }
     let mut text = heading(&explanation.own) + &wrapped(&explanation.own.description, "  ");
     if args.recursive {
-        return output::say(&(text + "\n" + &place.outline(1)));
+        return output::print_line(&(text + "\n" + &place.outline(1)));
     }
     let types = format!("Types, each with more fields, which `rscaler explain {path}.TYPE` shows");
     for (title, entries) in [("Fields", &explanation.fields), (types.as_str(), &explanation.types)] {
@@ -103,7 +103,7 @@ pub fn explain(api: &Value, format: Format, args: ExplainArgs) -> Done {
                 .map(|field| format!("\n  {}{}", heading(field), wrapped(&field.description, "      "))),
         );
     }
-    output::say(&text)
+    output::print_line(&text)
 }
 
 /// Explains each place, the required ones first.

@@ -71,7 +71,7 @@ pub(crate) async fn print(
         let note = missing(*kind, object).map(|missing| format!("# Not exported: {missing}.\n"));
         let text = output::yaml(&document(*kind, object))?;
         // Strip only one line break. Any further ones at the end are part of the last field's value.
-        output::say(&format!(
+        output::print_line(&format!(
             "---\n{}{}",
             note.unwrap_or_default(),
             text.strip_suffix('\n').unwrap_or(&text)

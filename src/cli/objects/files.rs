@@ -78,7 +78,7 @@ async fn put(client: &Client, name: Option<Name>, path: &Path) -> Done {
     }
     let bytes = content.len();
     super::warn(&client.put_file_content_with_warnings(name.as_str(), content.into()).await?);
-    output::say(&format!("file/{name} stored, {bytes} bytes"))
+    output::print_line(&format!("file/{name} stored, {bytes} bytes"))
 }
 
 /// Reads a file, or stdin for `-`. It stops one byte after the limit, which is enough to see that the file is too large.

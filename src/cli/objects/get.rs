@@ -250,7 +250,7 @@ fn print_named(format: Format, objects: Vec<(Kind, Value)>) -> Done {
         }
         (Format::Name, _) => objects
             .iter()
-            .try_for_each(|(kind, object)| output::say(&format!("{kind}/{}", field(object, "name")))),
+            .try_for_each(|(kind, object)| output::print_line(&format!("{kind}/{}", field(object, "name")))),
         _ => output::documents(
             &objects.iter().map(|(kind, object)| document(*kind, object)).collect::<Vec<_>>(),
         ),
@@ -291,11 +291,11 @@ async fn print_tables(
             live::add(client, kind, &mut items).await?;
         }
         if has_headings {
-            output::say(&format!("{}:", kind::plural(kind)))?;
+            output::print_line(&format!("{}:", kind::plural(kind)))?;
         }
         args.print_list(format, kind, Value::clone, async || Ok(items.clone())).await?;
         if has_headings {
-            output::say("")?;
+            output::print_line("")?;
         }
     }
     Ok(())

@@ -370,7 +370,7 @@ mod tests {
     }
 
     #[test]
-    fn a_condition_is_told_with_what_missing_data_does() {
+    fn a_condition_is_shown_with_what_missing_data_does() {
         let when = json!([{"counter": "load1", "op": ">", "threshold": 4.0}, {"counter": "df", "instance": "/", "op": "<", "threshold": 2.5}]);
         let trigger = json!({"when": when, "aggregate": "each", "for": "0s", "no_data": "ignore"});
         assert_eq!(condition(&trigger), "load1 > 4 or df{/} < 2.5");

@@ -1,5 +1,5 @@
 //! The live state of objects, which their documents don't have. Tables, filters and `wait` see it as two more fields:
-//! `state` is one word, and `status` is all that the API tells.
+//! `state` is one word, and `status` is all that the API reports.
 
 use std::collections::{BTreeSet, HashMap};
 

@@ -86,7 +86,7 @@ async fn compare(client: &Client, format: Format, args: DiffArgs) -> Done {
 pub(crate) async fn apply(client: &Client, format: Format, args: ApplyArgs) -> Done {
     if let Some(selector) = &args.label {
         crate::values::check_selector(selector).map_err(Failure::usage)?;
-        crate::values::warn_of_slip(selector);
+        crate::values::warn_of_typo(selector);
     }
     let sources = Sources::read(&args.files)?;
     if sources.count() == 0 {
@@ -127,18 +127,18 @@ fn print_applied(format: Format, answer: &ApplyAnswer) -> Done {
         return answer
             .changes
             .iter()
-            .try_for_each(|change| output::say(&format!("{}/{}", change.kind, change.name)));
+            .try_for_each(|change| output::print_line(&format!("{}/{}", change.kind, change.name)));
     }
     if format != Format::Table {
         return output::object(format, answer);
     }
     for change in &answer.changes {
-        output::say(&heading(change, answer.dry_run))?;
+        output::print_line(&heading(change, answer.dry_run))?;
         for difference in &change.diff {
-            output::say(&format!("  {}", difference_text(difference)))?;
+            output::print_line(&format!("  {}", difference_text(difference)))?;
         }
         if let Some(token) = &change.token {
-            output::say(&format!("  token: {token}"))?;
+            output::print_line(&format!("  token: {token}"))?;
         }
     }
     if answer.dry_run {

@@ -61,7 +61,7 @@ pub(crate) async fn update(client: &Client, format: Format, args: UpdateArgs) ->
     }
     match format {
         Format::Table if answer.dry_run => Ok(()),
-        Format::Table => output::say(&format!(
+        Format::Table => output::print_line(&format!(
             "{} updated; `rscaler undo` takes that back",
             counted(documents.len(), "object")
         )),
@@ -74,7 +74,7 @@ pub(crate) async fn set_pinned(client: &Client, args: PinArgs, is_pinned: bool) 
     for object in chosen(client, &args.targets, None).await? {
         let Some(kind) = Kind::meant_by(&object.kind) else { continue };
         client.patch(kind, &object.name, &patch).await?;
-        output::say(&format!("{} {}", path(&object), if is_pinned { "pinned" } else { "unpinned" }))?;
+        output::print_line(&format!("{} {}", path(&object), if is_pinned { "pinned" } else { "unpinned" }))?;
     }
     Ok(())
 }
@@ -127,11 +127,11 @@ fn show_plan(plan: &ApplyAnswer) -> Done {
             only_labelled += 1;
             continue;
         }
-        output::say(&heading(change, true))?;
+        output::print_line(&heading(change, true))?;
         differences.into_iter().try_for_each(show_difference)?;
     }
     if only_labelled > 0 {
-        output::say(&format!(
+        output::print_line(&format!(
             "{} would only get the label `{REFERENCE}`, to follow later releases",
             counted(only_labelled, "object")
         ))?;
@@ -149,7 +149,7 @@ fn report_rest(format: Format, objects: &[PackObject], args: &UpdateArgs) -> Don
             );
         } else if !object.conflicts.is_empty() && args.edits.is_none() {
             if format == Format::Table {
-                output::say(&format!("{path} keeps your edit (-), although the pack has changed (+)"))?;
+                output::print_line(&format!("{path} keeps your edit (-), although the pack has changed (+)"))?;
                 object.conflicts.iter().try_for_each(show_difference)?;
             }
             eprintln!(
@@ -166,14 +166,14 @@ fn show_difference(difference: &Difference) -> Done {
     let after = as_lines(difference.after.as_ref())?;
     let diff = TextDiff::configure().timeout(DIFF_TIME_MAX).diff_lines(before.as_str(), after.as_str());
     let text = diff.unified_diff().context_radius(1).to_string();
-    output::say(&format!("  {}:", field_of(&difference.pointer)))?;
+    output::print_line(&format!("  {}:", field_of(&difference.pointer)))?;
     for line in text.lines().skip(1).map(output::printable) {
         let shown = match line.chars().next() {
             Some('-') => output::coloured(&line, 31),
             Some('+') => output::coloured(&line, 32),
             _ => line,
         };
-        output::say(&format!("    {shown}"))?;
+        output::print_line(&format!("    {shown}"))?;
     }
     Ok(())
 }

@@ -165,7 +165,7 @@ impl Selection {
             is_list_empty && label.split(',').any(|part| part.trim().starts_with("cluster="));
         let cluster =
             asks_for_cluster.then(|| "`cluster` is a field, not a label: use --cluster".to_string());
-        values::slip_in_selector(label).or(cluster)
+        values::typo_in_selector(label).or(cluster)
     }
 
     pub(crate) async fn warn_of_mistyped_label(&self, client: &Client, kind: Kind) {
@@ -250,8 +250,8 @@ impl Selection {
             return Err(subject.lacks_name().and(". Or choose them with --label, --cluster or --all"));
         }
         self.label.as_deref().map_or(Ok(()), values::check_selector).map_err(Failure::usage)?;
-        if let Some(slip) = self.label.as_deref().and_then(values::slip_in_selector) {
-            return Err(Failure::Usage(format!("{slip}. Nothing was changed")));
+        if let Some(typo) = self.label.as_deref().and_then(values::typo_in_selector) {
+            return Err(Failure::Usage(format!("{typo}. Nothing was changed")));
         }
         let kind = subject.kind();
         let mut chosen = Vec::new();
@@ -327,7 +327,7 @@ mod tests {
         assert_eq!(objects("hosts a b").unwrap(), "node/a node/b");
         assert_eq!(objects("host/a Trigger/b").unwrap(), "node/a trigger/b");
         assert_eq!(objects("hosts node/a").unwrap(), "node/a");
-        for (line, says) in [
+        for (line, message_part) in [
             ("trigers", "did you mean `triggers`?"),
             ("web01", "as in `host web01`"),
             ("hosts,runs", "`rscaler runs --help`"),
@@ -335,7 +335,7 @@ mod tests {
             ("host A", "lower-case"),
         ] {
             let error = objects(line).unwrap_err();
-            assert!(error.contains(says), "{line}: {error}");
+            assert!(error.contains(message_part), "{line}: {error}");
         }
     }
 }

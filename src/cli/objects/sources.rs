@@ -144,8 +144,8 @@ mod tests {
     #[test]
     fn a_field_given_twice_is_found_in_the_file_where_it_was_made() {
         let text = b"kind: cluster\nname: a\nname: b\n";
-        let said = Source::new("fleet.yaml".to_string(), text).err().unwrap().message().unwrap();
-        assert_eq!(said, "fleet.yaml: `name` is given twice at line 3 column 1");
+        let message = Source::new("fleet.yaml".to_string(), text).err().unwrap().message().unwrap();
+        assert_eq!(message, "fleet.yaml: `name` is given twice at line 3 column 1");
     }
 
     #[test]
@@ -188,9 +188,9 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_yaml_is_told_with_file_and_line() {
+    fn invalid_yaml_is_reported_with_file_and_line() {
         let failure = Source::new("fleet.yaml".to_string(), b"kind: node\nname: [\n").err().unwrap();
-        let said = failure.message().unwrap();
-        assert!(said.starts_with("fleet.yaml is not YAML: ") && said.contains("line 3"), "{said}");
+        let message = failure.message().unwrap();
+        assert!(message.starts_with("fleet.yaml is not YAML: ") && message.contains("line 3"), "{message}");
     }
 }

@@ -78,7 +78,7 @@ pub(super) fn print(summary: &NodeSummary, format: Format, options: &ListOptions
     match format {
         Format::Json => filter::print(&documents(summary).into(), options.header()),
         Format::Yaml => output::documents(&documents(summary)),
-        Format::Name => summary.rows.iter().try_for_each(|row| output::say(&format!("node/{}", row.node))),
+        Format::Name => summary.rows.iter().try_for_each(|row| output::print_line(&format!("node/{}", row.node))),
         Format::Table => print_table(summary, options),
     }
 }
@@ -112,7 +112,7 @@ fn print_table(summary: &NodeSummary, options: &ListOptions) -> Done {
         all.map(|cell| printable(&cell).replace('\n', " ")).collect()
     });
     if options.no_headers {
-        return output::grid(titles, cells, None).lines().skip(1).try_for_each(output::say);
+        return output::grid(titles, cells, None).lines().skip(1).try_for_each(output::print_line);
     }
     output::rows(titles, cells)?;
     explain(summary);

@@ -106,7 +106,7 @@ pub(crate) async fn top(client: &Client, format: Format, mut args: TopArgs) -> D
         csv::check_format(format)?;
     }
     if !args.columns.is_empty() || args.period.start().is_some() {
-        return sum_up(client, format, args, &named).await;
+        return print_summary(client, format, args, &named).await;
     }
     for (kind, name) in &named {
         client.get::<Value>(*kind, name.as_str()).await?;
@@ -215,7 +215,7 @@ fn csv_row(row: &Value) -> Vec<Value> {
     facts.into_iter().chain(USAGES.map(|usage| row[usage].clone())).collect()
 }
 
-async fn sum_up(client: &Client, format: Format, args: TopArgs, named: &[(Kind, Name)]) -> Done {
+async fn print_summary(client: &Client, format: Format, args: TopArgs, named: &[(Kind, Name)]) -> Done {
     let TopArgs { columns, period, selection, options, .. } = &args;
     if options.watch {
         return Err(Failure::Usage(
@@ -283,7 +283,7 @@ fn print_users(kind: &str, users: &Value) -> Done {
     if users.is_empty() {
         return Ok(());
     }
-    output::say("")?;
+    output::print_line("")?;
     output::rows(
         [kind, "cores", "memory"].map(str::to_uppercase).into(),
         users.into_iter().take(USERS_SHOWN).map(user_row),

@@ -114,7 +114,7 @@ pub(crate) async fn wait(client: &Client, format: Format, args: WaitArgs) -> Don
     if format != Format::Table {
         return output::items(format, &names, &[]);
     }
-    names.iter().try_for_each(|name| output::say(&format!("{kind}/{name} condition met")))
+    names.iter().try_for_each(|name| output::print_line(&format!("{kind}/{name} condition met")))
 }
 
 async fn newest_runs_end(client: &Client, format: Format, kind: Kind, names: &[Name]) -> Done {
@@ -129,7 +129,7 @@ async fn newest_runs_end(client: &Client, format: Format, kind: Kind, names: &[N
     runs::attach(client, format, &ids, runs::printer::Streams::default()).await
 }
 
-/// Returns when the condition holds for all objects at once. Meanwhile it tells of the first object that it waits for.
+/// Returns when the condition holds for all objects at once. Meanwhile it prints the first object that it waits for.
 async fn holds(client: &Client, kind: Kind, names: &[Name], condition: &Condition) -> Done {
     check(client, kind, condition).await?;
     let mut last_printed = String::new();

@@ -220,7 +220,7 @@ pub(crate) async fn run(client: &Client, format: Format, command: PeersCommand) 
             eprintln!(
                 "rscaler server --data-dir DIR --api ADDR --peer ADDR --join {through} --join-token-file -"
             );
-            output::say(&cell(&token.token))
+            output::print_line(&cell(&token.token))
         }
         PeersCommand::Promote { peer } => {
             let (id, name) = find(client, &peer).await?;

@@ -103,7 +103,7 @@ pub(crate) async fn host_keys(client: &Client, format: Format, command: HostKeys
                 return output::object(format, &keys);
             }
             for key in &keys.keys {
-                output::say(&output::cell(key))?;
+                output::print_line(&output::cell(key))?;
             }
             Ok(())
         }

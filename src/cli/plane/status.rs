@@ -97,30 +97,30 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
         if !peer.alive
             && let Some(why) = connection::why_not_ready(at, &peer.api).await
         {
-            output::say(&format!("\nPeer {name} is {why}\n"))?;
+            output::print_line(&format!("\nPeer {name} is {why}\n"))?;
         }
         if let Some(why) = &peer.refuses {
-            output::say(&format!("\nPeer {name} takes no writes: {why}\n"))?;
+            output::print_line(&format!("\nPeer {name} takes no writes: {why}\n"))?;
         }
     }
     if let Some(text) = steadiness.as_ref().and_then(disturbances) {
-        output::say(&format!("\n{text}"))?;
+        output::print_line(&format!("\n{text}"))?;
     }
     // Add the triggers that have an open incident, because the built-in triggers have no state of their own.
     let names = firing.iter().map(|state| &state.trigger).chain(with_incident);
     let names = Vec::from_iter(names.map(|name| name.as_str()).collect::<std::collections::BTreeSet<_>>());
     let firing = if names.is_empty() { "none".to_string() } else { names.join(", ") };
-    output::say(&format!(
+    output::print_line(&format!(
         "\n{}, {}, {} in progress, triggers firing: {firing}\n",
         output::counted(clusters, "cluster"),
         output::counted(nodes, "host"),
         output::counted(running.len(), "run")
     ))?;
     if !failed.is_empty() {
-        output::say(&format!("triggers whose last run failed: {}\n", failed.join(", ")))?;
+        output::print_line(&format!("triggers whose last run failed: {}\n", failed.join(", ")))?;
     }
     if !incidents.is_empty() {
-        output::say(&format!(
+        output::print_line(&format!(
             "{}: `rscaler incidents` lists them\n",
             output::counted(incidents.len(), "open incident")
         ))?;
@@ -128,7 +128,7 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
     for Trouble { message, advice, .. } in
         list.iter().filter(|trouble| is_shown(trouble)).take(TROUBLES_SHOWN)
     {
-        output::say(&format!(
+        output::print_line(&format!(
             "{}\n  -> {}\n",
             output::coloured(&output::printable(message), 33),
             output::printable(advice)
@@ -136,22 +136,22 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
     }
     let waited = peers::without_keys(peers);
     if !waited.is_empty() {
-        output::say(&format!("keys are being replaced: waiting for {}\n", waited.join(", ")))?;
+        output::print_line(&format!("keys are being replaced: waiting for {}\n", waited.join(", ")))?;
     }
     if let Some(notice) = peers::upgrade_notice(peers) {
-        output::say(&format!("{notice}\n"))?;
+        output::print_line(&format!("{notice}\n"))?;
     }
     if failing > 0 {
         let most = if failing == FAILING_MAX { " or more" } else { "" };
-        output::say(&format!("{failing}{most} readings fail: `rscaler checks --failing` says why\n"))?;
+        output::print_line(&format!("{failing}{most} readings fail: `rscaler checks --failing` says why\n"))?;
     }
     if let Some(backups) = &backups {
-        output::say(&(last_backup(backups) + "\n"))?;
+        output::print_line(&(last_backup(backups) + "\n"))?;
     }
     let kept: Vec<String> = usage.iter().map(kept).collect();
     let samples =
         samples.map(|usage| crate::monitoring::samples::usage_text(&usage) + "\n").unwrap_or_default();
-    output::say(&format!("storage used: {}\n{samples}", kept.join(", ")))?;
+    output::print_line(&format!("storage used: {}\n{samples}", kept.join(", ")))?;
     let columns: &[Column<Event>] =
         &[("age", |event| ago(&event.at)), ("event", |event| cell(&event.message))];
     output::items(format, &events, columns)
@@ -241,7 +241,7 @@ mod tests {
     use crate::plane::peers::tests::peer;
 
     #[test]
-    fn without_a_leader_it_is_said_how_old_everything_is() {
+    fn without_a_leader_the_age_of_the_data_is_shown() {
         let mut peers = [true, false, false].map(|alive| Peer { alive, ..peer(1) });
         peers[0].as_of = Some("2026-12-19T12:03:10Z".parse().unwrap());
         let failure = check_leader(&peers).unwrap_err();
@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn a_peer_that_takes_work_is_told_of_only_if_it_was_away() {
+    fn a_peer_that_takes_work_is_mentioned_only_if_it_was_away() {
         let event = |kind: &str, peer: u64| -> Event {
             let at = "2026-12-19T12:03:10Z";
             let event =

@@ -21,15 +21,15 @@ pub async fn show(at: &Where, format: Format, args: VersionArgs, own: &str) -> D
     let answer = if args.client || !at.names_peers() {
         Ok(Vec::new())
     } else {
-        async { Ok::<_, Failure>(connection::open_hurried(at)?.peers().await?) }.await
+        async { Ok::<_, Failure>(connection::open_without_retries(at)?.peers().await?) }.await
     };
     let peers = answer.as_deref().unwrap_or_default();
     if format == Format::Table {
-        output::say(&format!("client: {own}"))?;
+        output::print_line(&format!("client: {own}"))?;
         for peer in peers {
             let version =
                 if peer.version.is_empty() { "does not answer".to_string() } else { cell(&peer.version) };
-            output::say(&format!("peer {}: {version}", cell(&peer.name)))?;
+            output::print_line(&format!("peer {}: {version}", cell(&peer.name)))?;
         }
     } else {
         let peers: Vec<_> =

@@ -23,7 +23,7 @@ fn subject(task: &Task, question: &Question) -> Subject {
 }
 
 impl CommonAnswers {
-    /// Whether somebody has said if all hosts get the same answer.
+    /// Whether the user has decided if all hosts get the same answer.
     pub(crate) fn is_decided(&self, task: &Task, question: &Question) -> bool {
         self.0.contains_key(&subject(task, question))
     }

@@ -20,13 +20,13 @@ use crate::output::{cell, printable, value};
 
 /// How often to check whether more tasks have begun, or the run has ended. Most commands are short, so the first checks follow
 /// each other quickly.
-const LOOK_INTERVAL: Duration = Duration::from_millis(300);
-const LOOK_FIRST: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(300);
+const FIRST_POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The most tasks whose output is followed at once, because a peer limits the open streams of a caller. The output of
 /// more tasks is printed when others have ended.
 const FOLLOWED_MAX: usize = 64;
 /// How long to wait if a peer refuses another stream. No output is lost meanwhile, because peers keep it.
-const FULL_PAUSE: Duration = Duration::from_secs(2);
+const STREAM_LIMIT_PAUSE: Duration = Duration::from_secs(2);
 /// How many tasks may be created between the reading of a run and that of its tasks, before all tasks have to be read.
 const NEWER_TASKS_MAX: usize = 32;
 
@@ -44,9 +44,9 @@ impl Layout {
     }
 }
 
-/// Returns the pauses between polls of a run. They grow from `LOOK_FIRST` to `LOOK_INTERVAL`.
+/// Returns the pauses between polls of a run. They grow from `FIRST_POLL_INTERVAL` to `POLL_INTERVAL`.
 fn pauses() -> impl Iterator<Item = Duration> {
-    std::iter::successors(Some(LOOK_FIRST), |pause| Some((*pause * 3 / 2).min(LOOK_INTERVAL)))
+    std::iter::successors(Some(FIRST_POLL_INTERVAL), |pause| Some((*pause * 3 / 2).min(POLL_INTERVAL)))
 }
 
 /// Prints the output of a run as it is written, until the run ends. Returns the run.
@@ -66,7 +66,7 @@ pub(crate) async fn run(client: &Client, id: u64, layout: Layout) -> Result<Run,
         let run = client.run(id).await?;
         let over = run.state != RunState::Running;
         let tasks = tasks_after(client, &run, ended).await?;
-        questions.look(&tasks);
+        questions.ask_next(&tasks);
         let tasks: Vec<Task> = tasks.into_iter().rev().collect();
         for group in groups(&run, &tasks) {
             if let Some(lines) = headings.before(&run, group) {
@@ -99,7 +99,7 @@ pub(crate) async fn run(client: &Client, id: u64, layout: Layout) -> Result<Run,
         if over {
             return read.map(|()| run);
         }
-        tokio::time::sleep(pauses.next().unwrap_or(LOOK_INTERVAL)).await;
+        tokio::time::sleep(pauses.next().unwrap_or(POLL_INTERVAL)).await;
     }
 }
 
@@ -205,10 +205,10 @@ pub(crate) async fn end(client: &Client, id: u64) -> Result<Run, Failure> {
             return Ok(run);
         }
         let mut tasks = tasks_after(client, &run, ended).await?;
-        questions.look(&tasks);
+        questions.ask_next(&tasks);
         tasks.reverse();
         ended = last_ended(&run, &tasks).unwrap_or(ended);
-        tokio::time::sleep(pauses.next().unwrap_or(LOOK_INTERVAL)).await;
+        tokio::time::sleep(pauses.next().unwrap_or(POLL_INTERVAL)).await;
     }
 }
 
@@ -216,15 +216,15 @@ pub(crate) async fn end(client: &Client, id: u64) -> Result<Run, Failure> {
 pub(crate) async fn follow_task(client: &Client, id: u64, prefix: Option<&str>, streams: Streams) -> Done {
     let mut printer = Printer::new(id, prefix, None, streams);
     let mut outputs = client.follow(id, 0);
-    let mut is_told = false;
+    let mut has_warned = false;
     while let Some(output) = outputs.next().await {
         match output {
             Ok(output) => printer.print(&output)?,
             Err(Error::Problem(problem)) if problem.code == "too_many_streams" => {
-                if !std::mem::replace(&mut is_told, true) {
+                if !std::mem::replace(&mut has_warned, true) {
                     eprintln!("the output of task {id} has to wait: {problem}");
                 }
-                tokio::time::sleep(FULL_PAUSE).await;
+                tokio::time::sleep(STREAM_LIMIT_PAUSE).await;
                 outputs = client.follow(id, printer.next());
             }
             Err(error) => return Err(error.into()),

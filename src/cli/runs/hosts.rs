@@ -45,9 +45,9 @@ impl HostChoice {
     }
 
     /// Warns of labels that look mistyped. The peer checks the names.
-    pub(super) fn warn_of_slip(&self) {
+    pub(super) fn warn_of_typo(&self) {
         if let Some(labels) = &self.labels {
-            values::warn_of_slip(&labels.to_string());
+            values::warn_of_typo(&labels.to_string());
         }
     }
 }

@@ -67,7 +67,7 @@ pub struct StartArgs {
 pub(crate) async fn jobs(client: &Client, format: Format, command: JobsCommand) -> Done {
     let JobsCommand::Run(args) = command;
     let name = args.name.as_str();
-    args.hosts.warn_of_slip();
+    args.hosts.warn_of_typo();
     let mut request = JobRequest::default();
     // Ignore an error here: the request that starts the job will report it.
     let job = client.get::<Resource<Job>>(Kind::Job, name).await.ok().map(|job| job.spec);
@@ -89,7 +89,7 @@ pub(crate) async fn jobs(client: &Client, format: Format, command: JobsCommand) 
     if args.dry_run {
         let planned = planned.map_err(|error| refusal(error, lacks_host, &parameters))?;
         if format == Format::Table {
-            plan::lines(&planned, &request).iter().try_for_each(|line| output::say(line))?;
+            plan::lines(&planned, &request).iter().try_for_each(|line| output::print_line(line))?;
             if !planned.open_runs.is_empty() {
                 eprintln!("these earlier runs have not ended: {}", cell(&planned.open_runs));
             }
@@ -103,7 +103,7 @@ pub(crate) async fn jobs(client: &Client, format: Format, command: JobsCommand) 
     if args.detach {
         run::detached(format, started, "")
     } else {
-        run::attend(client, format, started.run, Layout::with_hosts(args.streams)).await
+        run::show_and_cancel_on_interrupt(client, format, started.run, Layout::with_hosts(args.streams)).await
     }
 }
 

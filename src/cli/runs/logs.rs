@@ -6,7 +6,7 @@ use rscaler_types::{Kind, Name, Run, Task, TaskState};
 use serde_json::Value;
 
 use super::printer::Streams;
-use super::{SESSION, follow, is_session, say_where_session_is, verdict};
+use super::{SESSION, follow, is_session, print_session_hint, verdict};
 use crate::failure::{Done, Failure};
 use crate::grammar::Noun;
 use crate::objects::describe::newest_runs;
@@ -112,7 +112,7 @@ async fn print_task(client: &Client, id: u64, args: &LogsArgs) -> Done {
         return Ok(());
     }
     if task.kind == SESSION {
-        say_where_session_is(task.run);
+        print_session_hint(task.run);
     }
     if args.follow {
         follow::follow_task(client, id, None, args.streams).await?;
@@ -120,7 +120,7 @@ async fn print_task(client: &Client, id: u64, args: &LogsArgs) -> Done {
     } else {
         follow::print_task(client, id, None, args.tail, args.streams).await?;
     }
-    say_if_failed(&task);
+    print_reason_if_failed(&task);
     Ok(())
 }
 
@@ -140,7 +140,7 @@ async fn print_chosen(client: &Client, id: u64, args: &LogsArgs) -> Done {
     for task in tasks.iter().rev().filter(|task| args.chooses(task)) {
         let prefix = args.node.is_none().then(|| follow::subject(task));
         follow::print_task(client, task.id, prefix.as_deref(), args.tail, args.streams).await?;
-        say_if_failed(task);
+        print_reason_if_failed(task);
     }
     Ok(())
 }
@@ -151,7 +151,7 @@ async fn tasks_of(client: &Client, run: u64, args: &LogsArgs) -> Result<Vec<Task
 }
 
 /// Prints why a task has failed. A task that could not reach its host has no output, and would otherwise look like a quiet success.
-fn say_if_failed(task: &Task) {
+fn print_reason_if_failed(task: &Task) {
     if has_failed(task) {
         eprintln!("{}", verdict::failure(task));
     }

@@ -399,12 +399,12 @@ async fn print_output(
     // Read the run first, so that a run that does not exist is an error and does not look like a run without output.
     let run = client.run(id).await?;
     if is_session(&run) {
-        say_where_session_is(id);
+        print_session_hint(id);
     }
     if follows {
         // A rollout always prefixes lines with their host, because steps with the target `other-nodes` run on other hosts than its own.
         let layout = Layout { names_nodes: run.node.is_none() || run.rollout.is_some(), streams };
-        say_outcome(&follow::run(client, id, layout).await?);
+        print_run_outcome(&follow::run(client, id, layout).await?);
         return Ok(());
     }
     let tasks = client.tasks(&TaskFilter::of_run(id), ITEMS_MAX).await?;
@@ -425,7 +425,7 @@ async fn print_output(
     if let Some(why) = follow::why_held(&run) {
         eprintln!("{why}");
     }
-    say_outcome(&run);
+    print_run_outcome(&run);
     Ok(())
 }
 
@@ -433,7 +433,7 @@ fn is_session(run: &Run) -> bool {
     run.steps.iter().any(|step| step.kind == SESSION)
 }
 
-fn say_where_session_is(run: u64) {
+fn print_session_hint(run: u64) {
     eprintln!(
         "run {run} is a session of `ssh`, `exec` or `cp`, and keeps no output here. If it had a terminal, \
          `rscaler sessions play {run}` replays it"
@@ -442,7 +442,7 @@ fn say_where_session_is(run: u64) {
 
 /// Prints the outcome for each host, and why the run has failed. A run that could not reach its hosts has no output, and would otherwise
 /// look like a quiet success.
-fn say_outcome(run: &Run) {
+fn print_run_outcome(run: &Run) {
     verdict::by_host(run).iter().for_each(|line| eprintln!("{line}"));
     if run.state == RunState::Failed {
         let why = cell(&verdict::reason_of_run(run));
@@ -467,16 +467,16 @@ fn print_groups(found: &RunOutput) -> Done {
             .filter(|code| *code != 0)
             .map(|code| format!(", exit code {code}"))
             .unwrap_or_default();
-        output::say(&format!(
+        output::print_line(&format!(
             "== step {}, {}{code}: {}",
             group.step + 1,
             state(&group.state),
             nodes.join(", ")
         ))?;
         // The output is indented, so that no host can forge a heading.
-        group.text.lines().try_for_each(|line| output::say(&format!("   {}", printable(line))))?;
+        group.text.lines().try_for_each(|line| output::print_line(&format!("   {}", printable(line))))?;
         if group.is_cut {
-            output::say(&format!("   ... see `rscaler tasks output {}`", group.task))?;
+            output::print_line(&format!("   ... see `rscaler tasks output {}`", group.task))?;
         }
     }
     if found.more > 0 {
@@ -501,8 +501,8 @@ async fn show(client: &Client, id: u64) -> Done {
     let run = client.run(id).await?;
     output::items(Format::Table, std::slice::from_ref(&run), RUN_COLUMNS)?;
     let tasks = client.tasks(&TaskFilter::of_run(id), ITEMS_MAX).await?;
-    output::say(&details::text(&run)?)?;
-    verdict::left_out(&run).chain(verdict::by_host(&run)).try_for_each(|line| output::say(&line))?;
+    output::print_line(&details::text(&run)?)?;
+    verdict::left_out(&run).chain(verdict::by_host(&run)).try_for_each(|line| output::print_line(&line))?;
     output::items(Format::Table, &with_peers(client, tasks).await, TASK_COLUMNS)
 }
 

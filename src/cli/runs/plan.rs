@@ -15,7 +15,7 @@ pub(super) fn lines(plan: &JobPlan, request: &JobRequest) -> Vec<String> {
         let title = super::title(&step.title, &step.action, &step.summary);
         let is_first_line = step.action.is_none() && summary.starts_with(title.trim_end_matches('…'));
         let what = if is_first_line { summary } else { format!("{title} ({summary})") };
-        lines.push(format!("step {}{}: {what}", index + 1, turn(&plan.batch_steps, index)));
+        lines.push(format!("step {}{}: {what}", index + 1, batch_position(&plan.batch_steps, index)));
         let facts = match &step.problem {
             Some(why) if step.skipped && !request.check => vec![format!("is skipped: {why}")],
             _ if step.skipped => vec!["is skipped in check mode".to_string()],
@@ -38,7 +38,7 @@ pub(super) fn exit_status(plan: &JobPlan) -> Done {
 
 /// Returns the text after a step's number that says when it runs in a rollout. `batch_steps` are the indexes of the steps that run in each
 /// batch.
-pub(super) fn turn(batch_steps: &[u32], index: u32) -> &'static str {
+pub(super) fn batch_position(batch_steps: &[u32], index: u32) -> &'static str {
     match batch_steps.first() {
         None => "",
         Some(_) if batch_steps.contains(&index) => ", in each batch",

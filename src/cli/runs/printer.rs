@@ -223,13 +223,13 @@ mod tests {
 
     #[test]
     fn a_node_cannot_forge_another_nodes_line_on_a_terminal() {
-        for (said, shown) in [
+        for (host_output, shown) in [
             ("fine\r\n\nok\n", "web01 | fine\nweb01 | \nweb01 | ok\n"),
             ("\r10%\r20%\n", "web01 | 10%\nweb01 | 20%\n"),
             ("x\rweb02 | down\n", "web01 | x\nweb01 | web02 | down\n"),
             ("\x1b[A\x1b[31mred\n", "web01 | \\u{1b}[A\x1b[31mred\x1b[0m\n"),
         ] {
-            assert_eq!(for_terminal("web01", said.as_bytes()), shown);
+            assert_eq!(for_terminal("web01", host_output.as_bytes()), shown);
         }
         assert_eq!(for_terminal("web01", b"\x9b2A\n"), "web01 | \u{fffd}2A\n");
     }

@@ -17,7 +17,7 @@ use crate::output::printable;
 use crate::prompt;
 
 /// How often to check whether a task asks something.
-const LOOK_INTERVAL: Duration = Duration::from_millis(300);
+const POLL_INTERVAL: Duration = Duration::from_millis(300);
 /// How long to wait before a question is shown. A question arrives sooner than the output before it, which would otherwise be printed into
 /// the line of the answer.
 const OUTPUT_DELAY: Duration = Duration::from_millis(400);
@@ -46,7 +46,7 @@ impl Questions {
 
     /// Asks the next new question of these tasks, unless one is being asked. Without a terminal, it only prints them. `tasks` begins
     /// with the newest one.
-    pub(crate) fn look(&mut self, tasks: &[Task]) {
+    pub(crate) fn ask_next(&mut self, tasks: &[Task]) {
         let mut answers = Vec::new();
         for task in tasks.iter().rev() {
             let Some(question) = &task.question else { continue };
@@ -107,10 +107,10 @@ pub(crate) async fn watch(client: &Client, task: u64) -> Failure {
     let mut questions = Questions::new(client);
     loop {
         match client.task(task).await {
-            Ok(task) => questions.look(&[task]),
+            Ok(task) => questions.ask_next(&[task]),
             Err(error) => return error.into(),
         }
-        tokio::time::sleep(LOOK_INTERVAL).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 

@@ -173,7 +173,7 @@ impl StartOptions {
         if !self.dry_run {
             lines.iter().for_each(|line| eprintln!("{line}"));
         } else if format == Format::Table {
-            lines.iter().try_for_each(|line| output::say(line))?;
+            lines.iter().try_for_each(|line| output::print_line(line))?;
         } else {
             output::object(format, planned)?;
         }
@@ -186,7 +186,7 @@ impl StartOptions {
         if self.detach {
             return run::detached(format, started, "");
         }
-        run::attend(client, format, started.run, Layout::with_hosts(self.streams)).await
+        run::show_and_cancel_on_interrupt(client, format, started.run, Layout::with_hosts(self.streams)).await
     }
 }
 
@@ -195,7 +195,7 @@ fn plan_lines(title: &str, planned: &ReleasePlan) -> Vec<String> {
     heading.extend(value_words(&planned.with, planned.release.reference.as_deref()));
     let mut lines = vec![heading.join(" ")];
     if let Some(present) = &planned.present {
-        lines.extend(planned.with.iter().map(|(name, value)| beside_present(name, value, present.get(name))));
+        lines.extend(planned.with.iter().map(|(name, value)| parameter_change_line(name, value, present.get(name))));
     }
     lines.extend(planned.cancels.iter().map(|run| format!("cancels run {run} first")));
     lines.extend(planned.plan.open_runs.iter().map(|run| format!("waits for run {run}")));
@@ -214,7 +214,7 @@ fn with_option_hint(error: rscaler_client::Error) -> Failure {
 }
 
 /// A line of the plan: `stage: test (now live)`.
-fn beside_present(name: &str, value: &Argument, present: Option<&Argument>) -> String {
+fn parameter_change_line(name: &str, value: &Argument, present: Option<&Argument>) -> String {
     let now = match present {
         Some(present) if present == value => "unchanged".to_string(),
         Some(present) => format!("now {}", value_text(present)),

@@ -27,7 +27,7 @@ use crate::values;
 use crate::values::Percentage;
 
 /// With more hosts than this, the person is asked first.
-const UNASKED_MAX: usize = 10;
+const HOSTS_WITHOUT_CONFIRMATION_MAX: usize = 10;
 
 #[derive(Args, Debug)]
 #[command(group = clap::ArgGroup::new("where").multiple(true).args(["cluster", "node", "labels"]))]
@@ -124,7 +124,7 @@ impl Waiting {
     ) -> Done {
         let is_for_person = format == Format::Table && std::io::stdout().is_terminal();
         if self.wait || (is_for_person && !self.detach) {
-            attend(client, format, started.run, Layout::with_hosts(self.streams)).await
+            show_and_cancel_on_interrupt(client, format, started.run, Layout::with_hosts(self.streams)).await
         } else {
             detached(format, started, label)
         }
@@ -168,11 +168,11 @@ impl RunArgs {
 
     /// Whether the command reboots hosts and is limited to some hosts at a time. That limit is unreliable, because the script ends before
     /// its host goes down.
-    fn reboots_in_turns(&self) -> bool {
-        let has_turns =
+    fn reboots_in_batches(&self) -> bool {
+        let limits_hosts_at_a_time =
             [self.batch, self.canary, self.parallelism].into_iter().flatten().any(|hosts| hosts > 0);
         let script = rscaler_model::Value::Inline(self.command.join(" "));
-        has_turns
+        limits_hosts_at_a_time
             && rscaler_model::Action::of(ActionKind::Command(CommandAction::of(script)))
                 .has_rebooting_script()
     }
@@ -300,12 +300,12 @@ async fn confirm_many(client: &Client, selector: &Selector) -> Done {
         (selected.count, selected.nodes.iter().map(Name::to_string).collect())
     };
     let what = format!("run on {count} hosts ({}, ...)", names[..names.len().min(3)].join(", "));
-    crate::confirm(count <= UNASKED_MAX, &what)
+    crate::confirm(count <= HOSTS_WITHOUT_CONFIRMATION_MAX, &what)
 }
 
 pub(crate) async fn run(client: &Client, format: Format, args: RunArgs) -> Done {
-    args.hosts.warn_of_slip();
-    if args.reboots_in_turns() {
+    args.hosts.warn_of_typo();
+    if args.reboots_in_batches() {
         eprintln!(
             "warning: the script reboots, and the next hosts begin before these are back, so all may be down together. \
              Use a job with `batch` and the step `{{reboot: true}}`, which waits for each host"
@@ -334,7 +334,7 @@ pub(crate) async fn run(client: &Client, format: Format, args: RunArgs) -> Done 
     let layout = Layout { names_nodes: args.single_node().is_none(), streams: args.streams };
     let detach = args.detach;
     let started = args.start(client).await?;
-    if detach { detached(format, started, "") } else { attend(client, format, started.run, layout).await }
+    if detach { detached(format, started, "") } else { show_and_cancel_on_interrupt(client, format, started.run, layout).await }
 }
 
 /// Prints the hosts of a run. Like the run, it fails if a name is unknown or no host fits.
@@ -358,7 +358,7 @@ async fn dry_run(client: &Client, format: Format, args: &RunArgs) -> Done {
     if format != Format::Table {
         return output::object(format, &selected);
     }
-    output::say(&in_a_row(&selected.nodes, selected.count))
+    output::print_line(&in_a_row(&selected.nodes, selected.count))
 }
 
 /// Prints the number of a run that is not waited for. Scripts rely on the `label` that each command puts before it.
@@ -366,7 +366,7 @@ pub(super) fn detached(format: Format, started: RunStarted, label: &str) -> Done
     if format != Format::Table {
         return output::object(format, &started);
     }
-    output::say(&format!("{label}{}", started.run))?;
+    output::print_line(&format!("{label}{}", started.run))?;
     if std::io::stdout().is_terminal() {
         eprintln!("`rscaler runs watch {}` shows its output and its result", started.run);
     }
@@ -374,7 +374,7 @@ pub(super) fn detached(format: Format, started: RunStarted, label: &str) -> Done
 }
 
 /// Like [`show`], for a run that this command has started: an interrupt cancels it.
-pub(crate) async fn attend(client: &Client, format: Format, id: u64, layout: Layout) -> Done {
+pub(crate) async fn show_and_cancel_on_interrupt(client: &Client, format: Format, id: u64, layout: Layout) -> Done {
     let mut terminate = signal(SignalKind::terminate())?;
     eprintln!("run {id}");
     let mut show = pin!(show(client, format, id, layout));

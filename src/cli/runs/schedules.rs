@@ -47,7 +47,7 @@ pub(crate) async fn schedules(client: &Client, format: Format, command: Schedule
             if !state.enabled {
                 eprintln!("schedule `{name}` is disabled; otherwise it would run at these times");
             }
-            state.times.iter().try_for_each(|time| output::say(&moment(time)))
+            state.times.iter().try_for_each(|time| output::print_line(&moment(time)))
         }
     }
 }

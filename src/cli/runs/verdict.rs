@@ -46,7 +46,7 @@ pub(crate) async fn print(client: &Client, run: &Run) -> Done {
 }
 
 /// Returns 0 if the run has succeeded, else the highest exit code of its failed tasks, and at least 1. A run can succeed although a task
-/// has not, for example if its host was cordoned before its turn.
+/// has not, for example if its host was cordoned before the task could start.
 fn exit_status(state: RunState, tasks: &[Task]) -> u8 {
     let failed = tasks.iter().filter(|task| task.state != TaskState::Succeeded);
     let worst = failed.filter_map(|task| u8::try_from(task.exit_code?).ok()).fold(1, u8::max);

@@ -9,7 +9,7 @@ use serde_json::Value;
 /// The fields that identify an object. They are not compared with the pack.
 const IDENTITY: [&str; 5] = ["kind", "name", "version", "created", "updated"];
 
-/// The first lines of the scripts in a pack's steps. They tell these steps from a person's own.
+/// The first lines of the scripts in a pack's steps. They distinguish these steps from a person's own.
 pub(super) type Titles = BTreeSet<String>;
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

@@ -78,7 +78,7 @@ fn is_plain(metric: &str) -> bool {
     metric != "ALERTS" && metric.chars().all(|c| c.is_ascii_alphanumeric() || "_:".contains(c))
 }
 
-/// Returns whether most exporters have this metric. Such a metric does not help to tell which job is meant.
+/// Returns whether most exporters have this metric. Such a metric does not help to decide which job is meant.
 fn is_common(metric: &str) -> bool {
     metric == "up"
         || ["go_", "process_", "promhttp_", "scrape_"].iter().any(|prefix| metric.starts_with(prefix))

@@ -25,7 +25,7 @@ pub trait Store {
     fn evaluate(&self, query: &Query) -> Result<Value, Error>;
 }
 
-/// Whether any series matches. `None` if the store can't tell.
+/// Whether any series matches. `None` if the store can't answer.
 fn has_series(store: &dyn Store, matchers: &[Matcher]) -> Option<bool> {
     Some(!store.label_values(matchers, NAME)?.is_empty())
 }

@@ -72,7 +72,7 @@ fn a_job_is_offered_only_if_it_has_most_metrics_of_the_one_that_is_asked_for() {
 fn each_query_without_a_value_is_named_with_its_cause() {
     let series = [r#"size{fstype="xfs", instance="a"}"#, r#"load{instance="b"}"#];
     let variables = json!([variable("env", "label_values(size, env)", "")]);
-    for (query, told) in [
+    for (query, message_part) in [
         (r#"size{instance="a", fstype=~"ext.*"}"#, r#"fits `fstype=~"ext.*"`"#),
         (r#"size{instance="$env"}"#, "the variable `$env` has no values"),
         ("size / on (instance) load", "no result now"),
@@ -83,7 +83,7 @@ fn each_query_without_a_value_is_named_with_its_cause() {
     ] {
         let answer = import(&series, &variables, &[query]);
         let notes = &answer["without_samples"];
-        assert!(notes[0]["what"].as_str().is_some_and(|note| note.contains(told)), "{query}: {notes}");
+        assert!(notes[0]["what"].as_str().is_some_and(|note| note.contains(message_part)), "{query}: {notes}");
     }
     assert_eq!(import(&series, &variables, &[r#"size{env="$env"}"#])["without_samples"], json!([]));
 }

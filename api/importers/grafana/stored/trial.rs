@@ -1,4 +1,4 @@
-//! Runs the queries of a dashboard, and tells why a panel lacks series.
+//! Runs the queries of a dashboard, and reports why a panel lacks series.
 
 use std::collections::BTreeSet;
 

@@ -112,7 +112,7 @@ impl<'a> Sheet<'a> {
 
 /// Whether quotes around a line break end in the middle of a cell. Then the second one opens a cell of a later row.
 fn is_closed_within_cell(row: &[u8], separator: u8) -> bool {
-    // The parts are outside and inside of quotes in turn. An empty one outside is the middle of `""`.
+    // The parts are alternately outside and inside of quotes. An empty one outside is the middle of `""`.
     let mut parts = row.split(|byte| *byte == b'"').skip(1);
     let mut has_line_break = false;
     while let (Some(inside), Some(outside)) = (parts.next(), parts.next()) {

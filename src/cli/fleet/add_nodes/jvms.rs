@@ -6,7 +6,7 @@ use futures::{StreamExt as _, stream};
 use rscaler_client::{Client, find_jvms, watch_jvm};
 use rscaler_types::FoundJvm;
 
-use super::trust::{AT_ONCE, is_confirmed};
+use super::trust::{CONCURRENT_HOSTS, is_confirmed};
 use super::{AddArgs, Host};
 use crate::failure::Failure;
 use crate::output::cell;
@@ -25,7 +25,7 @@ async fn find(client: &Client, host: &Host) -> Result<Vec<FoundJvm>, Failure> {
 pub(super) async fn offer(client: &Client, args: &AddArgs, hosts: Vec<&Host>) -> Result<bool, Failure> {
     let searches: Vec<_> = hosts.iter().map(|host| find(client, host)).collect();
     let mut found = Vec::new();
-    for (host, jvms) in hosts.iter().zip(stream::iter(searches).buffered(AT_ONCE).collect::<Vec<_>>().await) {
+    for (host, jvms) in hosts.iter().zip(stream::iter(searches).buffered(CONCURRENT_HOSTS).collect::<Vec<_>>().await) {
         match jvms {
             Ok(jvms) => found.extend(jvms.into_iter().map(|jvm| (*host, jvm))),
             Err(why) => eprintln!(

@@ -95,7 +95,7 @@ pub(crate) async fn run(
                 packs::named(&name).ok_or_else(|| Failure::Usage(format!("there is no pack `{name}`")))?;
             match format {
                 Format::Json => output::items(format, &pack.documents(), &[]),
-                _ => output::say(pack.text().trim_end()),
+                _ => output::print_line(pack.text().trim_end()),
             }
         }
         PacksCommand::Add(args) => add(&connect()?, args).await,

@@ -1,6 +1,6 @@
 //! The search for the services of hosts, for `packs add` and `nodes add --services`.
 //!
-//! The search contacts no service. So only the first readings can tell what a service wants granted.
+//! The search contacts no service. So only the first readings can show which grants a service needs.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use rscaler_types::{FoundService, FoundServices, Kind, Name};
 use serde_json::Value;
 
 use super::Host;
-use super::trust::AT_ONCE;
+use super::trust::CONCURRENT_HOSTS;
 use crate::failure::Failure;
 use crate::objects::top::by_label;
 use crate::output::cell;
@@ -31,7 +31,7 @@ pub(super) struct Found {
 pub(super) async fn find(client: &Client, cluster: &Name, hosts: &[&Host]) -> Result<Found, Failure> {
     let mut found = Found::default();
     let searches: Vec<_> = hosts.iter().map(|host| search(client, host)).collect();
-    let mut searches = stream::iter(searches).buffered(AT_ONCE);
+    let mut searches = stream::iter(searches).buffered(CONCURRENT_HOSTS);
     for (number, host) in hosts.iter().enumerate() {
         let FoundServices { mut services, failure } = searches.next().await.unwrap_or_default();
         let is_shown = number < HOSTS_SHOWN_MAX;

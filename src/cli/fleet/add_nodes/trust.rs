@@ -10,9 +10,9 @@ use crate::output::cell;
 
 const OTHER_KEY: &str =
     "its fingerprint is not among the given ones. If a host has several keys, give the fingerprint of each";
-pub(super) const AT_ONCE: usize = 8;
+pub(super) const CONCURRENT_HOSTS: usize = 8;
 /// Progress is printed each time this many hosts have been tried.
-const TELL_EVERY: usize = 25;
+const PROGRESS_EVERY_HOSTS: usize = 25;
 
 /// Tries to log in to each host, and sets `failure` on the hosts where that fails.
 pub(super) async fn log_in(client: &Client, args: &AddArgs, hosts: &mut [Host]) {
@@ -55,10 +55,10 @@ async fn test_all<'a>(
     let count = hosts.len();
     let mut new = Vec::new();
     let tests: Vec<_> = hosts.into_iter().map(|(host, key)| test(client, args, host, key)).collect();
-    let mut tested = stream::iter(tests).buffered(AT_ONCE).enumerate();
+    let mut tested = stream::iter(tests).buffered(CONCURRENT_HOSTS).enumerate();
     while let Some((done, found)) = tested.next().await {
         new.extend(found);
-        if (done + 1) % TELL_EVERY == 0 {
+        if (done + 1) % PROGRESS_EVERY_HOSTS == 0 {
             eprintln!("{} of {count} hosts tried", done + 1);
         }
     }

@@ -75,20 +75,20 @@ impl Import {
         Ok(())
     }
 
-    /// Says that an object was left out.
+    /// Records for the report that an object was left out.
     pub(super) fn leave_out(&mut self, kind: Kind, name: &str, why: impl std::fmt::Display) {
         self.left_out.push(format!("{kind} {name}: {why}"));
     }
 
-    /// Like [`Import::reserve`], and tells the user if the name differs in more than its case.
+    /// Like [`Import::reserve`], and adds a line to the report if the name differs in more than its case.
     pub(super) fn name(&mut self, kind: Kind, wanted: &str) -> Name {
         let name = self.reserve(kind, wanted);
-        self.tell_name(kind, wanted, &name);
+        self.report_if_renamed(kind, wanted, &name);
         name
     }
 
-    /// Tells the user if the name of an object differs from the wanted one in more than its case.
-    pub(super) fn tell_name(&mut self, kind: Kind, wanted: &str, name: &Name) {
+    /// Adds a line to the report if the name of an object differs from the wanted one in more than its case.
+    pub(super) fn report_if_renamed(&mut self, kind: Kind, wanted: &str, name: &Name) {
         if !name.as_str().eq_ignore_ascii_case(wanted) {
             let has_accents = lowercase_without_accents(wanted) != wanted.to_lowercase();
             let earlier =

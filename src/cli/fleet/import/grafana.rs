@@ -22,7 +22,7 @@ use crate::{complete, values};
 const TITLES: Titles = Titles { commands: "", differences: "Check this:" };
 /// How long to wait for a peer's conversion. The import also works without a peer, so this is only a little longer than a peer spends on
 /// trying the queries.
-const PATIENCE: Duration = Duration::from_secs(20);
+const CONVERSION_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Options of `import grafana`.
 #[derive(Args, Debug)]
@@ -105,7 +105,7 @@ async fn convert_on_peer(
     source: &Value,
     jobs: &[(String, String)],
 ) -> anyhow::Result<GrafanaImport> {
-    let Ok(answer) = tokio::time::timeout(PATIENCE, client.convert_grafana(source, jobs)).await else {
+    let Ok(answer) = tokio::time::timeout(CONVERSION_TIMEOUT, client.convert_grafana(source, jobs)).await else {
         bail!("the control plane does not answer in time");
     };
     let answer = answer?;

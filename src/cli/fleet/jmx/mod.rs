@@ -109,7 +109,7 @@ pub(crate) async fn run(
             }
             output::items(format, &mbeans.iter().flat_map(browsed::rows).collect::<Vec<_>>(), browsed::ROWS)?;
             if operations {
-                output::say(&browsed::operations(&mbeans))?;
+                output::print_line(&browsed::operations(&mbeans))?;
             }
             Ok(())
         }
@@ -136,12 +136,12 @@ pub(crate) async fn run(
                 if needs_quotes { format!("{{\"{name}\"}}") } else { name.clone() }
             );
             match format {
-                Format::Table => output::say(&format!("counter/{name} created")),
+                Format::Table => output::print_line(&format!("counter/{name} created")),
                 _ => output::object(format, &made),
             }
         }
         JmxCommand::StarterCounters { tomcat, interval, clusters } => {
-            output::say(starter::counters(tomcat, interval, &clusters).trim_end())
+            output::print_line(starter::counters(tomcat, interval, &clusters).trim_end())
         }
     }
 }

@@ -100,7 +100,7 @@ pub(super) async fn grant(client: &Client, format: Format, args: GrantArgs) -> D
     }
     if args.dry_run {
         return match format {
-            Format::Table => output::say(describe(&planned).trim_end()),
+            Format::Table => output::print_line(describe(&planned).trim_end()),
             _ => output::items(format, &services, COLUMNS),
         };
     }

@@ -18,7 +18,7 @@ use crate::{complete, values};
 
 /// How long to wait for a requested reading, which may first have to wait for a running one to end.
 const READING_WAIT_MAX: Duration = Duration::from_secs(40);
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 #[derive(Args, Debug)]
 #[command(args_conflicts_with_subcommands = true)]
@@ -124,6 +124,6 @@ async fn wait_for(
             return Ok(all);
         }
         // The list of a large fleet is asked for less often.
-        sleep(LOOK_EVERY.max(2 * began.elapsed())).await;
+        sleep(POLL_INTERVAL.max(2 * began.elapsed())).await;
     }
 }

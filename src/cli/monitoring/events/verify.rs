@@ -28,8 +28,8 @@ pub(super) async fn verify(client: Option<&Client>, file: Option<&Path>) -> Done
         Some(file) => {
             let events = kept.lines().filter_map(|line| serde_json::from_str::<Event>(&line.ok()?).ok());
             chain.known = events.filter_map(|event| Some((event.audit.as_ref()?.number, event))).collect();
-            let cannot = |error| Failure::Failed(format!("cannot read {}: {error}", file.display()));
-            chain.read(BufReader::new(std::fs::File::open(file).map_err(cannot)?)).map_err(cannot)?;
+            let cannot_read = |error| Failure::Failed(format!("cannot read {}: {error}", file.display()));
+            chain.read(BufReader::new(std::fs::File::open(file).map_err(cannot_read)?)).map_err(cannot_read)?;
         }
     }
     if let (Some(last), Some((newest, _))) = (&chain.last, chain.known.last_key_value())
@@ -114,7 +114,7 @@ impl Chain {
 
     fn report(&self) -> Done {
         for finding in self.findings.iter().take(SHOWN_MAX) {
-            output::say(finding)?;
+            output::print_line(finding)?;
         }
         if !self.findings.is_empty() {
             return Err(Failure::Failed(format!(
@@ -125,17 +125,17 @@ impl Chain {
         let Some((first, last)) = self.first.zip(self.last.as_ref()) else {
             return Err(Failure::Failed("there are no events to check".to_string()));
         };
-        output::say(&format!(
+        output::print_line(&format!(
             "numbers {first} to {} are whole; the last hash is {}",
             last.number, last.hash
         ))?;
         match self.known.last_key_value() {
-            Some((newest, _)) => output::say(&format!(
+            Some((newest, _)) => output::print_line(&format!(
                 "{} of them were compared with the control plane, whose last number is {newest}",
                 self.compared
             )),
             None if self.is_of_file => {
-                output::say("`fact` and `changes` were not checked: that needs the control plane")
+                output::print_line("`fact` and `changes` were not checked: that needs the control plane")
             }
             None => Ok(()),
         }

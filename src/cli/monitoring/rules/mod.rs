@@ -41,9 +41,9 @@ pub(crate) fn test(format: Format, files: &[PathBuf]) -> Done {
         if format == Format::Table {
             let word =
                 if report.failures.is_empty() { coloured("ok    ", 32) } else { coloured("FAILED", 31) };
-            output::say(&format!("{word}  {}", path.display()))?;
+            output::print_line(&format!("{word}  {}", path.display()))?;
             for failure in &report.failures {
-                output::say(&format!("  {}", printable(failure).replace('\n', "\n    ")))?;
+                output::print_line(&format!("  {}", printable(failure).replace('\n', "\n    ")))?;
             }
         }
         reports.push(report);
@@ -52,7 +52,7 @@ pub(crate) fn test(format: Format, files: &[PathBuf]) -> Done {
     let failed: usize = reports.iter().map(|report| report.failures.len()).sum();
     match format {
         Format::Table => {
-            output::say(&format!("{} passed, {failed} failed", output::counted(passed, "check")))?
+            output::print_line(&format!("{} passed, {failed} failed", output::counted(passed, "check")))?
         }
         _ => output::items(format, &reports, &[])?,
     }

@@ -91,8 +91,8 @@ fn git(directory: &Path, arguments: &[&str], repository: Option<&Path>) -> io::R
     }
     let ended = git.args(arguments).stdin(Stdio::null()).output()?;
     if !ended.status.success() {
-        let said = String::from_utf8_lossy(&ended.stderr);
-        return Err(io::Error::other(format!("git can't tell which files are ignored: {}", said.trim())));
+        let stderr = String::from_utf8_lossy(&ended.stderr);
+        return Err(io::Error::other(format!("git can't tell which files are ignored: {}", stderr.trim())));
     }
     Ok(ended.stdout)
 }

@@ -20,7 +20,7 @@ use crate::{complete, values};
 use rscaler_archive::pack;
 
 /// How many pieces are uploaded concurrently.
-const AT_ONCE: usize = 4;
+const CONCURRENT_UPLOADS: usize = 4;
 /// How many times missing pieces are sent. One round may not be enough: an earlier version may be deleted meanwhile, together with pieces
 /// that this version shares.
 const ROUNDS_MAX: usize = 4;
@@ -75,9 +75,9 @@ pub(super) async fn push(client: &Client, format: Format, args: PushArgs) -> Don
         };
         return match format {
             Format::Table if pushed.changed => {
-                output::say(&format!("project/{project} has a new version, {version}"))
+                output::print_line(&format!("project/{project} has a new version, {version}"))
             }
-            Format::Table => output::say(&format!("project/{project} is unchanged, at version {version}")),
+            Format::Table => output::print_line(&format!("project/{project} is unchanged, at version {version}")),
             _ => output::object(format, &pushed),
         };
     }
@@ -133,7 +133,7 @@ fn chosen(args: &PushArgs) -> io::Result<Vec<Entry>> {
 pub(crate) async fn send(client: &Client, project: &str, pieces: Vec<Bytes>) -> Done {
     let all: u64 = pieces.iter().map(|piece| piece.len() as u64).sum();
     let mut sending =
-        stream::iter(pieces).map(|piece| send_piece(client, project, piece)).buffer_unordered(AT_ONCE);
+        stream::iter(pieces).map(|piece| send_piece(client, project, piece)).buffer_unordered(CONCURRENT_UPLOADS);
     let mut sent = 0;
     let is_terminal = io::stderr().is_terminal();
     while let Some(bytes) = sending.next().await {

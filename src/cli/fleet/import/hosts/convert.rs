@@ -11,9 +11,9 @@ use serde_json::{Value, json};
 use crate::fleet::import::documents::{DocumentError, Import, check};
 use crate::values;
 
-/// The cluster of hosts for which nobody names one.
+/// The cluster of a host if neither the file nor an option names one.
 const DEFAULT_CLUSTER: &str = "imported";
-/// The secret for the key of all hosts for which nobody names one.
+/// The name of the secret that holds the key of all hosts whose key is unknown.
 const DEFAULT_KEY: &str = "ssh-key";
 /// This is the limit of the control plane.
 const DESCRIPTION_BYTES_MAX: usize = 4096;
@@ -137,7 +137,7 @@ impl<'a> Converter<'a> {
             "labels": self.labels(host), "description": self.description(host),
         });
         self.import.add_as::<Node>(&name, fields)?;
-        self.import.tell_name(Kind::Node, &host.name, &name);
+        self.import.report_if_renamed(Kind::Node, &host.name, &name);
         let machine = (host.hostname.as_str(), host.port_or_default(), jump);
         let first = self.known.machines.entry(machine).or_insert_with(|| name.clone());
         if *first != name {

@@ -33,7 +33,7 @@ fn names(documents: &[Value]) -> Vec<&str> {
 }
 
 #[test]
-fn each_rule_becomes_one_document_and_all_that_is_lost_is_told() {
+fn each_rule_becomes_one_document_and_every_loss_is_reported() {
     let yaml = "
 kind: PrometheusRule
 spec:
@@ -67,14 +67,14 @@ kind: ConfigMap
         "annotations": {"summary": "{{ $labels.cpu }} is at {{ $value | humanize }}", "dashboard": "cpu"},
         "clusters": ["web"], "interval": "30s", "group": "hosts", "position": 1, "limit": 5});
     assert_eq!(documents, [counter, trigger]);
-    for told in [
+    for message_part in [
         "file:18: Typo: `fr` is not a field",
         "file:19: Broken: ",
         "file:20: Template: annotations.summary: ",
         "file:22: this document has no list `groups`",
         "`partial_response_strategy` of the group is ignored: CPUTooHigh",
     ] {
-        assert!(report.contains(told), "{told}: {report}");
+        assert!(report.contains(message_part), "{message_part}: {report}");
     }
 }
 
@@ -104,7 +104,7 @@ fn names_stay_apart_and_replace_only_what_the_same_rule_has_made() {
 }
 
 #[test]
-fn a_rule_keeps_its_name_when_a_namesake_is_put_before_it_and_another_expression_is_told() {
+fn a_rule_keeps_its_name_if_one_with_the_same_name_is_put_before_it_and_a_changed_expression_is_reported() {
     let made =
         |group: &str, expr: &str| json!({"labels": {"alertname": "Burn"}, "group": group, "expr": expr});
     let existing = Existing::from([

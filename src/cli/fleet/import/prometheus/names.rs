@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use crate::monitoring::rules::file::Rule;
 
-/// The labels that tell from which rule an object was made.
+/// The labels that record from which rule an object was made.
 pub(super) const ALERT_LABEL: &str = "alertname";
 pub(super) const GROUP_LABEL: &str = "rule_group";
 
@@ -88,7 +88,7 @@ impl<'a> Names<'a> {
 }
 
 fn numbered_key(kind: Kind, wanted: &str, number: usize) -> (Kind, String) {
-    (kind, fitted(if number == 1 { wanted.to_string() } else { format!("{wanted}-{number}") }))
+    (kind, shortened(if number == 1 { wanted.to_string() } else { format!("{wanted}-{number}") }))
 }
 
 /// Whether the object has the form that an earlier release imported, and is only for these clusters.
@@ -114,7 +114,7 @@ fn is_made_of(object: &Value, rule: &Rule) -> bool {
 }
 
 /// Replaces the end of a name that is too long by a hash, so that names with the same beginning stay apart.
-fn fitted(name: String) -> String {
+fn shortened(name: String) -> String {
     if name.len() <= Name::BYTES_MAX {
         return name;
     }
@@ -132,10 +132,10 @@ fn words(rule: &Rule) -> Vec<String> {
         .map_or("", String::as_str);
     let chars: Vec<char> = format!(" {} {severity} ", rule.definition.name).chars().collect();
     let mut spaced = String::new();
-    for around in chars.windows(3) {
-        let before = around[0];
-        let c = around[1];
-        let after = around[2];
+    for window in chars.windows(3) {
+        let before = window[0];
+        let c = window[1];
+        let after = window[2];
         // Words begin at the capitals of `HostDown`, and at the last one of `CPUHigh`.
         if c.is_ascii_uppercase() && (!before.is_ascii_uppercase() || after.is_ascii_lowercase()) {
             spaced.push(' ');

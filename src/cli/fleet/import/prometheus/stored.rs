@@ -10,7 +10,7 @@ use super::convert::some_of;
 use crate::monitoring::rules::file::Rule;
 
 /// How many metrics one query asks for.
-const ASKED_AT_ONCE: usize = 40;
+const METRICS_PER_QUERY: usize = 40;
 
 /// The jobs of each metric that has series. A metric that could not be asked for is absent.
 type Jobs = BTreeMap<String, BTreeSet<String>>;
@@ -34,7 +34,7 @@ pub(super) async fn unmatched(client: &Client, rules: &[Rule]) -> Vec<String> {
     let mut lines = Vec::new();
     for label in ["node", "cluster"] {
         let mut renamed = BTreeSet::new();
-        for some in metrics.chunks(ASKED_AT_ONCE) {
+        for some in metrics.chunks(METRICS_PER_QUERY) {
             renamed.extend(
                 stored(client, some, &format!(", exported_{label}!=''"))
                     .await
@@ -65,7 +65,7 @@ fn reads_any(rule: &Rule, metrics: &BTreeSet<String>) -> bool {
 
 async fn jobs_of(client: &Client, metrics: &[String]) -> Jobs {
     let mut jobs = Jobs::new();
-    for some in metrics.chunks(ASKED_AT_ONCE) {
+    for some in metrics.chunks(METRICS_PER_QUERY) {
         let Some(found) = stored(client, some, "").await else { continue };
         jobs.extend(some.iter().map(|metric| (metric.clone(), BTreeSet::new())));
         for (metric, job) in found {

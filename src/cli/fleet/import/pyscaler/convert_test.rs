@@ -158,7 +158,7 @@ fn objects_whose_parts_are_missing_are_left_out_and_the_others_stay() {
     let import = import(&dump.to_string());
     let names: Vec<Value> = import.documents.iter().map(|one| output::value(&one["name"]).unwrap()).collect();
     assert_eq!(names, ["shop", "b"]);
-    for (place, says) in [
+    for (place, message_part) in [
         "ssh-profile ops: key: give `key`",
         "node a: its cluster is missing",
         "node b: its SSH profile was left out",
@@ -170,6 +170,6 @@ fn objects_whose_parts_are_missing_are_left_out_and_the_others_stay() {
     .into_iter()
     .enumerate()
     {
-        assert!(import.left_out[place].starts_with(says), "{says}: {:#?}", import.left_out);
+        assert!(import.left_out[place].starts_with(message_part), "{message_part}: {:#?}", import.left_out);
     }
 }

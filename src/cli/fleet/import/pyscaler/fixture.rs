@@ -361,7 +361,7 @@ mod tests {
 
     #[test]
     fn an_error_names_the_record_or_the_format() {
-        for (text, says) in [
+        for (text, message_part) in [
             ("<?xml version=\"1.0\"?>", "--format json"),
             ("[{\"pk\": 1}]", "missing field `model`"),
             (
@@ -374,7 +374,7 @@ mod tests {
             ),
         ] {
             let error = Fixture::read(text).err().unwrap().to_string();
-            assert!(error.contains(says), "{error}");
+            assert!(error.contains(message_part), "{error}");
         }
     }
 
