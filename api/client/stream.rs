@@ -250,11 +250,14 @@ impl Following {
                     let output: Output = match serde_json::from_str(&line) {
                         Ok(output) => output,
                         Err(error) => {
-                            let unexpected = || Error::Unexpected {
-                                endpoint: "the followed peer".to_string(),
-                                why: format!("a line cannot be read: {error}"),
+                            // A line that is not output may be the problem with which the peer ends the stream.
+                            let Ok(problem) = serde_json::from_str(&line) else {
+                                return Err(Error::Unexpected {
+                                    endpoint: "the followed peer".to_string(),
+                                    why: format!("a line cannot be read: {error}"),
+                                });
                             };
-                            ended_with(serde_json::from_str(&line).map_err(|_| unexpected())?)?;
+                            ended_with(problem)?;
                             continue;
                         }
                     };

@@ -183,7 +183,10 @@ mod tests {
     #[test]
     fn a_missing_comma_and_a_pattern_are_likely_typos() {
         for (selector, message_part) in [("a!=1 b=2", "commas"), ("a!=1|2", "`!~`"), ("b,a!=~1", "`!~`")] {
-            assert!(typo_in_selector(selector).is_some_and(|advice| advice.contains(message_part)), "{selector}");
+            assert!(
+                typo_in_selector(selector).is_some_and(|advice| advice.contains(message_part)),
+                "{selector}"
+            );
         }
         assert_eq!(typo_in_selector("team=web shop, a != 1,!old,b=~1|2"), None);
     }

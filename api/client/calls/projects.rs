@@ -56,7 +56,10 @@ impl Client {
 
     /// Stores a piece for [`Client::push_project`].
     pub async fn add_project_piece(&self, name: &str, piece: impl Into<Bytes>) -> Result<(), Error> {
-        self.send_ignoring_body(Call::post(path(name, "pieces")).body("application/octet-stream", piece.into())).await
+        self.send_ignoring_body(
+            Call::post(path(name, "pieces")).body("application/octet-stream", piece.into()),
+        )
+        .await
     }
 
     /// Starts a run that fetches the repository of a project.

@@ -64,7 +64,8 @@ pub fn read(
 ) -> io::Result<Vec<Entry>> {
     let allowance = Cell::new(HEADER_BYTES_MAX);
     let joined = PiecesReader { pieces, current: Cursor::new(&[]) };
-    let mut archive = Archive::new(LimitedReader { from: MultiGzDecoder::new(joined), allowance: &allowance });
+    let mut archive =
+        Archive::new(LimitedReader { from: MultiGzDecoder::new(joined), allowance: &allowance });
     let mut entries = Vec::new();
     let mut bytes = 0_u64;
     for (count, stored) in archive.entries()?.enumerate() {
@@ -92,9 +93,15 @@ pub fn read(
 
 /// How many of the entries [are counted](Entry::is_counted), and their size in bytes.
 pub fn totals(entries: &[Entry]) -> (u32, u64) {
-    let bytes = |entry: &Entry| if let EntryKind::File(bytes) = entry.kind { bytes } else { 0 };
-    let counted = entries.iter().filter(|entry| entry.is_counted());
-    counted.fold((0, 0), |(files, sum), entry| (files + 1, sum + bytes(entry)))
+    let mut count = 0;
+    let mut total_bytes = 0;
+    for entry in entries.iter().filter(|entry| entry.is_counted()) {
+        count += 1;
+        if let EntryKind::File(bytes) = entry.kind {
+            total_bytes += bytes;
+        }
+    }
+    (count, total_bytes)
 }
 
 /// Checks the number of entries and the size of their files.
@@ -157,38 +164,43 @@ fn check_paths(entries: &[Entry]) -> io::Result<()> {
     Ok(())
 }
 
-/// The links that lead out of the tree, even if only through other links. A link to something that is missing in the tree is none
-/// of them.
+/// Returns the links that lead out of the tree, directly or through other links. A link to a missing path inside the tree does not
+/// count.
 pub fn links_to_outside(entries: &[Entry]) -> Vec<&Entry> {
     let links = entries.iter().filter_map(|entry| match &entry.kind {
         EntryKind::Link(target) => Some((&*entry.path, &**target)),
         _ => None,
     });
     let links: BTreeMap<&Path, &Path> = links.collect();
-    let leaves = |link: &Path| {
-        let mut at = PathBuf::new();
-        let mut followed = 0;
-        let mut rest: Vec<Component<'_>> = link.components().rev().collect();
-        while let Some(part) = rest.pop() {
-            match part {
-                Component::CurDir => {}
-                Component::ParentDir if at.pop() => {}
-                Component::Normal(name) => at.push(name),
-                _ => return true,
-            }
-            if let Some(target) = links.get(&*at) {
-                followed += 1;
-                if followed > LINKS_IN_A_ROW_MAX {
-                    // The kernel gives up here, too.
-                    return false;
-                }
-                at.pop();
-                rest.extend(target.components().rev());
-            }
+    entries
+        .iter()
+        .filter(|entry| links.contains_key(&*entry.path) && leads_outside(&entry.path, &links))
+        .collect()
+}
+
+/// Resolves `link` as the kernel would, and returns whether it leaves the tree on the way. `links` maps each link to its target.
+fn leads_outside(link: &Path, links: &BTreeMap<&Path, &Path>) -> bool {
+    let mut at = PathBuf::new();
+    let mut followed = 0;
+    let mut rest: Vec<Component<'_>> = link.components().rev().collect();
+    while let Some(part) = rest.pop() {
+        match part {
+            Component::CurDir => {}
+            Component::ParentDir if at.pop() => {}
+            Component::Normal(name) => at.push(name),
+            _ => return true,
         }
-        false
-    };
-    entries.iter().filter(|entry| links.contains_key(&*entry.path) && leaves(&entry.path)).collect()
+        if let Some(target) = links.get(&*at) {
+            followed += 1;
+            if followed > LINKS_IN_A_ROW_MAX {
+                // The kernel gives up here, too.
+                return false;
+            }
+            at.pop();
+            rest.extend(target.components().rev());
+        }
+    }
+    false
 }
 
 fn refused(why: String) -> io::Error {

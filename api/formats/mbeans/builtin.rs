@@ -36,15 +36,17 @@ struct Metric {
 }
 
 static SOURCES: LazyLock<Vec<Source>> = LazyLock::new(|| {
-    let of_section = |section: &'static str| {
-        let (head, lines) = section.split_once('\n')?;
-        let (patterns, labelling) = head.split_once(" |")?;
-        let labelling = labelling.trim();
-        let metrics = lines.lines().filter_map(Metric::parse).collect::<Vec<_>>();
-        Some(patterns.split(' ').map(move |pattern| Source { pattern, labelling, metrics: metrics.clone() }))
-    };
-    include_str!("builtin.txt").split("\n@ ").skip(1).filter_map(of_section).flatten().collect()
+    include_str!("builtin.txt").split("\n@ ").skip(1).filter_map(parse_section).flatten().collect()
 });
+
+/// Reads a section of `builtin.txt`. Its first line lists patterns of MBeans, and each pattern gets the metrics of the other lines.
+fn parse_section(section: &'static str) -> Option<impl Iterator<Item = Source>> {
+    let (head, lines) = section.split_once('\n')?;
+    let (patterns, labelling) = head.split_once(" |")?;
+    let labelling = labelling.trim();
+    let metrics = lines.lines().filter_map(Metric::parse).collect::<Vec<_>>();
+    Some(patterns.split(' ').map(move |pattern| Source { pattern, labelling, metrics: metrics.clone() }))
+}
 
 impl Metric {
     fn parse(line: &'static str) -> Option<Metric> {

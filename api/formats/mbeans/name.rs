@@ -15,12 +15,15 @@ impl<'a> ObjectName<'a> {
         let (domain, keys) = name.split_once(':').unwrap_or((name, ""));
         let mut is_quoted = false;
         let mut is_escaped = false;
-        let separates = |c: char| {
+        let is_separator = |c: char| {
             is_quoted ^= c == '"' && !is_escaped;
             is_escaped = c == '\\' && !is_escaped;
             c == ',' && !is_quoted
         };
-        ObjectName { domain, keys: keys.split(separates).filter_map(|part| part.split_once('=')).collect() }
+        ObjectName {
+            domain,
+            keys: keys.split(is_separator).filter_map(|part| part.split_once('=')).collect(),
+        }
     }
 
     /// The value of a key without quotes. It is empty if there is none.

@@ -155,7 +155,8 @@ fn an_option_is_named_unless_it_is_converted_or_has_its_default_or_changes_only_
     }
     let list = json!([{"type": "custom", "name": "v", "query": "a", "sort": 2}]);
     let import = convert(&json!({"panels": [], "timezone": "utc", "templating": {"list": list}})).unwrap();
-    let reported = Vec::from_iter(import.left_out.iter().map(|note| format!("{}: {}", note.place, note.what)));
+    let reported =
+        Vec::from_iter(import.left_out.iter().map(|note| format!("{}: {}", note.place, note.what)));
     assert_eq!(reported, ["variable `v`: the option `sort`", "the dashboard: the option `timezone: utc`"]);
 }
 

@@ -86,6 +86,9 @@ mod tests {
         let failure = Failure::Refused(Box::new(serde_json::from_value(problem).unwrap()));
         let message = explain(failure, "ada").message().unwrap();
         assert!(message.starts_with("the user or the password is wrong: try again"), "{message}");
-        assert!(message.contains("`rscaler user password ada`") && !message.contains("RSCALER_TOKEN"), "{message}");
+        assert!(
+            message.contains("`rscaler user password ada`") && !message.contains("RSCALER_TOKEN"),
+            "{message}"
+        );
     }
 }

@@ -65,9 +65,9 @@ async fn change(
     if format != Format::Table {
         return output::items(format, &states, &[]);
     }
-    states
-        .iter()
-        .try_for_each(|host| output::print_line(&format!("host/{} is {}", host.node, service(&host.out_of_service))))
+    states.iter().try_for_each(|host| {
+        output::print_line(&format!("host/{} is {}", host.node, service(&host.out_of_service)))
+    })
 }
 
 /// `in service`, or `out of service` with the reasons.

@@ -59,7 +59,13 @@ pub(crate) async fn ec2(client: &Client, format: Format, command: Ec2Command) ->
                 timeout,
             };
             let started = launch_ec2(client, profile.as_str(), &launch).await?;
-            runs::run::show_and_cancel_on_interrupt(client, format, started.run, runs::follow::Layout::default()).await?;
+            runs::run::show_and_cancel_on_interrupt(
+                client,
+                format,
+                started.run,
+                runs::follow::Layout::default(),
+            )
+            .await?;
             let tasks = client.tasks(&TaskFilter::of_run(started.run), 1).await?;
             if let Some(host) = tasks.into_iter().find_map(|task| task.node) {
                 eprintln!("host `{host}` is now in cluster `{}`", launch.cluster);

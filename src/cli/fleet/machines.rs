@@ -147,7 +147,8 @@ async fn check(
         name_given_or_only(client, Kind::SshProfile, ssh_profile).await?,
     );
     let started = client.check_machine_profile(profile.as_str(), &request).await?;
-    runs::run::show_and_cancel_on_interrupt(client, format, started.run, runs::follow::Layout::default()).await?;
+    runs::run::show_and_cancel_on_interrupt(client, format, started.run, runs::follow::Layout::default())
+        .await?;
     eprintln!("machine-profile `{profile}` works");
     Ok(())
 }

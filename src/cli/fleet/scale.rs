@@ -286,10 +286,10 @@ fn show_test(format: Format, tested: &ScalingTest) -> Done {
 /// A graph of one of the two sizes. Both graphs have the same scale.
 fn draw(sizes: &[TestedSize], of: fn(&TestedSize) -> u32) -> String {
     let top = sizes.iter().map(|size| size.nodes.max(size.real_nodes)).max().unwrap_or_default();
-    let most = |sizes: &[TestedSize]| sizes.iter().map(of).max().unwrap_or_default();
+    let largest = |sizes: &[TestedSize]| sizes.iter().map(of).max().unwrap_or_default();
     let columns = sizes.chunks(sizes.len().div_ceil(GRAPH_WIDTH).max(1));
-    let bars: String = columns.map(|column| bar(most(column).into(), 0.0, top.into())).collect();
-    format!("{bars}  up to {}", nodes(most(sizes)))
+    let bars: String = columns.map(|column| bar(largest(column).into(), 0.0, top.into())).collect();
+    format!("{bars}  up to {}", nodes(largest(sizes)))
 }
 
 fn show_forecast(forecast: &[Forecast]) -> Done {

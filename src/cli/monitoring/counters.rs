@@ -132,7 +132,8 @@ fn show(trial: &CounterTrial) -> Done {
     }
     if let Some(script) = &trial.output {
         for (stream, text) in [("stdout", &script.stdout), ("stderr", &script.stderr)] {
-            text.lines().try_for_each(|line| output::print_line(&format!(" {stream}: {}", printable(line))))?;
+            text.lines()
+                .try_for_each(|line| output::print_line(&format!(" {stream}: {}", printable(line))))?;
         }
         if let Some(code) = script.exit_code.filter(|code| *code != 0) {
             output::print_line(&format!(" exit code: {code}"))?;

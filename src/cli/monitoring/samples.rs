@@ -90,7 +90,9 @@ async fn delete(client: &Client, format: Format, args: DeleteArgs) -> Done {
         return output::object(format, &deleted);
     }
     let done = match deleted {
-        SamplesDeleted { series: 0, .. } => return output::print_line(&format!("there are no samples {what}")),
+        SamplesDeleted { series: 0, .. } => {
+            return output::print_line(&format!("there are no samples {what}"));
+        }
         _ if dry_run => "would be deleted",
         SamplesDeleted { pending: true, .. } => "are being deleted",
         _ => "deleted",

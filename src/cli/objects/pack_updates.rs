@@ -149,7 +149,9 @@ fn report_rest(format: Format, objects: &[PackObject], args: &UpdateArgs) -> Don
             );
         } else if !object.conflicts.is_empty() && args.edits.is_none() {
             if format == Format::Table {
-                output::print_line(&format!("{path} keeps your edit (-), although the pack has changed (+)"))?;
+                output::print_line(&format!(
+                    "{path} keeps your edit (-), although the pack has changed (+)"
+                ))?;
                 object.conflicts.iter().try_for_each(show_difference)?;
             }
             eprintln!(

@@ -78,7 +78,9 @@ pub(super) fn print(summary: &NodeSummary, format: Format, options: &ListOptions
     match format {
         Format::Json => filter::print(&documents(summary).into(), options.header()),
         Format::Yaml => output::documents(&documents(summary)),
-        Format::Name => summary.rows.iter().try_for_each(|row| output::print_line(&format!("node/{}", row.node))),
+        Format::Name => {
+            summary.rows.iter().try_for_each(|row| output::print_line(&format!("node/{}", row.node)))
+        }
         Format::Table => print_table(summary, options),
     }
 }

@@ -37,7 +37,10 @@ pub(super) fn text(run: &Run) -> Result<String, Failure> {
             Some(target) => format!(", on {}", cell(target)),
             None => String::new(),
         };
-        let batch_position = run.rollout.as_ref().map_or("", |rollout| plan::batch_position(&rollout.steps, number as u32 - 1));
+        let batch_position = run
+            .rollout
+            .as_ref()
+            .map_or("", |rollout| plan::batch_position(&rollout.steps, number as u32 - 1));
         text += &format!("\nstep {number}{name}{}{batch_position}:\n", printable(&target));
         if step.when != When::Succeeded {
             text += &format!("  # when: {}\n", cell(&step.when));

@@ -195,7 +195,9 @@ fn plan_lines(title: &str, planned: &ReleasePlan) -> Vec<String> {
     heading.extend(value_words(&planned.with, planned.release.reference.as_deref()));
     let mut lines = vec![heading.join(" ")];
     if let Some(present) = &planned.present {
-        lines.extend(planned.with.iter().map(|(name, value)| parameter_change_line(name, value, present.get(name))));
+        lines.extend(
+            planned.with.iter().map(|(name, value)| parameter_change_line(name, value, present.get(name))),
+        );
     }
     lines.extend(planned.cancels.iter().map(|run| format!("cancels run {run} first")));
     lines.extend(planned.plan.open_runs.iter().map(|run| format!("waits for run {run}")));

@@ -334,7 +334,11 @@ pub(crate) async fn run(client: &Client, format: Format, args: RunArgs) -> Done 
     let layout = Layout { names_nodes: args.single_node().is_none(), streams: args.streams };
     let detach = args.detach;
     let started = args.start(client).await?;
-    if detach { detached(format, started, "") } else { show_and_cancel_on_interrupt(client, format, started.run, layout).await }
+    if detach {
+        detached(format, started, "")
+    } else {
+        show_and_cancel_on_interrupt(client, format, started.run, layout).await
+    }
 }
 
 /// Prints the hosts of a run. Like the run, it fails if a name is unknown or no host fits.
@@ -374,7 +378,12 @@ pub(super) fn detached(format: Format, started: RunStarted, label: &str) -> Done
 }
 
 /// Like [`show`], for a run that this command has started: an interrupt cancels it.
-pub(crate) async fn show_and_cancel_on_interrupt(client: &Client, format: Format, id: u64, layout: Layout) -> Done {
+pub(crate) async fn show_and_cancel_on_interrupt(
+    client: &Client,
+    format: Format,
+    id: u64,
+    layout: Layout,
+) -> Done {
     let mut terminate = signal(SignalKind::terminate())?;
     eprintln!("run {id}");
     let mut show = pin!(show(client, format, id, layout));

@@ -44,13 +44,15 @@ fn program_name(word: &str) -> &str {
 
 /// The position of the program, after `sudo -u app`, `timeout 5` and the like.
 fn program_position(words: &[&str]) -> usize {
-    let is_program = |at: &usize| {
-        let word = words[*at];
-        let is_user = words[..*at].last() == Some(&"-u");
-        let is_option = word.starts_with(|first: char| first == '-' || first.is_ascii_digit());
-        !(is_user || is_option || word.contains('=') || WRAPPERS.contains(&program_name(word)))
-    };
-    (0..words.len()).find(is_program).unwrap_or(0)
+    (0..words.len()).find(|at| may_be_program(words, *at)).unwrap_or(0)
+}
+
+/// Whether the word at this position is neither a wrapper such as `sudo`, nor an argument of a wrapper, nor an assignment.
+fn may_be_program(words: &[&str], at: usize) -> bool {
+    let word = words[at];
+    let is_user = words[..at].last() == Some(&"-u");
+    let is_option = word.starts_with(|first: char| first == '-' || first.is_ascii_digit());
+    !(is_user || is_option || word.contains('=') || WRAPPERS.contains(&program_name(word)))
 }
 
 /// The position of the argument that is a script.
@@ -65,12 +67,13 @@ fn script_position(program: &str, arguments: &[&str]) -> Option<usize> {
 }
 
 fn is_passive(program: &str, arguments: &[&str]) -> bool {
-    let has = |signs: &[&str]| arguments.iter().any(|word| signs.iter().any(|sign| word.contains(sign)));
+    let contains_any =
+        |parts: &[&str]| arguments.iter().any(|word| parts.iter().any(|part| word.contains(part)));
     match (program, arguments) {
         ("exec", []) | ("docker" | "podman", ["exec" | "restart" | "kill" | "cp", ..]) => true,
-        ("awk" | "gawk" | "mawk", _) => !has(&["system", "|"]) && !arguments.contains(&"-f"),
+        ("awk" | "gawk" | "mawk", _) => !contains_any(&["system", "|"]) && !arguments.contains(&"-f"),
         // With `e`, GNU sed runs a command.
-        ("sed", _) => !has(&["/e'", "/ge'", "'e ", "'e'"]) && !arguments.contains(&"e"),
+        ("sed", _) => !contains_any(&["/e'", "/ge'", "'e ", "'e'"]) && !arguments.contains(&"e"),
         _ => PASSIVE.split(' ').any(|name| name == program),
     }
 }

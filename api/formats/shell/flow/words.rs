@@ -24,10 +24,11 @@ pub(super) fn is_never_empty(word: &str) -> bool {
 
 /// Whether a word has no expansion.
 pub(super) fn is_literal(word: &str) -> bool {
-    let is_text = |piece: &WordPiece| {
-        matches!(piece, WordPiece::Text(_) | WordPiece::SingleQuotedText(_) | WordPiece::EscapeSequence(_))
-    };
-    unquoted_pieces(word).is_some_and(|pieces| pieces.iter().all(is_text))
+    unquoted_pieces(word).is_some_and(|pieces| pieces.iter().all(is_plain_text))
+}
+
+fn is_plain_text(piece: &WordPiece) -> bool {
+    matches!(piece, WordPiece::Text(_) | WordPiece::SingleQuotedText(_) | WordPiece::EscapeSequence(_))
 }
 
 /// The pieces of a word, with those in double quotes among the others.

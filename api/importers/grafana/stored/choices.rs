@@ -69,7 +69,7 @@ impl Choices {
     pub(super) fn expand(&self, expr: &str) -> Option<String> {
         let mut is_known = true;
         let mut bytes = expr.len();
-        let value = |found: &Captures<'_>| {
+        let substitute = |found: &Captures<'_>| {
             let name = referenced(found);
             let text = match self.0.get(name) {
                 Some(choice) => choice.text.as_deref().filter(|text| bytes + text.len() <= QUERY_BYTES_MAX),
@@ -79,7 +79,7 @@ impl Choices {
             bytes += text.map_or(0, str::len);
             text.unwrap_or_default().to_string()
         };
-        let expanded = REFERENCE.as_ref()?.replace_all(expr, value).into_owned();
+        let expanded = REFERENCE.as_ref()?.replace_all(expr, substitute).into_owned();
         is_known.then_some(expanded)
     }
 

@@ -83,7 +83,10 @@ fn each_query_without_a_value_is_named_with_its_cause() {
     ] {
         let answer = import(&series, &variables, &[query]);
         let notes = &answer["without_samples"];
-        assert!(notes[0]["what"].as_str().is_some_and(|note| note.contains(message_part)), "{query}: {notes}");
+        assert!(
+            notes[0]["what"].as_str().is_some_and(|note| note.contains(message_part)),
+            "{query}: {notes}"
+        );
     }
     assert_eq!(import(&series, &variables, &[r#"size{env="$env"}"#])["without_samples"], json!([]));
 }

@@ -25,7 +25,9 @@ async fn find(client: &Client, host: &Host) -> Result<Vec<FoundJvm>, Failure> {
 pub(super) async fn offer(client: &Client, args: &AddArgs, hosts: Vec<&Host>) -> Result<bool, Failure> {
     let searches: Vec<_> = hosts.iter().map(|host| find(client, host)).collect();
     let mut found = Vec::new();
-    for (host, jvms) in hosts.iter().zip(stream::iter(searches).buffered(CONCURRENT_HOSTS).collect::<Vec<_>>().await) {
+    for (host, jvms) in
+        hosts.iter().zip(stream::iter(searches).buffered(CONCURRENT_HOSTS).collect::<Vec<_>>().await)
+    {
         match jvms {
             Ok(jvms) => found.extend(jvms.into_iter().map(|jvm| (*host, jvm))),
             Err(why) => eprintln!(

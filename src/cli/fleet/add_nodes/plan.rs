@@ -321,14 +321,10 @@ fn addresses(args: &AddArgs) -> Result<Vec<Address>, Failure> {
     let mut all = Vec::new();
     for (position, text) in (1..).zip(&args.hosts) {
         // The error names the host by its position, because its text may contain a password.
-        let wrong = |why| Failure::Usage(format!("host {position}: {why}"));
-        let address = address::parse(text).map_err(wrong)?;
-        all.extend(
-            address::expand(&address.host)
-                .map_err(wrong)?
-                .into_iter()
-                .map(|host| Address { host, ..address.clone() }),
-        );
+        let invalid_host = |why| Failure::Usage(format!("host {position}: {why}"));
+        let address = address::parse(text).map_err(invalid_host)?;
+        let hosts = address::expand(&address.host).map_err(invalid_host)?;
+        all.extend(hosts.into_iter().map(|host| Address { host, ..address.clone() }));
         if all.len() > HOSTS_MAX {
             return Err(Failure::Usage(
                 "at most 1,000 hosts at once: `rscaler import hosts` takes more".into(),

@@ -105,7 +105,8 @@ async fn convert_on_peer(
     source: &Value,
     jobs: &[(String, String)],
 ) -> anyhow::Result<GrafanaImport> {
-    let Ok(answer) = tokio::time::timeout(CONVERSION_TIMEOUT, client.convert_grafana(source, jobs)).await else {
+    let Ok(answer) = tokio::time::timeout(CONVERSION_TIMEOUT, client.convert_grafana(source, jobs)).await
+    else {
         bail!("the control plane does not answer in time");
     };
     let answer = answer?;

@@ -29,7 +29,9 @@ pub(super) async fn verify(client: Option<&Client>, file: Option<&Path>) -> Done
             let events = kept.lines().filter_map(|line| serde_json::from_str::<Event>(&line.ok()?).ok());
             chain.known = events.filter_map(|event| Some((event.audit.as_ref()?.number, event))).collect();
             let cannot_read = |error| Failure::Failed(format!("cannot read {}: {error}", file.display()));
-            chain.read(BufReader::new(std::fs::File::open(file).map_err(cannot_read)?)).map_err(cannot_read)?;
+            chain
+                .read(BufReader::new(std::fs::File::open(file).map_err(cannot_read)?))
+                .map_err(cannot_read)?;
         }
     }
     if let (Some(last), Some((newest, _))) = (&chain.last, chain.known.last_key_value())

@@ -66,13 +66,13 @@ pub(super) fn run(
     let spacing_ms =
         duration(test, "interval")?.map_or(interval_ms, |interval| interval.0.as_millis() as i64).max(1);
     // Returns how many values of a series have arrived by a step. As in promtool, no query sees later ones.
-    let arrived = |step: i64| (step * interval_ms / spacing_ms + 1) as usize;
-    let input = input(test, arrived(last).min(SAMPLES_MAX + 1))?;
+    let values_arrived = |step: i64| (step * interval_ms / spacing_ms + 1) as usize;
+    let input = input(test, values_arrived(last).min(SAMPLES_MAX + 1))?;
     let mut results = Vec::new();
     for step in 0..=last {
-        let first = if step == 0 { 0 } else { arrived(step - 1) };
+        let first = if step == 0 { 0 } else { values_arrived(step - 1) };
         for (labels, values) in &input {
-            let new = values.iter().enumerate().take(arrived(step)).skip(first);
+            let new = values.iter().enumerate().take(values_arrived(step)).skip(first);
             replay.storage.add(
                 labels.clone(),
                 new.filter_map(|(at, value)| Some((start_ms + at as i64 * spacing_ms, (*value)?))),

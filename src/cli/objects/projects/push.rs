@@ -77,7 +77,9 @@ pub(super) async fn push(client: &Client, format: Format, args: PushArgs) -> Don
             Format::Table if pushed.changed => {
                 output::print_line(&format!("project/{project} has a new version, {version}"))
             }
-            Format::Table => output::print_line(&format!("project/{project} is unchanged, at version {version}")),
+            Format::Table => {
+                output::print_line(&format!("project/{project} is unchanged, at version {version}"))
+            }
             _ => output::object(format, &pushed),
         };
     }
@@ -132,8 +134,9 @@ fn chosen(args: &PushArgs) -> io::Result<Vec<Entry>> {
 /// Sends pieces. On a terminal, one line shows how far that has come; elsewhere there is a line for each quarter.
 pub(crate) async fn send(client: &Client, project: &str, pieces: Vec<Bytes>) -> Done {
     let all: u64 = pieces.iter().map(|piece| piece.len() as u64).sum();
-    let mut sending =
-        stream::iter(pieces).map(|piece| send_piece(client, project, piece)).buffer_unordered(CONCURRENT_UPLOADS);
+    let mut sending = stream::iter(pieces)
+        .map(|piece| send_piece(client, project, piece))
+        .buffer_unordered(CONCURRENT_UPLOADS);
     let mut sent = 0;
     let is_terminal = io::stderr().is_terminal();
     while let Some(bytes) = sending.next().await {
