@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::{Context, bail};
 use async_trait::async_trait;
 use rscaler_command::{Change, Command, Ending, EndingResult, Expect, RejectionKind};
 use rscaler_handle::{Handle, SubmitError};
@@ -10,7 +11,7 @@ use rscaler_model::{AddNodeAction, Kind, Name, Node, Origin, Spec, TaskCheckpoin
 use rscaler_state::State;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::{Executor, Work, ending};
+use super::{Executor, Work, ending, failed_ending};
 use rscaler_inventory::Targets;
 use rscaler_ssh::Pool;
 
@@ -33,13 +34,14 @@ impl AddNodeExecutor {
     }
 
     /// Adds the node. Returns its name, and whether it is new.
-    async fn add(&self, action: &AddNodeAction, work: &Work) -> Result<(Name, bool), String> {
-        let run = self.handle.read(|state| state.run(work.task.run).cloned()).ok_or("its run was deleted")?;
-        let cluster = run.scope.cluster.clone().ok_or("the run has no cluster")?;
-        let results = self.handle.read(|state| state.results_for(&work.task))?;
+    async fn add(&self, action: &AddNodeAction, work: &Work) -> anyhow::Result<(Name, bool)> {
+        let run =
+            self.handle.read(|state| state.run(work.task.run).cloned()).context("its run was deleted")?;
+        let cluster = run.scope.cluster.clone().context("the run has no cluster")?;
+        let results = self.handle.read(|state| state.results_for(&work.task)).map_err(anyhow::Error::msg)?;
         let printed = results.into_iter().rev().find(|(variable, _)| *variable == action.hostname_from);
         let Some((_, hostname)) = printed else {
-            return Err(format!("no earlier step has printed `{}`", action.hostname_from));
+            bail!("no earlier step has printed `{}`", action.hostname_from);
         };
         let hostname = hostname.trim().to_string();
         let node = Node {
@@ -66,7 +68,7 @@ impl AddNodeExecutor {
                     let free = self.free_name(&cluster)?;
                     // Record the name first, so that a later attempt does not add the machine again under another name.
                     if !work.reports.reached(TaskCheckpoint::NameReserved(free.clone())).await {
-                        return Err("the task was given to another peer".to_string());
+                        bail!("the task was given to another peer");
                     }
                     free
                 }
@@ -79,13 +81,13 @@ impl AddNodeExecutor {
     }
 
     /// The cluster's name with the lowest number that no node has.
-    fn free_name(&self, cluster: &Name) -> Result<Name, String> {
+    fn free_name(&self, cluster: &Name) -> anyhow::Result<Name> {
         let mut names = (1..).map(|number| Name::new(&format!("{cluster}-{number}")));
         let free = self
             .handle
             .read(|state| names.find(|name| name.as_ref().map_or(true, |name| state.node(name).is_none())));
-        let name = free.ok_or("there is no free name")?;
-        name.map_err(|error| format!("the cluster's name is too long for names of hosts: {error}"))
+        let name = free.context("there is no free name")?;
+        name.context("the cluster's name is too long for names of hosts")
     }
 
     /// Creates the node. Returns false if another one has this name.
@@ -95,7 +97,7 @@ impl AddNodeExecutor {
         name: &Name,
         node: &Node,
         action: &AddNodeAction,
-    ) -> Result<bool, String> {
+    ) -> anyhow::Result<bool> {
         let change = Change::Put {
             name: name.clone(),
             spec: Spec::Node(node.clone()),
@@ -107,10 +109,10 @@ impl AddNodeExecutor {
             Ok(_) => Ok(true),
             Err(SubmitError::Rejected(refused)) if refused.kind == RejectionKind::Conflict => {
                 // Perhaps an earlier attempt has created it.
-                self.handle.linearize().await.map_err(|error| error.to_string())?;
+                self.handle.linearize().await?;
                 Ok(self.handle.read(|state| state.node(name) == Some(node)))
             }
-            Err(error) => Err(error.to_string()),
+            Err(error) => Err(error.into()),
         }
     }
 
@@ -154,7 +156,7 @@ impl Executor<AddNodeAction> for AddNodeExecutor {
     async fn execute(&self, action: &AddNodeAction, work: &Work) -> Ending {
         let (name, is_new) = match self.add(action, work).await {
             Ok(added) => added,
-            Err(why) => return ending(EndingResult::Failed, None, why),
+            Err(error) => return failed_ending(error),
         };
         let mut last = "it was not tried".to_string();
         let give_up = work.deadline.checked_sub(MARGIN).unwrap_or_else(Instant::now);

@@ -3,7 +3,7 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
+use std::process::{ExitStatus, Stdio};
 
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::process::Command;
@@ -19,6 +19,21 @@ const PROXIES: [&str; 4] = ["HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY", "NO_PROXY"
 /// Variables of the peer that name the certificates to trust.
 const TRUST: [&str; 5] =
     ["SSL_CERT_FILE", "SSL_CERT_DIR", "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE", "GIT_SSL_CAINFO"];
+
+/// Why a [`Download`] has failed.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum DownloadError {
+    #[error("it can't be started: {0}")]
+    Start(io::Error),
+    /// The sandbox has killed the program, and gives this reason.
+    #[error("{0}")]
+    LimitExceeded(&'static str),
+    #[error("it ended with {0}")]
+    FailedSilently(ExitStatus),
+    /// `output` is the end of the program's output, in one line.
+    #[error("{output}")]
+    Failed { output: String },
+}
 
 pub(super) struct Download {
     script: Script,
@@ -60,32 +75,26 @@ impl Download {
     }
 
     /// Runs the program until all its processes have ended. They are killed if this is dropped.
-    ///
-    /// # Errors
-    /// The end of what it printed, in one line.
-    pub(super) async fn run(mut self) -> Result<(), String> {
+    pub(super) async fn run(mut self) -> Result<(), DownloadError> {
         self.script.command.stdout(Stdio::piped()).stderr(Stdio::piped());
-        let Process { mut supervisor, mut input, user } = self.script.start().map_err(start_error)?;
-        self.given.iter().try_for_each(|path| user.give(path)).map_err(start_error)?;
+        let Process { mut supervisor, mut input, user } =
+            self.script.start().map_err(DownloadError::Start)?;
+        self.given.iter().try_for_each(|path| user.give(path)).map_err(DownloadError::Start)?;
         // If the program has ended already, its output says why.
         let _ = input.write_all(b"\n").await;
         let (printed, of_supervisor) =
             tokio::join!(end_of(supervisor.stdout.take()), end_of(supervisor.stderr.take()));
-        let status = supervisor.wait().await.map_err(start_error)?;
+        let status = supervisor.wait().await.map_err(DownloadError::Start)?;
         if status.success() {
             return Ok(());
         }
         let printed = format!("{printed} {of_supervisor}").split_whitespace().collect::<Vec<_>>().join(" ");
         Err(match rscaler_sandbox::exceeded(status) {
-            Some(limit) => limit.to_string(),
-            None if printed.is_empty() => format!("it ended with {status}"),
-            None => printed,
+            Some(limit) => DownloadError::LimitExceeded(limit),
+            None if printed.is_empty() => DownloadError::FailedSilently(status),
+            None => DownloadError::Failed { output: printed },
         })
     }
-}
-
-fn start_error(error: io::Error) -> String {
-    format!("it can't be started: {error}")
 }
 
 fn is_proxy_variable(name: &str) -> bool {

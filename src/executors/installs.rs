@@ -12,6 +12,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
+use anyhow::Context;
 use tokio::process::Command;
 use tokio::time::{sleep, timeout};
 
@@ -49,13 +50,13 @@ impl Install {
     /// `prepare` adds.
     ///
     /// # Errors
-    /// The end of what the program said.
+    /// The installation has failed. The error has the end of the program's output.
     pub(super) async fn run(
         self,
         output: &OutputSink,
         program: &Path,
         prepare: impl FnOnce(&mut Command, &Path),
-    ) -> Result<PathBuf, String> {
+    ) -> anyhow::Result<PathBuf> {
         let file = self.name;
         self.run_for(file, output, program, prepare).await
     }
@@ -67,26 +68,36 @@ impl Install {
         output: &OutputSink,
         program: &Path,
         prepare: impl FnOnce(&mut Command, &Path),
-    ) -> Result<PathBuf, String> {
+    ) -> anyhow::Result<PathBuf> {
+        let installed = self.find_or_install(file, output, program, prepare).await;
+        installed.with_context(|| format!("{file} can't be installed"))
+    }
+
+    async fn find_or_install(
+        self,
+        file: &str,
+        output: &OutputSink,
+        program: &Path,
+        prepare: impl FnOnce(&mut Command, &Path),
+    ) -> io::Result<PathBuf> {
         let Install { name, key, read } = self;
-        let failed = move |error: io::Error| format!("{file} can't be installed: {error}");
-        let cache = python::home().map_err(failed)?.with_file_name("projects");
+        let cache = python::home()?.with_file_name("projects");
         let hash = ring::digest::digest(&ring::digest::SHA256, &key);
         let target = cache.join(format!("{}-{}", name.replace('.', "-"), hex::encode(&hash.as_ref()[..16])));
         if mark_as_used(&target) {
             return Ok(target);
         }
         output.note(&format!("installing {file} on this peer, once"));
-        python::create_readable(&cache).map_err(failed)?;
+        python::create_readable(&cache)?;
         let mut download = Download::new(program, &target, read);
         download
             .command()
             .envs(std::env::vars_os().filter(|(name, _)| name.to_str().is_some_and(is_setting)));
         prepare(download.command(), &target);
         let installing = tokio::spawn(timeout(TIME_MAX, install(download, target.clone())));
-        match installing.await.map_err(|error| failed(error.into()))? {
-            Ok(installed) => installed.map(|()| target).map_err(failed),
-            Err(_) => Err(failed(io::Error::other("it took more than 15 minutes"))),
+        match installing.await? {
+            Ok(installed) => installed.map(|()| target),
+            Err(_) => Err(io::Error::other("it took more than 15 minutes")),
         }
     }
 }
@@ -119,9 +130,9 @@ async fn install(download: Download, target: PathBuf) -> io::Result<()> {
         python::create_readable(&directory)
     });
     emptied.await??;
-    if let Err(why) = download.run().await {
+    if let Err(error) = download.run().await {
         tokio::task::spawn_blocking(move || temporary::delete(&target)).await?;
-        return Err(io::Error::other(why));
+        return Err(io::Error::other(error));
     }
     // Later scripts have other users. None of them may own a file that another one runs.
     let owner = format!("{}:{}", rustix::process::geteuid().as_raw(), rustix::process::getegid().as_raw());

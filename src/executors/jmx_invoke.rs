@@ -8,9 +8,20 @@ use rscaler_handle::Handle;
 use rscaler_model::{JmxInvokeAction, Name, Stream};
 use tokio::time::Instant;
 
-use super::{Executor, Work, ending};
+use super::{Executor, Work, ending, failed_ending};
 use rscaler_inventory::JvmTargets;
 use rscaler_jvm::{Fault, FaultKind, Invocation, Jvms};
+
+/// Why an action has no JVM to invoke its operation in.
+#[derive(Debug, thiserror::Error)]
+enum JvmChoiceError {
+    #[error("host `{node}` has no JVM `{jvm}`")]
+    Unknown { node: Name, jvm: Name },
+    #[error("host `{node}` has no JVM")]
+    NoJvm { node: Name },
+    #[error("host `{node}` has several JVMs: name one of {} as `jvm`", .names.join(", "))]
+    Ambiguous { node: Name, names: Vec<String> },
+}
 
 /// Executes [`JmxInvokeAction`]s. The result of the operation is the task's output.
 pub(super) struct JmxInvokeExecutor {
@@ -25,20 +36,25 @@ impl JmxInvokeExecutor {
         JmxInvokeExecutor { handle, targets, jvms }
     }
 
-    /// The JVM to use: the one that the action names, or the node's only one.
-    fn jvm(&self, node: &Name, action: &JmxInvokeAction, of_alert: Option<&str>) -> Result<Name, String> {
+    /// The JVM to use: the one that the action names, or else the node's only one, or else the one that the alert is about.
+    fn jvm(
+        &self,
+        node: &Name,
+        action: &JmxInvokeAction,
+        of_alert: Option<&str>,
+    ) -> Result<Name, JvmChoiceError> {
         let jvms = self.targets.jvms(node);
         match (&action.jvm, jvms.as_slice()) {
             (Some(jvm), _) if jvms.contains(jvm) => Ok(jvm.clone()),
-            (Some(jvm), _) => Err(format!("host `{node}` has no JVM `{jvm}`")),
+            (Some(jvm), _) => Err(JvmChoiceError::Unknown { node: node.clone(), jvm: jvm.clone() }),
             (None, [one]) => Ok(one.clone()),
-            (None, []) => Err(format!("host `{node}` has no JVM")),
+            (None, []) => Err(JvmChoiceError::NoJvm { node: node.clone() }),
             (None, several) if let Some(jvm) = several.iter().find(|jvm| Some(jvm.as_str()) == of_alert) => {
                 Ok(jvm.clone())
             }
             (None, several) => {
-                let names: Vec<&str> = several.iter().map(Name::as_str).collect();
-                Err(format!("host `{node}` has several JVMs: name one of {} as `jvm`", names.join(", ")))
+                let names = several.iter().map(Name::to_string).collect();
+                Err(JvmChoiceError::Ambiguous { node: node.clone(), names })
             }
         }
     }
@@ -48,13 +64,13 @@ impl JmxInvokeExecutor {
         let of_alert =
             labels.iter().find(|(name, _)| name == "RSCALER_LABEL_jvm").map(|(_, jvm)| jvm.as_str());
         let jvm = self.jvm(node, action, of_alert).map_err(failed_ending)?;
-        let address = self.targets.address(node, &jvm).map_err(|error| failed_ending(error.to_string()))?;
+        let address = self.targets.address(node, &jvm).map_err(failed_ending)?;
         let mut args = Vec::new();
         for arg in &action.args {
             let text = rscaler_inventory::text_in(&self.handle, work.task.run, arg, |secret| {
                 work.output.hide(secret)
             });
-            args.push(text.map_err(|error| failed_ending(error.to_string()))?);
+            args.push(text.map_err(failed_ending)?);
         }
         let invocation = Invocation {
             mbean: action.mbean.clone(),
@@ -77,10 +93,6 @@ impl JmxInvokeExecutor {
         };
         result.map_err(|fault| judge(&jvm, &fault))
     }
-}
-
-fn failed_ending(why: String) -> Ending {
-    ending(EndingResult::Failed, None, why)
 }
 
 /// Converts a fault to the task's ending. If the operation may have been carried out, the ending is not `Failed`.

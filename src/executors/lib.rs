@@ -70,10 +70,12 @@ pub use output::fuzz_output;
 pub use pause::PauseExecutor;
 pub use prompts::Answer;
 pub(crate) use prompts::Asker;
+pub use prompts::NotWaiting;
 pub use prompts::Prompts;
 pub(crate) use report::Reports;
 pub use temporary::delete_abandoned;
 pub use terminal::Terminal;
+pub use terminal::TerminalError;
 pub use terminal::Terminals;
 
 /// Carries out actions of one kind, `A`.
@@ -234,6 +236,11 @@ pub(crate) fn ending(result: EndingResult, exit_code: Option<i32>, reason: impl 
         added_node: None,
         failure,
     }
+}
+
+/// The ending of an attempt that has failed. Its reason is the error, followed by the error's causes.
+pub(crate) fn failed_ending(error: impl Into<anyhow::Error>) -> Ending {
+    ending(EndingResult::Failed, None, format!("{:#}", error.into()))
 }
 
 /// The ending of an attempt that has started nothing, because it got no connection to its host.

@@ -7,14 +7,14 @@ use tokio::time::sleep_until;
 use crate::{Work, ending};
 
 /// Why an action has not begun, or has no result of its own. Each has its own ending, by which the action's `retry` decides about another attempt.
-#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, thiserror::Error)]
 pub(crate) enum Unfinished {
     #[error("{0}")]
     Cancelled(&'static str),
     #[error("{0}")]
     TimedOut(&'static str),
-    #[error("{0}")]
-    Failed(String),
+    #[error("{0:#}")]
+    Failed(anyhow::Error),
 }
 
 impl Unfinished {
@@ -30,9 +30,15 @@ impl Unfinished {
     }
 }
 
-impl From<String> for Unfinished {
-    fn from(why: String) -> Unfinished {
-        Unfinished::Failed(why)
+impl From<anyhow::Error> for Unfinished {
+    fn from(error: anyhow::Error) -> Unfinished {
+        Unfinished::Failed(error)
+    }
+}
+
+impl From<std::io::Error> for Unfinished {
+    fn from(error: std::io::Error) -> Unfinished {
+        Unfinished::Failed(error.into())
     }
 }
 
@@ -57,7 +63,7 @@ pub(crate) struct Reasons {
 pub(crate) async fn while_wanted<T>(
     work: &Work,
     reasons: Reasons,
-    preparing: impl Future<Output = Result<T, String>>,
+    preparing: impl Future<Output = anyhow::Result<T>>,
 ) -> Result<T, Unfinished> {
     tokio::select! {
         biased;

@@ -47,16 +47,20 @@ impl Prompts {
     ///
     /// # Errors
     /// The task does not wait for an answer to this question.
-    pub fn answer(&self, task: TaskId, number: u32, answer: Answer) -> Result<(), String> {
+    pub fn answer(&self, task: TaskId, number: u32, answer: Answer) -> Result<(), NotWaiting> {
         let mut waiting = self.0.lock();
-        let asked = waiting.get(&task).is_some_and(|waiting| waiting.number == number);
-        let asked = if asked { waiting.remove(&task) } else { None };
-        asked.ok_or_else(|| no_longer_waits(task))?.answer.send(answer).map_err(|_| no_longer_waits(task))
+        let is_open = waiting.get(&task).is_some_and(|question| question.number == number);
+        let question = if is_open { waiting.remove(&task) } else { None };
+        let question = question.ok_or(NotWaiting { task })?;
+        question.answer.send(answer).map_err(|_| NotWaiting { task })
     }
 }
 
-fn no_longer_waits(task: TaskId) -> String {
-    format!("task {task} no longer waits for an answer to this question")
+/// An answer has come too late, or is for another question.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[error("task {task} no longer waits for an answer to this question")]
+pub struct NotWaiting {
+    task: TaskId,
 }
 
 /// Asks people on behalf of one attempt.

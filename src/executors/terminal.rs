@@ -8,7 +8,7 @@ use async_trait::async_trait;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use rscaler_command::{Command, Ending, EndingResult, Reply};
-use rscaler_handle::Handle;
+use rscaler_handle::{Handle, SubmitError};
 use rscaler_model::{Name, Origin, RunId, TerminalAction};
 use tokio::sync::{Notify, oneshot};
 use tokio::time::{sleep_until, timeout};
@@ -19,6 +19,23 @@ use rscaler_lease::Lease;
 
 /// How long the person's connection and its task wait for each other.
 const MEETING_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Why a person can't have a terminal now.
+#[derive(Debug, thiserror::Error)]
+pub enum TerminalError {
+    /// This peer has no session, so it can't run a task.
+    #[error("this peer has no connection to the others: use another")]
+    NoSession,
+    /// The terminal's run was not created.
+    #[error(transparent)]
+    Submit(#[from] SubmitError),
+    /// The control plane has answered with something other than a run.
+    #[error("an unexpected answer: {0:?}")]
+    UnexpectedReply(Box<Reply>),
+    /// The run was created, but its task has not started.
+    #[error("run {0} did not begin in time")]
+    NotStarted(RunId),
+}
 
 /// Joins people's terminals with their tasks.
 pub struct Terminals {
@@ -54,29 +71,27 @@ impl Terminals {
     /// Starts a task for a terminal on `node`, or for a `command` there. Call this before anything runs on the node.
     ///
     /// # Errors
-    /// Why the person can't have a terminal now.
+    /// [`TerminalError`].
     pub fn open<'a>(
         &'a self,
         origin: Origin,
         node: &'a Name,
         command: Option<String>,
-    ) -> BoxFuture<'a, Result<Terminal, String>> {
+    ) -> BoxFuture<'a, Result<Terminal, TerminalError>> {
         Box::pin(async move {
-            let session =
-                self.lease.session().ok_or("this peer has no connection to the others: use another")?;
+            let session = self.lease.session().ok_or(TerminalError::NoSession)?;
             let open =
                 Command::OpenTerminal { node: node.clone(), command, peer: self.handle.local(), session };
-            let run = match self.handle.submit(origin, open).await {
-                Ok(Reply::Run(run)) => run,
-                Ok(other) => return Err(format!("an unexpected answer: {other:?}")),
-                Err(error) => return Err(error.to_string()),
+            let run = match self.handle.submit(origin, open).await? {
+                Reply::Run(run) => run,
+                other => return Err(TerminalError::UnexpectedReply(Box::new(other))),
             };
             let (send, terminal) = oneshot::channel();
             self.waiting.lock().insert(run, send);
             self.changed.notify_waiters();
             let met = timeout(MEETING_TIMEOUT, terminal).await;
             self.waiting.lock().remove(&run);
-            met.ok().and_then(Result::ok).ok_or_else(|| format!("run {run} did not begin in time"))
+            met.ok().and_then(Result::ok).ok_or(TerminalError::NotStarted(run))
         })
     }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use anyhow::{Context, anyhow};
 use rscaler_handle::Handle;
 use rscaler_model::{Name, When};
 use serde::Serialize;
@@ -21,7 +22,7 @@ impl Variables {
     ///
     /// # Errors
     /// A secret can't be read.
-    pub(super) fn of(handle: &Handle, work: &Work) -> Result<Variables, String> {
+    pub(super) fn of(handle: &Handle, work: &Work) -> anyhow::Result<Variables> {
         let (arguments, context) = handle.read(|state| {
             let context =
                 state.context_of(&work.task).into_iter().map(|(name, value)| (name.to_string(), value));
@@ -31,11 +32,13 @@ impl Variables {
         for (name, argument) in arguments {
             let text =
                 rscaler_inventory::argument(handle, &name, &argument, |secret| work.output.hide(secret));
-            let text = text.map_err(|error| format!("parameter `{name}`: {error}"))?;
+            let text = text.with_context(|| format!("parameter `{name}`"))?;
             // Only now is the value of a stored secret known.
             let parameter =
                 work.action.parameters.iter().find(|parameter| parameter.name == name && parameter.secret);
-            parameter.map_or(Ok(()), |parameter| parameter.accept(&text))?;
+            if let Some(parameter) = parameter {
+                parameter.accept(&text).map_err(anyhow::Error::msg)?;
+            }
             parameters.insert(name, text);
         }
         check_required_results(handle, work, &parameters)?;
@@ -53,7 +56,7 @@ fn check_required_results(
     handle: &Handle,
     work: &Work,
     given: &BTreeMap<String, String>,
-) -> Result<(), String> {
+) -> anyhow::Result<()> {
     let task = &work.task;
     let open = Vec::from_iter(
         work.action
@@ -70,12 +73,13 @@ fn check_required_results(
         handle.read(|state| state.nodes_of_task(task)).unwrap_or_default()
     };
     for node in nodes.iter().map(Some).chain(nodes.is_empty().then_some(task.node.as_ref())) {
-        let mut results = handle.read(|state| state.results_on(task, node))?;
+        let mut results = handle.read(|state| state.results_on(task, node)).map_err(anyhow::Error::msg)?;
         for parameter in &open {
             let Some(result) = results.remove(&parameter.name) else { continue };
+            let value = result.map_err(anyhow::Error::msg)?;
             parameter
-                .accept(&result?)
-                .map_err(|why| format!("the result of an earlier step does not fit: {why}"))?;
+                .accept(&value)
+                .map_err(|why| anyhow!("the result of an earlier step does not fit: {why}"))?;
         }
     }
     Ok(())
@@ -141,13 +145,19 @@ pub(super) struct Results {
 impl Results {
     /// # Errors
     /// An earlier step has printed what can't be passed on.
-    pub(super) fn of(handle: &Handle, work: &Work, nodes: &[Name]) -> Result<Results, String> {
+    pub(super) fn of(handle: &Handle, work: &Work, nodes: &[Name]) -> anyhow::Result<Results> {
         let mut results = Results::default();
         let nodes = nodes.iter().map(Some).chain(nodes.is_empty().then_some(None));
         for node in nodes {
-            for (name, result) in handle.read(|state| state.results_on(&work.task, node))? {
-                let Ok(value) = result.map_err(|why| results.missing.insert(name.clone(), why)) else {
-                    continue;
+            for (name, result) in
+                handle.read(|state| state.results_on(&work.task, node)).map_err(anyhow::Error::msg)?
+            {
+                let value = match result {
+                    Ok(value) => value,
+                    Err(why) => {
+                        results.missing.insert(name, why);
+                        continue;
+                    }
                 };
                 if *results.values.entry(name.clone()).or_insert_with(|| value.clone()) != value {
                     let why = format!(

@@ -3,6 +3,7 @@
 use std::mem::discriminant;
 use std::time::Duration;
 
+use anyhow::anyhow;
 use async_trait::async_trait;
 use rscaler_command::{Ending, EndingResult};
 use rscaler_handle::Handle;
@@ -14,7 +15,7 @@ use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::variables::Variables;
-use super::{Executor, Work, ending};
+use super::{Executor, Work, ending, failed_ending};
 
 const PAUSE: Duration = Duration::from_secs(1);
 /// The step checks more often at first, because a bad version keeps serving until a strict step has its first verdict.
@@ -37,7 +38,7 @@ impl Executor<VerifyAction> for VerifyExecutor {
         };
         let verify = &match self.with_values(verify, node, work) {
             Ok(verify) => verify,
-            Err(why) => return ending(EndingResult::Failed, None, why),
+            Err(error) => return failed_ending(error),
         };
         let was_false = self.was_false_before_rollback(verify, node, work).await;
         let mut status = Status::Waiting(NO_READING.to_string());
@@ -80,9 +81,10 @@ impl VerifyExecutor {
     }
 
     /// The condition with the formulas of its measures, the values of the job's parameters, and the results of earlier steps.
-    fn with_values(&self, verify: &VerifyAction, node: &Name, work: &Work) -> Result<VerifyAction, String> {
+    fn with_values(&self, verify: &VerifyAction, node: &Name, work: &Work) -> anyhow::Result<VerifyAction> {
         let given = Variables::of(&self.handle, work)?.parameters;
-        let results = self.handle.read(|state| state.results_on(&work.task, Some(node)))?;
+        let results =
+            self.handle.read(|state| state.results_on(&work.task, Some(node))).map_err(anyhow::Error::msg)?;
         let value_of = |name: &str| {
             let is_parameter = work.action.parameters.iter().any(|parameter| parameter.name == name);
             let value = results.get(name).cloned().or_else(|| given.get(name).cloned().map(Ok));
@@ -94,8 +96,10 @@ impl VerifyExecutor {
         let mut verify = verify.clone();
         for expression in std::iter::once(&mut verify.expression).chain(&mut verify.requests) {
             let plain =
-                measures::with_numbers(&measures::in_condition(expression), |name| value_of(name)?.ok())?;
-            *expression = rscaler_promql::with_values(&plain, value_of).map_err(|error| error.to_string())?;
+                measures::with_numbers(&measures::in_condition(expression), |name| value_of(name)?.ok())
+                    .map_err(|error| anyhow!(error))?;
+            *expression =
+                rscaler_promql::with_values(&plain, value_of).map_err(|error| anyhow!("{error}"))?;
         }
         Ok(verify)
     }
@@ -122,7 +126,8 @@ impl VerifyExecutor {
         let mut verification = Verification::new(verify.clone(), node.clone(), clock.logged);
         let mut noted: Option<Instant> = None;
         loop {
-            let next = self.advance(&mut verification, &mut clock).await.unwrap_or_else(Status::Waiting);
+            let advanced = self.advance(&mut verification, &mut clock).await;
+            let next = advanced.unwrap_or_else(|error| Status::Waiting(format!("{error:#}")));
             let has_changed = discriminant(&next) != discriminant(&*status);
             *status = next;
             let is_due = has_changed || noted.is_none_or(|at| at.elapsed() >= NOTE_EVERY);
@@ -147,8 +152,8 @@ impl VerifyExecutor {
         }
     }
 
-    async fn advance(&self, verification: &mut Verification, clock: &mut LogClock) -> Result<Status, String> {
-        let _turn = self.turn.acquire().await.map_err(|error| error.to_string())?;
+    async fn advance(&self, verification: &mut Verification, clock: &mut LogClock) -> anyhow::Result<Status> {
+        let _turn = self.turn.acquire().await?;
         let handle = self.handle.clone();
         let now = clock.now(&handle);
         let mut copy = verification.clone();
@@ -157,7 +162,7 @@ impl VerifyExecutor {
             let status = span.in_scope(|| copy.advance(&handle, now));
             (copy, status)
         });
-        let (advanced, status) = evaluation.await.map_err(|error| error.to_string())?;
+        let (advanced, status) = evaluation.await?;
         *verification = advanced;
         Ok(status)
     }

@@ -50,7 +50,7 @@ impl Workspace {
         script: &Value,
         default_name: &'static str,
         files: &[Name],
-    ) -> Result<Workspace, String> {
+    ) -> anyhow::Result<Workspace> {
         let project = work.action.kind.in_project().cloned().zip(projects::version_of(handle, work)?);
         let handle = handle.clone();
         let script = script.clone();
@@ -63,7 +63,7 @@ impl Workspace {
     ///
     /// # Errors
     /// An archive can't be read. If its content can't be unpacked, a note says so.
-    pub(super) async fn unpack(mut self, files: &[Name]) -> Result<Workspace, String> {
+    pub(super) async fn unpack(mut self, files: &[Name]) -> anyhow::Result<Workspace> {
         let files = files.to_vec();
         blocking(move || {
             for file in &files {
@@ -136,7 +136,7 @@ impl Workspace {
     ///
     /// # Errors
     /// The disk is full.
-    pub(super) async fn copy(&self, name: &str, user: User) -> Result<Tree, String> {
+    pub(super) async fn copy(&self, name: &str, user: User) -> anyhow::Result<Tree> {
         let folder = self.project.as_ref().map_or("files", |(action, _)| action.project.as_str()).to_string();
         let files = self.files();
         let modes = Arc::clone(&self.modes);
@@ -240,9 +240,6 @@ fn write_project(
 
 async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> anyhow::Result<T> + Send + 'static,
-) -> Result<T, String> {
-    tokio::task::spawn_blocking(work)
-        .await
-        .map_err(|error| error.to_string())?
-        .map_err(|error| format!("{error:#}"))
+) -> anyhow::Result<T> {
+    tokio::task::spawn_blocking(work).await?
 }

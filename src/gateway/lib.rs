@@ -49,7 +49,7 @@ use tracing::{Instrument, debug};
 pub use self::address::Address;
 pub(crate) use self::address::FindNode;
 pub use self::address::NotFound;
-pub use self::node::check_user;
+pub use self::node::{WrongUser, check_user};
 pub use self::refusal::refuse_ssh;
 #[cfg(any(test, feature = "fuzz"))]
 pub use self::server::fuzz_server;

@@ -52,15 +52,24 @@ pub(super) struct NodeChannel {
     _connection: Connection,
 }
 
+/// A client has asked for another user than the one with which the node is reached.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{node} is reached as `{actual}`, not as `{requested}`")]
+pub struct WrongUser {
+    node: String,
+    actual: String,
+    requested: String,
+}
+
 /// Checks whether a client that logs in as `user` can use the node, which it always reaches as the user of its profile.
 ///
 /// # Errors
-/// A text for the client, which wants to be somebody else.
-pub fn check_user(endpoint: &Endpoint, node: &str, user: &str) -> Result<(), String> {
+/// The client has asked for another user.
+pub fn check_user(endpoint: &Endpoint, node: &str, user: &str) -> Result<(), WrongUser> {
     if ["", ANY_USER, &endpoint.user].contains(&user) {
         return Ok(());
     }
-    Err(format!("{node} is reached as `{}`, not as `{user}`", endpoint.user))
+    Err(WrongUser { node: node.to_owned(), actual: endpoint.user.clone(), requested: user.to_owned() })
 }
 
 impl Node {

@@ -13,11 +13,11 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{Instrument, debug};
 
-use super::address::{self, Address, FindNode};
+use super::address::{self, Address, FindNode, NotFound};
 use super::channels::Channels;
 use super::greeting::{self, Purpose};
 use super::logins::{self, Logins};
-use super::node::{Node, check_user};
+use super::node::{Node, WrongUser, check_user};
 use super::passwords::{self, FindPassword};
 use super::server::{self, Client, HostKey};
 use super::{Control, FindEndpoint};
@@ -34,6 +34,20 @@ const CROWDED_GREETING_TIMEOUT: Duration = Duration::from_millis(200);
 const GREETING_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a client may take to exchange keys and log in, including the connection to the node.
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Why a client can't log in. The client gets the message.
+#[derive(Debug, thiserror::Error)]
+enum LoginError {
+    #[error(transparent)]
+    NotFound(#[from] NotFound),
+    /// The owner of the gateway can't reach the node, and gives this reason.
+    #[error("{0}")]
+    NoEndpoint(String),
+    #[error(transparent)]
+    WrongUser(#[from] WrongUser),
+    #[error(transparent)]
+    Ssh(#[from] rscaler_ssh::Error),
+}
 
 /// What the futures of a gateway share.
 pub(super) struct Shared {
@@ -125,7 +139,7 @@ impl Shared {
                         client.admit().await?;
                         return Ok((client, node));
                     }
-                    Err(why) => client.reject(&why).await?,
+                    Err(error) => client.reject(&error.to_string()).await?,
                 }
             }
         };
@@ -133,12 +147,12 @@ impl Shared {
         Err(self.channels.serve(client, &node).await)
     }
 
-    /// Connects to a node as the user of its profile. An error is a text for the client.
-    async fn log_in(&self, host: &str, port: Option<u16>, user: &str) -> Result<Arc<Node>, String> {
+    /// Connects to a node as the user of its profile.
+    async fn log_in(&self, host: &str, port: Option<u16>, user: &str) -> Result<Arc<Node>, LoginError> {
         let address = Address { host: host.to_owned(), port, user: Some(user.to_owned()) };
-        let found = (self.find)(&address).map_err(|why| why.to_string())?;
+        let found = (self.find)(&address)?;
         let name = found.as_str();
-        let endpoint = (self.endpoint)(name)?;
+        let endpoint = (self.endpoint)(name).map_err(LoginError::NoEndpoint)?;
         check_user(&endpoint, name, user)?;
         let node = {
             let mut nodes = self.nodes.lock();
@@ -153,7 +167,7 @@ impl Shared {
         };
         let connected = node.connect().await;
         self.logins.lock().entry(name.to_owned()).or_default().record(&connected);
-        connected.map_err(|error| error.to_string())?;
+        connected?;
         Ok(node)
     }
 }

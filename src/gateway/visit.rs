@@ -158,7 +158,7 @@ impl Visit {
                     client.admit().await?;
                     return Ok(client);
                 }
-                Err(why) => client.reject(&why).await?,
+                Err(error) => client.reject(&error.to_string()).await?,
             }
         }
     }

@@ -13,7 +13,7 @@ use rscaler_state::State;
 
 use super::values::{self, Found, ValueError};
 use super::{TargetError, Targets};
-use rscaler_jvm::{Address, Agent, Fault, FaultKind, Route, SshHost, TrustStores};
+use rscaler_jvm::{Address, Agent, Fault, FaultKind, Route, SshHost, TrustStoreError, TrustStores};
 use rscaler_ssh::{Endpoint, Secret};
 
 /// The maximum number of cached addresses. If there are more, the cache is emptied.
@@ -36,8 +36,8 @@ pub enum JvmError {
     #[error("jvm-profile `{profile}`: {error}")]
     Value { profile: Name, error: ValueError },
     /// The trust store can't be opened.
-    #[error("jvm-profile `{profile}`: trust_store: {why}")]
-    TrustStore { profile: Name, why: String },
+    #[error("jvm-profile `{profile}`: trust_store: {error}")]
+    TrustStore { profile: Name, error: TrustStoreError },
     /// There is no way to log in to the node.
     #[error(transparent)]
     Node(#[from] TargetError),
@@ -228,7 +228,8 @@ impl JvmTargets {
             .map_err(|error| value_error(jvm, error))?;
         let trust_store =
             trust_store.map(|store| self.trust_stores.open(store, trust_store_password)).transpose();
-        let trust_store = trust_store.map_err(|why| JvmError::TrustStore { profile: jvm.clone(), why })?;
+        let trust_store =
+            trust_store.map_err(|error| JvmError::TrustStore { profile: jvm.clone(), error })?;
         let credentials = profile.user.clone().zip(password.map(Secret::new));
         let server_name = server_name(&profile, &hostname);
         let route = match profile.transport {

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use anyhow::anyhow;
 use jni::objects::{JClass, JClassLoader};
 use jni::refs::Global;
 use jni::strings::JNIStr;
@@ -9,14 +10,14 @@ use jni::vm::{InitArgsBuilder, JavaVM};
 use jni::{Env, jni_sig};
 
 /// Starts the JVM. There can be only one in a process. Options that an old Java does not know are ignored.
-pub(super) fn start(libjvm: &Path, options: impl IntoIterator<Item = String>) -> Result<JavaVM, String> {
+pub(super) fn start(libjvm: &Path, options: impl IntoIterator<Item = String>) -> anyhow::Result<JavaVM> {
     let mut args = InitArgsBuilder::new();
     for option in options {
         args = args.option(option);
     }
-    let args = args.ignore_unrecognized(true).build().map_err(|error| format!("options of Java: {error}"))?;
+    let args = args.ignore_unrecognized(true).build().map_err(|error| anyhow!("options of Java: {error}"))?;
     JavaVM::with_libjvm(args, || Ok(libjvm.to_path_buf()))
-        .map_err(|error| format!("Java does not start from {}: {error}", libjvm.display()))
+        .map_err(|error| anyhow!("Java does not start from {}: {error}", libjvm.display()))
 }
 
 /// Loads classes into the JVM, in this order. Each class is encoded as `length u32 | bytes`.

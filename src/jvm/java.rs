@@ -10,7 +10,7 @@
 
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
+use std::process::{ExitStatus, Stdio};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -430,17 +430,33 @@ fn child_command(program: &Path, libjvm: &Path) -> tokio::process::Command {
     command
 }
 
+/// Why Java does not start.
+#[derive(Debug, thiserror::Error)]
+pub enum ProbeError {
+    /// The child process can't be started.
+    #[error(transparent)]
+    Io(#[from] std::io::Error),
+    /// The child has ended without a message.
+    #[error("{0}")]
+    FailedSilently(ExitStatus),
+    /// The child has failed. This is the beginning of its standard error.
+    #[error("{0}")]
+    Failed(String),
+}
+
 /// Starts a child that has nothing to do, and returns the version of its Java.
 ///
 /// # Errors
-/// What the child said instead.
-pub async fn probe(program: &Path, libjvm: &Path) -> Result<String, String> {
-    let ended = child_command(program, libjvm).stdin(Stdio::null()).output().await;
-    let ended = ended.map_err(|error| error.to_string())?;
+/// [`ProbeError`].
+pub async fn probe(program: &Path, libjvm: &Path) -> Result<String, ProbeError> {
+    let ended = child_command(program, libjvm).stdin(Stdio::null()).output().await?;
     match Frame::read(&mut ended.stdout.as_slice()) {
         Ok(Some(Frame::Ready { version })) => Ok(version),
-        _ if ended.stderr.is_empty() => Err(ended.status.to_string()),
-        _ => Err(String::from_utf8_lossy(&ended.stderr).trim().chars().take(LAST_WORDS_BYTES_MAX).collect()),
+        _ if ended.stderr.is_empty() => Err(ProbeError::FailedSilently(ended.status)),
+        _ => {
+            let stderr = String::from_utf8_lossy(&ended.stderr);
+            Err(ProbeError::Failed(stderr.trim().chars().take(LAST_WORDS_BYTES_MAX).collect()))
+        }
     }
 }
 

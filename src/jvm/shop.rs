@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::thread;
 
+use anyhow::anyhow;
 use jni::jni_str;
 
 use super::embed;
@@ -17,13 +18,13 @@ pub fn run(libjvm: &Path, port: u16) -> ExitCode {
     match serve(libjvm, port) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            eprintln!("{error}");
+            eprintln!("{error:#}");
             ExitCode::from(1)
         }
     }
 }
 
-fn serve(libjvm: &Path, port: u16) -> Result<(), String> {
+fn serve(libjvm: &Path, port: u16) -> anyhow::Result<()> {
     let port = port.to_string();
     let options =
         ["-Xms8m", "-Xmx24m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData", "-Xrs"];
@@ -42,13 +43,13 @@ fn serve(libjvm: &Path, port: u16) -> Result<(), String> {
         std::process::exit(0);
     });
     println!("READY");
-    std::io::stdout().flush().map_err(|error| error.to_string())?;
+    std::io::stdout().flush()?;
     vm.attach_current_thread(|env| {
         let classes = embed::define(env, CLASSES)?;
         let shop = classes.last().ok_or(jni::errors::Error::NullPtr("there are no classes"))?;
         embed::call(env, shop, jni_str!("run"))
     })
-    .map_err(|error| format!("the JVM ended: {error}"))
+    .map_err(|error| anyhow!("the JVM ended: {error}"))
 }
 
 fn agent_option(name: &str, value: &str) -> String {

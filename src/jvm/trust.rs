@@ -16,6 +16,26 @@ const JKS: [u8; 4] = [0xfe, 0xed, 0xfe, 0xed];
 const JKS_KEY: u32 = 1;
 const JKS_CERTIFICATE: u32 = 2;
 
+/// What is wrong with a trust store. Each message is written to follow `trust_store:`.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[allow(missing_docs, reason = "the messages explain the variants")]
+pub enum TrustStoreError {
+    #[error("it has more than {} MiB", STORE_BYTES_MAX >> 20)]
+    TooLarge,
+    #[error("it is neither PEM nor PKCS #12 nor a Java key store")]
+    UnknownFormat,
+    #[error("there is no certificate in it")]
+    Empty,
+    #[error("it is a Java key store that is damaged")]
+    DamagedJks,
+    #[error("`trust_store_password` is not its password, or it is damaged")]
+    WrongJksPassword,
+    #[error("it is PKCS #12 and needs a `trust_store_password`")]
+    NoPkcs12Password,
+    #[error("`trust_store_password` does not open it, or it is damaged: {detail}")]
+    WrongPkcs12Password { detail: String },
+}
+
 /// A cache of opened trust stores. Decryption with a password is slow by design, and many nodes share a profile.
 #[derive(Default)]
 pub struct TrustStores(Mutex<HashMap<(Vec<u8>, Option<String>), Vec<u8>>>);
@@ -24,8 +44,8 @@ impl TrustStores {
     /// The certificates of a trust store as PEM. There is at least one.
     ///
     /// # Errors
-    /// What is wrong with the trust store, as a text that follows `trust_store:`.
-    pub fn open(&self, store: Vec<u8>, password: Option<String>) -> Result<Vec<u8>, String> {
+    /// [`TrustStoreError`].
+    pub fn open(&self, store: Vec<u8>, password: Option<String>) -> Result<Vec<u8>, TrustStoreError> {
         let key = (store, password);
         if let Some(opened) = self.0.lock().get(&key) {
             return Ok(opened.clone());
@@ -40,9 +60,9 @@ impl TrustStores {
     }
 }
 
-fn open(store: &[u8], password: Option<&str>) -> Result<Vec<u8>, String> {
+fn open(store: &[u8], password: Option<&str>) -> Result<Vec<u8>, TrustStoreError> {
     if store.len() > STORE_BYTES_MAX {
-        return Err(format!("it has more than {} MiB", STORE_BYTES_MAX >> 20));
+        return Err(TrustStoreError::TooLarge);
     }
     let begin = b"-----BEGIN CERTIFICATE-----";
     if store.windows(begin.len()).any(|window| window == begin) {
@@ -50,17 +70,17 @@ fn open(store: &[u8], password: Option<&str>) -> Result<Vec<u8>, String> {
     }
     let certificates = match store {
         _ if store.starts_with(&JKS) => {
-            let found = jks(store).ok_or("it is a Java key store that is damaged")?;
+            let found = jks(store).ok_or(TrustStoreError::DamagedJks)?;
             if password.is_some_and(|password| !is_sealed_by(store, password)) {
-                return Err("`trust_store_password` is not its password, or it is damaged".to_string());
+                return Err(TrustStoreError::WrongJksPassword);
             }
             found
         }
         [0x30, ..] => pkcs12(store, password)?,
-        _ => return Err("it is neither PEM nor PKCS #12 nor a Java key store".to_string()),
+        _ => return Err(TrustStoreError::UnknownFormat),
     };
     if certificates.is_empty() {
-        return Err("there is no certificate in it".to_string());
+        return Err(TrustStoreError::Empty);
     }
     let mut pem = String::new();
     for certificate in certificates {
@@ -74,11 +94,11 @@ fn open(store: &[u8], password: Option<&str>) -> Result<Vec<u8>, String> {
     Ok(pem.into_bytes())
 }
 
-fn pkcs12(store: &[u8], password: Option<&str>) -> Result<Vec<Vec<u8>>, String> {
+fn pkcs12(store: &[u8], password: Option<&str>) -> Result<Vec<Vec<u8>>, TrustStoreError> {
     let opened = Pkcs12Archive::from_pkcs12(store, password.unwrap_or_default());
     let opened = opened.map_err(|error| match password {
-        None => "it is PKCS #12 and needs a `trust_store_password`".to_string(),
-        Some(_) => format!("`trust_store_password` does not open it, or it is damaged: {error}"),
+        None => TrustStoreError::NoPkcs12Password,
+        Some(_) => TrustStoreError::WrongPkcs12Password { detail: error.to_string() },
     })?;
     Ok(opened.certs.iter().map(|bag| bag.cert.as_der().to_vec()).collect())
 }
@@ -181,11 +201,11 @@ mod tests {
         assert_eq!(stores.open(opened.clone(), None), Ok(opened));
         for (password, says) in [(None, "needs a `trust_store_password`"), (Some("shut"), "does not open it")]
         {
-            let error = stores.open(pkcs12.clone(), password.map(str::to_string)).unwrap_err();
+            let error = stores.open(pkcs12.clone(), password.map(str::to_string)).unwrap_err().to_string();
             assert!(error.contains(says) && !error.contains("shut"), "{error}");
         }
         for (bytes, says) in [(&b"words"[..], "neither PEM"), (&[0xfe, 0xed, 0xfe, 0xed, 0], "damaged")] {
-            assert!(stores.open(bytes.to_vec(), None).unwrap_err().contains(says));
+            assert!(stores.open(bytes.to_vec(), None).unwrap_err().to_string().contains(says));
         }
     }
 

@@ -56,7 +56,7 @@ pub(super) struct Tunnels {
     pool: Pool,
     ways: Ways,
     listener: Mutex<Option<std::net::TcpListener>>,
-    port: Result<u16, String>,
+    port: std::io::Result<u16>,
 }
 
 impl Tunnels {
@@ -70,7 +70,7 @@ impl Tunnels {
         });
         let (listener, port) = match opened {
             Ok((listener, port)) => (Some(listener), Ok(port)),
-            Err(error) => (None, Err(error.to_string())),
+            Err(error) => (None, Err(error)),
         };
         Tunnels { pool, ways: Ways::default(), listener: Mutex::new(listener), port }
     }
@@ -78,7 +78,7 @@ impl Tunnels {
     /// Creates a token for `host`, as resolved by the node, and returns it with the port. The token is valid until the
     /// [`Way`] is dropped.
     pub(super) fn way(&self, through: &Arc<SshHost>, host: &str) -> Result<(u16, Arc<Way>), Fault> {
-        let port = self.port.clone().map_err(|error| {
+        let port = *self.port.as_ref().map_err(|error| {
             Fault::new(FaultKind::Unavailable, format!("no port for connections over SSH: {error}"))
         })?;
         let way = Arc::new(Way {

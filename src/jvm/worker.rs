@@ -14,6 +14,7 @@ use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use anyhow::{Context, anyhow};
 use jni::objects::{JByteArray, JClass, JObject, JValue};
 use jni::refs::Global;
 use jni::vm::JavaVM;
@@ -63,22 +64,22 @@ pub fn run(libjvm: &Path) -> ExitCode {
     match serve(libjvm) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            eprintln!("{error}");
+            eprintln!("{error:#}");
             ExitCode::from(1)
         }
     }
 }
 
-fn serve(libjvm: &Path) -> Result<(), String> {
+fn serve(libjvm: &Path) -> anyhow::Result<()> {
     // Only for tools such as `ps`, so errors are ignored.
     let _ = rustix::thread::set_name(c"rscaler-jvm");
     // The memory contains passwords. Other processes of the same user must not read it.
     let hidden = rustix::process::set_dumpable_behavior(rustix::process::DumpableBehavior::NotDumpable);
-    hidden.map_err(|error| format!("its memory can't be hidden: {error}"))?;
-    let out = keep_output().map_err(|error| format!("standard output: {error}"))?;
+    hidden.context("its memory can't be hidden")?;
+    let out = keep_output().context("standard output")?;
     let vm = embed::start(libjvm, OPTIONS.iter().map(|option| (*option).to_string()))?;
     let class =
-        vm.attach_current_thread(load).map_err(|error| format!("Java can't load our classes: {error}"))?;
+        vm.attach_current_thread(load).map_err(|error| anyhow!("Java can't load our classes: {error}"))?;
     let worker = Arc::new(Worker {
         vm,
         class,
@@ -89,14 +90,14 @@ fn serve(libjvm: &Path) -> Result<(), String> {
     });
     worker.send(&Frame::Ready { version: worker.version() });
     let watchdog = Arc::clone(&worker);
-    spawn("watchdog", move || watchdog.watch()).map_err(|error| format!("no thread: {error}"))?;
+    spawn("watchdog", move || watchdog.watch()).context("no thread")?;
     let mut input = std::io::BufReader::new(std::io::stdin().lock());
     loop {
         match Frame::read(&mut input) {
             Ok(Some(frame)) => worker.take(frame),
             // The peer is gone. Threads may hang in Java, but they end with the process.
             Ok(None) => std::process::exit(0),
-            Err(error) => return Err(format!("standard input: {error}")),
+            Err(error) => return Err(error).context("standard input"),
         }
     }
 }

@@ -36,6 +36,46 @@ print(json.dumps({
 /// What an interpreter needs below its prefixes. A prefix such as `/opt/rscaler` may also contain the peer's data.
 const IN_PREFIX: [&str; 4] = ["bin", "lib", "lib64", "pyvenv.cfg"];
 
+/// Why an interpreter can't be used, or an environment can't be prepared.
+#[derive(Debug, thiserror::Error)]
+#[allow(missing_docs, reason = "the messages explain the variants")]
+pub enum PythonError {
+    #[error("{} does not work as Python 3: {error}", .program.display())]
+    Broken { program: PathBuf, error: ProgramError },
+    #[error(
+        "{tool} needs Python {major}.{minor} or newer, which {} is not: set this peer's `python`, or choose other peers with `peer_labels`",
+        .program.display()
+    )]
+    TooOld { program: PathBuf, tool: String, major: u8, minor: u8 },
+    #[error("{} can't be written: {error}", .directory.display())]
+    Unwritable { directory: PathBuf, error: io::Error },
+    #[error("{} can't create an environment (Debian: apt install python3-venv): {error}", .program.display())]
+    NoVenv { program: PathBuf, error: ProgramError },
+    #[error("pip can't install the packages: {0}")]
+    Pip(ProgramError),
+    #[error(transparent)]
+    Program(#[from] ProgramError),
+    #[error(transparent)]
+    Io(#[from] io::Error),
+}
+
+/// Why a call of Python, pip or another program has failed.
+#[derive(Debug, thiserror::Error)]
+pub enum ProgramError {
+    /// The program can't be started.
+    #[error(transparent)]
+    Io(#[from] io::Error),
+    /// The program was killed at its time limit.
+    #[error("it took too long")]
+    TimedOut,
+    /// The program has failed. This is the end of its output.
+    #[error("{0}")]
+    Failed(String),
+    /// The program has not printed the JSON that was expected.
+    #[error(transparent)]
+    Json(#[from] serde_json::Error),
+}
+
 /// Which Python interpreter to use.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub enum PythonChoice {
@@ -93,7 +133,7 @@ impl Python {
     ///
     /// # Errors
     /// It does not work.
-    pub async fn runtime(&self) -> Result<Runtime, String> {
+    pub async fn runtime(&self) -> Result<Runtime, PythonError> {
         let facts = self.facts().await?;
         let read = facts.prefixes.iter().flat_map(|prefix| IN_PREFIX.map(|name| prefix.join(name)));
         Ok(Runtime { interpreter: facts.executable.clone(), read: read.collect() })
@@ -103,7 +143,11 @@ impl Python {
     ///
     /// # Errors
     /// Like [`Environment::prepare`].
-    pub async fn runtime_with(&self, tool: &Environment, note: impl FnOnce(&str)) -> Result<Runtime, String> {
+    pub async fn runtime_with(
+        &self,
+        tool: &Environment,
+        note: impl FnOnce(&str),
+    ) -> Result<Runtime, PythonError> {
         let mut runtime = self.runtime().await?;
         let packages = &self.facts().await?.packages;
         if self.is_named && packages.iter().any(|package| tool.package == Some(package.as_str())) {
@@ -118,22 +162,19 @@ impl Python {
     /// Makes sure that the interpreter is new enough for a `tool`.
     ///
     /// # Errors
-    /// It is not, with what to do.
-    pub async fn check_version(&self, (major, minor): (u8, u8), tool: &str) -> Result<(), String> {
+    /// The interpreter is too old, or does not work.
+    pub async fn check_version(&self, (major, minor): (u8, u8), tool: &str) -> Result<(), PythonError> {
         if self.facts().await?.version >= (major, minor) {
             return Ok(());
         }
-        Err(format!(
-            "{tool} needs Python {major}.{minor} or newer, which {} is not: set this peer's `python`, or choose other peers with `peer_labels`",
-            self.program.display()
-        ))
+        Err(PythonError::TooOld { program: self.program.clone(), tool: tool.to_string(), major, minor })
     }
 
     /// The major and the minor version.
     ///
     /// # Errors
     /// The interpreter does not work.
-    pub async fn version(&self) -> Result<(u8, u8), String> {
+    pub async fn version(&self) -> Result<(u8, u8), PythonError> {
         Ok(self.facts().await?.version)
     }
 
@@ -145,12 +186,12 @@ impl Python {
             || run(Command::new(&self.program).args(["-Ic", "import ensurepip, venv"])).await.is_ok()
     }
 
-    async fn facts(&self) -> Result<&Facts, String> {
+    async fn facts(&self) -> Result<&Facts, PythonError> {
         let facts = self.facts.get_or_try_init(|| async {
             let said = run(Command::new(&self.program).args(["-Ic", DESCRIBE])).await?;
-            serde_json::from_slice::<Facts>(&said).map_err(|error| error.to_string())
+            serde_json::from_slice::<Facts>(&said).map_err(ProgramError::Json)
         });
-        facts.await.map_err(|why| format!("{} does not work as Python 3: {why}", self.program.display()))
+        facts.await.map_err(|error| PythonError::Broken { program: self.program.clone(), error })
     }
 }
 
@@ -174,12 +215,12 @@ impl Environment {
     /// it may take a minute.
     ///
     /// # Errors
-    /// A text that says what is missing.
-    pub async fn prepare(&self, python: &Python, note: impl FnOnce(&str)) -> Result<PathBuf, String> {
+    /// The interpreter does not work, the cache can't be written, or the packages can't be installed.
+    pub async fn prepare(&self, python: &Python, note: impl FnOnce(&str)) -> Result<PathBuf, PythonError> {
         // An environment links to the path that it was made with. Other names of the interpreter share it.
-        let python = &python.facts().await?.executable.canonicalize().map_err(|error| error.to_string())?;
+        let python = &python.facts().await?.executable.canonicalize()?;
         let _turn = self.preparing.lock().await;
-        let home = home().map_err(|error| error.to_string())?;
+        let home = home()?;
         let directory = home.join(format!("{}-{}", self.name, self.hash(python)));
         if directory.is_dir() {
             return Ok(directory);
@@ -187,14 +228,14 @@ impl Environment {
         if !self.requirements.is_empty() {
             note(&format!("preparing the packages of {} on this peer, once", self.name));
         }
-        let failed = |error: io::Error| format!("{} can't be written: {error}", home.display());
-        create_readable(&home).map_err(failed)?;
+        let unwritable = |error: io::Error| PythonError::Unwritable { directory: home.clone(), error };
+        create_readable(&home).map_err(unwritable)?;
         // Other peers may prepare the same environment. The first one that is complete is used.
-        let new = tempfile::Builder::new().prefix(".new-").tempdir_in(&home).map_err(failed)?;
+        let new = tempfile::Builder::new().prefix(".new-").tempdir_in(&home).map_err(unwritable)?;
         self.install(python, new.path()).await?;
-        relocate(new.path(), &directory).map_err(failed)?;
+        relocate(new.path(), &directory).map_err(unwritable)?;
         match std::fs::rename(new.path(), &directory) {
-            Err(error) if !directory.is_dir() => Err(failed(error)),
+            Err(error) if !directory.is_dir() => Err(unwritable(error)),
             _ => Ok(directory),
         }
     }
@@ -210,13 +251,13 @@ impl Environment {
         hex::encode(&context.finish().as_ref()[..8])
     }
 
-    async fn install(&self, python: &Path, directory: &Path) -> Result<(), String> {
+    async fn install(&self, python: &Path, directory: &Path) -> Result<(), PythonError> {
         let written = self.modules.iter().try_for_each(|(path, content)| {
             let path = directory.join(path);
             std::fs::create_dir_all(path.parent().unwrap_or(directory))?;
             std::fs::write(path, content)
         });
-        written.map_err(|error| format!("{} can't be written: {error}", directory.display()))?;
+        written.map_err(|error| PythonError::Unwritable { directory: directory.into(), error })?;
         if self.requirements.is_empty() {
             // Confined programs can't store the compiled modules themselves.
             run(Command::new(python).args(["-m", "compileall", "-q"]).arg(directory)).await?;
@@ -224,23 +265,21 @@ impl Environment {
             self.install_packages(python, directory).await?;
         }
         // Confined programs have another user.
-        run(Command::new("chmod").args(["-R", "a+rX"]).arg(directory)).await.map(drop)
+        run(Command::new("chmod").args(["-R", "a+rX"]).arg(directory)).await?;
+        Ok(())
     }
 
-    async fn install_packages(&self, python: &Path, directory: &Path) -> Result<(), String> {
-        run(Command::new(python).args(["-m", "venv"]).arg(directory)).await.map_err(|why| {
-            format!(
-                "{} can't create an environment (Debian: apt install python3-venv): {why}",
-                python.display()
-            )
-        })?;
+    async fn install_packages(&self, python: &Path, directory: &Path) -> Result<(), PythonError> {
+        run(Command::new(python).args(["-m", "venv"]).arg(directory))
+            .await
+            .map_err(|error| PythonError::NoVenv { program: python.into(), error })?;
         let requirements = directory.join("requirements.txt");
-        std::fs::write(&requirements, self.requirements).map_err(|error| error.to_string())?;
+        std::fs::write(&requirements, self.requirements)?;
         // Only wheels: the source of a package would run code to be installed.
         let mut pip = Command::new(interpreter(directory));
         pip.args(["-m", "pip", "install", "--quiet", "--no-input", "--disable-pip-version-check"]);
         pip.args(["--require-hashes", "--only-binary", ":all:", "--requirement"]).arg(&requirements);
-        run(&mut pip).await.map(drop).map_err(|why| format!("pip can't install the packages: {why}"))
+        run(&mut pip).await.map(drop).map_err(PythonError::Pip)
     }
 }
 
@@ -262,13 +301,12 @@ pub fn interpreter(environment: &Path) -> PathBuf {
     environment.join("bin/python")
 }
 
-/// Runs a program to its end, and returns its output. The error is the end of what it said.
-async fn run(command: &mut Command) -> Result<Vec<u8>, String> {
+/// Runs a program to its end, and returns its output.
+async fn run(command: &mut Command) -> Result<Vec<u8>, ProgramError> {
     command.env("TMPDIR", tempfile::env::temp_dir());
     let ended =
         timeout(INSTALL_TIMEOUT, command.kill_on_drop(true).stdin(std::process::Stdio::null()).output());
-    let output =
-        ended.await.map_err(|_| "it took too long".to_string())?.map_err(|error| error.to_string())?;
+    let output = ended.await.map_err(|_| ProgramError::TimedOut)??;
     if output.status.success() {
         return Ok(output.stdout);
     }
@@ -277,7 +315,7 @@ async fn run(command: &mut Command) -> Result<Vec<u8>, String> {
     let said = said.trim();
     let start = said.len().saturating_sub(SAID_BYTES_MAX);
     let start = (start..said.len()).find(|start| said.is_char_boundary(*start)).unwrap_or(said.len());
-    Err(said[start..].to_string())
+    Err(ProgramError::Failed(said[start..].to_string()))
 }
 
 /// Creates a directory that confined programs can enter, whatever the umask of this peer is.

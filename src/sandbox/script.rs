@@ -23,10 +23,10 @@ const FIRST_USER: u32 = 0x7000_0000;
 
 /// The best level that works on this machine, and why the next better one does not.
 static BEST: LazyLock<(Level, String)> = LazyLock::new(|| {
-    let Err(why) = Level::Namespaces.probe() else { return (Level::Namespaces, String::new()) };
-    match Level::Landlock.probe() {
-        Ok(()) => (Level::Landlock, why),
-        Err(why) => (Level::Partial, why),
+    let Some(why) = Level::Namespaces.why_unavailable() else { return (Level::Namespaces, String::new()) };
+    match Level::Landlock.why_unavailable() {
+        None => (Level::Landlock, why),
+        Some(why) => (Level::Partial, why),
     }
 });
 
@@ -97,15 +97,14 @@ impl Level {
         command
     }
 
-    /// Runs an empty script.
-    fn probe(self) -> Result<(), String> {
+    /// Runs an empty script at this level. Returns why that fails, or `None` if the level works on this machine.
+    fn why_unavailable(self) -> Option<String> {
         let confinement = Confinement { offline: true, ..Confinement::default() };
         let ended = self.command(&confinement, "/bin/sh".as_ref()).args(["-c", ":"]).output();
-        let ended = ended.map_err(|error| error.to_string())?;
-        if ended.status.success() {
-            Ok(())
-        } else {
-            Err(String::from_utf8_lossy(&ended.stderr).trim().to_string())
+        match ended {
+            Ok(ended) if ended.status.success() => None,
+            Ok(ended) => Some(String::from_utf8_lossy(&ended.stderr).trim().to_string()),
+            Err(error) => Some(error.to_string()),
         }
     }
 }

@@ -223,7 +223,7 @@ impl Dialer {
             host: endpoint.path(),
             endpoint: Endpoint { auth: Auth::default(), jump: None, ..endpoint.clone() },
             authorities: certificates::read_authorities(&endpoint.host_authorities)
-                .map_err(Error::Invalid)?,
+                .map_err(|error| Error::Invalid(error.to_string()))?,
             recorded: recorded.clone(),
             host_keys: self.host_keys.clone(),
             ended: ended.clone(),

@@ -30,7 +30,10 @@ impl UserKey {
     /// Fails with [`Error::Invalid`] if `certificate` is no user certificate of `key`.
     pub(super) fn new(key: Arc<PrivateKey>, certificate: Option<&str>) -> Result<Self, Error> {
         let certificate = certificate.map(|text| certificates::read_user(text, &key));
-        Ok(Self { certificate: certificate.transpose().map_err(Error::Invalid)?, key })
+        Ok(Self {
+            certificate: certificate.transpose().map_err(|error| Error::Invalid(error.to_string()))?,
+            key,
+        })
     }
 }
 

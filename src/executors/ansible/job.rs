@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use anyhow::Context;
 use rscaler_handle::Handle;
 use rscaler_model::{AnsibleAction, Kind, Name, Value};
 use rscaler_state::State;
@@ -29,7 +30,7 @@ impl Job<'_> {
     ///
     /// # Errors
     /// The step has no nodes, or a secret can't be read.
-    pub(super) fn describe(&self, handle: &Handle, targets: &Targets) -> Result<serde_json::Value, String> {
+    pub(super) fn describe(&self, handle: &Handle, targets: &Targets) -> anyhow::Result<serde_json::Value> {
         let Job { action, work, tree, .. } = self;
         // A secret may have `{{` by chance, and people who may only run the playbook give the parameters.
         let typed = work
@@ -39,7 +40,7 @@ impl Job<'_> {
             .and_then(|playbook| playbook.extra_vars.as_deref())
             .map(serde_json::from_str)
             .transpose();
-        let mut variables: Map<_, _> = typed.map_err(|error| error.to_string())?.unwrap_or_default();
+        let mut variables: Map<_, _> = typed?.unwrap_or_default();
         let mut literals = Map::new();
         for (name, value) in &action.variables {
             let kind = if let Value::Inline(_) = value { &mut variables } else { &mut literals };
@@ -51,7 +52,11 @@ impl Job<'_> {
         let sources = project.iter().flat_map(|project| &project.inventory).map(|path| tree.root.join(path));
         let archives = action.files.iter().filter(|name| archive::directory_name(name.as_str()).is_some());
         let is_test = handle.read(|state| state.is_test(&work.task));
-        let own = if is_test { Vec::new() } else { handle.read(|state| state.nodes_of_task(&work.task))? };
+        let own = if is_test {
+            Vec::new()
+        } else {
+            handle.read(|state| state.nodes_of_task(&work.task)).map_err(anyhow::Error::msg)?
+        };
         let has_target = is_test || !own.is_empty();
         let others = self.others(handle, &own);
         // Without a target, the playbook chooses among all.
@@ -91,15 +96,14 @@ impl Job<'_> {
         }))
     }
 
-    fn vault_password(&self, handle: &Handle) -> Result<Option<String>, String> {
+    fn vault_password(&self, handle: &Handle) -> anyhow::Result<Option<String>> {
         self.action.vault_password.as_ref().map(|value| self.text(handle, value)).transpose()
     }
 
     /// Resolves a value. If it is a secret, it is masked in the task's output from now on.
-    fn text(&self, handle: &Handle, value: &Value) -> Result<String, String> {
+    fn text(&self, handle: &Handle, value: &Value) -> anyhow::Result<String> {
         let work = self.work;
-        rscaler_inventory::text_in(handle, work.task.run, value, |secret| work.output.hide(secret))
-            .map_err(|error| error.to_string())
+        Ok(rscaler_inventory::text_in(handle, work.task.run, value, |secret| work.output.hide(secret))?)
     }
 
     /// The nodes that the task may reach besides its `own`.
@@ -121,15 +125,14 @@ impl Job<'_> {
         targets: &Targets,
         (own, others): (&[Name], &[Name]),
         has_target: bool,
-    ) -> Result<Vec<serde_json::Value>, String> {
+    ) -> anyhow::Result<Vec<serde_json::Value>> {
         let mut nodes = Vec::new();
         for name in own {
             let node = handle.read(|state| node(state, targets, name, true));
-            let mut node = node.ok_or_else(|| format!("host `{name}` was deleted"))?;
+            let mut node = node.with_context(|| format!("host `{name}` was deleted"))?;
             // Among all nodes, some may have no SSH profile.
-            let password = targets
-                .sudo_password(name)
-                .or_else(|error| if has_target { Err(error.to_string()) } else { Ok(None) });
+            let password =
+                targets.sudo_password(name).or_else(|error| if has_target { Err(error) } else { Ok(None) });
             if let Some(password) = password? {
                 self.work.output.hide(password.expose().as_bytes());
                 node["sudo_password"] = password.expose().into();

@@ -22,6 +22,7 @@ use std::process::Stdio;
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::Context;
 use async_trait::async_trait;
 use rscaler_command::{Ending, EndingResult};
 use rscaler_handle::Handle;
@@ -85,11 +86,9 @@ impl AnsibleExecutor {
         }
         let Runtime { interpreter, read } = runtime;
         let targets = self.targets.for_action(&work.action);
-        let gateway =
-            open_gateway(files.path(), &targets, &self.pool, work).map_err(|error| error.to_string())?;
-        let ssh_config = gateway.write_ssh_config(&interpreter).map_err(|error| error.to_string())?;
-        let programs =
-            gateway.write_programs(&interpreter, !action.network).map_err(|error| error.to_string())?;
+        let gateway = open_gateway(files.path(), &targets, &self.pool, work)?;
+        let ssh_config = gateway.write_ssh_config(&interpreter)?;
+        let programs = gateway.write_programs(&interpreter, !action.network)?;
 
         let [(_, socket), _] = gateway.env();
         let known_hosts = ssh_config.with_file_name("known_hosts");
@@ -150,19 +149,19 @@ impl AnsibleExecutor {
         })
     }
 
-    async fn prepare(&self, action: &AnsibleAction, work: &Work) -> Result<Prepared, String> {
-        let python = self.python.clone().ok_or("this peer has no Python")?;
+    async fn prepare(&self, action: &AnsibleAction, work: &Work) -> anyhow::Result<Prepared> {
+        let python = self.python.clone().context("this peer has no Python")?;
         let output = work.output.clone();
         // This goes on if the task ends, so that the next one finds the packages.
         let preparing = tokio::spawn(async move {
             python.check_version((3, 11), "Ansible").await?;
             let runner = RUNNER.prepare(&python, |_| ()).await?;
-            Ok::<_, String>((runner, python.runtime_with(&ANSIBLE, |text| output.note(text)).await?))
+            anyhow::Ok((runner, python.runtime_with(&ANSIBLE, |text| output.note(text)).await?))
         });
         let files =
             Workspace::of(&self.handle, work, &action.playbook, "playbook.yml", &action.files).await?;
         files.notes.iter().for_each(|note| work.output.note(note));
-        let (runner, runtime) = preparing.await.map_err(|error| error.to_string())??;
+        let (runner, runtime) = preparing.await??;
         let installer = Installer { files: &files, runner: &runner, own: &runtime, output: &work.output };
         let (runtime, installed) = installer.install().await?;
         Ok(Prepared { files, runner, runtime, installed })
@@ -179,10 +178,10 @@ struct Prepared {
 }
 
 /// The `PATH` of a playbook: the `programs` that lead to the gateway, those of its Python packages, and those of this peer.
-fn search_path(programs: PathBuf, interpreter: &Path) -> Result<OsString, String> {
+fn search_path(programs: PathBuf, interpreter: &Path) -> anyhow::Result<OsString> {
     let of_peer = env::var_os("PATH").unwrap_or_else(|| "/usr/bin:/bin".into());
     let own = [programs].into_iter().chain(interpreter.parent().map(Path::to_path_buf));
-    env::join_paths(own.chain(env::split_paths(&of_peer))).map_err(|error| error.to_string())
+    Ok(env::join_paths(own.chain(env::split_paths(&of_peer)))?)
 }
 
 /// Passes on what one task of the playbook did on one node.
@@ -210,9 +209,9 @@ struct Playbook {
 }
 
 impl Playbook {
-    fn start(mut script: Script, output: &OutputSink) -> Result<Playbook, String> {
+    fn start(mut script: Script, output: &OutputSink) -> anyhow::Result<Playbook> {
         script.command.stdout(Stdio::piped()).stderr(Stdio::piped());
-        let mut process = script.start().map_err(|error| format!("Python can't be started: {error}"))?;
+        let mut process = script.start().context("Python can't be started")?;
         let mut followers = JoinSet::new();
         if let Some(stdout) = process.supervisor.stdout.take() {
             followers.spawn(forward(stdout, Stream::Stdout, output.clone()));

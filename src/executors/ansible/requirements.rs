@@ -45,7 +45,7 @@ impl Installer<'_> {
     ///
     /// # Errors
     /// A file of requirements has a mistake, or what it names can't be installed.
-    pub(super) async fn install(&self) -> Result<(Runtime, Installed), String> {
+    pub(super) async fn install(&self) -> anyhow::Result<(Runtime, Installed)> {
         let own = Runtime { interpreter: self.own.interpreter.clone(), read: self.own.read.clone() };
         if !self.files.is_project() {
             return Ok((own, Installed::default()));
@@ -53,14 +53,15 @@ impl Installer<'_> {
         let runtime = self.files.with_requirements(own, self.output).await?;
         let required = self.required().await?;
         // It may be a playbook other than that of the action which uses them.
-        let bundled = self.bundled(&runtime, required.as_deref()).await.unwrap_or_else(|why| {
-            self.output.note(&format!("going on without the collections of the package `ansible`: {why}"));
+        let bundled = self.bundled(&runtime, required.as_deref()).await.unwrap_or_else(|error| {
+            self.output
+                .note(&format!("going on without the collections of the package `ansible`: {error:#}"));
             None
         });
         Ok((runtime, Installed { required, bundled }))
     }
 
-    async fn required(&self) -> Result<Option<PathBuf>, String> {
+    async fn required(&self) -> anyhow::Result<Option<PathBuf>> {
         let directory = self.files.directory();
         let playbook = &self.files.script;
         if !has_requirements_file(&directory) && !playbook.parent().is_some_and(has_requirements_file) {
@@ -82,7 +83,7 @@ impl Installer<'_> {
         installing.await.map(Some)
     }
 
-    async fn bundled(&self, runtime: &Runtime, required: Option<&Path>) -> Result<Option<PathBuf>, String> {
+    async fn bundled(&self, runtime: &Runtime, required: Option<&Path>) -> anyhow::Result<Option<PathBuf>> {
         let trees = [self.files.files()].into_iter().chain(required.map(Path::to_path_buf));
         let mut finder = offline(runtime, self.readable(runtime, trees));
         let paths = [self.files.files(), self.files.directory(), self.files.script.clone()];

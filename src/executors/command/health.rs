@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use anyhow::anyhow;
 use rscaler_command::{Ending, EndingResult};
 use rscaler_model::{Name, Value};
 use tokio::time::{Instant, sleep, sleep_until};
@@ -24,8 +25,8 @@ impl CommandExecutor {
         let Some(node) = &work.task.node else { return Ok(()) };
         let mut last = "it has not ended".to_string();
         let tries = async {
-            while let Err(why) = self.check(node, script, work).await {
-                last = why;
+            while let Err(error) = self.check(node, script, work).await {
+                last = format!("{error:#}");
                 sleep(PAUSE).await;
             }
         };
@@ -40,33 +41,26 @@ impl CommandExecutor {
     }
 
     /// Runs the health check once. An error fails only this try, because the host may be restarting.
-    async fn check(&self, node: &Name, script: &Value, work: &Work) -> Result<(), String> {
-        let mut request = Request::new(
-            rscaler_inventory::text_in(&self.handle, work.task.run, script, |_| ())
-                .map_err(|error| error.to_string())?,
-        );
+    async fn check(&self, node: &Name, script: &Value, work: &Work) -> anyhow::Result<()> {
+        let mut request =
+            Request::new(rscaler_inventory::text_in(&self.handle, work.task.run, script, |_| ())?);
         let (variables, missing) = self.variables(work)?;
         request.env = variables.into_iter().collect();
         missing.check(&mut request, &ResultRules::of(&self.handle, work)).await?;
         request.timeout = TRY_MAX.min(work.deadline.saturating_duration_since(Instant::now()) + PAUSE);
         let targets = self.targets.for_action(&work.action);
-        let endpoint = targets.endpoint(node).map_err(|error| error.to_string())?;
-        let connection = self
-            .pool
-            .connection(&targets.slot(node), &endpoint, Urgency::Now)
-            .await
-            .map_err(|error| error.to_string())?;
-        let running = connection.exec(request).await.map_err(|error| error.to_string())?;
+        let endpoint = targets.endpoint(node)?;
+        let connection = self.pool.connection(&targets.slot(node), &endpoint, Urgency::Now).await?;
+        let running = connection.exec(request).await?;
         // All of it is masked before it is cut, or a part of a secret could remain.
-        let (finished, stdout, stderr) =
-            running.collect(64 << 10).await.map_err(|error| error.to_string())?;
+        let (finished, stdout, stderr) = running.collect(64 << 10).await?;
         let printed = work.output.cleaned(String::from_utf8_lossy(&[stderr, stdout].concat()).trim());
         let printed = &printed[..printed.floor_char_boundary(SHOWN_BYTES_MAX)];
         match finished.outcome {
             CommandEnd::Exited(0) => Ok(()),
-            CommandEnd::Exited(code) if printed.is_empty() => Err(format!("exit code {code}")),
-            CommandEnd::Exited(code) => Err(format!("exit code {code}: {printed}")),
-            _ => Err("it was ended before it gave a result".to_string()),
+            CommandEnd::Exited(code) if printed.is_empty() => Err(anyhow!("exit code {code}")),
+            CommandEnd::Exited(code) => Err(anyhow!("exit code {code}: {printed}")),
+            _ => Err(anyhow!("it was ended before it gave a result")),
         }
     }
 }

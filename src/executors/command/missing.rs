@@ -11,6 +11,16 @@ use rscaler_state::StepResult;
 
 use crate::variables::ResultRules;
 
+/// Why a script must not run.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub(super) enum ResultError {
+    #[error("{}. If that is fine, read it as `${{NAME:-}}`", describe_empty(.name))]
+    Empty { name: String },
+    /// The result has no value, for a reason that the state gives.
+    #[error("{reason}")]
+    Absent { reason: String },
+}
+
 /// The results of earlier steps that have no value.
 #[derive(Default)]
 pub(super) struct Missing {
@@ -40,12 +50,12 @@ impl Missing {
     /// Returns a warning for each empty result that the script reads without a test, unless another value `is_given` for it.
     ///
     /// # Errors
-    /// The same for a strict script.
+    /// The script is strict, and reads an empty result without a test.
     pub(super) async fn check_empty(
         &self,
         request: &Request,
         is_given: impl Fn(&str) -> bool,
-    ) -> Result<Vec<String>, String> {
+    ) -> Result<Vec<String>, ResultError> {
         let mut warnings = Vec::new();
         for name in &self.empty {
             if is_given(name) {
@@ -55,11 +65,10 @@ impl Missing {
             if usage.if_empty < Use::Required {
                 continue;
             }
-            let reason = format!("the result `{name}` is empty, because its step has printed nothing");
             if request.is_strict && usage.released == Use::Unguarded {
-                return Err(format!("{reason}. If that is fine, read it as `${{NAME:-}}`"));
+                return Err(ResultError::Empty { name: name.clone() });
             }
-            warnings.push(format!("warning: {reason}"));
+            warnings.push(format!("warning: {}", describe_empty(name)));
         }
         Ok(warnings)
     }
@@ -72,7 +81,7 @@ impl Missing {
         &self,
         request: &mut Request,
         rules: &ResultRules,
-    ) -> Result<Vec<String>, String> {
+    ) -> Result<Vec<String>, ResultError> {
         let mut warnings = Vec::new();
         for (name, why) in &self.absent {
             if request.env.iter().any(|(set, _)| set == name) {
@@ -83,7 +92,7 @@ impl Missing {
                 usages.push(examine_shell(argument, name).await);
             }
             if usages.iter().any(|usage| is_refused(*usage, rules)) {
-                return Err(why.clone());
+                return Err(ResultError::Absent { reason: why.clone() });
             }
             if usages.iter().all(|usage| usage.if_unset == Use::None && usage.released == Use::None) {
                 continue;
@@ -95,6 +104,10 @@ impl Missing {
         }
         Ok(warnings)
     }
+}
+
+fn describe_empty(name: &str) -> String {
+    format!("the result `{name}` is empty, because its step has printed nothing")
 }
 
 /// Whether a script must not run without a result that it uses in this way.
@@ -130,7 +143,7 @@ mod tests {
     use super::*;
 
     /// What a check leads to: the number of warnings, or `None` for a refusal.
-    fn warnings(result: Result<Vec<String>, String>) -> Option<usize> {
+    fn warnings(result: Result<Vec<String>, ResultError>) -> Option<usize> {
         result.ok().map(|warnings| warnings.len())
     }
 
@@ -178,7 +191,7 @@ mod tests {
         let mut request = Request::new("rm -rf /srv/$dir".to_string());
         let defaults = BTreeMap::from([("dir".to_string(), "tmp".to_string())]);
         let mut rules = ResultRules { is_job: false, runs_without_results: false, defaults };
-        assert_eq!(missing.check(&mut request, &rules).await, Err("step 1 has failed".to_string()));
+        assert_eq!(missing.check(&mut request, &rules).await.unwrap_err().to_string(), "step 1 has failed");
 
         rules.runs_without_results = true;
         let warning = "warning: step 1 has failed; this step gets the default of `dir` instead".to_string();

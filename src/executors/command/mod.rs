@@ -25,6 +25,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::Context;
 use async_trait::async_trait;
 use rscaler_command::{Ending, EndingResult};
 use rscaler_handle::Handle;
@@ -114,7 +115,7 @@ impl CommandExecutor {
                 let reasons: Vec<String> = ended.reason.into_iter().chain(attempt.warnings).collect();
                 Ending { reason: (!reasons.is_empty()).then(|| reasons.join("; ")), ..ended }
             }
-            Err(reason) => Unfinished::Failed(reason).ending_of_resumable(&work.task),
+            Err(error) => Unfinished::Failed(error).ending_of_resumable(&work.task),
         }
     }
 
@@ -123,13 +124,12 @@ impl CommandExecutor {
         work: &'a Work,
         action: &CommandAction,
         input: Option<Vec<u8>>,
-    ) -> Result<ScriptAttempt<'a>, String> {
-        let node = work.task.node.as_ref().ok_or("a command needs a host to run on")?;
+    ) -> anyhow::Result<ScriptAttempt<'a>> {
+        let node = work.task.node.as_ref().context("a command needs a host to run on")?;
         let targets = self.targets.for_action(&work.action);
-        let first = targets.endpoint(node).map_err(|error| error.to_string())?;
+        let first = targets.endpoint(node)?;
         let (variables, missing) = self.variables(work)?;
-        let mut request = resolve::request(&self.handle, &targets, node, action, variables, work)
-            .map_err(|error| error.to_string())?;
+        let mut request = resolve::request(&self.handle, &targets, node, action, variables, work)?;
         let mut warnings = Vec::new();
         let mut optional_sudo = None;
         // The scripts that copy files and run Puppet are our own, and use no results.
@@ -172,8 +172,11 @@ impl CommandExecutor {
     }
 
     /// The variables that a script gets from its run, and the results that it lacks.
-    fn variables(&self, work: &Work) -> Result<(BTreeMap<String, String>, Missing), String> {
-        let results = self.handle.read(|state| state.results_on(&work.task, work.task.node.as_ref()))?;
+    fn variables(&self, work: &Work) -> anyhow::Result<(BTreeMap<String, String>, Missing)> {
+        let results = self
+            .handle
+            .read(|state| state.results_on(&work.task, work.task.node.as_ref()))
+            .map_err(anyhow::Error::msg)?;
         let (mut variables, missing) = Missing::split(results);
         variables.append(&mut Variables::of(&self.handle, work)?.environment());
         Ok((variables, missing))

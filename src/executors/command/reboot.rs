@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use rscaler_command::{Ending, EndingResult};
+use rscaler_inventory::TargetError;
 use rscaler_model::{Name, RebootAction, TaskCheckpoint};
 use rscaler_ssh::exec::{CommandEnd, Request, Sudo};
 use rscaler_ssh::{Error, Urgency};
@@ -36,14 +37,16 @@ struct Look {
 enum RebootError {
     #[error(transparent)]
     Ssh(#[from] Error),
-    #[error("{0}")]
-    Other(String),
-}
-
-impl From<String> for RebootError {
-    fn from(why: String) -> RebootError {
-        RebootError::Other(why)
-    }
+    #[error(transparent)]
+    Target(#[from] TargetError),
+    #[error(
+        "the host can't tell whether it needs a reboot: install dnf-plugins-core, dnf5-plugins or yum-utils, or update zypper"
+    )]
+    NeedUnknown,
+    #[error("`reboot` has failed with exit code {code}: {output}")]
+    CommandFailed { code: i32, output: String },
+    #[error("the boot id of the host can't be read: {output}")]
+    NoBootId { output: String },
 }
 
 struct Reboot<'a> {
@@ -90,10 +93,7 @@ impl Reboot<'_> {
                     self.work.output.note("the host asks for no reboot");
                     return Ok(());
                 }
-                None => {
-                    let advice = "install dnf-plugins-core, dnf5-plugins or yum-utils, or update zypper";
-                    return Err(format!("the host can't tell whether it needs a reboot: {advice}").into());
-                }
+                None => return Err(RebootError::NeedUnknown),
                 Some(true) => {}
             }
         }
@@ -112,14 +112,14 @@ impl Reboot<'_> {
         let mut request = Request { args: vec![before.boot.clone()], ..Request::new(REBOOT) };
         if !before.is_root {
             let password = self.executor.targets.for_action(&self.work.action).sudo_password(self.node);
-            request.sudo = Some(Sudo::root(password.map_err(|error| error.to_string())?));
+            request.sudo = Some(Sudo::root(password?));
         }
         if !self.work.may_act().await {
             std::future::pending::<()>().await;
         }
         match self.exec(request).await {
-            Ok((CommandEnd::Exited(code @ 1..128), said)) => {
-                Err(format!("`reboot` has failed with exit code {code}: {said}").into())
+            Ok((CommandEnd::Exited(code @ 1..128), output)) => {
+                Err(RebootError::CommandFailed { code, output })
             }
             // The reboot may end the script, or its connection.
             Ok(_) => Ok(true),
@@ -158,8 +158,8 @@ impl Reboot<'_> {
 
     async fn look(&self, asks_if_required: bool) -> Result<Look, RebootError> {
         let args = Vec::from_iter(asks_if_required.then(|| "required".to_string()));
-        let (end, said) = self.exec(Request { args, ..Request::new(LOOK) }).await?;
-        match (end, said.lines().last().unwrap_or_default().split(' ').collect::<Vec<_>>().as_slice()) {
+        let (end, output) = self.exec(Request { args, ..Request::new(LOOK) }).await?;
+        match (end, output.lines().last().unwrap_or_default().split(' ').collect::<Vec<_>>().as_slice()) {
             (CommandEnd::Exited(0), [boot, user, phase, required]) if (1..=64).contains(&boot.len()) => {
                 Ok(Look {
                     boot: (*boot).to_string(),
@@ -168,14 +168,14 @@ impl Reboot<'_> {
                     needs_reboot: (*required != "unknown").then_some(*required == "yes"),
                 })
             }
-            _ => Err(format!("the boot id of the host can't be read: {said}").into()),
+            _ => Err(RebootError::NoBootId { output }),
         }
     }
 
     /// How a short script has ended, and what it has printed.
     async fn exec(&self, request: Request) -> Result<(CommandEnd, String), RebootError> {
         let targets = self.executor.targets.for_action(&self.work.action);
-        let endpoint = targets.endpoint(self.node).map_err(|error| error.to_string())?;
+        let endpoint = targets.endpoint(self.node)?;
         let connection =
             self.executor.pool.connection(&targets.slot(self.node), &endpoint, Urgency::Now).await?;
         let (finished, stdout, stderr) = connection.exec(request).await?.collect(4 << 10).await?;

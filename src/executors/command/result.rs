@@ -7,7 +7,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use rscaler_command::{Ending, EndingResult};
 use rscaler_handle::Handle;
-use rscaler_model::{Parameter, ScriptOptions, Stream, TaskFile, level};
+use rscaler_model::{Parameter, ScriptOptions, Stream, TaskFile, level, secrets};
 use rscaler_ssh::exec::{Held, Hold, OutputPiece};
 use rscaler_ssh::{Connection, Error, Urgency};
 use rscaler_state::{RESULT_BYTES_MAX, RESULT_FILE, result_text};
@@ -23,6 +23,26 @@ const STDERR_BYTES_MAX: usize = 64 << 10;
 const COPY_BYTES_MAX: usize = 48 << 10;
 /// How long the node is waited for, unless the result of a successful script depends on it.
 const ASK_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Why a script has no secret result.
+#[derive(Debug, thiserror::Error)]
+enum SecretResultError {
+    #[error("it printed nothing")]
+    Empty,
+    #[error("its output could not be fetched: {last_error}")]
+    NotFetched { last_error: String },
+    #[error("a program in the background can still add to it: start that with `>/dev/null 2>&1 &`")]
+    StillOpen,
+    #[error("the host no longer has its output")]
+    Gone,
+    /// [`result_text`] does not accept the output.
+    #[error("{reason}")]
+    Unusable { reason: String },
+    #[error(transparent)]
+    NotSealed(#[from] secrets::Error),
+    #[error("it could not be stored")]
+    NotStored,
+}
 
 /// The result of a script that runs.
 pub(super) struct PendingResult {
@@ -147,7 +167,6 @@ impl ScriptAttempt<'_> {
         let held = self
             .read_held(&result.hold, if has_succeeded { soon.max(self.work.deadline) } else { soon })
             .await;
-        let is_gone = held == Ok(Held::Gone);
         let secret = held.and_then(text_of);
         if let Ok(secret) = &secret {
             result.show_stderr(secret, self.work);
@@ -155,15 +174,15 @@ impl ScriptAttempt<'_> {
         let exit_code = ended.exit_code;
         let ended = match secret {
             _ if !has_succeeded => ended,
-            Ok(secret) if secret.is_empty() => no_secret_result(exit_code, "it printed nothing"),
+            Ok(secret) if secret.is_empty() => no_secret_result(exit_code, &SecretResultError::Empty),
             Ok(secret) => match self.seal(&secret).await {
                 Ok(()) => ended,
                 // Another attempt may have the task now, and needs the output.
-                Err(why) => return no_secret_result(exit_code, &why),
+                Err(error) => return no_secret_result(exit_code, &error),
             },
             // An earlier attempt may have come this far.
-            Err(_) if is_gone && self.has_file(ScriptOptions::SECRET_RESULT) => ended,
-            Err(why) => no_secret_result(exit_code, &why),
+            Err(SecretResultError::Gone) if self.has_file(ScriptOptions::SECRET_RESULT) => ended,
+            Err(error) => no_secret_result(exit_code, &error),
         };
         self.delete_held(&result.hold).await;
         ended
@@ -178,7 +197,7 @@ impl ScriptAttempt<'_> {
         }
     }
 
-    async fn read_held(&self, hold: &Hold, until: Instant) -> Result<Held, String> {
+    async fn read_held(&self, hold: &Hold, until: Instant) -> Result<Held, SecretResultError> {
         let mut last = "the host has not answered".to_string();
         let reading = async {
             loop {
@@ -200,24 +219,19 @@ impl ScriptAttempt<'_> {
             held = timeout_at(until, reading) => held.ok(),
             () = cancelled => None,
         };
-        held.ok_or_else(|| format!("its output could not be fetched: {last}"))
+        held.ok_or(SecretResultError::NotFetched { last_error: last })
     }
 
     async fn connection(&self) -> Result<Connection, Error> {
         self.executor.pool.connection(&self.slot, &self.endpoint(), Urgency::Now).await
     }
 
-    async fn seal(&self, secret: &str) -> Result<(), String> {
+    async fn seal(&self, secret: &str) -> Result<(), SecretResultError> {
         let path = Parameter::sealed_path(self.work.action.result.as_deref().unwrap_or_default());
-        let sealed = self
-            .executor
-            .handle
-            .keyring()
-            .seal(&path, secret.as_bytes())
-            .map_err(|error| error.to_string())?;
+        let sealed = self.executor.handle.keyring().seal(&path, secret.as_bytes())?;
         let content = rscaler_codec::encode_plain(&sealed).into();
         let file = TaskFile { name: ScriptOptions::SECRET_RESULT.to_string(), content };
-        if self.work.reports.leave(file).await { Ok(()) } else { Err("it could not be stored".to_string()) }
+        if self.work.reports.leave(file).await { Ok(()) } else { Err(SecretResultError::NotStored) }
     }
 
     fn has_file(&self, name: &str) -> bool {
@@ -227,17 +241,14 @@ impl ScriptAttempt<'_> {
     }
 }
 
-fn no_secret_result(exit_code: Option<i32>, why: &str) -> Ending {
-    ending(EndingResult::Failed, exit_code, format!("the script has no secret result: {why}"))
+fn no_secret_result(exit_code: Option<i32>, error: &SecretResultError) -> Ending {
+    ending(EndingResult::Failed, exit_code, format!("the script has no secret result: {error}"))
 }
 
-fn text_of(held: Held) -> Result<String, String> {
+fn text_of(held: Held) -> Result<String, SecretResultError> {
     match held {
-        Held::Whole(printed) => result_text(printed),
-        Held::StillOpen => {
-            let why = "a program in the background can still add to it: start that with `>/dev/null 2>&1 &`";
-            Err(why.to_string())
-        }
-        Held::Gone => Err("the host no longer has its output".to_string()),
+        Held::Whole(printed) => result_text(printed).map_err(|reason| SecretResultError::Unusable { reason }),
+        Held::StillOpen => Err(SecretResultError::StillOpen),
+        Held::Gone => Err(SecretResultError::Gone),
     }
 }

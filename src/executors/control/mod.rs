@@ -129,7 +129,7 @@ pub(super) async fn talk(
                 };
                 let reply = match answer {
                     Ok(text) => json!({"answer": {"number": number, "text": text}}),
-                    Err(reason) => json!({"no_answer": {"number": number, "reason": reason}}),
+                    Err(error) => json!({"no_answer": {"number": number, "reason": error.to_string()}}),
                 };
                 send(&mut control, &reply).await?;
             }
@@ -156,19 +156,25 @@ async fn receive(control: &mut Control, line: &mut Vec<u8>) -> Option<Message> {
     serde_json::from_slice(&std::mem::take(line)).ok()
 }
 
-/// Asks a person. The error says that nobody answered.
+#[derive(Debug, thiserror::Error)]
+#[error("nobody answered in time: {question}")]
+struct NoAnswer {
+    question: String,
+}
+
+/// Asks a person, and returns the answer. Secrets in the question are masked.
 async fn ask(
     work: &Work,
     text: String,
     default: Option<String>,
     is_secret: bool,
     withdrawn: &CancellationToken,
-) -> Result<String, String> {
+) -> Result<String, NoAnswer> {
     let text = work.output.cleaned(&text);
     let default = default.filter(|default| work.output.cleaned(default) == *default);
     let until = work.deadline - ANSWER_MARGIN;
     let answer = work.asker.ask_unless(text.clone(), default, is_secret, until, withdrawn).await;
-    let answer = answer.ok_or_else(|| format!("nobody answered in time: {text}"))?;
+    let Some(answer) = answer else { return Err(NoAnswer { question: text }) };
     let typed = answer.text.expose();
     if is_secret {
         work.output.hide(typed.as_bytes());

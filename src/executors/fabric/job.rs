@@ -7,6 +7,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::Context;
 use rscaler_command::{Ending, EndingResult};
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -27,6 +28,7 @@ use rscaler_ssh::Pool;
 
 /// How long the result may take to arrive after the job's process has ended, and how long the process may take to end.
 const LAST_WORDS: Duration = Duration::from_secs(2);
+const START_FAILED: &str = "the script can't be started";
 
 /// A job that is about to run.
 pub(super) struct Job<'a> {
@@ -43,19 +45,19 @@ impl Job<'_> {
     ///
     /// # Errors
     /// It could not be started.
-    pub(super) async fn run(mut self, work: &Work) -> Result<Ending, String> {
+    pub(super) async fn run(mut self, work: &Work) -> anyhow::Result<Ending> {
         let name = format!("{}-{}", work.task.id, work.task.attempt);
         let tree = self.script.copy_for(&name).await?;
         self.request["fabfile"] = json!(tree.script);
         self.request["root"] = json!(tree.root);
-        let own = gateway_directory(self.script).map_err(start_error)?;
-        let gateway = open_gateway(own.path(), self.targets, self.pool, work).map_err(start_error)?;
-        let programs = self.script.write_programs(&gateway).map_err(start_error)?;
-        let pipes = Pipes::new(&self.script.files.work(), &name).map_err(start_error)?;
+        let own = gateway_directory(self.script).context(START_FAILED)?;
+        let gateway = open_gateway(own.path(), self.targets, self.pool, work).context(START_FAILED)?;
+        let programs = self.script.write_programs(&gateway).context(START_FAILED)?;
+        let pipes = Pipes::new(&self.script.files.work(), &name).context(START_FAILED)?;
         let mut running = self
             .script
             .start_job(&name, gateway.env(), [&tree.directory, &programs], pipes.paths())
-            .map_err(start_error)?;
+            .context(START_FAILED)?;
 
         let over = CancellationToken::new();
         let mut followers = JoinSet::new();
@@ -119,10 +121,6 @@ impl Job<'_> {
             () = over.cancelled() => timeout(LAST_WORDS, talk).await.ok().flatten(),
         }
     }
-}
-
-fn start_error(error: io::Error) -> String {
-    format!("the script can't be started: {error}")
 }
 
 /// A directory for the socket of a gateway. The script, which may have another user, can enter it.

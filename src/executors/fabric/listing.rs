@@ -6,6 +6,7 @@ use std::process::Stdio;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
+use anyhow::{Context, anyhow, bail};
 use futures::future::BoxFuture;
 use serde_json::Value;
 use tokio::io::{AsyncRead, AsyncReadExt};
@@ -29,7 +30,7 @@ const LISTED_BYTES_MAX: u64 = 1 << 20;
 ///
 /// # Errors
 /// The script has an error, or uses no Fabric.
-pub(super) async fn list(python: &Python, directory: &Path, fabfile: &Path) -> Result<Value, String> {
+pub(super) async fn list(python: &Python, directory: &Path, fabfile: &Path) -> anyhow::Result<Value> {
     let runner = RUNNER.prepare(python, |_| ()).await?;
     let Runtime { interpreter, mut read } = python.runtime().await?;
     read.extend([runner.clone(), directory.to_path_buf()]);
@@ -38,30 +39,28 @@ pub(super) async fn list(python: &Python, directory: &Path, fabfile: &Path) -> R
     parser.command.arg("-uB").arg(runner.join(MODULE)).arg("list").arg(fabfile);
     parser.command.stdout(Stdio::piped()).stderr(Stdio::piped());
     let Process { supervisor: mut process, input: _input, .. } =
-        parser.start().map_err(|error| format!("Python can't be started: {error}"))?;
+        parser.start().context("Python can't be started")?;
     let output = async { tokio::try_join!(read_all(process.stdout.take()), read_all(process.stderr.take())) };
     let (stdout, stderr) =
-        timeout(LIMIT, output).await.map_err(|_| "the script takes too long to parse")??;
+        timeout(LIMIT, output).await.map_err(|_| anyhow!("the script takes too long to parse"))??;
     let listed: Value = serde_json::from_slice(&stdout).map_err(|_| {
         let said = String::from_utf8_lossy(&stderr);
-        format!("the script can't be parsed: {}", said.trim().lines().last().unwrap_or("no result"))
+        anyhow!("the script can't be parsed: {}", said.trim().lines().last().unwrap_or("no result"))
     })?;
     match (listed["error"].as_str(), listed["line"].as_u64()) {
-        (Some(error), Some(line)) => Err(format!("line {line}: {error}")),
-        (Some(error), None) => Err(error.to_string()),
+        (Some(error), Some(line)) => Err(anyhow!("line {line}: {error}")),
+        (Some(error), None) => Err(anyhow!("{error}")),
         (None, _) => Ok(listed),
     }
 }
 
 /// Reads what the parser writes.
-async fn read_all(pipe: Option<impl AsyncRead + Unpin>) -> Result<Vec<u8>, String> {
+async fn read_all(pipe: Option<impl AsyncRead + Unpin>) -> anyhow::Result<Vec<u8>> {
     let mut read = Vec::new();
-    let pipe = pipe.ok_or("Python has no pipes")?;
-    pipe.take(LISTED_BYTES_MAX + 1).read_to_end(&mut read).await.map_err(|error| error.to_string())?;
+    let pipe = pipe.context("Python has no pipes")?;
+    pipe.take(LISTED_BYTES_MAX + 1).read_to_end(&mut read).await?;
     if read.len() as u64 > LISTED_BYTES_MAX {
-        return Err(
-            "the names, arguments and descriptions of the script's tasks are longer than 1 MiB".to_string()
-        );
+        bail!("the names, arguments and descriptions of the script's tasks are longer than 1 MiB");
     }
     Ok(read)
 }
@@ -74,9 +73,9 @@ pub fn list_text<'a>(
     python: &'a Python,
     name: &'a str,
     script: &'a [u8],
-) -> BoxFuture<'a, Result<Value, String>> {
+) -> BoxFuture<'a, anyhow::Result<Value>> {
     Box::pin(async move {
-        let (directory, file) = write_temporary(name, script).map_err(|error| error.to_string())?;
+        let (directory, file) = write_temporary(name, script)?;
         list(python, directory.path(), &super::package::unpacked(&file).await?).await
     })
 }
@@ -100,18 +99,18 @@ pub fn list_in_project<'a>(
     python: &'a Python,
     pieces: Vec<Arc<[u8]>>,
     path: &'a str,
-) -> BoxFuture<'a, Result<Value, String>> {
+) -> BoxFuture<'a, anyhow::Result<Value>> {
     Box::pin(async move {
         let unpacking = tokio::task::spawn_blocking(move || {
             let directory = temporary::create()?;
             std::fs::set_permissions(directory.path(), std::fs::Permissions::from_mode(0o755))?;
             tree::unpack(&pieces, directory.path(), SystemTime::now()).map(|_| directory)
         });
-        let directory =
-            unpacking.await.map_err(|error| error.to_string())?.map_err(|error| error.to_string())?;
+        // The message leaves out the causes of an error in the archive.
+        let directory = unpacking.await?.map_err(|error| anyhow!("{error}"))?;
         let paths = if path.is_empty() { vec!["fabfile.py", "fabfile"] } else { vec![path] };
         let script = paths.iter().map(|path| directory.path().join(path)).find(|script| script.exists());
-        let script = script.ok_or_else(|| format!("the project has no `{}`", paths[0]))?;
+        let script = script.with_context(|| format!("the project has no `{}`", paths[0]))?;
         list(python, directory.path(), &script).await
     })
 }

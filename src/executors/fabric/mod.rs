@@ -23,6 +23,7 @@ mod step;
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 
+use anyhow::{Context, anyhow};
 use async_trait::async_trait;
 use parking_lot::Mutex;
 use rscaler_command::{Ending, EndingResult};
@@ -61,7 +62,7 @@ pub(crate) struct FabricExecutor {
 /// The script of a step. When the step's last task on this peer has ended, it is kept for the next run.
 struct StepScript {
     /// Empty until it has started, or can't start.
-    started: OnceCell<Result<Script, String>>,
+    started: OnceCell<anyhow::Result<Script>>,
     idle: Weak<IdleScripts>,
 }
 
@@ -81,7 +82,7 @@ impl FabricExecutor {
     }
 
     async fn run(&self, action: &FabricAction, work: &Work) -> Result<Ending, Unfinished> {
-        let python = self.python.as_ref().ok_or_else(|| "this peer has no Python".to_string())?;
+        let python = self.python.as_ref().context("this peer has no Python")?;
         let step = self.handle.read(|state| Step::of(state, work))?;
         forget_failed_nodes(work).await;
         let shared = self.script(work);
@@ -99,8 +100,9 @@ impl FabricExecutor {
             cancelled: "it was cancelled before its script began",
             timed_out: "its script did not begin: this peer was still preparing its packages. Does pip reach its package index?",
         };
-        let script =
-            while_wanted(work, reasons, async { starting.await.as_ref().map_err(String::clone) }).await?;
+        // All tasks of the step share the result of the start, so each gets a copy of its error.
+        let started = async { starting.await.as_ref().map_err(|error| anyhow!("{error:#}")) };
+        let script = while_wanted(work, reasons, started).await?;
         let targets = self.targets.for_action(&work.action);
         let request = self.request(action, work, &step, &targets)?;
         let ended =
@@ -122,12 +124,10 @@ impl FabricExecutor {
         work: &Work,
         step: &Step,
         targets: &Targets,
-    ) -> Result<serde_json::Value, String> {
+    ) -> anyhow::Result<serde_json::Value> {
         let node = work.task.node.as_ref().or(step.first.as_ref());
-        let endpoint = node.map(|node| targets.endpoint(node)).transpose();
-        let endpoint = endpoint.map_err(|error| error.to_string())?;
-        let password = node.map(|node| targets.sudo_password(node)).transpose();
-        let password = password.map_err(|error| error.to_string())?.flatten();
+        let endpoint = node.map(|node| targets.endpoint(node)).transpose()?;
+        let password = node.map(|node| targets.sudo_password(node)).transpose()?.flatten();
         if let Some(password) = &password {
             work.output.hide(password.expose().as_bytes());
         }

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
 use std::sync::Arc;
 
+use anyhow::Context;
 use parking_lot::Mutex;
 use rscaler_handle::Handle;
 use rscaler_model::{FabricAction, Kind, Name, ProjectAction, RunId, Value};
@@ -46,7 +47,7 @@ pub(super) struct Source {
 
 impl Source {
     /// If a file changes after this, it names the older version, which no later run asks for.
-    pub(super) async fn of(handle: &Handle, action: &FabricAction, work: &Work) -> Result<Source, String> {
+    pub(super) async fn of(handle: &Handle, action: &FabricAction, work: &Work) -> anyhow::Result<Source> {
         let project = projects::content_of(handle, work)?.zip(work.action.kind.in_project());
         let project = project.map(|(content, place)| (content, place.clone()));
         let script = if let Value::File(name) = &action.fabfile { Some(name) } else { None };
@@ -94,14 +95,14 @@ impl Script {
     /// Prepares the packages and starts the process.
     ///
     /// # Errors
-    /// A text that says what is missing.
+    /// The script's files or packages can't be prepared, or Python can't be started.
     pub(super) async fn start(
         handle: &Handle,
         python: &Python,
         source: Source,
         action: &FabricAction,
         work: &Work,
-    ) -> Result<Script, String> {
+    ) -> anyhow::Result<Script> {
         let output = &work.output;
         let files = Workspace::of(handle, work, &action.fabfile, "fabfile.py", &action.files).await?;
         let mut files = files.unpack(&action.files).await?;
@@ -114,7 +115,7 @@ impl Script {
         let output = output.clone();
         // This goes on if the task ends, so that the next one finds the packages.
         let preparing = async move { python.runtime_with(packages, |text| output.note(text)).await };
-        let runtime = tokio::spawn(preparing).await.map_err(|error| error.to_string())??;
+        let runtime = tokio::spawn(preparing).await??;
         let Runtime { interpreter, read } = files.with_requirements(runtime, &work.output).await?;
 
         let confinement = Confinement {
@@ -125,9 +126,8 @@ impl Script {
         let mut script = rscaler_sandbox::Script::new(&confinement, &interpreter);
         script.command.arg("-uB").arg(runner.join(MODULE)).arg("serve").arg(kind.to_string());
         script.command.stdout(Stdio::piped());
-        let Process { mut supervisor, input, user } =
-            script.start().map_err(|error| format!("Python can't be started: {error}"))?;
-        let answers = supervisor.stdout.take().ok_or("Python has no pipes")?;
+        let Process { mut supervisor, input, user } = script.start().context("Python can't be started")?;
+        let answers = supervisor.stdout.take().context("Python has no pipes")?;
         let jobs = Arc::new(Mutex::new(Some(Jobs::default())));
         let (requests, to_send) = mpsc::unbounded_channel();
         let telling = tokio::spawn(tell(input, to_send)).abort_handle();
@@ -153,7 +153,7 @@ impl Script {
     }
 
     /// Gives a job its own copy of the files.
-    pub(super) async fn copy_for(&self, job: &str) -> Result<Tree, String> {
+    pub(super) async fn copy_for(&self, job: &str) -> anyhow::Result<Tree> {
         self.files.copy(job, self.user).await
     }
 

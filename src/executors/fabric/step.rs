@@ -52,7 +52,7 @@ pub(super) struct Step {
 impl Step {
     /// # Errors
     /// The task is for all nodes of its step, and there are none any more.
-    pub(super) fn of(state: &State, work: &Work) -> Result<Step, String> {
+    pub(super) fn of(state: &State, work: &Work) -> anyhow::Result<Step> {
         let task = &work.task;
         let spread = &work.action.spread;
         let Some(mut run) = state.run(task.run).map(|run| &**run) else { return Ok(Step::default()) };
@@ -65,7 +65,7 @@ impl Step {
         });
         let mut dead: BTreeSet<Name> = dead.map(|left_out| left_out.node.clone()).collect();
         let is_for_all = task.node.is_none() && !state.is_test(task);
-        let all = is_for_all.then(|| state.nodes_of_task(task)).transpose()?;
+        let all = is_for_all.then(|| state.nodes_of_task(task)).transpose().map_err(anyhow::Error::msg)?;
         let first = all.iter().flatten().cloned().chain(nodes_of(state, step)).next();
         let is_canary = (spread.parallelism != 1 || spread.tolerates_failures())
             && step.tasks.iter().take(spread.canary as usize).any(|canary| canary == task.id);

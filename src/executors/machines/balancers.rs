@@ -1,5 +1,6 @@
 //! Waits until a machine has joined or left its load balancers. [`rscaler_cloud::targets`] makes the reads and the calls.
 
+use anyhow::anyhow;
 use rscaler_cloud::targets::{self, Transition};
 use rscaler_cloud::{InstanceState, ProviderError};
 use rscaler_model::Registration;
@@ -12,31 +13,34 @@ use crate::Work;
 /// While a machine drains, its provider is asked after so many looks whether it still runs.
 const LOOKS_PER_DESCRIPTION: u32 = 8;
 
-/// Why a machine has not joined or left.
+/// Why a machine has not joined or left its load balancers.
+#[derive(Debug, thiserror::Error)]
 enum Failure {
-    Refused(String),
+    /// `what` is the purpose of the request, and `reason` is the provider's answer.
+    #[error("could not {what}: {reason}")]
+    Refused { what: &'static str, reason: String },
     /// The task was cancelled, or its time is over.
-    Stopped(String),
+    #[error("{0:#}")]
+    Stopped(anyhow::Error),
 }
 
-pub(super) async fn join(job: &Job, instance: &str, at: &[Registration], work: &Work) -> Result<(), String> {
-    let joined = complete(job, &Transition::joining(&job.node, instance, at), work).await;
-    joined.map_err(|(Failure::Refused(why) | Failure::Stopped(why))| why)
+pub(super) async fn join(job: &Job, instance: &str, at: &[Registration], work: &Work) -> anyhow::Result<()> {
+    Ok(complete(job, &Transition::joining(&job.node, instance, at), work).await?)
 }
 
 /// Takes a machine out of all load balancers that it was registered with.
-pub(super) async fn drain(job: &Job, instance: &str, work: &Work) -> Result<(), String> {
+pub(super) async fn drain(job: &Job, instance: &str, work: &Work) -> anyhow::Result<()> {
     let refusal = match leave(job, instance, work).await {
         Ok(()) => return Ok(()),
-        Err(Failure::Stopped(why)) => return Err(why),
-        Err(Failure::Refused(why)) => why,
+        Err(Failure::Stopped(error)) => return Err(error),
+        Err(refusal @ Failure::Refused { .. }) => refusal,
     };
     // Go on despite the refusal if the machine serves no requests anyway, because keeping it would only cost money.
     if job.facts.never_served || job.machine.impaired || has_ended(job, instance, work).await {
-        work.output.note(&refusal);
+        work.output.note(&refusal.to_string());
         return Ok(());
     }
-    Err(format!("{instance} may still get requests, so it is not deleted: {refusal}"))
+    Err(anyhow!("{instance} may still get requests, so it is not deleted: {refusal}"))
 }
 
 async fn leave(job: &Job, instance: &str, work: &Work) -> Result<(), Failure> {
@@ -67,13 +71,13 @@ async fn complete(job: &Job, transition: &Transition, work: &Work) -> Result<(),
         looks
             .pause(work)
             .await
-            .map_err(|over| Failure::Stopped(format!("{over}, and it is {label}: {why}")))?;
+            .map_err(|over| Failure::Stopped(anyhow!("{over}, and it is {label}: {why}")))?;
     }
     Ok(())
 }
 
 /// Like [`Job::ask`], but the caller can distinguish a refusal from other failures.
-async fn ask<T, F>(job: &Job, work: &Work, what: &str, request: impl Fn() -> F) -> Result<T, Failure>
+async fn ask<T, F>(job: &Job, work: &Work, what: &'static str, request: impl Fn() -> F) -> Result<T, Failure>
 where
     F: Future<Output = Result<T, ProviderError>>,
 {
@@ -81,12 +85,12 @@ where
         let answer = request();
         async move {
             match answer.await {
-                Err(ProviderError::Refused(why)) => Ok(Err(format!("could not {what}: {why}"))),
+                Err(ProviderError::Refused(reason)) => Ok(Err(Failure::Refused { what, reason })),
                 answer => answer.map(Ok),
             }
         }
     };
-    job.ask(work, what, request).await.map_err(Failure::Stopped)?.map_err(Failure::Refused)
+    job.ask(work, what, request).await.map_err(Failure::Stopped)?
 }
 
 /// Whether the provider says that a machine does not run, so that it has no connections.

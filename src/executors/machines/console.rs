@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use anyhow::{Context, anyhow};
 use rscaler_command::Command;
 use rscaler_model::{Actor, MachineSource, Name};
 use rscaler_ssh::{HostKeyPolicy, keys_on_console};
@@ -25,7 +26,7 @@ impl MachineExecutor {
         job: &Job,
         instance: &str,
         work: &Work,
-    ) -> Result<(), String> {
+    ) -> anyhow::Result<()> {
         let has_console = !matches!(job.machine.source, MachineSource::Profile(_));
         let place = if has_console { "its console shows" } else { "the script `list` prints" };
         let mut time = LOOK_PAUSE;
@@ -58,12 +59,12 @@ impl MachineExecutor {
                      newer type, give the action a longer `timeout`, or use `host_key: accept-new`"
                 }
             };
-            pause(work, time).await.map_err(|why| format!("{why}, and {missing}"))?;
+            pause(work, time).await.map_err(|why| anyhow!("{why}, and {missing}"))?;
             time = LOOK_PAUSE_MAX.min(time + LOOK_PAUSE);
         };
         let command = Command::SetHostKeys { node: job.node.clone(), keys };
         let recorded = self.handle.submit(Actor::Peer(self.handle.local()), command).await;
-        recorded.map(drop).map_err(|error| format!("its host keys can't be recorded: {error}"))
+        recorded.map(drop).context("its host keys can't be recorded")
     }
 
     fn checks_host_key_strictly(&self, node: &Name) -> bool {

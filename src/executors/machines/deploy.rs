@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::{Context, anyhow, bail};
 use async_trait::async_trait;
 use rscaler_command::{Ending, EndingResult};
 use rscaler_model::{
@@ -15,7 +16,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 use super::cloud_init::{NotPrepared, until_prepared};
 use super::polling::{Looks, pause, until};
 use super::{Job, MachineExecutor, balancers, reached, report};
-use crate::{Executor, Work, ending};
+use crate::{Executor, Work, ending, failed_ending};
 use rscaler_cloud::InstanceState;
 use rscaler_ssh::{ConnectFailure, Connection, HostKeyError, HostKeyPolicy};
 
@@ -39,7 +40,7 @@ impl Executor<DeployNodeAction> for MachineExecutor {
         match done {
             Ok(node) => Ending { added_node: Some(node), ..ending(EndingResult::Succeeded, None, "") },
             Err(_) if work.cancel.is_cancelled() => ending(EndingResult::Cancelled, None, "it was cancelled"),
-            Err(why) => ending(EndingResult::Failed, None, why),
+            Err(error) => failed_ending(error),
         }
     }
 }
@@ -54,7 +55,7 @@ enum Start {
 
 impl MachineExecutor {
     /// Makes the machine and waits until a peer can log in. Returns the name of its node.
-    async fn launch(&self, work: &Work) -> Result<Name, String> {
+    async fn launch(&self, work: &Work) -> anyhow::Result<Name> {
         let job = self.job(work).await?;
         let mut missed = None;
         let (instance, ready) = loop {
@@ -67,17 +68,18 @@ impl MachineExecutor {
                     missed = Some((OrderMiss::Capacity, format!("{instance} has got no capacity: {why}")));
                     continue;
                 }
-                Ok(Start::NoCapacity(why)) | Err(why) => Err(why),
+                Ok(Start::NoCapacity(why)) => Err(anyhow!(why)),
+                Err(error) => Err(error),
             };
             break (instance, ready);
         };
-        if let Err(why) = ready {
+        if let Err(error) = ready {
             let console = job.provider.console(&instance).await.ok().flatten().unwrap_or_default();
             let lines: Vec<&str> = console.trim_end().lines().collect();
             for line in &lines[lines.len().saturating_sub(CONSOLE_LINES)..] {
                 work.output.write(Stream::Stderr, format!("console: {line}\n").as_bytes());
             }
-            return Err(format!("{instance} did not become ready: {why}"));
+            return Err(error.context(format!("{instance} did not become ready")));
         }
         work.output.note("a peer has logged in");
         reached(work, MachineStage::Reachable).await?;
@@ -91,12 +93,12 @@ impl MachineExecutor {
         hostname: String,
         port: Option<u16>,
         work: &Work,
-    ) -> Result<(), String> {
+    ) -> anyhow::Result<()> {
         work.output.note(&format!("it runs at {hostname}"));
         report(work, MachineReport::Started { hostname, port }).await?;
         // The last report has created the node, and this peer may not know it yet.
-        self.handle.linearize().await.map_err(|error| error.to_string())?;
-        let endpoint = self.targets.endpoint(&job.node).map_err(|error| error.to_string())?;
+        self.handle.linearize().await?;
+        let endpoint = self.targets.endpoint(&job.node)?;
         if matches!(endpoint.host_key, HostKeyPolicy::Strict) && !job.provider.is_pool() {
             self.record_console_keys(job, instance, work).await?;
         }
@@ -111,24 +113,24 @@ impl MachineExecutor {
             };
             let prepared = tokio::select! {
                 prepared = prepared => prepared,
-                () = tell => return Err("it was cancelled".to_string()),
+                () = tell => bail!("it was cancelled"),
             };
             match prepared {
                 Ok(()) => return Ok(()),
-                Err(NotPrepared::Failed(why)) => return Err(why),
+                Err(NotPrepared::Failed(why)) => bail!(why),
                 Err(NotPrepared::Interrupted(why)) => {
                     job.waits(work, "waiting", &format!("it seems to reboot: {why}")).await;
-                    pause(work, LOGIN_PAUSE_MAX).await.map_err(|over| format!("{over}: {why}"))?;
+                    pause(work, LOGIN_PAUSE_MAX).await.map_err(|over| anyhow!("{over}: {why}"))?;
                 }
             }
         }
     }
 
-    async fn log_in(&self, job: &Job, instance: &str, work: &Work) -> Result<Connection, String> {
+    async fn log_in(&self, job: &Job, instance: &str, work: &Work) -> anyhow::Result<Connection> {
         let mut failures = 0;
         let mut seen_alive = Instant::now();
         loop {
-            let mut endpoint = self.targets.endpoint(&job.node).map_err(|error| error.to_string())?;
+            let mut endpoint = self.targets.endpoint(&job.node)?;
             let is_first_meeting = self.records_key(job, work);
             if is_first_meeting {
                 Arc::make_mut(&mut endpoint).host_key = HostKeyPolicy::AcceptNew;
@@ -144,37 +146,37 @@ impl MachineExecutor {
                     if job.provider.is_pool() =>
                 {
                     let profile = job.machine.source.profile().map_or("", |(_, name)| name.as_str());
-                    return Err(format!(
+                    bail!(
                         "its host key {offered} is not recorded: `rscaler machines check {profile}` records the keys of a pool"
-                    ));
+                    );
                 }
                 Err(error @ rscaler_ssh::Error::HostKey(HostKeyError::Changed { .. }))
                     if job.provider.is_pool() =>
                 {
-                    return Err(format!(
+                    bail!(
                         "{error}. For a standby host that was reinstalled: take it out of its pool, put it back, and run `rscaler machines check`"
-                    ));
+                    );
                 }
                 Err(error @ rscaler_ssh::Error::HostKey { .. }) if job.provider.is_pool() => {
-                    return Err(error.to_string());
+                    return Err(error.into());
                 }
                 Err(error) => login_trouble(&error, &job.machine.source),
             };
             job.waits(work, "could not log in yet", &why).await;
             if seen_alive.elapsed() > ALIVE_PERIOD {
                 if !job.provider.boots() {
-                    return Err(why);
+                    bail!(why);
                 }
                 seen_alive = Instant::now();
                 if let Ok(Ok(InstanceState::Stopped(why) | InstanceState::Gone(why))) =
                     timeout_at(until(work), job.provider.describe(instance)).await
                 {
-                    return Err(why);
+                    bail!(why);
                 }
             }
             failures += 1;
             let time = varied_pause(failures, LOGIN_PAUSE, LOGIN_PAUSE_MAX);
-            pause(work, time).await.map_err(|over| format!("{over}: {why}"))?;
+            pause(work, time).await.map_err(|over| anyhow!("{over}: {why}"))?;
         }
     }
 
@@ -189,10 +191,10 @@ impl MachineExecutor {
         })
     }
 
-    async fn enter_service(&self, work: &Work) -> Result<Name, String> {
+    async fn enter_service(&self, work: &Work) -> anyhow::Result<Name> {
         let job = self.job(work).await?;
         reached(work, MachineStage::Configured).await?;
-        let instance = job.machine.instance.as_ref().ok_or("its machine is not known")?;
+        let instance = job.machine.instance.as_ref().context("its machine is not known")?;
         let groups =
             self.handle.read(|state| rscaler_state::target_groups::arns_of(state, &job.machine.cluster));
         let wanted = job
@@ -209,7 +211,7 @@ impl MachineExecutor {
     }
 }
 
-async fn until_running(job: &Job, instance: &str, work: &Work) -> Result<Start, String> {
+async fn until_running(job: &Job, instance: &str, work: &Work) -> anyhow::Result<Start> {
     let mut looks = Looks::default();
     loop {
         match job.ask(work, "look at the machine", || job.provider.describe(instance)).await? {
@@ -219,8 +221,8 @@ async fn until_running(job: &Job, instance: &str, work: &Work) -> Result<Start, 
             }
             InstanceState::Running { hostname, port, .. } => return Ok(Start::Running(hostname, port)),
             InstanceState::NoCapacity(why) => return Ok(Start::NoCapacity(why)),
-            InstanceState::Stopped(why) | InstanceState::Gone(why) => return Err(why),
-            InstanceState::Missing => return Err("the provider does not know it any more".to_string()),
+            InstanceState::Stopped(why) | InstanceState::Gone(why) => bail!(why),
+            InstanceState::Missing => bail!("the provider does not know it any more"),
         }
     }
 }

@@ -11,6 +11,7 @@ mod remove;
 
 use std::sync::Arc;
 
+use anyhow::{Context, anyhow, bail};
 use parking_lot::Mutex;
 use rscaler_command::Progress;
 use rscaler_handle::Handle;
@@ -55,35 +56,35 @@ impl MachineExecutor {
         MachineExecutor { handle, targets, pool, providers }
     }
 
-    async fn job(&self, work: &Work) -> Result<Job, String> {
+    async fn job(&self, work: &Work) -> anyhow::Result<Job> {
         // An earlier part of the run may have ended at another peer a moment ago.
-        self.handle.linearize().await.map_err(|error| error.to_string())?;
-        let node = work.task.node.clone().ok_or("the task has no host")?;
+        self.handle.linearize().await?;
+        let node = work.task.node.clone().context("the task has no host")?;
         let (machine, facts, keeps_facts) = self.handle.read(|state| {
             let facts = state.machine_facts(&node).cloned().unwrap_or_default();
             (state.machine(&node).cloned(), facts, state.keeps_machine_facts())
         });
-        let machine = machine.ok_or_else(|| format!("host `{node}` has no machine any more"))?;
+        let machine = machine.with_context(|| format!("host `{node}` has no machine any more"))?;
         if machine.run != Some(work.task.run) {
-            return Err(format!("this run has given up the machine of host `{node}`"));
+            bail!("this run has given up the machine of host `{node}`");
         }
-        let provider = self.providers.of(&machine.source).await?;
+        let provider = self.providers.of(&machine.source).await.map_err(|error| anyhow!(error))?;
         let waiting = Mutex::new(facts.waiting.as_ref().map(|waiting| waiting.reason.clone()));
         Ok(Job { node, machine, facts, keeps_facts, provider, waiting })
     }
 }
 
 /// Reports how far the machine has come.
-async fn report(work: &Work, report: MachineReport) -> Result<(), String> {
+async fn report(work: &Work, report: MachineReport) -> anyhow::Result<()> {
     match work.reports.send([Progress::Machine(report)]).await {
         Verdict::Taken => Ok(()),
         Verdict::Refused => {
-            Err("the control plane has given up this machine, or its cluster was deleted".to_string())
+            Err(anyhow!("the control plane has given up this machine, or its cluster was deleted"))
         }
-        Verdict::Lapsed => Err("this peer's session is over".to_string()),
+        Verdict::Lapsed => Err(anyhow!("this peer's session is over")),
     }
 }
 
-async fn reached(work: &Work, stage: MachineStage) -> Result<(), String> {
+async fn reached(work: &Work, stage: MachineStage) -> anyhow::Result<()> {
     report(work, MachineReport::Reached(stage)).await
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;
 
+use anyhow::{Context, anyhow, bail};
 use rscaler_model::{ActionKind, DeployPart, MachineChoice, MachineReport, OrderMiss};
 use rscaler_state::State;
 use rscaler_util::encodings::NoCapacity;
@@ -30,7 +31,7 @@ impl MachineExecutor {
         job: &Job,
         work: &Work,
         mut missed: Option<Missed>,
-    ) -> Result<Launched, String> {
+    ) -> anyhow::Result<Launched> {
         if missed.is_none()
             && let Some(instance) = &job.machine.instance
         {
@@ -75,7 +76,7 @@ impl MachineExecutor {
         work: &Work,
         zones: &BTreeMap<String, String>,
         missed: Option<Missed>,
-    ) -> Result<Order, String> {
+    ) -> anyhow::Result<Order> {
         let before = self.stored_order(job, work).await?;
         if missed.is_none()
             && let Some((order, _)) = before
@@ -97,15 +98,15 @@ impl MachineExecutor {
             }
         };
         report(work, stored).await?;
-        let (order, round) = self.stored_order(job, work).await?.ok_or("its order was not stored")?;
+        let (order, round) = self.stored_order(job, work).await?.context("its order was not stored")?;
         if let Some((_, reason)) = missed {
             if before.is_some_and(|(_, before)| round > before) {
                 if matches!(&work.action.kind, ActionKind::DeployNode(deploy) if deploy.part == DeployPart::Check)
                 {
-                    return Err(reason);
+                    bail!(reason);
                 }
                 job.waits(work, "waiting", &NoCapacity(&reason).to_string()).await;
-                pause(work, CAPACITY_PAUSE).await.map_err(|why| format!("{why}: {reason}"))?;
+                pause(work, CAPACITY_PAUSE).await.map_err(|why| anyhow!("{why}: {reason}"))?;
             } else if round == 0 {
                 work.output.note(&reason);
             }
@@ -114,8 +115,8 @@ impl MachineExecutor {
     }
 
     /// The order that the state has, and how often all choices were tried before it.
-    async fn stored_order(&self, job: &Job, work: &Work) -> Result<Option<(Order, u32)>, String> {
-        self.handle.linearize().await.map_err(|error| error.to_string())?;
+    async fn stored_order(&self, job: &Job, work: &Work) -> anyhow::Result<Option<(Order, u32)>> {
+        self.handle.linearize().await?;
         Ok(self.handle.read(|state| {
             let token = state.machine(&job.node)?.token.clone()?;
             let facts = state.machine_facts(&job.node);
@@ -144,7 +145,7 @@ async fn launch(
     work: &Work,
     order: Order,
     may_move: bool,
-) -> Result<Result<Launched, Missed>, String> {
+) -> anyhow::Result<Result<Launched, Missed>> {
     let is_repeated = AtomicBool::new(order.is_repeated);
     let unclear = AtomicU32::new(0);
     let send = || async {

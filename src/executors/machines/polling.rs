@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use anyhow::{anyhow, bail};
 use rscaler_model::MachineReport;
 use rscaler_util::backoff::varied_pause;
 use tokio::time::{Instant, sleep, timeout_at};
@@ -16,6 +17,15 @@ const LOOK_PAUSE_MAX: Duration = Duration::from_secs(15);
 /// How long before the timeout of its task a wait ends, so that the reason can be reported.
 const MARGIN: Duration = Duration::from_secs(10);
 
+/// Why a task can't wait any longer.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum WaitError {
+    #[error("its time is over")]
+    TimeIsOver,
+    #[error("it was cancelled")]
+    Cancelled,
+}
+
 /// Until when a task may wait.
 pub(super) fn until(work: &Work) -> Instant {
     work.deadline.checked_sub(margin(work.action.timeout)).unwrap_or(work.deadline)
@@ -29,13 +39,13 @@ fn margin(timeout: Duration) -> Duration {
 ///
 /// # Errors
 /// The task was cancelled, or its time is over.
-pub(super) async fn pause(work: &Work, time: Duration) -> Result<(), String> {
+pub(super) async fn pause(work: &Work, time: Duration) -> Result<(), WaitError> {
     if Instant::now() + time > until(work) {
-        return Err("its time is over".to_string());
+        return Err(WaitError::TimeIsOver);
     }
     tokio::select! {
         biased;
-        () = work.cancel.cancelled() => Err("it was cancelled".to_string()),
+        () = work.cancel.cancelled() => Err(WaitError::Cancelled),
         () = sleep(time) => Ok(()),
     }
 }
@@ -52,7 +62,7 @@ impl Looks {
     ///
     /// # Errors
     /// As for [`pause`].
-    pub(super) async fn pause(&mut self, work: &Work) -> Result<(), String> {
+    pub(super) async fn pause(&mut self, work: &Work) -> Result<(), WaitError> {
         self.count += 1;
         let left = until(work).saturating_duration_since(Instant::now() + PAUSE_MIN);
         pause(work, varied_pause(self.count, PAUSE_MIN, LOOK_PAUSE_MAX).min(left.max(PAUSE_MIN))).await
@@ -92,7 +102,7 @@ impl Job {
         work: &Work,
         what: &str,
         request: impl Fn() -> F,
-    ) -> Result<T, String>
+    ) -> anyhow::Result<T>
     where
         F: Future<Output = Result<T, ProviderError>>,
     {
@@ -106,7 +116,7 @@ impl Job {
                     }
                     return Ok(answer);
                 }
-                Ok(Err(ProviderError::Refused(why))) => return Err(format!("could not {what}: {why}")),
+                Ok(Err(ProviderError::Refused(why))) => bail!("could not {what}: {why}"),
                 Ok(Err(error)) => {
                     let why = error.to_string();
                     if why != last {
@@ -114,7 +124,7 @@ impl Job {
                         last = why;
                     }
                 }
-                Err(_) => return Err(format!("could not {what} in time: {last}")),
+                Err(_) => bail!("could not {what} in time: {last}"),
             }
             failures += 1;
             // A single failure does not replace what the machine has been waiting for.
@@ -122,7 +132,7 @@ impl Job {
                 self.tell(work, Some(&last)).await;
             }
             let time = varied_pause(failures, PAUSE_MIN, PAUSE_MAX);
-            pause(work, time).await.map_err(|why| format!("could not {what}, and {why}: {last}"))?;
+            pause(work, time).await.map_err(|why| anyhow!("could not {what}, and {why}: {last}"))?;
         }
     }
 }

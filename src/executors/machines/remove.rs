@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use anyhow::{anyhow, bail};
 use async_trait::async_trait;
 use rscaler_command::{Ending, EndingResult};
 use rscaler_model::{MachineReport, RemoveNodeAction, RemovePart};
@@ -10,7 +11,7 @@ use tokio::time::{Instant, timeout};
 use super::balancers::drain;
 use super::polling::Looks;
 use super::{Job, MachineExecutor, report};
-use crate::{Executor, Work, ending};
+use crate::{Executor, Work, ending, failed_ending};
 use rscaler_cloud::InstanceState;
 
 /// How long a machine is searched for by the token of its order. A provider may not yet list a machine that it has just started to
@@ -31,13 +32,13 @@ impl Executor<RemoveNodeAction> for MachineExecutor {
         match done {
             Ok(()) => ending(EndingResult::Succeeded, None, ""),
             Err(_) if work.cancel.is_cancelled() => ending(EndingResult::Cancelled, None, "it was cancelled"),
-            Err(why) => ending(EndingResult::Failed, None, why),
+            Err(error) => failed_ending(error),
         }
     }
 }
 
 impl MachineExecutor {
-    async fn leave_service(&self, work: &Work) -> Result<(), String> {
+    async fn leave_service(&self, work: &Work) -> anyhow::Result<()> {
         let job = self.job(work).await?;
         let Some(instance) = &job.machine.instance else { return Ok(()) };
         // Otherwise it would leave its load balancers, and then run for ever without requests. If its removal is repeated, it may
@@ -45,18 +46,18 @@ impl MachineExecutor {
         let may_stay = job.keeps_facts && job.machine.failures == 0 && !job.facts.never_served;
         if may_stay && job.provider.is_protected(instance).await {
             report(work, MachineReport::Protected).await?;
-            return Err(format!(
+            bail!(
                 "{instance} has termination protection, so host `{}` stays in service and has got the label \
                  `protected: \"true\"`. To remove the host, turn off the protection and delete the label",
                 job.node
-            ));
+            );
         }
         drain(&job, instance, work).await?;
         job.goes_on(work).await;
         Ok(())
     }
 
-    async fn terminate(&self, work: &Work) -> Result<(), String> {
+    async fn terminate(&self, work: &Work) -> anyhow::Result<()> {
         let job = self.job(work).await?;
         let Some(instance) = instance_of(&job, work).await? else {
             work.output.note("no machine was made");
@@ -67,13 +68,13 @@ impl MachineExecutor {
         let deleted = timeout(DELETED_WITHIN, delete(&job, &instance, work)).await;
         deleted.map_err(|_| {
             let why = job.waiting.lock().clone().unwrap_or_else(|| "no answer".to_string());
-            format!("{instance} was not deleted in time: {why}")
+            anyhow!("{instance} was not deleted in time: {why}")
         })??;
         report(work, MachineReport::Gone).await
     }
 }
 
-async fn delete(job: &Job, instance: &str, work: &Work) -> Result<(), String> {
+async fn delete(job: &Job, instance: &str, work: &Work) -> anyhow::Result<()> {
     job.ask(work, "delete the machine", || job.provider.terminate(instance)).await?;
     let what = if job.provider.is_pool() { "goes back to its pool" } else { "is being deleted" };
     work.output.note(&format!("{instance} {what}"));
@@ -103,7 +104,7 @@ async fn delete(job: &Job, instance: &str, work: &Work) -> Result<(), String> {
 }
 
 /// The provider's id of the machine. `None` if it was never made.
-async fn instance_of(job: &Job, work: &Work) -> Result<Option<String>, String> {
+async fn instance_of(job: &Job, work: &Work) -> anyhow::Result<Option<String>> {
     if let Some(instance) = &job.machine.instance {
         return Ok(Some(instance.clone()));
     }

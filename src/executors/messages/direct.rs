@@ -32,7 +32,8 @@ pub(super) async fn send(handle: &Handle, receiver: &Name, mut message: Message)
         }
     };
     let result = timeout(ATTEMPT_TIMEOUT, sending).await;
-    let mut result = result.map_err(|_| "the receiver has not answered in time".to_string())?;
+    let mut result =
+        result.map_err(|_| Refusal::Temporary("the receiver has not answered in time".to_string()))?;
     if let Err(Refusal::Temporary(why) | Refusal::Permanent(why) | Refusal::Busy(why, _)) = &mut result {
         *why = output.cleaned(why);
     }

@@ -2,6 +2,7 @@
 
 use std::sync::OnceLock;
 
+use anyhow::anyhow;
 use async_trait::async_trait;
 use lettre::Address;
 use lettre::message::{Mailbox, MultiPart};
@@ -44,7 +45,7 @@ impl MessageExecutor {
         let mut refusals: Vec<String> =
             refused.iter().map(|one| format!("{}: {}", one.to, one.why)).collect();
         refusals.extend(never.iter().map(|to| format!("{to}: refused at an earlier attempt")));
-        refusals.extend(action.to.iter().filter_map(|to| mailbox(to).err()));
+        refusals.extend(action.to.iter().filter_map(|to| mailbox(to).err()).map(|error| error.to_string()));
         let why = format!("{host} does not take it for {}", refusals.join("; "));
         let mut later = Vec::new();
         for one in refused {
@@ -94,7 +95,7 @@ impl MessageExecutor {
         }
     }
 
-    fn server(&self, action: &EmailAction, output: &OutputSink) -> Result<Server, String> {
+    fn server(&self, action: &EmailAction, output: &OutputSink) -> anyhow::Result<Server> {
         let (tls, port) = match action.security {
             SmtpSecurity::Starttls => (Tls::Required(self.tls_parameters(action, output)?), 587),
             SmtpSecurity::Tls => (Tls::Wrapper(self.tls_parameters(action, output)?), 465),
@@ -105,14 +106,14 @@ impl MessageExecutor {
         Ok(Server { host: action.host.clone(), port: action.port.unwrap_or(port), tls, credentials })
     }
 
-    fn tls_parameters(&self, action: &EmailAction, output: &OutputSink) -> Result<TlsParameters, String> {
+    fn tls_parameters(&self, action: &EmailAction, output: &OutputSink) -> anyhow::Result<TlsParameters> {
         let mut tls = TlsParameters::builder(action.host.clone());
         if let Some(pem) = text_of(&self.0, action.ca.as_ref(), output)? {
             let authority =
-                Certificate::from_pem(pem.as_bytes()).map_err(|error| format!("`ca`: {error}"))?;
+                Certificate::from_pem(pem.as_bytes()).map_err(|error| anyhow!("`ca`: {error}"))?;
             tls = tls.certificate_store(CertificateStore::None).add_root_certificate(authority);
         }
-        tls.build().map_err(|error| format!("TLS can't be set up: {error}"))
+        tls.build().map_err(|error| anyhow!("TLS can't be set up: {error}"))
     }
 }
 
@@ -149,13 +150,13 @@ fn positions_of(all: &[Address], some: &[Address]) -> Vec<u32> {
 }
 
 /// A name may have commas and the like without being quoted, as in `Ops, Team <ops@example.com>`.
-fn mailbox(text: &str) -> Result<Mailbox, String> {
+fn mailbox(text: &str) -> anyhow::Result<Mailbox> {
     text.parse::<Mailbox>().or_else(|error| {
         let parts = text.trim().strip_suffix('>').and_then(|text| text.rsplit_once('<'));
         let mailbox = parts.and_then(|(name, address)| {
             Some(Mailbox::new(Some(name.trim().to_string()), address.trim().parse().ok()?))
         });
-        mailbox.ok_or_else(|| format!("`{text}` is not a mail address: {error}"))
+        mailbox.ok_or_else(|| anyhow!("`{text}` is not a mail address: {error}"))
     })
 }
 
@@ -163,7 +164,7 @@ async fn compose(
     action: &EmailAction,
     mut message: Message,
     output: &OutputSink,
-) -> Result<lettre::Message, String> {
+) -> anyhow::Result<lettre::Message> {
     let from = mailbox(&action.from)?;
     let subject = filled(action.subject.as_deref(), Syntax::Text, &message, output).await?;
     let body = filled(action.body.as_deref(), Syntax::Text, &message, output).await?;
@@ -179,10 +180,10 @@ async fn compose(
         // Older releases have stored addresses without reading them.
         match mailbox(to) {
             Ok(to) => mail = mail.to(to),
-            Err(why) => output.note(&why),
+            Err(error) => output.note(&error.to_string()),
         }
     }
     let html = fill_in(include_str!("email.html"), Syntax::Html, &message)?;
     let text = format!("{}\n\n{}", message.text, message.url.unwrap_or_default());
-    mail.multipart(MultiPart::alternative_plain_html(text, html)).map_err(|error| error.to_string())
+    mail.multipart(MultiPart::alternative_plain_html(text, html)).map_err(|error| anyhow!("{error}"))
 }

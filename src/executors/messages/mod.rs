@@ -20,13 +20,14 @@ mod webhook;
 
 use std::time::Duration;
 
+use anyhow::Context;
 use rscaler_command::{Ending, EndingResult};
 use rscaler_handle::Handle;
 use rscaler_model::{Stream, Value};
 use tokio::time::sleep_until;
 
 use self::message::Message;
-use self::template::Syntax;
+use self::template::{Syntax, TemplateError};
 use super::variables::Variables;
 use super::{OutputSink, Work, ending};
 
@@ -34,8 +35,8 @@ use super::{OutputSink, Work, ending};
 pub(super) struct MessageExecutor(pub(super) Handle);
 
 impl MessageExecutor {
-    fn message(&self, work: &Work) -> Result<Message, String> {
-        let message = self.0.read(|state| Message::of(state, &work.task)).ok_or("its run was deleted")?;
+    fn message(&self, work: &Work) -> anyhow::Result<Message> {
+        let message = self.0.read(|state| Message::of(state, &work.task)).context("its run was deleted")?;
         let results = self.0.read(|state| state.results_for(&work.task)).into_iter().flatten();
         let results = results
             .filter(|(name, _)| work.action.parameters.iter().any(|parameter| parameter.name == *name));
@@ -71,13 +72,16 @@ impl MessageExecutor {
 }
 
 /// Why a message was not delivered.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 enum Refusal {
     /// Another attempt may succeed.
+    #[error("{0}")]
     Temporary(String),
     /// The receiver would refuse the same request again. The message waits for a correction, and holds back no later one.
+    #[error("{0}")]
     Permanent(String),
     /// The receiver asks for a pause, which costs no attempt.
+    #[error("{0}")]
     Busy(String, Duration),
 }
 
@@ -88,16 +92,17 @@ impl Refusal {
     }
 }
 
-impl From<String> for Refusal {
-    fn from(why: String) -> Refusal {
-        Refusal::Temporary(why)
+/// A message that can't be prepared is tried again later.
+impl From<anyhow::Error> for Refusal {
+    fn from(error: anyhow::Error) -> Refusal {
+        Refusal::Temporary(format!("{error:#}"))
     }
 }
 
 /// The text of a field, without the line end that a secret from a file has. `output` then masks it, if it is a secret.
-fn text_of(handle: &Handle, value: Option<&Value>, output: &OutputSink) -> Result<Option<String>, String> {
+fn text_of(handle: &Handle, value: Option<&Value>, output: &OutputSink) -> anyhow::Result<Option<String>> {
     let text = value.map(|value| rscaler_inventory::text(handle, value, |secret| output.hide(secret)));
-    Ok(text.transpose().map_err(|error| error.to_string())?.map(|text| text.trim().to_string()))
+    Ok(text.transpose()?.map(|text| text.trim().to_string()))
 }
 
 /// Fills in an action's template. If that fails with the data of an alarm, the usual text is better than no message.
@@ -106,11 +111,11 @@ async fn filled(
     syntax: Syntax,
     message: &Message,
     output: &OutputSink,
-) -> Result<Option<String>, String> {
+) -> Result<Option<String>, TemplateError> {
     let Some(template) = template else { return Ok(None) };
     match template::fill_in_apart(template, syntax, message).await.map(Some) {
-        Err(why) if message.status != "info" => {
-            output.note(&format!("the usual text is sent, because {why}"));
+        Err(error) if message.status != "info" => {
+            output.note(&format!("the usual text is sent, because {error}"));
             Ok(None)
         }
         filled => filled,

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use anyhow::{Context, anyhow};
 use jiff::Timestamp;
 use jiff::fmt::rfc2822::DateTimeParser;
 use reqwest::header::{DATE, HeaderMap, HeaderName, RETRY_AFTER};
@@ -44,7 +45,7 @@ impl<'a> Receiver<'a> {
         handle: &Handle,
         action: &WebhookAction,
         output: &'a OutputSink,
-    ) -> Result<Self, String> {
+    ) -> anyhow::Result<Self> {
         let text = |value: Option<&Value>| text_of(handle, value, output);
         let token = text(action.token.as_ref())?;
         let properties = action.properties();
@@ -58,7 +59,7 @@ impl<'a> Receiver<'a> {
         }
         let tls = rscaler_trust::named(text(action.ca.as_ref())?.as_deref().map(str::as_bytes));
         let client = Client::builder()
-            .tls_backend_preconfigured(tls.map_err(|error| format!("`ca`: {error}"))?)
+            .tls_backend_preconfigured(tls.map_err(|error| anyhow!("`ca`: {error}"))?)
             // A redirect would take the headers with their keys elsewhere, and the message nowhere.
             .redirect(redirect::Policy::none())
             // The status says whether the message was taken. A sloppy header must not make rscaler send it again.
@@ -74,7 +75,7 @@ impl<'a> Receiver<'a> {
         }
         let (base, topic) = if properties.url == UrlForm::Topic { split_topic(&base)? } else { (base, None) };
         Ok(Receiver {
-            client: client.build().map_err(cause)?,
+            client: client.build().map_err(|error| anyhow!(cause(error)))?,
             base,
             properties,
             topic,
@@ -86,10 +87,9 @@ impl<'a> Receiver<'a> {
     }
 
     /// A request to `path` behind the action's address, and the name of its host.
-    fn request(&self, method: Method, path: &str) -> Result<(RequestBuilder, String), String> {
+    fn request(&self, method: Method, path: &str) -> anyhow::Result<(RequestBuilder, String)> {
         let base = if path.is_empty() { self.base.as_str() } else { self.base.trim_end_matches('/') };
-        let url = Url::parse(&format!("{base}{path}"))
-            .map_err(|error| format!("`url` is not a valid URL: {error}"))?;
+        let url = Url::parse(&format!("{base}{path}")).context("`url` is not a valid URL")?;
         let host = url.host_str().unwrap_or_default().to_string();
         let request = self.client.request(method, url);
         Ok((self.headers.iter().fold(request, |request, (name, value)| request.header(name, value)), host))
@@ -116,8 +116,11 @@ impl<'a> Receiver<'a> {
         if let Some(key) = &self.signing_key {
             request = request.header("webhook-signature", signature::header(key, id, now, &body));
         }
-        let response =
-            request.body(body).send().await.map_err(|error| format!("{host}: {}", cause(error)))?;
+        let response = request
+            .body(body)
+            .send()
+            .await
+            .map_err(|error| Refusal::Temporary(format!("{host}: {}", cause(error))))?;
         let status = response.status();
         if status.is_success() {
             return Ok(format!("{host} answered {status}"));
@@ -156,11 +159,11 @@ fn quoted(answer: &str) -> String {
 }
 
 /// An address without its last segment, and that segment.
-fn split_topic(address: &str) -> Result<(String, Option<String>), String> {
-    let mut url = Url::parse(address).map_err(|error| format!("`url` is not a valid URL: {error}"))?;
+fn split_topic(address: &str) -> anyhow::Result<(String, Option<String>)> {
+    let mut url = Url::parse(address).context("`url` is not a valid URL")?;
     let path = url.path().trim_end_matches('/').to_string();
     let (rest, topic) =
-        path.rsplit_once('/').ok_or("`url` lacks its topic, as in https://ntfy.sh/my-topic")?;
+        path.rsplit_once('/').context("`url` lacks its topic, as in https://ntfy.sh/my-topic")?;
     url.set_path(&format!("{rest}/"));
     Ok((url.into(), Some(topic.to_string())))
 }

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::anyhow;
 use futures::future::BoxFuture;
 use futures::future::join_all;
 use rscaler_command::Command;
@@ -53,9 +54,9 @@ async fn beat(handle: &Handle) {
         let began = Instant::now();
         let output = OutputSink::new();
         let sent = timeout(BATCH_TIME_MAX, send_heartbeat(handle, &action, &output)).await;
-        let failure = sent.unwrap_or(Err("the receiver has not answered in time".to_string())).err();
+        let failure = sent.unwrap_or_else(|_| Err(anyhow!("the receiver has not answered in time"))).err();
         let pause = if failure.is_some() { PERIOD } else { HEARTBEAT_PERIOD };
-        report(handle, name, failure.map(|why| output.cleaned(&why))).await;
+        report(handle, name, failure.map(|error| output.cleaned(&format!("{error:#}")))).await;
         sleep_until(began + pause).await;
     }
 }
@@ -67,7 +68,7 @@ async fn confirmed_heartbeat(handle: &Handle) -> Option<(Name, Arc<Action>)> {
     handle.read(|state| state.heartbeat_of(handle.local()))
 }
 
-async fn send_heartbeat(handle: &Handle, action: &Action, output: &OutputSink) -> Result<(), String> {
+async fn send_heartbeat(handle: &Handle, action: &Action, output: &OutputSink) -> anyhow::Result<()> {
     let ActionKind::Webhook(webhook) = &action.kind else { return Ok(()) };
     let receiver = Receiver::new(handle, webhook, output)?;
     let message = handle.read(Message::heartbeat);
@@ -76,7 +77,8 @@ async fn send_heartbeat(handle: &Handle, action: &Action, output: &OutputSink) -
         Some(template) => fill_in_apart(template, Syntax::Json, &message).await?,
         None => body.to_string(),
     };
-    receiver.post(&path, &message.id, body).await.map(drop).map_err(super::Refusal::into_reason)
+    receiver.post(&path, &message.id, body).await?;
+    Ok(())
 }
 
 async fn round(handle: &Handle) {
@@ -95,8 +97,10 @@ async fn resend(handle: &Handle, action: Name, resending: Resending) {
         return;
     }
     let output = OutputSink::new();
-    let failure =
-        send(handle, (&action, webhook), &resending, &output).await.err().map(|why| output.cleaned(&why));
+    let failure = send(handle, (&action, webhook), &resending, &output)
+        .await
+        .err()
+        .map(|error| output.cleaned(&format!("{error:#}")));
     report(handle, action, failure).await;
 }
 
@@ -119,7 +123,7 @@ async fn send(
     (action, webhook): (&Name, &WebhookAction),
     resending: &Resending,
     output: &OutputSink,
-) -> Result<(), String> {
+) -> anyhow::Result<()> {
     let receiver = Receiver::new(handle, webhook, output)?;
     for batch in resending.announcements.chunks(BATCH_ALERTS_MAX) {
         let mut messages: Vec<Message> = batch
@@ -130,7 +134,7 @@ async fn send(
         messages.dedup_by(|later, earlier| later.alert.series.is_some() && later.trigger == earlier.trigger);
         let id = format!("again-{:016x}", rand::random::<u64>());
         let sent = timeout(BATCH_TIME_MAX, alertmanager::send(&receiver, &id, &messages)).await;
-        sent.map_err(|_| "the receiver has not answered in time")?.map_err(super::Refusal::into_reason)?;
+        sent.map_err(|_| anyhow!("the receiver has not answered in time"))??;
     }
     Ok(())
 }

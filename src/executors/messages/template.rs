@@ -28,28 +28,47 @@ pub(super) enum Syntax {
     Json,
 }
 
+/// Why a template can't be rendered.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum TemplateError {
+    #[error("the template is wrong: {0}")]
+    Invalid(minijinja::Error),
+    #[error("the template has an unknown variable `{name}`; there are: {}", .known.join(", "))]
+    UnknownVariable { name: String, known: Vec<String> },
+    #[error("the template makes more than 256 KiB")]
+    TooLarge,
+    #[error(
+        "the template's output is not JSON ({0}); values are inserted with their quotes, as in {{\"text\": {{{{ title }}}} }}"
+    )]
+    NotJson(serde_json::Error),
+    #[error("the process for the template has failed: {0}")]
+    Process(std::io::Error),
+    #[error("the template needs too much memory or time")]
+    LimitExceeded,
+    /// The child process has sent one of the errors above, as text.
+    #[error("{0}")]
+    FromChild(String),
+}
+
 /// Like [`fill_in`], in a child process.
 pub(super) async fn fill_in_apart(
     template: &str,
     syntax: Syntax,
     message: &Message,
-) -> Result<String, String> {
+) -> Result<String, TemplateError> {
     let mut command = tokio::process::Command::new(rscaler_sandbox::SELF);
     command.arg(COMMAND).env_clear().stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
-    let mut child = command.kill_on_drop(true).spawn().map_err(process_error)?;
+    let mut child = command.kill_on_drop(true).spawn().map_err(TemplateError::Process)?;
     if let Some(mut input) = child.stdin.take() {
         input
             .write_all(json!([template, syntax, message]).to_string().as_bytes())
             .await
-            .map_err(process_error)?;
+            .map_err(TemplateError::Process)?;
     }
-    let output = child.wait_with_output().await.map_err(process_error)?;
-    serde_json::from_slice(&output.stdout)
-        .unwrap_or(Err("the template needs too much memory or time".to_string()))
-}
-
-fn process_error(error: std::io::Error) -> String {
-    format!("the process for the template has failed: {error}")
+    let output = child.wait_with_output().await.map_err(TemplateError::Process)?;
+    let answer: Result<String, String> =
+        serde_json::from_slice(&output.stdout).map_err(|_| TemplateError::LimitExceeded)?;
+    answer.map_err(TemplateError::FromChild)
 }
 
 /// The child process.
@@ -66,12 +85,16 @@ pub fn run() -> ExitCode {
     let Some((template, syntax, message)): Option<(String, Syntax, Value)> = request else {
         return ExitCode::FAILURE;
     };
-    serde_json::to_writer(std::io::stdout(), &fill_in(&template, syntax, &message))
-        .map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS)
+    let answer = fill_in(&template, syntax, &message).map_err(|error| error.to_string());
+    serde_json::to_writer(std::io::stdout(), &answer).map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS)
 }
 
-/// A value that the message lacks is empty.
-pub(super) fn fill_in(template: &str, syntax: Syntax, message: &impl Serialize) -> Result<String, String> {
+/// Renders a template with the fields of `message`. A value that the message lacks is rendered as empty.
+pub(super) fn fill_in(
+    template: &str,
+    syntax: Syntax,
+    message: &impl Serialize,
+) -> Result<String, TemplateError> {
     let mut environment = Environment::new();
     environment.set_undefined_behavior(UndefinedBehavior::Chainable);
     environment.set_auto_escape_callback(move |_| match syntax {
@@ -86,32 +109,23 @@ pub(super) fn fill_in(template: &str, syntax: Syntax, message: &impl Serialize) 
             minijinja::escape_formatter(out, state, value)
         }
     });
-    let template = environment.template_from_str(template).map_err(template_error)?;
+    let template = environment.template_from_str(template).map_err(TemplateError::Invalid)?;
     let variables = minijinja::Value::from_serialize(message);
     let known: Vec<String> =
         variables.try_iter().into_iter().flatten().map(|name| name.to_string()).collect();
     let mut unknown = template.undeclared_variables(false);
     unknown.retain(|name| !known.contains(name) && !environment.globals().any(|(global, _)| global == name));
-    if let Some(unknown) = unknown.into_iter().min() {
-        return Err(format!(
-            "the template has an unknown variable `{unknown}`; there are: {}",
-            known.join(", ")
-        ));
+    if let Some(name) = unknown.into_iter().min() {
+        return Err(TemplateError::UnknownVariable { name, known });
     }
-    let text = template.render(&variables).map_err(template_error)?;
+    let text = template.render(&variables).map_err(TemplateError::Invalid)?;
     if text.len() > FILLED_BYTES_MAX {
-        return Err("the template makes more than 256 KiB".to_string());
+        return Err(TemplateError::TooLarge);
     }
     match serde_json::from_str::<serde::de::IgnoredAny>(&text) {
-        Err(error) if syntax == Syntax::Json => Err(format!(
-            "the template's output is not JSON ({error}); values are inserted with their quotes, as in {{\"text\": {{{{ title }}}} }}"
-        )),
+        Err(error) if syntax == Syntax::Json => Err(TemplateError::NotJson(error)),
         _ => Ok(text),
     }
-}
-
-fn template_error(error: minijinja::Error) -> String {
-    format!("the template is wrong: {error}")
 }
 
 #[cfg(test)]
@@ -137,7 +151,7 @@ mod tests {
             ("{{ titel }}", "variable `titel`"),
             ("{{ title", "syntax error"),
         ] {
-            assert!(filled(template, Syntax::Json).unwrap_err().contains(why), "{template}");
+            assert!(filled(template, Syntax::Json).unwrap_err().to_string().contains(why), "{template}");
         }
     }
 }

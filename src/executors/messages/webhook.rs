@@ -82,7 +82,7 @@ async fn own_body(
     action: &WebhookAction,
     message: &Message,
     output: &OutputSink,
-) -> Result<Option<String>, String> {
+) -> anyhow::Result<Option<String>> {
     let is_opsgenie = action.preset == Some(Preset::Opsgenie);
     // The request that closes an alert has other fields than the one that opens it.
     if action.body.is_none() || is_opsgenie && message.status == "recovered" {

@@ -6,9 +6,10 @@ use std::path::Path;
 
 use rscaler_archive::EntryKind;
 use rscaler_handle::Handle;
+use rscaler_inventory::ValueError;
 use rscaler_model::{Commit, GitSource, Name, Value};
 
-use crate::download::Download;
+use crate::download::{Download, DownloadError};
 use crate::{OutputSink, temporary};
 use rscaler_archive::pack;
 
@@ -18,6 +19,33 @@ const SUBJECT_CHARS_MAX: usize = 120;
 /// The user for a token if the URL names none. GitHub, GitLab and Gitea accept any.
 const TOKEN_USER: &str = "x-access-token";
 
+/// Why a repository can't be fetched.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum FetchError {
+    #[error("this peer can't confine git: see `rscaler doctor`")]
+    NoSandbox,
+    #[error(transparent)]
+    Value(#[from] ValueError),
+    #[error("a temporary directory can't be written: {0}")]
+    Directory(io::Error),
+    #[error(
+        "over HTTP, the project's `secret` is a token in one line. A key needs an SSH address in `repository`"
+    )]
+    KeyOverHttp,
+    #[error(
+        "the server's SSH key is not the one that is known: check it, and give it in the project's `known_hosts`"
+    )]
+    WrongHostKey,
+    #[error(
+        "the server's certificate is not trusted: if it is from your own authority, name that in the project's `ca`. {0}"
+    )]
+    UntrustedCertificate(DownloadError),
+    #[error("the server refused the login: check the project's `secret`. {0}")]
+    LoginRefused(DownloadError),
+    #[error(transparent)]
+    Git(DownloadError),
+}
+
 /// The files of a commit. They are deleted when this is dropped.
 pub(super) struct Checkout {
     directory: temporary::Directory,
@@ -26,9 +54,6 @@ pub(super) struct Checkout {
 
 /// Returns `None` if the repository is still at the `stored` commit. The keys of SSH servers that were seen for the first time are
 /// put into `new_known_hosts`.
-///
-/// # Errors
-/// What git said, or what is missing.
 pub(super) async fn fetch(
     handle: &Handle,
     project: &Name,
@@ -36,19 +61,20 @@ pub(super) async fn fetch(
     stored: Option<&Commit>,
     new_known_hosts: &mut String,
     output: &OutputSink,
-) -> Result<Option<Checkout>, String> {
+) -> Result<Option<Checkout>, FetchError> {
     if !rscaler_sandbox::is_allowed() {
-        return Err("this peer can't confine git: see `rscaler doctor`".to_string());
+        return Err(FetchError::NoSandbox);
     }
     let secret = git.secret.clone().map(|name| resolve(handle, &Value::Secret(name), output)).transpose()?;
     let ca = git.ca.clone().map(|name| resolve(handle, &Value::File(name), output)).transpose()?;
     let known_hosts =
         git.known_hosts.clone().or_else(|| recorded_known_hosts(handle, project)).unwrap_or_default();
 
-    let directory = temporary::create().map_err(directory_error)?;
+    let directory = temporary::create().map_err(FetchError::Directory)?;
     let work = directory.path().join("work");
-    std::fs::set_permissions(directory.path(), PermissionsExt::from_mode(0o711)).map_err(directory_error)?;
-    std::fs::create_dir(&work).map_err(directory_error)?;
+    std::fs::set_permissions(directory.path(), PermissionsExt::from_mode(0o711))
+        .map_err(FetchError::Directory)?;
+    std::fs::create_dir(&work).map_err(FetchError::Directory)?;
     let mut download = Download::new("/bin/sh".as_ref(), &work, Vec::new());
     let command = download.command();
     command.args(["-c", SCRIPT, "sh", &git.repository, git.reference.as_deref().unwrap_or_default()]);
@@ -72,22 +98,20 @@ pub(super) async fn fetch(
     command.env("GIT_SSH_COMMAND", ssh);
     match secret {
         Some(key) if git.is_ssh() => _ = command.env("SSH_KEY", key),
-        Some(token) if token.trim().contains('\n') => {
-            return Err("over HTTP, the project's `secret` is a token in one line. A key needs an SSH address in `repository`".to_string());
-        }
+        Some(token) if token.trim().contains('\n') => return Err(FetchError::KeyOverHttp),
         Some(token) => _ = command.env("TOKEN", token.trim()).envs(credential_helper(&git.repository)),
         None => {}
     }
     if let Some(ca) = ca {
         download.command().env("GIT_SSL_CAINFO", work.join("ca.pem"));
-        download.give("ca.pem", ca.as_bytes()).map_err(directory_error)?;
+        download.give("ca.pem", ca.as_bytes()).map_err(FetchError::Directory)?;
     }
-    download.give("known_hosts", known_hosts.as_bytes()).map_err(directory_error)?;
-    download.run().await.map_err(explained)?;
+    download.give("known_hosts", known_hosts.as_bytes()).map_err(FetchError::Directory)?;
+    download.run().await.map_err(classify)?;
 
-    let now_known = read(&work.join("known_hosts")).map_err(directory_error)?;
+    let now_known = read(&work.join("known_hosts")).map_err(FetchError::Directory)?;
     *new_known_hosts = now_known.strip_prefix(&known_hosts).unwrap_or_default().to_string();
-    let line = read(&work.join("commit")).map_err(directory_error)?;
+    let line = read(&work.join("commit")).map_err(FetchError::Directory)?;
     let (hash, subject) = line.trim_end().split_once(' ').unwrap_or((line.trim_end(), ""));
     if stored.is_some_and(|commit| commit.hash == hash) {
         return Ok(None);
@@ -104,12 +128,8 @@ fn recorded_known_hosts(handle: &Handle, project: &Name) -> Option<String> {
 }
 
 /// Resolves a value. If it is a secret, it is masked in `output` from now on.
-fn resolve(handle: &Handle, value: &Value, output: &OutputSink) -> Result<String, String> {
-    rscaler_inventory::text(handle, value, |secret| output.hide(secret)).map_err(|error| error.to_string())
-}
-
-fn directory_error(error: io::Error) -> String {
-    format!("a temporary directory can't be written: {error}")
+fn resolve(handle: &Handle, value: &Value, output: &OutputSink) -> Result<String, ValueError> {
+    rscaler_inventory::text(handle, value, |secret| output.hide(secret))
 }
 
 /// Variables that make git send `$TOKEN` to the server of the repository, and not to those of submodules.
@@ -127,28 +147,26 @@ fn credential_helper(repository: &str) -> [(&'static str, String); 3] {
     ]
 }
 
-/// Prepends advice to those errors of git that do not explain themselves.
-fn explained(said: String) -> String {
-    if said.contains("Host key verification failed") {
-        return "the server's SSH key is not the one that is known: check it, and give it in the project's `known_hosts`".to_string();
-    }
-    if ["certificate verification failed", "SSL certificate problem"].iter().any(|words| said.contains(words))
-    {
-        return format!(
-            "the server's certificate is not trusted: if it is from your own authority, name that in the project's `ca`. {said}"
-        );
-    }
-    let is_login = [
+/// Recognizes the errors of git that do not explain themselves, so that their messages can give advice.
+fn classify(error: DownloadError) -> FetchError {
+    const CERTIFICATE_ERRORS: [&str; 2] = ["certificate verification failed", "SSL certificate problem"];
+    const LOGIN_ERRORS: [&str; 5] = [
         "could not read Username",
         "could not read Password",
         "Authentication failed",
         "Permission denied (",
         "returned error: 403",
     ];
-    if is_login.iter().any(|words| said.contains(words)) {
-        return format!("the server refused the login: check the project's `secret`. {said}");
+    let message = error.to_string();
+    if message.contains("Host key verification failed") {
+        FetchError::WrongHostKey
+    } else if CERTIFICATE_ERRORS.iter().any(|words| message.contains(words)) {
+        FetchError::UntrustedCertificate(error)
+    } else if LOGIN_ERRORS.iter().any(|words| message.contains(words)) {
+        FetchError::LoginRefused(error)
+    } else {
+        FetchError::Git(error)
     }
-    said
 }
 
 /// Reads a small file that a confined program has written.

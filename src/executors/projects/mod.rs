@@ -8,6 +8,7 @@ mod git;
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 
+use anyhow::{Context, anyhow, bail};
 use async_trait::async_trait;
 use parking_lot::Mutex;
 use rscaler_command::{Command, Effect, Ending, EndingResult, NewVersion, ProjectChange, Reply};
@@ -43,17 +44,17 @@ pub(super) struct ProjectExecutor {
 ///
 /// # Errors
 /// The run has no version.
-pub(super) fn version_of(handle: &Handle, work: &Work) -> Result<Option<ProjectVersion>, String> {
+pub(super) fn version_of(handle: &Handle, work: &Work) -> anyhow::Result<Option<ProjectVersion>> {
     let Some(action) = work.action.kind.in_project() else { return Ok(None) };
     let used = used(handle, work.task.run, &action.project).map(|used| used.version.clone());
-    used.map(Some).ok_or_else(|| format!("its run has no version of project `{}`", action.project))
+    used.map(Some).with_context(|| format!("its run has no version of project `{}`", action.project))
 }
 
 /// Identifies the files of [`version_of`], with their times.
 ///
 /// # Errors
-/// The same.
-pub(super) fn content_of(handle: &Handle, work: &Work) -> Result<Option<Digest>, String> {
+/// The run has no version.
+pub(super) fn content_of(handle: &Handle, work: &Work) -> anyhow::Result<Option<Digest>> {
     Ok(version_of(handle, work)?.map(|version| rscaler_codec::fingerprint(&(version.content, version.at))))
 }
 
@@ -92,7 +93,7 @@ impl ProjectExecutor {
         Ok(())
     }
 
-    async fn choose(&self, project: &Name, work: &Work) -> Result<Arc<UsedVersion>, String> {
+    async fn choose(&self, project: &Name, work: &Work) -> anyhow::Result<Arc<UsedVersion>> {
         let run = work.task.run;
         let git = self.repository(project)?;
         let (has_version, is_synced) = self
@@ -109,9 +110,7 @@ impl ProjectExecutor {
                 self.fetch_ref(project, &git, &mut *fetch_lock.lock().await, work).await?;
             }
             None if !has_version => {
-                return Err(format!(
-                    "project `{project}` has no files yet: upload them with `rscaler projects push`"
-                ));
+                bail!("project `{project}` has no files yet: upload them with `rscaler projects push`");
             }
             Some(git) if !has_version || git.sync != SyncPolicy::OnRequest && !is_synced => {
                 let may_fail = has_version && git.sync == SyncPolicy::EachRun;
@@ -124,19 +123,19 @@ impl ProjectExecutor {
                         let failed = held.insert(guard);
                         self.sync_once(project, &git, failed, until, work).await
                     }
-                    Err(_) => Err(BUSY.to_string()),
+                    Err(_) => Err(anyhow!(BUSY)),
                 };
                 match synced {
                     Ok(()) => {}
-                    Err(why) if may_fail => stale = Some(why),
-                    Err(why) => return Err(format!("project `{project}` can't be fetched: {why}")),
+                    Err(error) if may_fail => stale = Some(format!("{error:#}")),
+                    Err(error) => return Err(error.context(format!("project `{project}` can't be fetched"))),
                 }
             }
             _ => {}
         }
         self.submit(ProjectChange::Use { run, project: project.clone(), stale }).await?;
-        self.handle.linearize().await.map_err(|error| error.to_string())?;
-        used(&self.handle, run, project).ok_or_else(|| "its run has ended".to_string())
+        self.handle.linearize().await?;
+        used(&self.handle, run, project).context("its run has ended")
     }
 
     /// Fetches the ref that was chosen when the run was started. The run never falls back to another version.
@@ -146,16 +145,16 @@ impl ProjectExecutor {
         git: &GitSource,
         failed: &mut Failed,
         work: &Work,
-    ) -> Result<(), String> {
+    ) -> anyhow::Result<()> {
         let run = work.task.run;
         if used(&self.handle, run, project).is_some() {
             return Ok(());
         }
         if let Some((_, why)) = failed.as_ref().filter(|(of, _)| *of == run) {
-            return Err(why.clone());
+            bail!("{why}");
         }
         let fetching = async {
-            let _place = self.fetches.acquire().await.map_err(|error| error.to_string())?;
+            let _place = self.fetches.acquire().await?;
             let mut known_hosts = String::new();
             let checkout =
                 git::fetch(&self.handle, project, git, None, &mut known_hosts, &work.output).await?;
@@ -164,15 +163,16 @@ impl ProjectExecutor {
                     .await?;
             }
             let fetched =
-                self.store_pieces(project, checkout.ok_or("git has fetched nothing")?, work).await?;
+                self.store_pieces(project, checkout.context("git has fetched nothing")?, work).await?;
             self.submit(ProjectChange::UseRef { run, fetched }).await?;
-            self.handle.linearize().await.map(drop).map_err(|error| error.to_string())
+            self.handle.linearize().await?;
+            anyhow::Ok(())
         };
         let reference = git.reference.as_deref().unwrap_or_default();
-        let Err(why) = fetching.await else { return Ok(()) };
-        let why = format!("`{reference}` of project `{project}` can't be fetched: {why}");
-        *failed = Some((run, why.clone()));
-        Err(why)
+        let Err(error) = fetching.await else { return Ok(()) };
+        let error = error.context(format!("`{reference}` of project `{project}` can't be fetched"));
+        *failed = Some((run, format!("{error:#}")));
+        Err(error)
     }
 
     /// Puts the files of a checkout into the log.
@@ -181,12 +181,11 @@ impl ProjectExecutor {
         project: &Name,
         checkout: Checkout,
         work: &Work,
-    ) -> Result<NewVersion, String> {
+    ) -> anyhow::Result<NewVersion> {
         let commit = checkout.commit.clone();
         let output = work.output.clone();
         let packed = tokio::task::spawn_blocking(move || checkout.pack(&output)).await;
-        let (contents, (files, bytes)) =
-            packed.map_err(|error| error.to_string())?.map_err(|error| error.to_string())?;
+        let (contents, (files, bytes)) = packed?.map_err(|error| anyhow!("{error}"))?;
         let mut pieces = Vec::new();
         for content in contents {
             let digest = Piece::digest(&content);
@@ -206,16 +205,16 @@ impl ProjectExecutor {
         failed: &mut Failed,
         until: Instant,
         work: &Work,
-    ) -> Result<(), String> {
+    ) -> anyhow::Result<()> {
         let run = work.task.run;
         if used(&self.handle, run, project).is_some() {
             return Ok(());
         }
         if let Some((_, why)) = failed.as_ref().filter(|(of, _)| *of == run) {
-            return Err(why.clone());
+            bail!("{why}");
         }
         let synced = self.sync(project, git, until, work).await;
-        synced.map(drop).inspect_err(|why| *failed = Some((run, why.clone())))
+        synced.map(drop).inspect_err(|error| *failed = Some((run, format!("{error:#}"))))
     }
 
     /// Fetches a repository, and records how that went. Returns what has become of the project, in words.
@@ -225,24 +224,25 @@ impl ProjectExecutor {
         git: &GitSource,
         until: Instant,
         work: &Work,
-    ) -> Result<String, String> {
+    ) -> anyhow::Result<String> {
         let mut known_hosts = String::new();
         let limit = until.saturating_duration_since(Instant::now());
         let fetching = async {
-            let _place = self.fetches.acquire().await.map_err(|error| error.to_string())?;
+            let _place = self.fetches.acquire().await?;
             loop {
                 if let Some(result) = self.fetch(project, git, &mut known_hosts, work).await? {
                     return Ok(result);
                 }
             }
         };
-        let fetched: Result<String, String> = timeout_at(until, fetching)
+        let fetched: anyhow::Result<String> = timeout_at(until, fetching)
             .await
-            .unwrap_or_else(|_| Err(format!("git took more than {} s", limit.as_secs())));
-        let fetched = fetched.map_err(|why| work.output.cleaned(&why));
+            .unwrap_or_else(|_| Err(anyhow!("git took more than {} s", limit.as_secs())));
+        // The reason of a failure is stored, so the secrets in it are masked first.
+        let fetched = fetched.map_err(|error| work.output.cleaned(&format!("{error:#}")));
         let failure = fetched.as_ref().err().cloned();
         self.submit(ProjectChange::Synced { project: project.clone(), failure, known_hosts }).await?;
-        fetched
+        fetched.map_err(|masked| anyhow!(masked))
     }
 
     /// Returns `None` if another peer has stored a version meanwhile. Only the server knows which of the two commits is newer.
@@ -252,7 +252,7 @@ impl ProjectExecutor {
         git: &GitSource,
         known_hosts: &mut String,
         work: &Work,
-    ) -> Result<Option<String>, String> {
+    ) -> anyhow::Result<Option<String>> {
         let before = self.current_commit(project);
         let stored = before.as_ref().map(|(_, commit)| commit);
         let Some(checkout) =
@@ -264,7 +264,7 @@ impl ProjectExecutor {
         };
         let what = describe_commit(&checkout.commit);
         let version = self.store_pieces(project, checkout, work).await?;
-        self.handle.linearize().await.map_err(|error| error.to_string())?;
+        self.handle.linearize().await?;
         if self.current_commit(project) != before {
             return Ok(None);
         }
@@ -275,7 +275,7 @@ impl ProjectExecutor {
                 }
                 _ => format!("project {project} has a new version, {}: {what}", changed[0].version),
             })),
-            other => Err(format!("an unexpected reply: {other:?}")),
+            other => Err(anyhow!("an unexpected reply: {other:?}")),
         }
     }
 
@@ -287,9 +287,9 @@ impl ProjectExecutor {
         })
     }
 
-    fn repository(&self, name: &Name) -> Result<Option<GitSource>, String> {
+    fn repository(&self, name: &Name) -> anyhow::Result<Option<GitSource>> {
         let project = self.handle.read(|state| state.project(name).cloned());
-        Ok(project.ok_or_else(|| format!("project `{name}` was deleted"))?.git)
+        Ok(project.with_context(|| format!("project `{name}` was deleted"))?.git)
     }
 
     fn fetch_lock(&self, project: &Name) -> Arc<FetchLock> {
@@ -300,9 +300,9 @@ impl ProjectExecutor {
         fetch_lock
     }
 
-    async fn submit(&self, change: ProjectChange) -> Result<Reply, String> {
+    async fn submit(&self, change: ProjectChange) -> anyhow::Result<Reply> {
         let submitted = self.handle.submit(Actor::Peer(self.handle.local()), Command::Project(change));
-        submitted.await.map_err(|error| error.to_string())
+        Ok(submitted.await?)
     }
 }
 
@@ -322,9 +322,10 @@ impl Executor<SyncProjectAction> for ProjectExecutor {
             // The rest of the time is for recording a failure.
             let until = Instant::now() + work.deadline.saturating_duration_since(Instant::now()) * 9 / 10;
             let fetch_lock = self.fetch_lock(project);
-            let _turn = timeout_at(until, fetch_lock.lock()).await.map_err(|_| BUSY.to_string())?;
-            let git =
-                self.repository(project)?.ok_or_else(|| format!("project `{project}` has no repository"))?;
+            let _turn = timeout_at(until, fetch_lock.lock()).await.map_err(|_| anyhow!(BUSY))?;
+            let git = self
+                .repository(project)?
+                .with_context(|| format!("project `{project}` has no repository"))?;
             self.sync(project, &git, until, work).await
         };
         match while_wanted(work, FETCHING, syncing).await {

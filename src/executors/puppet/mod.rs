@@ -11,6 +11,7 @@ use std::collections::HashMap;
 use std::io;
 use std::sync::{Arc, Weak};
 
+use anyhow::anyhow;
 use async_trait::async_trait;
 use parking_lot::Mutex;
 use rscaler_command::{Ending, EndingResult};
@@ -71,7 +72,7 @@ impl PuppetExecutor {
         action: &PuppetAction,
         packed: &Packed,
         work: &Work,
-    ) -> Result<Option<Vec<u8>>, String> {
+    ) -> anyhow::Result<Option<Vec<u8>>> {
         let handle = self.command.handle();
         if handle.read(|state| state.is_test(&work.task)) {
             let others: Vec<Name> = action.modules.iter().chain(&action.hiera).cloned().collect();
@@ -85,7 +86,7 @@ impl PuppetExecutor {
             Some(project) => Some(&packed.get_or_try_init(|| self.pack(action, project, work)).await?[..]),
             None => None,
         };
-        input(handle, work.task.run, action, project).map(Some).map_err(|error| error.to_string())
+        input(handle, work.task.run, action, project).map(Some)
     }
 
     async fn pack(
@@ -93,15 +94,14 @@ impl PuppetExecutor {
         action: &PuppetAction,
         project: &ProjectAction,
         work: &Work,
-    ) -> Result<Vec<u8>, String> {
+    ) -> anyhow::Result<Vec<u8>> {
         let files = Workspace::of(self.command.handle(), work, &action.manifest, MANIFEST, &[]).await?;
         let installed = project::install_modules(&files, self.python.as_ref(), &work.output).await?;
         let project = project.clone();
         let packed = tokio::task::spawn_blocking(move || {
             project::pack(&project, &files.files(), installed.as_deref())
         });
-        let packed = packed.await.map_err(|error| error.to_string())?;
-        packed.map_err(|error| format!("the project can't be sent to the host: {error}"))
+        packed.await?.map_err(|error| anyhow!("the project can't be sent to the host: {error}"))
     }
 }
 

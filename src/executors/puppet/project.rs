@@ -3,6 +3,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use anyhow::Context;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use rscaler_model::ProjectAction;
@@ -27,11 +28,11 @@ pub(super) async fn install_modules(
     files: &Workspace,
     python: Option<&Python>,
     output: &OutputSink,
-) -> Result<Option<PathBuf>, String> {
+) -> anyhow::Result<Option<PathBuf>> {
     if !files.is_project() || !files.directory().join(PUPPETFILE).is_file() {
         return Ok(None);
     }
-    let python = python.ok_or("this peer has no Python, which it needs to install a Puppetfile")?;
+    let python = python.context("this peer has no Python, which it needs to install a Puppetfile")?;
     let Runtime { interpreter, read } = python.runtime().await?;
     let readable = read.iter().cloned().chain([files.files()]).collect();
     let mut planner =

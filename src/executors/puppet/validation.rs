@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use anyhow::{Context, bail};
+
 use crate::workspace::Workspace;
 use crate::{OutputSink, inspection};
 use rscaler_sandbox::{Confinement, Script};
@@ -10,14 +12,16 @@ const PROGRAM: &str = include_str!("ruby/validate.rb");
 /// The packages of Puppet and OpenVox have their own Ruby here.
 const OWN_PREFIX: &str = "/opt/puppetlabs/puppet";
 
+/// Checks the syntax of the manifests, templates and data, without contacting a host.
+///
 /// # Errors
-/// The first mistake. The output has all of them.
-pub(super) async fn validate(files: &Workspace, output: &OutputSink) -> Result<(), String> {
+/// A file has a mistake. The error has the first one, and `output` gets all of them.
+pub(super) async fn validate(files: &Workspace, output: &OutputSink) -> anyhow::Result<()> {
     let prefixes = [OWN_PREFIX, "/usr", "/usr/local"].map(Path::new);
     let prefix = prefixes
         .into_iter()
         .find(|prefix| ["bin/puppet", "bin/ruby"].iter().all(|program| prefix.join(program).is_file()));
-    let prefix = prefix.ok_or(
+    let prefix = prefix.context(
         "this peer has no Puppet to read the manifests with: install it there, or try the action on a host with `noop: true`",
     )?;
     let read = vec![files.files(), OWN_PREFIX.into()];
@@ -31,8 +35,8 @@ pub(super) async fn validate(files: &Workspace, output: &OutputSink) -> Result<(
         return Ok(());
     };
     said.lines().for_each(|mistake| output.note(mistake));
-    Err(match mistakes.count() {
-        0 => first.to_string(),
-        more => format!("{first} (and {more} more)"),
-    })
+    match mistakes.count() {
+        0 => bail!("{first}"),
+        more => bail!("{first} (and {more} more)"),
+    }
 }

@@ -1,6 +1,7 @@
 //! Reads a requirements file of pip with those that it includes, so that one text says what is to be installed.
 
-use std::path::Path;
+use std::io;
+use std::path::{Path, PathBuf};
 
 /// The packages that rscaler's own code builds on. They stay the versions that it is tested with.
 pub(super) const OWN: [&str; 9] = [
@@ -20,6 +21,19 @@ const FILES_MAX: usize = 32;
 /// Where `install.py` puts its copy of the project. pip expands the variable.
 const COPY: &str = "${HOME}/project";
 
+/// Why the requirements can't be read. Each `file` is relative to the project's root.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum RequirementsError {
+    #[error("the project has no {}", .file.display())]
+    Missing { file: PathBuf },
+    #[error("{} is too large, or includes itself", .file.display())]
+    FileTooLarge { file: PathBuf },
+    #[error("{} can't be read: {error}", .file.display())]
+    Unreadable { file: PathBuf, error: io::Error },
+    #[error("the requirements take more than {} KiB", BYTES_MAX >> 10)]
+    TooLarge,
+}
+
 #[derive(Default, PartialEq, Debug)]
 pub(super) struct Requirements {
     /// Lines for `--requirement`, with the options among them.
@@ -36,11 +50,11 @@ pub(super) struct Requirements {
 impl Requirements {
     /// # Errors
     /// A file is missing, is not below `root`, or is too large.
-    pub(super) fn read(root: &Path, file: &Path) -> Result<Requirements, String> {
+    pub(super) fn read(root: &Path, file: &Path) -> Result<Requirements, RequirementsError> {
         let mut all = Requirements::default();
         all.add(root, file, false)?;
         if all.packages.iter().chain(&all.constraints).map(|line| line.len() + 1).sum::<usize>() > BYTES_MAX {
-            return Err(format!("the requirements take more than {} KiB", BYTES_MAX >> 10));
+            return Err(RequirementsError::TooLarge);
         }
         Ok(all)
     }
@@ -49,20 +63,22 @@ impl Requirements {
         self.packages.iter().any(|line| !line.starts_with('-'))
     }
 
-    fn add(&mut self, root: &Path, file: &Path, is_constraint: bool) -> Result<(), String> {
-        let shown = file.strip_prefix(root).unwrap_or(file).display();
+    fn add(&mut self, root: &Path, file: &Path, is_constraint: bool) -> Result<(), RequirementsError> {
+        let shown = file.strip_prefix(root).unwrap_or(file);
         let real = file
             .canonicalize()
             .ok()
             .filter(|real| root.canonicalize().is_ok_and(|root| real.starts_with(root)));
-        let real = real.ok_or_else(|| format!("the project has no {shown}"))?;
+        let real = real.ok_or_else(|| RequirementsError::Missing { file: shown.into() })?;
         self.files += 1;
         if self.files > FILES_MAX
             || real.metadata().is_ok_and(|metadata| metadata.len() > 8 * BYTES_MAX as u64)
         {
-            return Err(format!("{shown} is too large, or includes itself"));
+            return Err(RequirementsError::FileTooLarge { file: shown.into() });
         }
-        let text = decode(&std::fs::read(real).map_err(|error| format!("{shown} can't be read: {error}"))?);
+        let bytes = std::fs::read(real)
+            .map_err(|error| RequirementsError::Unreadable { file: shown.into(), error })?;
+        let text = decode(&bytes);
         for line in text.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace("\\\n", "").lines() {
             let words: Vec<&str> =
                 line.split_whitespace().take_while(|word| !word.starts_with('#')).collect();
@@ -174,7 +190,7 @@ mod tests {
         let all = read("-r needs/base.txt").unwrap();
         assert_eq!(all.packages, ["--find-links '${HOME}/project/needs/wheels'", "six"]);
         assert!(all.has_paths);
-        assert!(read("-r ../other.txt").unwrap_err().contains("has no ../other.txt"));
-        assert!(read("-r requirements.txt").unwrap_err().contains("includes itself"));
+        assert!(read("-r ../other.txt").unwrap_err().to_string().contains("has no ../other.txt"));
+        assert!(read("-r requirements.txt").unwrap_err().to_string().contains("includes itself"));
     }
 }

@@ -4,6 +4,7 @@ mod lines;
 
 use std::path::{Path, PathBuf};
 
+use anyhow::anyhow;
 use rscaler_model::Tool;
 
 use self::lines::Requirements;
@@ -27,7 +28,7 @@ impl Workspace {
         &self,
         runtime: Runtime,
         output: &OutputSink,
-    ) -> Result<Runtime, String> {
+    ) -> anyhow::Result<Runtime> {
         let Some((action, version)) = &self.project else { return Ok(runtime) };
         let root = self.files();
         let file = match action.requirements.as_deref() {
@@ -66,7 +67,7 @@ impl Workspace {
             }
         });
         let directory = installed.await.map_err(with_advice)?;
-        let _ = self.packages.set(InUse::of(&directory).map_err(|error| with_advice(error.to_string()))?);
+        let _ = self.packages.set(InUse::of(&directory).map_err(with_advice)?);
         let interpreter = python::interpreter(&directory);
         Ok(Runtime { interpreter, read: runtime.read.into_iter().chain([directory]).collect() })
     }
@@ -92,9 +93,10 @@ impl Workspace {
     }
 }
 
-fn with_advice(why: String) -> String {
-    let why = why.trim_end_matches('.');
-    format!("{why}. If the script needs other packages or none, say so in the action's `requirements`")
+fn with_advice(error: impl Into<anyhow::Error>) -> anyhow::Error {
+    let message = format!("{:#}", error.into());
+    let why = message.trim_end_matches('.');
+    anyhow!("{why}. If the script needs other packages or none, say so in the action's `requirements`")
 }
 
 /// A file in `directory` that lists packages in a format that `pip install -r` does not read.

@@ -16,7 +16,7 @@ use super::super::connection::{Connection, Inner};
 use super::super::endpoint::{Endpoint, HostPath};
 use super::super::error::Error;
 use super::super::secret::Secret;
-use super::super::state::LastVerdict;
+use super::super::state::{LastVerdict, SudoAnswer};
 use super::{Prepared, Request, Sudo};
 
 /// The sudo state of each account, by host and user. It is global, because a host counts the failures of all pools together, including
@@ -100,7 +100,8 @@ async fn attempt(connection: Connection, request: Request, password: Secret) -> 
         account.wrong_password.about(&password).or_else(|| connection.inner.sudo_verdict.about(&password));
     let sudo = Some(Sudo::root(Some(password)));
     match known {
-        Some(verdict) => verdict.map_err(NotRoot::Refused)?,
+        Some(SudoAnswer::Accepted) => {}
+        Some(SudoAnswer::Refused(why)) => return Err(NotRoot::Refused(why)),
         None => {
             let question = Request { sudo: sudo.clone(), only_asks_sudo: true, ..Request::new("") };
             drop(connection.prepare(question).await.map_err(not_root)?);

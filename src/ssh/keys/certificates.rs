@@ -19,19 +19,32 @@ pub(crate) enum Uncertified {
     Invalid(String),
 }
 
-/// Reads the user certificate of `key`. The error says what is wrong with it.
-pub(crate) fn read_user(text: &str, key: &PrivateKey) -> Result<Certificate, String> {
+/// Why a certificate or the key of an authority in an SSH profile can't be used.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum CertificateError {
+    #[error("the certificate can't be read; it must be the content of a -cert.pub file")]
+    Unreadable,
+    #[error("this is a host certificate; sign the key without `ssh-keygen -h`")]
+    ForHost,
+    /// Both fields are fingerprints.
+    #[error("the certificate is for the key {certified}, but the private key is {actual}")]
+    ForOtherKey { certified: String, actual: String },
+    #[error("key {number} of `host_authorities` can't be read; copy it again from its .pub file")]
+    UnreadableAuthority { number: u32 },
+}
+
+/// Reads the user certificate of `key`.
+pub(crate) fn read_user(text: &str, key: &PrivateKey) -> Result<Certificate, CertificateError> {
     let certificate = Certificate::from_openssh(text.trim_start_matches('\u{feff}').trim())
-        .map_err(|_| "the certificate can't be read; it must be the content of a -cert.pub file")?;
+        .map_err(|_| CertificateError::Unreadable)?;
     if !certificate.cert_type().is_user() {
-        return Err("this is a host certificate; sign the key without `ssh-keygen -h`".to_owned());
+        return Err(CertificateError::ForHost);
     }
     if certificate.public_key() != key.public_key().key_data() {
-        return Err(format!(
-            "the certificate is for the key {}, but the private key is {}",
-            certificate.public_key().fingerprint(HashAlg::Sha256),
-            key.fingerprint(HashAlg::Sha256)
-        ));
+        return Err(CertificateError::ForOtherKey {
+            certified: certificate.public_key().fingerprint(HashAlg::Sha256).to_string(),
+            actual: key.fingerprint(HashAlg::Sha256).to_string(),
+        });
     }
     Ok(certificate)
 }
@@ -48,14 +61,12 @@ pub(crate) fn why_refused(certificate: &Certificate, user: &str, now: Timestamp)
     format!("the server may not trust the certificate's authority {authority}")
 }
 
-/// Reads the keys of authorities. The error says which one is wrong.
-pub(crate) fn read_authorities(texts: &[String]) -> Result<Vec<PublicKey>, String> {
+/// Reads the keys of authorities.
+pub(crate) fn read_authorities(texts: &[String]) -> Result<Vec<PublicKey>, CertificateError> {
     let mut keys = Vec::new();
     for (text, number) in texts.iter().zip(1_u32..) {
         let Ok(key) = PublicKey::from_openssh(text.trim()) else {
-            return Err(format!(
-                "key {number} of `host_authorities` can't be read; copy it again from its .pub file"
-            ));
+            return Err(CertificateError::UnreadableAuthority { number });
         };
         keys.push(key);
     }

@@ -16,4 +16,4 @@ pub(super) use shell_identity::{Identity, Isolation};
 pub(super) use shells::{Parked, Shells};
 pub(super) use spare::{Spare, Waiting};
 pub(super) use tools::Tools;
-pub(super) use verdict::LastVerdict;
+pub(super) use verdict::{LastVerdict, SudoAnswer};

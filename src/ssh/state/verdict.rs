@@ -10,7 +10,14 @@ use crate::secret::Secret;
 /// How long sudo's answer is remembered. This is longer than the 15 minutes over which `pam_faillock` counts failures.
 const VERDICT_LIFE: Duration = Duration::from_secs(60 * 60);
 
-/// What sudo has said within the last hour.
+/// How sudo has answered a login that wanted to become root.
+pub(crate) enum SudoAnswer {
+    Accepted,
+    /// This is sudo's reason.
+    Refused(String),
+}
+
+/// sudo's last answer, if it was given within the last hour.
 #[derive(Default)]
 pub(crate) struct LastVerdict(Mutex<Option<Verdict>>);
 
@@ -30,12 +37,12 @@ impl LastVerdict {
     }
 
     /// Whether sudo has accepted or refused the login with this password. `None` if it has done neither.
-    pub(crate) fn about(&self, password: &Secret) -> Option<Result<(), String>> {
+    pub(crate) fn about(&self, password: &Secret) -> Option<SudoAnswer> {
         let verdict = self.0.lock();
         let verdict = verdict
             .as_ref()
             .filter(|verdict| verdict.password == *password && Instant::now() < verdict.until)?;
-        Some(verdict.refusal.clone().map_or(Ok(()), Err))
+        Some(verdict.refusal.clone().map_or(SudoAnswer::Accepted, SudoAnswer::Refused))
     }
 
     /// Drops the verdict if it is about this password.
