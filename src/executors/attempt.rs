@@ -51,7 +51,7 @@ pub(super) struct AttemptRunner {
     pub(super) prompts: Prompts,
     pub(super) permit: Permit,
     pub(super) signals: Signals,
-    pub(super) places: Arc<Semaphore>,
+    pub(super) slots: Arc<Semaphore>,
     pub(super) metrics: Arc<Metrics>,
     /// When this peer took the task.
     pub(super) taken: Instant,
@@ -127,24 +127,24 @@ impl AttemptRunner {
     }
 
     async fn make(&self) {
-        let takes_place = !self.action.kind.content().is_interactive();
-        let place = tokio::select! {
+        let needs_slot = !self.action.kind.content().is_interactive();
+        let slot = tokio::select! {
             biased;
             () = self.signals.cancel.cancelled() => None,
             () = self.signals.drain.cancelled() => None,
-            place = self.places.acquire_many(takes_place.into()) => place.ok(),
+            slot = self.slots.acquire_many(needs_slot.into()) => slot.ok(),
         };
         if self.signals.cancel.is_cancelled() {
             return self.cancel_early().await;
         }
-        if place.is_none() || self.signals.drain.is_cancelled() {
+        if slot.is_none() || self.signals.drain.is_cancelled() {
             // Release the slot, so that another attempt can use it while this one reports its end.
-            drop(place);
+            drop(slot);
             return self
                 .finish(None, ending(EndingResult::HandedBack, None, "the peer is about to stop"))
                 .await;
         }
-        let _place = place;
+        let _slot = slot;
         let verdict = self.report(Progress::Started).await;
         if verdict != Verdict::Taken {
             debug!(?verdict, "not begun");
@@ -271,11 +271,11 @@ impl AttemptRunner {
         let mut allowance = Allowance::new(Instant::now());
         loop {
             output.ready(std::mem::replace(&mut linger, LINGER)).await;
-            let turn = sending.lock().await;
+            let sending_guard = sending.lock().await;
             let Some(batch) = output.take() else { continue };
             let next = allowance.spend(batch.cost(), Instant::now());
             let verdict = self.report(self.output_of(batch)).await;
-            drop(turn);
+            drop(sending_guard);
             if verdict != Verdict::Taken {
                 return std::future::pending().await;
             }

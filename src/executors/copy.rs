@@ -79,8 +79,8 @@ mod tests {
         // This fails if the script has ended early without reading its stdin.
         let _ = child.stdin.take().unwrap().write_all(content);
         let output = child.wait_with_output().unwrap();
-        let said = |bytes: Vec<u8>| String::from_utf8(bytes).unwrap().trim_end().to_string();
-        if output.status.success() { Ok(said(output.stdout)) } else { Err(said(output.stderr)) }
+        let text_of = |bytes: Vec<u8>| String::from_utf8(bytes).unwrap().trim_end().to_string();
+        if output.status.success() { Ok(text_of(output.stdout)) } else { Err(text_of(output.stderr)) }
     }
 
     #[test]

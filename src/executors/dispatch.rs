@@ -42,7 +42,7 @@ pub struct Dispatcher {
     reporter: Reporter,
     prompts: Prompts,
     reports: Option<ReportLoop>,
-    places: Arc<Semaphore>,
+    slots: Arc<Semaphore>,
     known: HashMap<TaskId, RunningAttempt>,
     attempts: JoinSet<()>,
     /// The task and the session of each future in `attempts`.
@@ -57,7 +57,7 @@ struct RunningAttempt {
 }
 
 /// What the state says about a task.
-struct Seen {
+struct TaskView {
     task: Arc<Task>,
     action: Option<Arc<Action>>,
 }
@@ -80,7 +80,7 @@ impl Dispatcher {
             reporter,
             prompts: options.prompts.clone(),
             reports: Some(reports),
-            places: Arc::new(Semaphore::new(options.tasks_max as usize)),
+            slots: Arc::new(Semaphore::new(options.tasks_max as usize)),
             known: HashMap::new(),
             attempts: JoinSet::new(),
             tasks_by_future: HashMap::new(),
@@ -127,7 +127,7 @@ impl Dispatcher {
                 }
                 ended = self.attempts.join_next_with_id(), if !self.attempts.is_empty() => self.ended(ended),
                 notice = notices.recv() => match notice {
-                    Ok(committed) => self.look(&committed, session, drain, stop),
+                    Ok(committed) => self.handle_notices(&committed, session, drain, stop),
                     Err(RecvError::Lagged(_)) => self.rescan(session, drain, stop),
                     Err(RecvError::Closed) => return,
                 },
@@ -153,7 +153,7 @@ impl Dispatcher {
         }
     }
 
-    fn look(
+    fn handle_notices(
         &mut self,
         committed: &Committed,
         session: Option<u64>,
@@ -171,83 +171,83 @@ impl Dispatcher {
         if ids.is_empty() {
             return;
         }
-        let seen: Vec<(TaskId, Option<Seen>)> = self.handle.read(|state| {
-            ids.into_iter().map(|id| (id, state.task(id).map(|task| see(state, task)))).collect()
+        let view: Vec<(TaskId, Option<TaskView>)> = self.handle.read(|state| {
+            ids.into_iter().map(|id| (id, state.task(id).map(|task| view_of(state, task)))).collect()
         });
-        for (id, seen) in seen {
-            self.settle(id, seen, session, drain, stop);
+        for (id, view) in view {
+            self.reconcile(id, view, session, drain, stop);
         }
     }
 
     /// Compares all tasks with the state: at the start, for a new session, and if notices were missed.
     fn rescan(&mut self, session: Option<u64>, drain: &CancellationToken, stop: &CancellationToken) {
         let local = self.handle.local();
-        let ours: HashMap<TaskId, Seen> = self.handle.read(|state| {
+        let ours: HashMap<TaskId, TaskView> = self.handle.read(|state| {
             let ours = state.open_tasks().filter(|task| task.executor.is_some_and(|e| e.peer == local));
-            ours.map(|task| (task.id, see(state, task))).collect()
+            ours.map(|task| (task.id, view_of(state, task))).collect()
         });
         let gone: Vec<TaskId> = self.known.keys().filter(|id| !ours.contains_key(id)).copied().collect();
         for id in gone {
-            self.settle(id, None, session, drain, stop);
+            self.reconcile(id, None, session, drain, stop);
         }
-        for (id, seen) in ours {
-            self.settle(id, Some(seen), session, drain, stop);
+        for (id, view) in ours {
+            self.reconcile(id, Some(view), session, drain, stop);
         }
     }
 
     /// Starts, cancels or revokes the attempt at one task, to match what the state says about it.
-    fn settle(
+    fn reconcile(
         &mut self,
         id: TaskId,
-        seen: Option<Seen>,
+        view: Option<TaskView>,
         session: Option<u64>,
         drain: &CancellationToken,
         stop: &CancellationToken,
     ) {
-        let current = seen.filter(|seen| {
-            session.is_some() && seen.task.executor.map(|executor| executor.session) == session
+        let current = view.filter(|view| {
+            session.is_some() && view.task.executor.map(|executor| executor.session) == session
         });
         if let Some(known) = self.known.get(&id) {
             let is_current = current
                 .as_ref()
-                .is_some_and(|seen| known.attempt == seen.task.attempt && Some(known.session) == session);
+                .is_some_and(|view| known.attempt == view.task.attempt && Some(known.session) == session);
             if !is_current {
                 // If this attempt has already reported its end, this has no effect.
                 known.signals.revoke.cancel();
                 self.known.remove(&id);
             }
         }
-        let (Some(seen), Some(session)) = (current, session) else { return };
+        let (Some(view), Some(session)) = (current, session) else { return };
         if let Some(known) = self.known.get(&id) {
-            if seen.task.cancel_requested {
+            if view.task.cancel_requested {
                 known.signals.cancel.cancel();
             }
             return;
         }
-        let Some(action) = seen.action else { return };
+        let Some(action) = view.action else { return };
         let signals = Signals { drain: drain.clone(), stop: stop.clone(), ..Signals::default() };
-        if seen.task.cancel_requested {
+        if view.task.cancel_requested {
             signals.cancel.cancel();
         }
-        let known = RunningAttempt { attempt: seen.task.attempt, session, signals: signals.clone() };
-        let _entered = self.handle.read(|state| attempt_span(state, &seen.task)).entered();
-        if seen.task.state == TaskState::Running {
+        let known = RunningAttempt { attempt: view.task.attempt, session, signals: signals.clone() };
+        let _entered = self.handle.read(|state| attempt_span(state, &view.task)).entered();
+        if view.task.state == TaskState::Running {
             error!(task = id.0, "the state says that this peer runs it, but it does not");
-            self.report_unknown(&seen.task, session, "its executor lost track of it");
+            self.report_unknown(&view.task, session, "its executor lost track of it");
             return;
         }
-        info!(task = id.0, attempt = seen.task.attempt, "task taken");
+        info!(task = id.0, attempt = view.task.attempt, "task taken");
         self.known.insert(id, known);
         let attempt = AttemptRunner {
             executor: Arc::clone(&self.executor),
-            task: seen.task,
+            task: view.task,
             action,
             session,
             reporter: self.reporter.clone(),
             prompts: self.prompts.clone(),
             permit: self.lease.permit(session),
             signals,
-            places: Arc::clone(&self.places),
+            slots: Arc::clone(&self.slots),
             metrics: Arc::clone(&self.metrics),
             taken: Instant::now(),
             has_ended: AtomicBool::new(false),
@@ -268,8 +268,8 @@ impl Dispatcher {
     }
 }
 
-fn see(state: &State, task: &Arc<Task>) -> Seen {
-    Seen { task: Arc::clone(task), action: state.action_of(task.id) }
+fn view_of(state: &State, task: &Arc<Task>) -> TaskView {
+    TaskView { task: Arc::clone(task), action: state.action_of(task.id) }
 }
 
 /// The span of a task's current attempt. It has the level `error`, so that the filter `warn` keeps it.

@@ -13,7 +13,7 @@ use rscaler_sandbox::{Confinement, Process, Script};
 /// Waits until the directory belongs to the program's user, which is known only after the start.
 const WAIT: &str = r#"read -r _ && exec "$@" </dev/null 2>&1"#;
 /// How much of the end of the output is the reason for a failure.
-const SAID_BYTES_MAX: usize = 700;
+const QUOTED_BYTES_MAX: usize = 700;
 /// Variables of the peer that say how to reach servers.
 const PROXIES: [&str; 4] = ["HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY", "NO_PROXY"];
 /// Variables of the peer that name the certificates to trust.
@@ -108,7 +108,7 @@ async fn end_of(stream: Option<impl AsyncRead + Unpin>) -> String {
     let mut buffer = vec![0; 8 << 10];
     while let Ok(count @ 1..) = stream.read(&mut buffer).await {
         end.extend_from_slice(&buffer[..count]);
-        if let Some(excess @ 1..) = end.len().checked_sub(SAID_BYTES_MAX) {
+        if let Some(excess @ 1..) = end.len().checked_sub(QUOTED_BYTES_MAX) {
             // Half a line may begin with half a secret, which could not be masked.
             let line = end[excess..].trim_ascii_end().iter().position(|byte| *byte == b'\n');
             end.drain(..excess + line.unwrap_or(0));

@@ -109,7 +109,7 @@ async fn until_ended_by_the_pool(world: &World, pid: u32) {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs sshd"]
-async fn a_command_gets_its_data_as_data_and_its_result_is_told() {
+async fn a_command_gets_its_data_as_data_and_its_result_is_reported() {
     let (_host, world, _dispatching) = world().await;
     world.put_secret("word", "s3cret").await;
     let stdin: Arc<[u8]> = b"from a file\n".as_slice().into();
@@ -253,7 +253,7 @@ async fn a_cancelled_command_ends_on_the_node_and_so_does_one_out_of_time() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs sshd"]
-async fn what_can_not_be_done_is_said_and_nothing_was_started() {
+async fn an_impossible_command_fails_with_a_reason_and_starts_nothing() {
     let (mut host, world, _dispatching) = world().await;
     let mut missing = command("echo $1");
     let ActionKind::Command(parts) = &mut missing.kind else { panic!("it is one") };

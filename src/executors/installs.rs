@@ -22,8 +22,8 @@ use rscaler_sandbox::python;
 
 /// How long an installation may take. It goes on if its task ends, so that the next one finds the result.
 const TIME_MAX: Duration = Duration::from_secs(900);
-/// How often a peer looks whether somebody else's installation has ended.
-const LOOK_EVERY: Duration = Duration::from_millis(200);
+/// How often a peer tries to take the lock while another installation holds it.
+const LOCK_POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// How many installations are kept however old they are, if they fit into [`BYTES_MAX`].
 const KEPT_MIN: usize = 16;
 /// The others are deleted when they were not used for this long.
@@ -116,7 +116,7 @@ async fn install(download: Download, target: PathBuf) -> io::Result<()> {
     let _lock = loop {
         match try_lock(&target)? {
             Some(lock) => break lock,
-            None => sleep(LOOK_EVERY).await,
+            None => sleep(LOCK_POLL_INTERVAL).await,
         }
     };
     if mark_as_used(&target) {

@@ -11,9 +11,9 @@ use rustix::fs::{Mode, OFlags, openat};
 use super::Work;
 
 /// How many of the files that are not kept are named in the output.
-const TOLD_MAX: usize = 5;
-/// How many files and directories are looked at.
-const LOOKED_AT_MAX: usize = 100_000;
+const NAMED_MAX: usize = 5;
+/// The search stops after this many files and directories.
+const VISITED_MAX: usize = 100_000;
 
 /// Keeps the files below the directory `below` of `root` with the task. `root` itself belongs to this peer; everything below it may
 /// belong to scripts, which can replace files and directories by links to files of this peer.
@@ -56,13 +56,13 @@ pub(super) async fn keep_files_if(
         }
     }
     if !refused.is_empty() {
-        let told = refused.iter().take(TOLD_MAX).cloned().collect::<Vec<_>>().join(", ");
-        let more = match refused.len().saturating_sub(TOLD_MAX) {
+        let named = refused.iter().take(NAMED_MAX).cloned().collect::<Vec<_>>().join(", ");
+        let more = match refused.len().saturating_sub(NAMED_MAX) {
             0 => String::new(),
             more => format!(" and {more} more"),
         };
         work.output.note(&format!(
-            "files that are not kept: {told}{more}. A task keeps {} files of up to {} MiB, {} MiB in all",
+            "files that are not kept: {named}{more}. A task keeps {} files of up to {} MiB, {} MiB in all",
             TaskFile::PER_TASK_MAX,
             TaskFile::BYTES_MAX >> 20,
             TaskFile::BYTES_PER_TASK_MAX >> 20
@@ -73,17 +73,17 @@ pub(super) async fn keep_files_if(
 /// The paths of the files below a directory, without links.
 fn find(directory: &Path) -> Vec<PathBuf> {
     let mut found = Vec::new();
-    let mut looked_at = 0;
+    let mut visited = 0;
     // The directory itself may have been replaced by a link.
     let is_real = std::fs::symlink_metadata(directory).is_ok_and(|known| known.is_dir());
     let mut directories = if is_real { vec![directory.to_path_buf()] } else { Vec::new() };
     while let Some(next) = directories.pop() {
         let mut entries: Vec<_> =
-            std::fs::read_dir(&next).into_iter().flatten().flatten().take(LOOKED_AT_MAX).collect();
+            std::fs::read_dir(&next).into_iter().flatten().flatten().take(VISITED_MAX).collect();
         entries.sort_by_key(std::fs::DirEntry::file_name);
         for entry in entries {
-            looked_at += 1;
-            if looked_at > LOOKED_AT_MAX {
+            visited += 1;
+            if visited > VISITED_MAX {
                 return found;
             }
             let (path, Ok(known)) = (entry.path(), entry.metadata()) else { continue };

@@ -19,7 +19,7 @@ const HEAD_BYTES_MAX: usize = 512 << 10;
 const TAIL_BYTES_MAX: usize = 512 << 10;
 /// Up to this many bytes, an attempt's output is read only as fast as the log accepts it, so that nothing is dropped that the log would
 /// keep.
-pub(super) const PATIENT_BYTES: u64 = Task::OUTPUT_BYTES_MAX;
+pub(super) const BACKPRESSURE_BYTES: u64 = Task::OUTPUT_BYTES_MAX;
 /// What each piece of output costs in addition to its bytes. If a node prints single bytes, each is a piece of its own, which
 /// takes about this much memory here, and more as a row of the state.
 pub(super) const PIECE_COST: usize = 96;
@@ -89,7 +89,7 @@ impl OutputSink {
         self.put(|buffer| buffer.put(stream, &cleaned));
     }
 
-    /// Waits until more output can be written without dropping any. Beyond [`PATIENT_BYTES`] it does not wait. Cancel safe.
+    /// Waits until more output can be written without dropping any. Beyond [`BACKPRESSURE_BYTES`] it does not wait. Cancel safe.
     pub(super) async fn room(&self) {
         loop {
             let taken = self.shared.taken.notified();
@@ -239,7 +239,7 @@ impl Buffer {
     }
 
     fn is_filling_up(&self) -> bool {
-        self.total < PATIENT_BYTES && self.bytes >= BATCH_BYTES_MAX
+        self.total < BACKPRESSURE_BYTES && self.bytes >= BATCH_BYTES_MAX
     }
 
     fn put(&mut self, stream: Stream, bytes: &[u8]) {

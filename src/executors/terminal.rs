@@ -18,7 +18,7 @@ use super::{Executor, OutputSink, Work, ending};
 use rscaler_lease::Lease;
 
 /// How long the person's connection and its task wait for each other.
-const MEETING_TIMEOUT: Duration = Duration::from_secs(10);
+const JOIN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Why a person can't have a terminal now.
 #[derive(Debug, thiserror::Error)]
@@ -89,9 +89,9 @@ impl Terminals {
             let (send, terminal) = oneshot::channel();
             self.waiting.lock().insert(run, send);
             self.changed.notify_waiters();
-            let met = timeout(MEETING_TIMEOUT, terminal).await;
+            let joined = timeout(JOIN_TIMEOUT, terminal).await;
             self.waiting.lock().remove(&run);
-            met.ok().and_then(Result::ok).ok_or(TerminalError::NotStarted(run))
+            joined.ok().and_then(Result::ok).ok_or(TerminalError::NotStarted(run))
         })
     }
 
@@ -112,8 +112,8 @@ impl Executor<TerminalAction> for Terminals {
     async fn execute(&self, _: &TerminalAction, work: &Work) -> Ending {
         let (send, ended) = oneshot::channel();
         let terminal = Terminal { output: work.output.clone(), cancel: work.cancel.clone(), ended: send };
-        let met = timeout(MEETING_TIMEOUT, self.person(work.task.run)).await;
-        if met.is_err() || met.is_ok_and(|person| person.send(terminal).is_err()) {
+        let joined = timeout(JOIN_TIMEOUT, self.person(work.task.run)).await;
+        if joined.is_err() || joined.is_ok_and(|person| person.send(terminal).is_err()) {
             return ending(EndingResult::Failed, None, "the person is not connected to this peer any more");
         }
         // If this future is dropped, nobody records the terminal any more.

@@ -26,8 +26,8 @@ const NOTE_EVERY: Duration = Duration::from_secs(15);
 
 pub(super) struct VerifyExecutor {
     handle: Handle,
-    /// One evaluation at a time, so that a large batch leaves this peer's other cores alone.
-    turn: Semaphore,
+    /// Allows one evaluation at a time, so that a large batch uses only one core of this peer.
+    evaluations: Semaphore,
 }
 
 #[async_trait]
@@ -77,7 +77,7 @@ impl Executor<VerifyAction> for VerifyExecutor {
 
 impl VerifyExecutor {
     pub(super) fn new(handle: Handle) -> VerifyExecutor {
-        VerifyExecutor { handle, turn: Semaphore::new(1) }
+        VerifyExecutor { handle, evaluations: Semaphore::new(1) }
     }
 
     /// The condition with the formulas of its measures, the values of the job's parameters, and the results of earlier steps.
@@ -111,7 +111,7 @@ impl VerifyExecutor {
             releases::has_served_until_rollback(state, run, node).then_some(run.created)
         });
         let Some(started) = started else { return false };
-        let _turn = self.turn.acquire().await;
+        let _permit = self.evaluations.acquire().await;
         let handle = self.handle.clone();
         let verification = Verification::new(verify.clone(), node.clone(), started);
         tokio::task::spawn_blocking(move || verification.was_false_at(&handle, started))
@@ -153,7 +153,7 @@ impl VerifyExecutor {
     }
 
     async fn advance(&self, verification: &mut Verification, clock: &mut LogClock) -> anyhow::Result<Status> {
-        let _turn = self.turn.acquire().await?;
+        let _permit = self.evaluations.acquire().await?;
         let handle = self.handle.clone();
         let now = clock.now(&handle);
         let mut copy = verification.clone();

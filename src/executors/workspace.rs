@@ -24,7 +24,7 @@ use super::tree::{self, Modes};
 use super::{Work, archive, projects, temporary};
 use rscaler_sandbox::User;
 
-/// Is deleted when it is dropped.
+/// The directory of one script. It is deleted when this is dropped.
 pub(super) struct Workspace {
     directory: temporary::Directory,
     /// The path of the script.
@@ -111,7 +111,7 @@ impl Workspace {
         set_mode(workspace.path(), 0o711)?;
         set_mode(&workspace.gateways(), 0o711)?;
         set_mode(&workspace.files(), 0o755)?;
-        // It does not belong to the script, which could replace the directory of another job by a link.
+        // `work` must not belong to the script, or the script could replace the directory of another job by a link.
         set_mode(&workspace.work(), 0o711)?;
         match &workspace.project {
             Some((action, version)) => {

@@ -60,7 +60,7 @@ pub(super) async fn answer(
 fn describe(found: Result<String, NotFound>, endpoint: &FindEndpoint) -> Value {
     match found {
         Ok(name) => {
-            // If this peer can't reach the node, the program is told so when it connects.
+            // If this peer can't reach the node, the program gets the error when it connects.
             let endpoint = endpoint(&name).ok();
             let endpoint = endpoint.as_deref();
             json!({"name": name, "port": endpoint.map(|endpoint| endpoint.port), "user": endpoint.map(|endpoint| &endpoint.user)})

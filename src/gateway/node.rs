@@ -168,16 +168,16 @@ impl NodeChannel {
         self.end(None, async {}).await;
     }
 
-    /// Waits for `turn`, sends SIGTERM to the program and closes the channel. sshd does not pass the signal on if the user is root.
-    pub(super) async fn terminate(self, turn: impl Future<Output = ()>) {
-        self.end(Some(Sig::TERM), turn).await;
+    /// Waits for `ready`, sends SIGTERM to the program and closes the channel. sshd does not pass the signal on if the user is root.
+    pub(super) async fn terminate(self, ready: impl Future<Output = ()>) {
+        self.end(Some(Sig::TERM), ready).await;
     }
 
-    async fn end(self, signal: Option<Sig>, turn: impl Future<Output = ()>) {
+    async fn end(self, signal: Option<Sig>, ready: impl Future<Output = ()>) {
         let NodeChannel { output, input, _slot, _alone, _connection } = self;
         // If nobody reads the output, the connection stands still, and nothing more can be sent.
         drop(output);
-        turn.await;
+        ready.await;
         let ending = async {
             if let Some(signal) = signal {
                 input.signal(signal).await?;

@@ -40,13 +40,13 @@ where
     let mut client = Client::accept(input, output, &[], host_key, vec![places]).await?;
     client.user().await?;
     client.admit().await?;
-    let farewell = client.farewell();
-    let mut told = JoinSet::new();
+    let disconnector = client.disconnector();
+    let mut programs = JoinSet::new();
     // Programs only receive something while the client is served.
     while let Ok(opening) = timeout(PROGRAM_TIMEOUT, client.next()).await {
-        told.spawn(end_program(opening?, why.to_owned()));
+        programs.spawn(end_program(opening?, why.to_owned()));
     }
-    farewell.say(why).await;
+    disconnector.disconnect(why).await;
     Ok(())
 }
 

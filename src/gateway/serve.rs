@@ -27,8 +27,9 @@ use rscaler_ssh::{Pool, Secret};
 /// The maximum number of connections of one gateway that have shown the token. Further ones wait.
 const CONNECTIONS_MAX: usize = 128;
 /// The maximum number of further connections that are accepted, to read their first line.
-const NEWCOMERS_MAX: usize = 256;
-/// How long a client may take for its first line if half of [`NEWCOMERS_MAX`] are there. So silent ones can't keep others out.
+const UNAUTHENTICATED_MAX: usize = 256;
+/// How long a client may take for its first line if half of [`UNAUTHENTICATED_MAX`] are waiting. This is short, so that silent clients
+/// can't keep others out.
 const CROWDED_GREETING_TIMEOUT: Duration = Duration::from_millis(200);
 /// How long a client may take for its first line otherwise.
 const GREETING_TIMEOUT: Duration = Duration::from_secs(10);
@@ -57,7 +58,7 @@ pub(super) struct Shared {
     pub(super) endpoint: Arc<FindEndpoint>,
     pub(super) find: Arc<FindNode>,
     pub(super) passwords: OnceLock<Box<FindPassword>>,
-    /// Those that clients are logged in to, with their names. A node is there twice if its settings have changed meanwhile.
+    /// The nodes that clients are logged in to, with their names. A node is there twice if its settings have changed meanwhile.
     pub(super) nodes: Mutex<Vec<(String, Weak<Node>)>>,
     /// By the name of each node that a client has asked for.
     pub(super) logins: Mutex<BTreeMap<String, Logins>>,
@@ -72,9 +73,9 @@ impl Shared {
     /// Accepts clients until the gateway closes.
     pub(super) async fn listen(self: Arc<Self>, listener: UnixListener) {
         let places = Arc::new(Semaphore::new(CONNECTIONS_MAX));
-        let newcomers = Arc::new(Semaphore::new(NEWCOMERS_MAX));
+        let unauthenticated = Arc::new(Semaphore::new(UNAUTHENTICATED_MAX));
         let accept = async {
-            while let Ok(newcomer) = Arc::clone(&newcomers).acquire_owned().await {
+            while let Ok(greeting_permit) = Arc::clone(&unauthenticated).acquire_owned().await {
                 // An error is one of the connection, or there are too many open files.
                 let Ok((stream, _)) = listener.accept().await else {
                     sleep(Duration::from_millis(100)).await;
@@ -84,7 +85,7 @@ impl Shared {
                 let places = Arc::clone(&places);
                 self.futures.spawn(
                     async move {
-                        this.closing.run_until_cancelled(this.serve(stream, newcomer, &places)).await;
+                        this.closing.run_until_cancelled(this.serve(stream, greeting_permit, &places)).await;
                     }
                     .in_current_span(),
                 );
@@ -93,16 +94,16 @@ impl Shared {
         self.closing.run_until_cancelled(accept).await;
     }
 
-    async fn serve(self: &Arc<Self>, stream: UnixStream, newcomer: OwnedSemaphorePermit, places: &Semaphore) {
+    async fn serve(self: &Arc<Self>, stream: UnixStream, greeting_permit: OwnedSemaphorePermit, places: &Semaphore) {
         let mut stream = BufReader::new(stream);
-        let is_crowded = newcomer.semaphore().available_permits() < NEWCOMERS_MAX / 2;
+        let is_crowded = greeting_permit.semaphore().available_permits() < UNAUTHENTICATED_MAX / 2;
         let limit = if is_crowded { CROWDED_GREETING_TIMEOUT } else { GREETING_TIMEOUT };
         let Ok(Some(purpose)) = timeout(limit, greeting::read(&mut stream, self.token.expose())).await else {
             debug!("a client of a gateway sent no valid first line");
             return;
         };
         let _place = places.acquire().await;
-        drop(newcomer);
+        drop(greeting_permit);
         match purpose {
             Purpose::Control => {
                 let _ = self.control.send(stream).await;

@@ -76,17 +76,17 @@ async fn exec(client: &Handle<AnyHost>, command: &str) -> Channel<Msg> {
 
 /// Reads stdout until it contains `end`, or to the end of the channel. Also returns the exit code.
 async fn read_until(channel: &mut Channel<Msg>, end: &str) -> (String, Option<u32>) {
-    let mut said = Vec::new();
+    let mut received = Vec::new();
     let mut code = None;
-    while end.is_empty() || !String::from_utf8_lossy(&said).contains(end) {
+    while end.is_empty() || !String::from_utf8_lossy(&received).contains(end) {
         match timeout(LIMIT, channel.wait()).await.expect("an answer in time") {
-            Some(ChannelMsg::Data { data }) => said.extend_from_slice(&data),
+            Some(ChannelMsg::Data { data }) => received.extend_from_slice(&data),
             Some(ChannelMsg::ExitStatus { exit_status }) => code = Some(exit_status),
             Some(_) => {}
             None => break,
         }
     }
-    (String::from_utf8_lossy(&said).into_owned(), code)
+    (String::from_utf8_lossy(&received).into_owned(), code)
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -198,8 +198,8 @@ async fn a_terminal_has_a_size_and_programs_end_with_their_gateway() {
 #[ignore = "needs sshd"]
 async fn a_gateway_needs_its_token_and_has_a_control_stream() {
     let place = Fixture::start(Setup::default());
-    let mut stranger = place.dial("wrong", "ssh web01").await;
-    assert_eq!(stranger.read(&mut [0; 9]).await.unwrap_or(0), 0);
+    let mut unauthorized = place.dial("wrong", "ssh web01").await;
+    assert_eq!(unauthorized.read(&mut [0; 9]).await.unwrap_or(0), 0);
 
     let mut program = place.dial(place.gateway.token.expose(), "control").await;
     program.write_all(b"question\n").await.unwrap();
@@ -285,10 +285,10 @@ async fn the_output_of_visitors_is_followed_but_not_their_input() {
     let mut asks = exec(&client, "read secret; echo out; echo err >&2; exit 3").await;
     asks.data_bytes("hunter2\n").await.unwrap();
     assert_eq!(read_until(&mut asks, "").await, ("out\n".into(), Some(3)));
-    let said = notes.take();
-    assert_eq!(said[0], r#"Command("read secret; echo out; echo err >&2; exit 3") None"#);
-    assert!(["out\nerr\n", "err\nout\n"].contains(&&*said[1]), "{said:?}");
-    assert_eq!(said[2..], ["Some(3)"]);
+    let received = notes.take();
+    assert_eq!(received[0], r#"Command("read secret; echo out; echo err >&2; exit 3") None"#);
+    assert!(["out\nerr\n", "err\nout\n"].contains(&&*received[1]), "{received:?}");
+    assert_eq!(received[2..], ["Some(3)"]);
 
     let mut goes_on = exec(&client, "echo started; cat").await;
     read_until(&mut goes_on, "started").await;
@@ -316,10 +316,10 @@ async fn a_terminal_without_an_ssh_client_has_a_size_and_an_exit_code() {
     let visit = visit(&sshd, &notes).await;
     let running = tokio::spawn(visit.run_terminal(Size { columns: 100, rows: 30 }, input, output));
     let mut until = async |end: &str| {
-        let mut said = String::new();
-        while !said.contains(end) {
+        let mut received = String::new();
+        while !received.contains(end) {
             let piece = timeout(LIMIT, shown.recv()).await.expect("output in time");
-            said += &String::from_utf8_lossy(&piece.expect("more output"));
+            received += &String::from_utf8_lossy(&piece.expect("more output"));
         }
     };
     typed("stty size\n").await.unwrap();
@@ -331,9 +331,9 @@ async fn a_terminal_without_an_ssh_client_has_a_size_and_an_exit_code() {
     let reading = tokio::spawn(async move { while shown.recv().await.is_some() {} });
     assert_eq!(timeout(LIMIT, running).await.unwrap().unwrap(), TerminalEnd::Exited(5));
     reading.await.unwrap();
-    let said = notes.take();
+    let received = notes.take();
     assert_eq!(
-        (&*said[0], &*said[2], said.last().unwrap().as_str()),
+        (&*received[0], &*received[2], received.last().unwrap().as_str()),
         ("Shell Some((100, 30))", "80x24", "Some(5)")
     );
 }

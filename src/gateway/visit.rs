@@ -76,7 +76,7 @@ impl Visits {
         Visits { pool, channels: Arc::new(Semaphore::new(CHANNELS_MAX)) }
     }
 
-    /// Connects to the node `name`. `watcher` is told what the person does there.
+    /// Connects to the node `name`. `watcher` is notified of what the person does there.
     ///
     /// # Errors
     /// The connection failed.
@@ -108,7 +108,7 @@ impl Visit {
             Ok(Err(error)) => return debug!(node = self.name, %error, "an SSH client did not log in"),
             Err(_) => return debug!(node = self.name, "an SSH client took too long to log in"),
         };
-        let farewell = client.farewell();
+        let disconnector = client.disconnector();
         let channels = Arc::new(Channels {
             allows_tcp: true,
             futures: TaskTracker::new(),
@@ -137,11 +137,11 @@ impl Visit {
             tokio::select! {
                 biased;
                 _ = &mut serving => {}
-                _ = timeout(CLOSE_TIMEOUT, closed) => farewell.say(&why).await,
+                _ = timeout(CLOSE_TIMEOUT, closed) => disconnector.disconnect(&why).await,
             }
         }
         let _ = timeout(CLOSE_TIMEOUT, channels.futures.wait()).await;
-        farewell.close().await;
+        disconnector.close().await;
     }
 
     async fn log_in<S>(&self, stream: S) -> Result<Client, server::Error>

@@ -25,7 +25,7 @@ pub enum Program {
     Tcp(String, u16),
 }
 
-/// Is told of each channel that somebody uses. It is never told the input, which may contain passwords.
+/// A watcher is notified of each channel that somebody uses. It never gets the input, which may contain passwords.
 #[async_trait]
 pub trait Watcher: Send + Sync {
     /// A program is about to start. `terminal` is the size of its terminal, if it has one.
@@ -44,7 +44,7 @@ pub trait Watcher: Send + Sync {
     }
 }
 
-/// Is told what one program does. The calls come in the middle of passing on data, so they must not block.
+/// Receives the events of one program. The calls come in the middle of passing on data, so they must not block.
 pub trait ProgramWatcher: Send {
     /// The program has written this to stdout or stderr. Characters may be cut at the ends.
     fn output(&mut self, bytes: &[u8]);
@@ -69,7 +69,7 @@ impl ProgramWatcher for Unwatched {
     fn end(self: Box<Self>, _: Option<u32>) {}
 }
 
-/// Tells a watcher about one channel. When this is dropped, the program counts as ended.
+/// Notifies a watcher about one channel. When this is dropped, the program counts as ended.
 pub(super) struct Follower<'a> {
     watcher: &'a dyn Watcher,
     state: Mutex<State>,

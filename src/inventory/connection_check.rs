@@ -106,7 +106,7 @@ struct Trial {
 struct Stopped;
 
 impl Trial {
-    fn tell(&mut self, stage: Stage, ok: bool, detail: &str) {
+    fn record_step(&mut self, stage: Stage, ok: bool, detail: &str) {
         let shown =
             ConnectionStep { step: stage, ok, detail: self.secrets.clean_text(detail), host_key: None };
         self.steps.push(ReportedStep { shown, fingerprint: None });
@@ -114,12 +114,12 @@ impl Trial {
 
     /// Records a successful step and begins the next one.
     fn passed(&mut self, stage: Stage, detail: &str, next: Stage) {
-        self.tell(stage, true, detail);
+        self.record_step(stage, true, detail);
         self.stage = next;
     }
 
     fn stop(&mut self, stage: Stage, why: impl std::fmt::Display) -> Stopped {
-        self.tell(stage, false, &why.to_string());
+        self.record_step(stage, false, &why.to_string());
         Stopped
     }
 }
@@ -244,9 +244,9 @@ impl Trial {
             self.passed(Stage::Shell, "it runs scripts", Stage::Sudo);
             return Ok(());
         }
-        let said = if output.stdout.is_empty() { &output.stderr } else { &output.stdout };
-        let said = self.secrets.quote(said.trim_ascii(), QUOTE_BYTES_MAX);
-        Err(self.stop(Stage::Shell, format_args!("it did not run `echo ready`; it printed: {said}")))
+        let printed = if output.stdout.is_empty() { &output.stderr } else { &output.stdout };
+        let printed = self.secrets.quote(printed.trim_ascii(), QUOTE_BYTES_MAX);
+        Err(self.stop(Stage::Shell, format_args!("it did not run `echo ready`; it printed: {printed}")))
     }
 
     async fn become_root(&mut self, connection: &Connection, password: Secret) -> Result<(), Stopped> {
@@ -257,7 +257,7 @@ impl Trial {
             Ok((finished, user, _))
                 if finished.outcome == CommandEnd::Exited(0) && user.trim_ascii() == b"0" =>
             {
-                self.tell(Stage::Sudo, true, "root");
+                self.record_step(Stage::Sudo, true, "root");
                 Ok(())
             }
             Ok((finished, ..)) => {

@@ -12,7 +12,7 @@ use rscaler_ssh::{HostKeys, HostKeysUnavailable, HostPath};
 
 /// How long to try to record a key. The dial that waits for it has its own time limit.
 const TIMEOUT: Duration = Duration::from_secs(5);
-/// The pause before the next look for a leader.
+/// The pause before the next attempt to find a leader.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
 /// The host keys that all peers share. The first key of a host is recorded by compare-and-set, so that two peers that see a new

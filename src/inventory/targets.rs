@@ -116,25 +116,25 @@ impl Targets {
     /// # Errors
     /// [`TargetError`].
     pub fn endpoint(&self, node: &Name) -> Result<Arc<Endpoint>, TargetError> {
-        enum Look {
-            Known(Arc<Endpoint>),
-            Make(Origin, Vec<Parts>),
+        enum CacheLookup {
+            Hit(Arc<Endpoint>),
+            Miss(Origin, Vec<Parts>),
         }
-        let look = self.handle.read(|state| {
+        let lookup = self.handle.read(|state| {
             let known = state.node(node).ok_or_else(|| TargetError::NoNode(node.clone()))?;
-            let hops = way(state, node, known, self.login.as_ref())?;
+            let hops = hops_to(state, node, known, self.login.as_ref())?;
             let origin = origin(state, &hops);
             if let Some((from, endpoint)) = self.made.lock().get(node)
                 && *from == origin
             {
-                return Ok(Look::Known(Arc::clone(endpoint)));
+                return Ok(CacheLookup::Hit(Arc::clone(endpoint)));
             }
             let parts = hops.iter().map(|(_, hop)| parts(state, hop)).collect::<Result<_, _>>()?;
-            Ok(Look::Make(origin, parts))
+            Ok(CacheLookup::Miss(origin, parts))
         })?;
-        let (origin, parts) = match look {
-            Look::Known(endpoint) => return Ok(endpoint),
-            Look::Make(origin, parts) => (origin, parts),
+        let (origin, parts) = match lookup {
+            CacheLookup::Hit(endpoint) => return Ok(endpoint),
+            CacheLookup::Miss(origin, parts) => (origin, parts),
         };
         let endpoint = open_all(node, parts, &self.handle.keyring())?;
         // An endpoint with another login is not cached: `origin` omits the host's own profile, so a change of that would go unnoticed.
@@ -195,7 +195,7 @@ impl Targets {
         document: &Node,
     ) -> Result<(Arc<Endpoint>, Option<Secret>), TargetError> {
         let parts = self.handle.read(|state| {
-            way(state, node, document, None)?
+            hops_to(state, node, document, None)?
                 .iter()
                 .map(|(_, hop)| parts(state, hop))
                 .collect::<Result<_, _>>()
@@ -261,7 +261,7 @@ fn login_of<'s>(
 }
 
 /// The path to the host: first the host itself, then its jump hosts. `login` applies only to the host itself.
-fn way<'a>(
+fn hops_to<'a>(
     state: &'a State,
     node: &Name,
     document: &'a Node,

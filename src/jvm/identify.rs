@@ -1,4 +1,4 @@
-//! Reads a JVM once, as a counter of type `jvm` would, and tells what runs in it.
+//! Reads a JVM once, as a counter of type `jvm` would, and reports what runs in it.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -10,10 +10,10 @@ use super::{Address, Fault, FaultKind, Jvms};
 const NO_HEAP: &str = "with this garbage collector, the hsperfdata file does not say how full the heap is now, so no trigger \
                        can watch that. JMX does";
 
-/// What a JVM has told of itself.
+/// What a JVM has reported about itself.
 #[derive(Debug)]
 pub struct Identity {
-    /// The version of Java, if the JVM tells it.
+    /// The version of Java, if the JVM reports it.
     pub version: Option<String>,
     /// Whether it has the MBeans of a Tomcat.
     pub is_tomcat: bool,

@@ -52,7 +52,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(30);
 const IDLE: Duration = Duration::from_secs(15 * 60);
 /// The shortest time between two searches for unused targets.
 const SWEEP_EVERY: Duration = Duration::from_secs(1);
-const LAST_WORDS_BYTES_MAX: usize = 300;
+const MESSAGE_BYTES_MAX: usize = 300;
 
 /// How to start Java.
 #[derive(Clone, Debug)]
@@ -100,7 +100,7 @@ pub fn java(options: Options) -> (Java, Supervisor) {
         next_id: 0,
         failures: 0,
         not_before: Instant::now(),
-        last_words: Arc::default(),
+        last_message: Arc::default(),
     };
     (java, supervisor)
 }
@@ -140,7 +140,7 @@ pub struct Supervisor {
     failures: u32,
     /// When the child may be started again.
     not_before: Instant,
-    last_words: Arc<Mutex<String>>,
+    last_message: Arc<Mutex<String>>,
 }
 
 struct Child {
@@ -210,7 +210,7 @@ impl Supervisor {
                         Some(ask) => self.take(ask),
                         None => break,
                     },
-                    () = sleep_until(wake) => self.tend(),
+                    () = sleep_until(wake) => self.check_timeouts(),
                 }
             }
             self.end("this peer is stopping");
@@ -242,7 +242,7 @@ impl Supervisor {
         if self.child.is_none() {
             if now < self.not_before {
                 let again = self.not_before.duration_since(now);
-                let why = self.last_words.lock().clone();
+                let why = self.last_message.lock().clone();
                 let text = format!("Java ended and will be restarted in {again:.1?}: {why}");
                 let _ = ask.answer.send(Err(Fault::unavailable(text)));
                 return;
@@ -292,7 +292,7 @@ impl Supervisor {
 
     /// Makes a new process the child, and starts to read and write its pipes.
     fn watch(&mut self, mut process: Process) -> Result<(), Fault> {
-        let (Some(input), Some(output), Some(said)) =
+        let (Some(input), Some(output), Some(stderr)) =
             (process.stdin.take(), process.stdout.take(), process.stderr.take())
         else {
             return Err(Fault::unavailable("Java has no pipes"));
@@ -303,7 +303,7 @@ impl Supervisor {
         let mut pipes = JoinSet::new();
         pipes.spawn(write(input, to_write));
         pipes.spawn(read(output, send));
-        pipes.spawn(listen(said, Arc::clone(&self.last_words)));
+        pipes.spawn(listen(stderr, Arc::clone(&self.last_message)));
         let now = Instant::now();
         self.child = Some(Child {
             process,
@@ -344,7 +344,7 @@ impl Supervisor {
     }
 
     /// Answers requests that timed out, and kills the child if it is stuck.
-    fn tend(&mut self) {
+    fn check_timeouts(&mut self) {
         let now = Instant::now();
         let Some(child) = &mut self.child else { return };
         let late: Vec<u64> =
@@ -382,7 +382,7 @@ impl Supervisor {
         if settled {
             self.failures = 0;
         }
-        let words = self.last_words.lock().clone();
+        let words = self.last_message.lock().clone();
         warn!(why, words, "Java ended and will be restarted by the next request");
         self.failed(why);
         self.end(why);
@@ -397,7 +397,7 @@ impl Supervisor {
         };
         self.failures = self.failures.saturating_add(1);
         self.not_before = Instant::now() + pause;
-        let mut words = self.last_words.lock();
+        let mut words = self.last_message.lock();
         if words.is_empty() {
             *words = why.to_string();
         }
@@ -455,7 +455,7 @@ pub async fn probe(program: &Path, libjvm: &Path) -> Result<String, ProbeError> 
         _ if ended.stderr.is_empty() => Err(ProbeError::FailedSilently(ended.status)),
         _ => {
             let stderr = String::from_utf8_lossy(&ended.stderr);
-            Err(ProbeError::Failed(stderr.trim().chars().take(LAST_WORDS_BYTES_MAX).collect()))
+            Err(ProbeError::Failed(stderr.trim().chars().take(MESSAGE_BYTES_MAX).collect()))
         }
     }
 }
@@ -499,10 +499,10 @@ async fn read(output: ChildStdout, events: mpsc::Sender<Event>) {
 }
 
 /// Logs the messages of the child and its JVM, and remembers the last one.
-async fn listen(said: tokio::process::ChildStderr, last: Arc<Mutex<String>>) {
-    let mut lines = BufReader::new(said.take(64 << 20)).split(b'\n');
+async fn listen(stderr: tokio::process::ChildStderr, last: Arc<Mutex<String>>) {
+    let mut lines = BufReader::new(stderr.take(64 << 20)).split(b'\n');
     while let Ok(Some(line)) = lines.next_segment().await {
-        let text: String = String::from_utf8_lossy(&line[..line.len().min(LAST_WORDS_BYTES_MAX)])
+        let text: String = String::from_utf8_lossy(&line[..line.len().min(MESSAGE_BYTES_MAX)])
             .chars()
             .map(|c| if c.is_control() { ' ' } else { c })
             .collect();
@@ -541,7 +541,7 @@ mod tests {
             let good = Arc::new(Target::new(Vec::new()));
             let hung = ask(&mut supervisor, &hostile);
             advance(Duration::from_secs(1) + GRACE).await;
-            supervisor.tend();
+            supervisor.check_timeouts();
             assert_eq!(hung.await.unwrap().unwrap_err().kind, FaultKind::TimedOut);
             if answers_others {
                 supervisor.event(Event::Frame(Frame::Answer { id: PROBE, answer: vec![worker::OTHER] }));
@@ -555,7 +555,7 @@ mod tests {
                 .waiting
                 .values_mut()
                 .for_each(|waiting| waiting.until += STUCK_AFTER);
-            supervisor.tend();
+            supervisor.check_timeouts();
             assert!(supervisor.child.is_none(), "it was ended");
             assert!(disturbed.await.unwrap().unwrap_err().text.contains("had to be restarted"));
 

@@ -245,7 +245,7 @@ impl Jvms {
     /// Reads the values of many MBeans. Takes at most `limit`. Cancel safe.
     ///
     /// # Errors
-    /// [`Fault`], if the JVM has told nothing.
+    /// [`Fault`], if the JVM has reported nothing.
     pub fn scrape<'a>(
         &'a self,
         (node, jvm): (&'a str, &'a str),
@@ -284,10 +284,10 @@ impl Jvms {
     ) -> BoxFuture<'a, Result<Browsed, Fault>> {
         Box::pin(async move {
             let jvm = self.jvm(node, jvm, address);
-            let Ok(Ok(_turn)) = timeout(limit, self.browsing.acquire()).await else {
+            let Ok(Ok(_permit)) = timeout(limit, self.browsing.acquire()).await else {
                 return Err(Fault::unavailable("this peer was busy with other requests to browse"));
             };
-            let told = match &jvm.line {
+            let browsed = match &jvm.line {
                 Line::None(fault) => Err(fault.clone()),
                 Line::Hsperfdata(_) => Err(Fault::no_jmx()),
                 Line::Jolokia(agent) => agent.browse(list, limit).await,
@@ -301,7 +301,7 @@ impl Jvms {
                 }
             };
             let mut secrets = jvm.secrets.lock();
-            told.map(|told| clean_json(&mut secrets, told, false))
+            browsed.map(|browsed| clean_json(&mut secrets, browsed, false))
                 .map_err(|fault| fault.cleaned(&mut secrets))
         })
     }
@@ -470,8 +470,8 @@ fn clean(
 
 /// Masks secrets in a list of MBeans. `is_value` is true within the value of an attribute: there, the keys come from
 /// the JVM, too.
-fn clean_json(secrets: &mut Secrets, told: Browsed, is_value: bool) -> Browsed {
-    match told {
+fn clean_json(secrets: &mut Secrets, browsed: Browsed, is_value: bool) -> Browsed {
+    match browsed {
         Browsed::String(text) if is_value => Browsed::String(secrets.quote(text.as_bytes(), TEXT_BYTES_MAX)),
         Browsed::String(text) => Browsed::String(secrets.clean_text(&text)),
         Browsed::Array(items) => items.into_iter().map(|item| clean_json(secrets, item, is_value)).collect(),
@@ -608,10 +608,10 @@ mod tests {
     }
 
     #[test]
-    fn what_is_told_of_mbeans_has_no_secret_in_values_and_their_keys() {
+    fn browsed_mbeans_have_no_secret_in_values_and_their_keys() {
         let mut secrets: Secrets = [&"mbeans".into(), &"hunter22".into()].into_iter().collect();
-        let told = serde_json::json!({"mbeans": [{"name": "a:b=hunter22", "value": {"hunter22": ["x hunter22", 1]}}]});
+        let browsed = serde_json::json!({"mbeans": [{"name": "a:b=hunter22", "value": {"hunter22": ["x hunter22", 1]}}]});
         let clean = serde_json::json!({"mbeans": [{"name": "a:b=***", "value": {"***": ["x ***", 1]}}]});
-        assert_eq!(clean_json(&mut secrets, told, false), clean);
+        assert_eq!(clean_json(&mut secrets, browsed, false), clean);
     }
 }

@@ -39,7 +39,7 @@ struct Thread<'a> {
     name: &'a str,
     /// The rest of its first line.
     fields: &'a str,
-    /// The share of a processor that it has used between the dumps, in percent. Java 8 does not tell it.
+    /// The share of a processor that it has used between the dumps, in percent. Java 8 does not report it.
     load: Option<u32>,
 }
 

@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn each_kind_of_store_is_opened_and_a_wrong_password_is_told() {
+    fn each_kind_of_store_is_opened_and_a_wrong_password_is_reported() {
         let certificate = certificate();
         let mut store = p12_keystore::KeyStore::new();
         let entry = p12_keystore::Certificate::from_der(&certificate).unwrap();

@@ -178,7 +178,7 @@ impl Worker {
         match frame {
             Frame::Define { target, spec } => self.define(target, &spec),
             Frame::Forget { target } => {
-                self.tell(jni_str!("forget"), target);
+                self.call_for_target(jni_str!("forget"), target);
                 self.shared.lock().work.forget(target);
             }
             Frame::Ask { id, target, limit_ms, question } => {
@@ -217,13 +217,13 @@ impl Worker {
         }
     }
 
-    fn tell(&self, method: &'static jni::strings::JNIStr, target: u64) {
-        let told = self.vm.attach_current_thread(|env| -> jni::errors::Result<()> {
+    fn call_for_target(&self, method: &'static jni::strings::JNIStr, target: u64) {
+        let called = self.vm.attach_current_thread(|env| -> jni::errors::Result<()> {
             let args = [JValue::Long(target.cast_signed())];
             env.call_static_method(&self.class, method, jni_sig!("(J)V"), &args)?;
             Ok(())
         });
-        if let Err(error) = told {
+        if let Err(error) = called {
             eprintln!("{method}: {error}");
         }
     }
@@ -276,7 +276,7 @@ impl Worker {
     }
 
     /// The watchdog. Closes the connections of requests that take too long, so that they end. Answers requests that waited too
-    /// long for their turn.
+    /// long in the queue.
     fn watch(&self) {
         loop {
             let mut over = Vec::new();
@@ -318,7 +318,7 @@ impl Worker {
             }
             drop(shared);
             for target in over {
-                self.tell(jni_str!("shut"), target);
+                self.call_for_target(jni_str!("shut"), target);
             }
         }
     }

@@ -19,8 +19,8 @@ use tokio::sync::watch;
 /// (`rscaler_scheduler::tick`) and for clocks that run at different speeds.
 pub(crate) const MARGIN_PERCENT: u32 = 20;
 
-/// How often an effect that waits for the lease looks at it.
-const LOOK_EVERY: Duration = Duration::from_millis(50);
+/// How often an effect checks the lease while it waits for it.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A time on a clock that also advances while the machine is suspended or the process is stopped.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
@@ -202,7 +202,7 @@ impl Permit {
             if self.is_over() {
                 return false;
             }
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
         true
     }
@@ -264,7 +264,7 @@ mod tests {
         keeper.suspend();
         let permit = lease.permit(7);
         assert_eq!((lease.session(), lease.tenure()), (None, Some(7)));
-        assert!(tokio::time::timeout(LOOK_EVERY * 10, permit.granted()).await.is_err());
+        assert!(tokio::time::timeout(POLL_INTERVAL * 10, permit.granted()).await.is_err());
         keeper.hold(7, Moment::now() + LONG);
         assert!(permit.granted().await);
         keeper.lapse();

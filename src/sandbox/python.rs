@@ -19,7 +19,7 @@ use tokio::time::timeout;
 /// How long the installation of packages may take.
 const INSTALL_TIMEOUT: Duration = Duration::from_secs(600);
 /// How many bytes of an error message of pip are shown.
-const SAID_BYTES_MAX: usize = 600;
+const QUOTED_BYTES_MAX: usize = 600;
 /// Interpreters that confined programs can read. One in a home directory may be unreadable for them.
 const INTERPRETERS: [&str; 2] = ["/usr/bin/python3", "/usr/local/bin/python3"];
 
@@ -188,8 +188,8 @@ impl Python {
 
     async fn facts(&self) -> Result<&Facts, PythonError> {
         let facts = self.facts.get_or_try_init(|| async {
-            let said = run(Command::new(&self.program).args(["-Ic", DESCRIBE])).await?;
-            serde_json::from_slice::<Facts>(&said).map_err(ProgramError::Json)
+            let printed = run(Command::new(&self.program).args(["-Ic", DESCRIBE])).await?;
+            serde_json::from_slice::<Facts>(&printed).map_err(ProgramError::Json)
         });
         facts.await.map_err(|error| PythonError::Broken { program: self.program.clone(), error })
     }
@@ -219,7 +219,7 @@ impl Environment {
     pub async fn prepare(&self, python: &Python, note: impl FnOnce(&str)) -> Result<PathBuf, PythonError> {
         // An environment links to the path that it was made with. Other names of the interpreter share it.
         let python = &python.facts().await?.executable.canonicalize()?;
-        let _turn = self.preparing.lock().await;
+        let _guard = self.preparing.lock().await;
         let home = home()?;
         let directory = home.join(format!("{}-{}", self.name, self.hash(python)));
         if directory.is_dir() {
@@ -310,12 +310,12 @@ async fn run(command: &mut Command) -> Result<Vec<u8>, ProgramError> {
     if output.status.success() {
         return Ok(output.stdout);
     }
-    let said =
+    let printed =
         String::from_utf8_lossy(if output.stderr.is_empty() { &output.stdout } else { &output.stderr });
-    let said = said.trim();
-    let start = said.len().saturating_sub(SAID_BYTES_MAX);
-    let start = (start..said.len()).find(|start| said.is_char_boundary(*start)).unwrap_or(said.len());
-    Err(ProgramError::Failed(said[start..].to_string()))
+    let printed = printed.trim();
+    let start = printed.len().saturating_sub(QUOTED_BYTES_MAX);
+    let start = (start..printed.len()).find(|start| printed.is_char_boundary(*start)).unwrap_or(printed.len());
+    Err(ProgramError::Failed(printed[start..].to_string()))
 }
 
 /// Creates a directory that confined programs can enter, whatever the umask of this peer is.

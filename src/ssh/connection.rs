@@ -17,7 +17,7 @@ use super::ConnectFailure;
 use super::channel::{Event, Session, SessionCount, SessionSlot};
 use super::dial::{Dialer, Dialled};
 use super::endpoint::Endpoint;
-use super::error::{Error, SAID_CHARS_MAX};
+use super::error::{Error, QUOTED_CHARS_MAX};
 use super::quote;
 use super::state::{LastVerdict, Orphans, Shells, Spare, Tools};
 use rscaler_lease::awake::timeout;
@@ -251,12 +251,12 @@ impl Inner {
         Error::Timeout { host: self.endpoint.address(), what: what.into(), after }
     }
 
-    /// The error for a login that does not get as far as starting `what`. It has printed `said`.
-    pub(super) fn login_hangs(&self, what: &str, said: &[u8], after: Duration) -> Error {
-        let said: String = String::from_utf8_lossy(said).trim().chars().take(SAID_CHARS_MAX).collect();
-        let hint = match said.as_str() {
+    /// The error for a login that does not get as far as starting `what`. It has printed `printed`.
+    pub(super) fn login_hangs(&self, what: &str, printed: &[u8], after: Duration) -> Error {
+        let printed: String = String::from_utf8_lossy(printed).trim().chars().take(QUOTED_CHARS_MAX).collect();
+        let hint = match printed.as_str() {
             "" => "; the login may wait for a start-up file, or for a dead mount".to_owned(),
-            said => format!("; a start-up file may wait for input, the login printed: {said}"),
+            printed => format!("; a start-up file may wait for input, the login printed: {printed}"),
         };
         self.took_too_long(&format!("starting {what} (nothing was started{hint})"), after)
     }

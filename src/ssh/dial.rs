@@ -20,7 +20,7 @@ use tracing::debug;
 
 use super::ConnectFailure;
 use super::endpoint::{Auth, Endpoint, HostKeyPolicy, HostPath};
-use super::error::{Error, HostKeyError, SAID_CHARS_MAX};
+use super::error::{Error, HostKeyError, QUOTED_CHARS_MAX};
 use super::host_keys::{self, HostKeys, Verdict};
 use super::keys::KeyCache;
 use super::keys::certificates;
@@ -137,7 +137,7 @@ impl Dialer {
         }
     }
 
-    /// Connects, checks the host key and logs in. `via` is a connection to `endpoint.jump`. After the wait for its turn, which
+    /// Connects, checks the host key and logs in. `via` is a connection to `endpoint.jump`. After the wait for its permits, which
     /// the caller must limit, this takes at most the connect and login times of the options. Cancel safe: if the future is
     /// dropped, nothing stays open.
     pub(super) fn dial<'a>(
@@ -153,8 +153,8 @@ impl Dialer {
                 }
                 None => None,
             };
-            let _turn = self.turn(endpoint).await?;
-            let dialled = self.dial_patiently(endpoint, via, key.as_ref()).await;
+            let _permits = self.acquire_permits(endpoint).await?;
+            let dialled = self.dial_with_retries(endpoint, via, key.as_ref()).await;
             self.remember_silence(
                 endpoint.path(),
                 matches!(dialled, Err(Error::Unreachable { .. } | Error::Timeout { .. })),
@@ -189,7 +189,7 @@ impl Dialer {
         }
     }
 
-    async fn dial_patiently(
+    async fn dial_with_retries(
         &self,
         endpoint: &Endpoint,
         via: Option<&Dialled>,
@@ -254,7 +254,7 @@ impl Dialer {
 
     /// Waits until a dial may start: the number of all dials and of dials to one server is limited. sshd drops connections at
     /// random if too many are not logged in (MaxStartups).
-    async fn turn(&self, endpoint: &Endpoint) -> Result<(OwnedSemaphorePermit, OwnedSemaphorePermit), Error> {
+    async fn acquire_permits(&self, endpoint: &Endpoint) -> Result<(OwnedSemaphorePermit, OwnedSemaphorePermit), Error> {
         let host = {
             let mut hosts = self.per_host.lock();
             if hosts.len() >= HOSTS_SWEEP {
@@ -270,7 +270,7 @@ impl Dialer {
                 }
             }
         };
-        // First wait for this host's turn, so that dials which wait for a slow host don't use up places that others need.
+        // Take this host's permit first, so that dials which wait for a slow host don't use up the shared permits that others need.
         let host = host.acquire_owned().await.map_err(|_| Error::ShutDown)?;
         let is_silent = self.silent.lock().contains(&endpoint.path());
         let total = if is_silent { &self.total_of_silent } else { &self.total };
@@ -498,8 +498,8 @@ impl client::Handler for Client {
     async fn disconnected(&mut self, reason: DisconnectReason<Self::Error>) -> Result<(), Self::Error> {
         *self.ended.lock() = Some(match reason {
             DisconnectReason::ReceivedDisconnect(info) => {
-                let said: String = info.message.chars().take(SAID_CHARS_MAX).collect();
-                format!("the server disconnected: {said}")
+                let message: String = info.message.chars().take(QUOTED_CHARS_MAX).collect();
+                format!("the server disconnected: {message}")
             }
             DisconnectReason::Error(HandlerError::Library(russh::Error::KeepaliveTimeout)) => {
                 "the server stopped answering".into()

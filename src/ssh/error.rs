@@ -6,7 +6,7 @@ use rscaler_util::encodings::UnknownHostKey;
 
 /// How many characters of a server's message an error contains. This is more than is shown, because the text is cut again after
 /// secrets were masked in it.
-pub(super) const SAID_CHARS_MAX: usize = 4096;
+pub(super) const QUOTED_CHARS_MAX: usize = 4096;
 
 /// Why work over SSH failed. Cheap to clone, because several callers may wait for the same dial.
 ///

@@ -125,17 +125,17 @@ impl Secrets {
     }
 
     /// The first `bytes_max` bytes of a text, with masked secrets.
-    pub fn beginning(&mut self, said: &[u8], bytes_max: usize) -> Vec<u8> {
+    pub fn beginning(&mut self, message: &[u8], bytes_max: usize) -> Vec<u8> {
         // Include enough bytes for a secret that begins in this part.
-        let seen = &said[..said.len().min(bytes_max.saturating_add(LINES_BYTES_MAX))];
+        let seen = &message[..message.len().min(bytes_max.saturating_add(LINES_BYTES_MAX))];
         let mut cleaned = self.clean_alone(seen);
         cleaned.truncate(bytes_max);
         cleaned
     }
 
     /// The first `bytes_max` bytes of a text, with masked secrets and with `...` if there is more.
-    pub fn quote(&mut self, said: &[u8], bytes_max: usize) -> String {
-        let cleaned = self.beginning(said, bytes_max + 1);
+    pub fn quote(&mut self, message: &[u8], bytes_max: usize) -> String {
+        let cleaned = self.beginning(message, bytes_max + 1);
         let text = String::from_utf8_lossy(&cleaned);
         if cleaned.len() <= bytes_max {
             return text.into_owned();
@@ -320,9 +320,9 @@ mod tests {
     #[test]
     fn what_is_cut_shows_no_part_of_a_secret() {
         let mut secrets = secrets(&["hunter22"]);
-        let said = "login hunter22 is refused";
-        for bytes_max in 0..=said.len() {
-            let quoted = secrets.quote(said.as_bytes(), bytes_max);
+        let message = "login hunter22 is refused";
+        for bytes_max in 0..=message.len() {
+            let quoted = secrets.quote(message.as_bytes(), bytes_max);
             let expected = "login *** is refused";
             let whole = bytes_max >= expected.len();
             assert_eq!(

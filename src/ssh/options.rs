@@ -9,7 +9,7 @@ pub struct Options {
     pub connect_timeout: Duration,
     /// The time limit for the SSH handshake, and again for the login.
     pub login_timeout: Duration,
-    /// The time limit for a whole dial, including the wait for its turn and the dials of jump hosts.
+    /// The time limit for a whole dial, including the wait for a permit and the dials of jump hosts.
     pub dial_timeout: Duration,
     /// If a server was silent for this long, it is sent a keepalive request.
     pub keepalive_interval: Duration,

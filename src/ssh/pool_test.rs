@@ -217,8 +217,8 @@ async fn killed_connection_is_reported_at_once_and_redialled() {
     let checked = check.await.unwrap();
     assert!(matches!(ran, Err(Error::ConnectionLost { .. })), "{ran:?}");
     assert!(matches!(checked, Err(Error::ConnectionLost { .. })), "{checked:?}");
-    let said = ran.unwrap_err().to_string();
-    assert!(!said.contains("stopped answering"), "only the keepalive noticed it: {said}");
+    let message = ran.unwrap_err().to_string();
+    assert!(!message.contains("stopped answering"), "only the keepalive noticed it: {message}");
     assert!(!connection.is_open());
 
     let again = connect(&pool, sshd.endpoint()).await.unwrap();

@@ -32,7 +32,8 @@ impl Job<'_> {
     /// The step has no nodes, or a secret can't be read.
     pub(super) fn describe(&self, handle: &Handle, targets: &Targets) -> anyhow::Result<serde_json::Value> {
         let Job { action, work, tree, .. } = self;
-        // A secret may have `{{` by chance, and people who may only run the playbook give the parameters.
+        // Secrets, files and parameters are passed as `literals`, which Ansible does not treat as templates. A secret may contain
+        // `{{` by chance, and parameters come from people who may run the playbook but not change it.
         let typed = work
             .action
             .kind
@@ -111,7 +112,7 @@ impl Job<'_> {
         handle.read(|state| {
             let own = BTreeSet::from_iter(own);
             let reach = Reach::of(state, &self.work.task);
-            // A machine that is still being made, or is being removed, is no more a part of its cluster here than for a step.
+            // Machines that are still being made or are being removed are left out, as they are from the target of a step.
             let is_other =
                 |name: &&Name| !own.contains(name) && state.is_set_up(name) && reach.allows(state, name);
             state.objects_of(Kind::Node).map(|(name, _)| name).filter(is_other).cloned().collect()

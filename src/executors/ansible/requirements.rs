@@ -52,7 +52,7 @@ impl Installer<'_> {
         }
         let runtime = self.files.with_requirements(own, self.output).await?;
         let required = self.required().await?;
-        // It may be a playbook other than that of the action which uses them.
+        // A failure is only a note, because the missing collections may be needed only by other playbooks of the project.
         let bundled = self.bundled(&runtime, required.as_deref()).await.unwrap_or_else(|error| {
             self.output
                 .note(&format!("going on without the collections of the package `ansible`: {error:#}"));

@@ -2,7 +2,7 @@
 //!
 //! A script may have changed its host. So a new attempt may start only if the results of all earlier ones are known. The
 //! control plane knows most of them. If an executor died, or reported nothing until the task's deadline, the markers on the
-//! node tell what happened.
+//! node show what happened.
 
 use rscaler_model::{Action, ActionKind, Attempt, OnExecutorLoss, RetryOn, Task, TaskState};
 
@@ -48,7 +48,7 @@ impl History {
     pub(super) fn new(task: &Task, action: &Action) -> History {
         let created = task.created.as_millis();
         History {
-            // The time of creation tells this task from one with the same id in another control plane.
+            // The time of creation distinguishes this task from one with the same id in another control plane.
             token: format!("{}/task-{}-{created}", created / PLACE_MS, task.id),
             attempt: u64::from(task.attempt),
             known: last_settled(&task.history).map(|attempt| last_of(u64::from(attempt))),

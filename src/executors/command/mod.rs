@@ -36,7 +36,7 @@ use tracing::{debug, info};
 use self::history::History;
 use self::missing::Missing;
 use self::result::PendingResult;
-use super::output::PATIENT_BYTES;
+use super::output::BACKPRESSURE_BYTES;
 use super::variables::{ResultRules, Variables};
 use super::{Executor, Work, ending, unreachable};
 use crate::preparation::Unfinished;
@@ -149,7 +149,7 @@ impl CommandExecutor {
         if optional_sudo.is_some() {
             request.sudo = Some(Sudo::root(optional_sudo.clone()));
         }
-        request.patient_bytes = PATIENT_BYTES;
+        request.backpressure_bytes = BACKPRESSURE_BYTES;
         if let Some(input) = input {
             resolve::give_input(&mut request, input);
         }

@@ -17,7 +17,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 use super::CommandExecutor;
 use crate::{Executor, Work, ending, unreachable};
 
-const LOOK: &str = include_str!("reboot.sh");
+const STATUS_SCRIPT: &str = include_str!("reboot.sh");
 const REBOOT: &str = r#"[ "$(cat /proc/sys/kernel/random/boot_id)" = "$1" ] || exit 0
 PATH=$PATH:/sbin:/usr/sbin
 reboot"#;
@@ -26,7 +26,7 @@ const PAUSE: Duration = Duration::from_secs(2);
 const START_UP_MAX: Duration = Duration::from_secs(120);
 
 /// What `reboot.sh` prints.
-struct Look {
+struct BootStatus {
     boot: String,
     is_root: bool,
     is_starting: bool,
@@ -86,7 +86,7 @@ impl Reboot<'_> {
             self.wait_for_return(&boot_id, false).await;
             return Ok(());
         }
-        let before = self.look(action.only_if_required).await?;
+        let before = self.read_status(action.only_if_required).await?;
         if action.only_if_required {
             match before.needs_reboot {
                 Some(false) => {
@@ -108,7 +108,7 @@ impl Reboot<'_> {
     }
 
     /// Asks the node to reboot. Returns false if it is not known whether the request has arrived.
-    async fn request(&self, before: &Look) -> Result<bool, RebootError> {
+    async fn request(&self, before: &BootStatus) -> Result<bool, RebootError> {
         let mut request = Request { args: vec![before.boot.clone()], ..Request::new(REBOOT) };
         if !before.is_root {
             let password = self.executor.targets.for_action(&self.work.action).sudo_password(self.node);
@@ -133,15 +133,15 @@ impl Reboot<'_> {
         let mut first_login = None;
         loop {
             sleep(PAUSE).await;
-            self.state = match self.look(false).await {
+            self.state = match self.read_status(false).await {
                 Err(error) => error.to_string(),
-                Ok(look) if look.boot == old_boot => {
+                Ok(status) if status.boot == old_boot => {
                     // A host that is already going down may refuse this.
-                    is_requested = is_requested || self.request(&look).await.unwrap_or(true);
+                    is_requested = is_requested || self.request(&status).await.unwrap_or(true);
                     "it still has its old boot id".to_string()
                 }
-                Ok(look)
-                    if look.is_starting
+                Ok(status)
+                    if status.is_starting
                         && first_login.get_or_insert_with(Instant::now).elapsed() < START_UP_MAX =>
                 {
                     "it is still starting its services".to_string()
@@ -156,12 +156,12 @@ impl Reboot<'_> {
         }
     }
 
-    async fn look(&self, asks_if_required: bool) -> Result<Look, RebootError> {
+    async fn read_status(&self, asks_if_required: bool) -> Result<BootStatus, RebootError> {
         let args = Vec::from_iter(asks_if_required.then(|| "required".to_string()));
-        let (end, output) = self.exec(Request { args, ..Request::new(LOOK) }).await?;
+        let (end, output) = self.exec(Request { args, ..Request::new(STATUS_SCRIPT) }).await?;
         match (end, output.lines().last().unwrap_or_default().split(' ').collect::<Vec<_>>().as_slice()) {
             (CommandEnd::Exited(0), [boot, user, phase, required]) if (1..=64).contains(&boot.len()) => {
-                Ok(Look {
+                Ok(BootStatus {
                     boot: (*boot).to_string(),
                     is_root: *user == "0",
                     is_starting: *phase == "starting",
@@ -188,7 +188,7 @@ mod tests {
     #![allow(clippy::unwrap_used)]
     use std::process::Command;
 
-    use super::LOOK;
+    use super::STATUS_SCRIPT;
 
     #[test]
     fn the_package_manager_of_the_system_says_whether_a_reboot_is_required() {
@@ -207,15 +207,15 @@ mod tests {
             (without_plugin, Some(102), false, "yes"),
         ] {
             // No file and no program of this machine may decide.
-            let mut look = LOOK.replace("/etc/debian_version", if is_debian { "/" } else { "/nowhere" });
+            let mut status_script = STATUS_SCRIPT.replace("/etc/debian_version", if is_debian { "/" } else { "/nowhere" });
             for path in ["/run/", "/boot/", "/lib/modules/", "/sbin"] {
-                look = look.replace(path, "/nowhere/");
+                status_script = status_script.replace(path, "/nowhere/");
             }
             let zypper = zypper.map(|code| format!("zypper() {{ return {code}; }}")).unwrap_or_default();
-            let script = format!("PATH=/nowhere; cat() {{ echo id; }}; dnf() {{ {dnf}; }}; {zypper}\n{look}");
+            let script = format!("PATH=/nowhere; cat() {{ echo id; }}; dnf() {{ {dnf}; }}; {zypper}\n{status_script}");
             let output = Command::new("sh").args(["-c", &script, "sh", "required"]).output().unwrap();
-            let said = String::from_utf8(output.stdout).unwrap();
-            assert_eq!(said.split_whitespace().last(), Some(expected), "{dnf}, {zypper}, {is_debian}");
+            let printed = String::from_utf8(output.stdout).unwrap();
+            assert_eq!(printed.split_whitespace().last(), Some(expected), "{dnf}, {zypper}, {is_debian}");
         }
     }
 }

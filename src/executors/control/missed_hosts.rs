@@ -1,4 +1,4 @@
-//! Tells the control plane which hosts a script has not reached, so that a release goes on without them and they catch up.
+//! Reports to the control plane which hosts a script has not reached, so that a release goes on without them and they catch up.
 //!
 //! A script may succeed without a host: with Fabric's `skip_bad_hosts` or Ansible's `ignore_unreachable`, by catching the error, or
 //! because `rscaler_fabric/hosts.py` has left the host out.

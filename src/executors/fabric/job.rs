@@ -27,7 +27,7 @@ use rscaler_lease::awake::timeout;
 use rscaler_ssh::Pool;
 
 /// How long the result may take to arrive after the job's process has ended, and how long the process may take to end.
-const LAST_WORDS: Duration = Duration::from_secs(2);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(2);
 const START_FAILED: &str = "the script can't be started";
 
 /// A job that is about to run.
@@ -73,12 +73,12 @@ impl Job<'_> {
         let mut result = self.result(&gateway, &over, work).await;
         // The gateway begins to close first, while it still knows what the script does at the nodes.
         futures::join!(close_gateway(gateway, self.targets, result.as_mut()), async { drop(running) });
-        let _ = timeout(LAST_WORDS, async { while followers.join_next().await.is_some() {} }).await;
+        let _ = timeout(EXIT_TIMEOUT, async { while followers.join_next().await.is_some() {} }).await;
         self.script.files.keep_changes(&tree, work).await;
         if let Some(ended) = result {
             return Ok(ended);
         }
-        let exceeded = timeout(LAST_WORDS, self.script.exceeded()).await.ok().flatten();
+        let exceeded = timeout(EXIT_TIMEOUT, self.script.exceeded()).await.ok().flatten();
         Ok(ending(
             EndingResult::Failed,
             None,
@@ -118,7 +118,7 @@ impl Job<'_> {
             () = sleep_until(work.deadline) => Some(ending(EndingResult::TimedOut, None, "it exceeded its timeout, and its script was ended")),
             reported = &mut talk => reported,
             // The result may still be on its way. If the process failed early, there is none.
-            () = over.cancelled() => timeout(LAST_WORDS, talk).await.ok().flatten(),
+            () = over.cancelled() => timeout(EXIT_TIMEOUT, talk).await.ok().flatten(),
         }
     }
 }

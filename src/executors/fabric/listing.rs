@@ -44,8 +44,8 @@ pub(super) async fn list(python: &Python, directory: &Path, fabfile: &Path) -> a
     let (stdout, stderr) =
         timeout(LIMIT, output).await.map_err(|_| anyhow!("the script takes too long to parse"))??;
     let listed: Value = serde_json::from_slice(&stdout).map_err(|_| {
-        let said = String::from_utf8_lossy(&stderr);
-        anyhow!("the script can't be parsed: {}", said.trim().lines().last().unwrap_or("no result"))
+        let errors = String::from_utf8_lossy(&stderr);
+        anyhow!("the script can't be parsed: {}", errors.trim().lines().last().unwrap_or("no result"))
     })?;
     match (listed["error"].as_str(), listed["line"].as_u64()) {
         (Some(error), Some(line)) => Err(anyhow!("line {line}: {error}")),

@@ -46,7 +46,8 @@ pub(super) struct Source {
 }
 
 impl Source {
-    /// If a file changes after this, it names the older version, which no later run asks for.
+    /// Reads the current versions of the script's files. If a file changes afterwards, the result names the older version, so no
+    /// later run reuses the process.
     pub(super) async fn of(handle: &Handle, action: &FabricAction, work: &Work) -> anyhow::Result<Source> {
         let project = projects::content_of(handle, work)?.zip(work.action.kind.in_project());
         let project = project.map(|(content, place)| (content, place.clone()));
@@ -71,7 +72,7 @@ pub(super) struct Script {
     interpreter: PathBuf,
     exceeded: watch::Receiver<Option<&'static str>>,
     /// Aborting this closes the input of the process, which ends it.
-    telling: AbortHandle,
+    request_writer: AbortHandle,
 }
 
 /// `None` after the process has ended.
@@ -87,7 +88,7 @@ struct Jobs {
 
 impl Drop for Script {
     fn drop(&mut self) {
-        self.telling.abort();
+        self.request_writer.abort();
     }
 }
 
@@ -130,13 +131,13 @@ impl Script {
         let answers = supervisor.stdout.take().context("Python has no pipes")?;
         let jobs = Arc::new(Mutex::new(Some(Jobs::default())));
         let (requests, to_send) = mpsc::unbounded_channel();
-        let telling = tokio::spawn(tell(input, to_send)).abort_handle();
-        let hearing = hear(supervisor, answers, Arc::clone(&jobs), telling.clone());
-        let (tell_limit, exceeded) = watch::channel(None);
+        let request_writer = tokio::spawn(write_requests(input, to_send)).abort_handle();
+        let reading = read_answers(supervisor, answers, Arc::clone(&jobs), request_writer.clone());
+        let (exceeded_sender, exceeded) = watch::channel(None);
         tokio::spawn(
-            async move { tell_limit.send_replace(hearing.await.and_then(rscaler_sandbox::exceeded)) },
+            async move { exceeded_sender.send_replace(reading.await.and_then(rscaler_sandbox::exceeded)) },
         );
-        Ok(Script { source, files, requests, jobs, user, interpreter, exceeded, telling })
+        Ok(Script { source, files, requests, jobs, user, interpreter, exceeded, request_writer })
     }
 
     /// Whether its process can start jobs.
@@ -223,7 +224,7 @@ impl Drop for RunningJob {
 }
 
 /// Sends requests to the process.
-async fn tell(mut process: UnixStream, mut requests: mpsc::UnboundedReceiver<serde_json::Value>) {
+async fn write_requests(mut process: UnixStream, mut requests: mpsc::UnboundedReceiver<serde_json::Value>) {
     while let Some(request) = requests.recv().await {
         if process.write_all(format!("{request}\n").as_bytes()).await.is_err() {
             return;
@@ -232,11 +233,11 @@ async fn tell(mut process: UnixStream, mut requests: mpsc::UnboundedReceiver<ser
 }
 
 /// Reads which jobs have ended, until the process ends.
-async fn hear(
+async fn read_answers(
     mut process: Child,
     answers: ChildStdout,
     jobs: Arc<SharedJobs>,
-    telling: AbortHandle,
+    request_writer: AbortHandle,
 ) -> Option<ExitStatus> {
     #[derive(Deserialize)]
     struct Answer {
@@ -260,6 +261,6 @@ async fn hear(
     }
     *jobs.lock() = None;
     // A script may have taken over the process, which then does not end by itself.
-    telling.abort();
+    request_writer.abort();
     process.wait().await.ok()
 }

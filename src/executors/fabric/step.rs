@@ -45,7 +45,7 @@ pub(super) struct Step {
     /// Whether this job is a canary, after which several nodes may begin at once or fail.
     is_canary: bool,
     is_project: bool,
-    /// Whether the step has a form that 0.1.0 lacked. Only then is a doubtful script refused, instead of getting a warning.
+    /// Whether the step has a form that 0.1.0 lacked. Only then is a questionable script refused. Otherwise it gets a warning.
     is_strict: bool,
 }
 

@@ -7,11 +7,11 @@ use rscaler_model::Registration;
 use tokio::time::timeout_at;
 
 use super::Job;
-use super::polling::{Looks, until};
+use super::polling::{PollBackoff, until};
 use crate::Work;
 
-/// While a machine drains, its provider is asked after so many looks whether it still runs.
-const LOOKS_PER_DESCRIPTION: u32 = 8;
+/// While a machine drains, one in this many polls also asks its provider whether the machine still runs.
+const POLLS_PER_STATE_CHECK: u32 = 8;
 
 /// Why a machine has not joined or left its load balancers.
 #[derive(Debug, thiserror::Error)]
@@ -59,16 +59,16 @@ async fn complete(job: &Job, transition: &Transition, work: &Work) -> Result<(),
         if is_leaving { "take it out of its load balancers" } else { "register it with its load balancers" };
     let label = if is_leaving { "waiting" } else { "not healthy yet" };
     ask(job, work, what, || targets::begin(&*job.provider, transition)).await?;
-    let mut looks = Looks::default();
+    let mut backoff = PollBackoff::default();
     while let Some(why) = ask(job, work, what, || targets::advance(&*job.provider, transition)).await? {
         if is_leaving
-            && looks.count.is_multiple_of(LOOKS_PER_DESCRIPTION)
+            && backoff.count.is_multiple_of(POLLS_PER_STATE_CHECK)
             && has_ended(job, &transition.host().instance, work).await
         {
             break;
         }
-        job.waits(work, label, &why).await;
-        looks
+        job.report_waiting(work, label, &why).await;
+        backoff
             .pause(work)
             .await
             .map_err(|over| Failure::Stopped(anyhow!("{over}, and it is {label}: {why}")))?;

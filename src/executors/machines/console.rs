@@ -14,8 +14,8 @@ use super::{Job, MachineExecutor};
 use crate::Work;
 
 /// The pause grows, because each machine needs a request of its own.
-const LOOK_PAUSE: Duration = Duration::from_secs(5);
-const LOOK_PAUSE_MAX: Duration = Duration::from_secs(20);
+const POLL_PAUSE: Duration = Duration::from_secs(5);
+const POLL_PAUSE_MAX: Duration = Duration::from_secs(20);
 /// How often the output says that it still waits.
 const ADVICE_PAUSE: Duration = Duration::from_secs(120);
 
@@ -29,14 +29,14 @@ impl MachineExecutor {
     ) -> anyhow::Result<()> {
         let has_console = !matches!(job.machine.source, MachineSource::Profile(_));
         let place = if has_console { "its console shows" } else { "the script `list` prints" };
-        let mut time = LOOK_PAUSE;
+        let mut time = POLL_PAUSE;
         let mut next_advice = Instant::now();
         let keys = loop {
             let console = job.ask(work, "read its console", || job.provider.console(instance)).await?;
             if let Some(keys) = console.as_deref().and_then(keys_on_console) {
                 break keys;
             }
-            job.waits(work, "waiting", &format!("{place} no host keys yet, which `host_key: strict` needs"))
+            job.report_waiting(work, "waiting", &format!("{place} no host keys yet, which `host_key: strict` needs"))
                 .await;
             // A person who reads what it waits for may change the profile, or record a key.
             let has_key = self.handle.read(|state| !state.host_keys(&job.node).is_empty());
@@ -60,7 +60,7 @@ impl MachineExecutor {
                 }
             };
             pause(work, time).await.map_err(|why| anyhow!("{why}, and {missing}"))?;
-            time = LOOK_PAUSE_MAX.min(time + LOOK_PAUSE);
+            time = POLL_PAUSE_MAX.min(time + POLL_PAUSE);
         };
         let command = Command::SetHostKeys { node: job.node.clone(), keys };
         let recorded = self.handle.submit(Actor::Peer(self.handle.local()), command).await;

@@ -14,7 +14,7 @@ use rscaler_util::backoff::varied_pause;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::cloud_init::{NotPrepared, until_prepared};
-use super::polling::{Looks, pause, until};
+use super::polling::{PollBackoff, pause, until};
 use super::{Job, MachineExecutor, balancers, reached, report};
 use crate::{Executor, Work, ending, failed_ending};
 use rscaler_cloud::InstanceState;
@@ -25,8 +25,8 @@ const LOGIN_PAUSE: Duration = Duration::from_secs(1);
 const LOGIN_PAUSE_MAX: Duration = Duration::from_secs(4);
 /// While logins fail, the provider is asked at this interval whether the machine still runs.
 const ALIVE_PERIOD: Duration = Duration::from_secs(60);
-/// A shorter wait for cloud-init is not worth an entry in the log.
-const WORTH_TELLING: Duration = Duration::from_secs(2);
+/// A wait for cloud-init is reported only after this time, because each report is an entry in the log.
+const REPORT_WAIT_AFTER: Duration = Duration::from_secs(2);
 /// How much is shown of the console of a machine that does not become ready.
 const CONSOLE_LINES: usize = 15;
 
@@ -49,7 +49,7 @@ impl Executor<DeployNodeAction> for MachineExecutor {
 enum Start {
     /// It runs at this host name and port.
     Running(String, Option<u16>),
-    /// The provider has ended it for want of capacity, with this reason.
+    /// The provider has ended it because it lacks capacity, and gives this reason.
     NoCapacity(String),
 }
 
@@ -106,20 +106,20 @@ impl MachineExecutor {
         loop {
             let connection = self.log_in(job, instance, work).await?;
             let prepared = until_prepared(&connection, until(work).saturating_duration_since(Instant::now()));
-            let tell = async {
-                sleep(WORTH_TELLING).await;
-                job.waits(work, "waiting", "cloud-init has not finished").await;
+            let report_until_cancelled = async {
+                sleep(REPORT_WAIT_AFTER).await;
+                job.report_waiting(work, "waiting", "cloud-init has not finished").await;
                 work.cancel.cancelled().await;
             };
             let prepared = tokio::select! {
                 prepared = prepared => prepared,
-                () = tell => bail!("it was cancelled"),
+                () = report_until_cancelled => bail!("it was cancelled"),
             };
             match prepared {
                 Ok(()) => return Ok(()),
                 Err(NotPrepared::Failed(why)) => bail!(why),
                 Err(NotPrepared::Interrupted(why)) => {
-                    job.waits(work, "waiting", &format!("it seems to reboot: {why}")).await;
+                    job.report_waiting(work, "waiting", &format!("it seems to reboot: {why}")).await;
                     pause(work, LOGIN_PAUSE_MAX).await.map_err(|over| anyhow!("{over}: {why}"))?;
                 }
             }
@@ -131,13 +131,13 @@ impl MachineExecutor {
         let mut seen_alive = Instant::now();
         loop {
             let mut endpoint = self.targets.endpoint(&job.node)?;
-            let is_first_meeting = self.records_key(job, work);
-            if is_first_meeting {
+            let is_first_login = self.records_key(job, work);
+            if is_first_login {
                 Arc::make_mut(&mut endpoint).host_key = HostKeyPolicy::AcceptNew;
             }
             let why = match self.pool.dedicated(&endpoint).await {
                 Ok(connection) => {
-                    if is_first_meeting {
+                    if is_first_login {
                         work.output.note(&format!("the key of {instance} is recorded for its pool"));
                     }
                     return Ok(connection);
@@ -160,9 +160,9 @@ impl MachineExecutor {
                 Err(error @ rscaler_ssh::Error::HostKey { .. }) if job.provider.is_pool() => {
                     return Err(error.into());
                 }
-                Err(error) => login_trouble(&error, &job.machine.source),
+                Err(error) => describe_login_error(&error, &job.machine.source),
             };
-            job.waits(work, "could not log in yet", &why).await;
+            job.report_waiting(work, "could not log in yet", &why).await;
             if seen_alive.elapsed() > ALIVE_PERIOD {
                 if !job.provider.boots() {
                     bail!(why);
@@ -212,12 +212,12 @@ impl MachineExecutor {
 }
 
 async fn until_running(job: &Job, instance: &str, work: &Work) -> anyhow::Result<Start> {
-    let mut looks = Looks::default();
+    let mut backoff = PollBackoff::default();
     loop {
         match job.ask(work, "look at the machine", || job.provider.describe(instance)).await? {
             InstanceState::Starting => {
-                job.waits(work, "waiting", "its instance does not run yet").await;
-                looks.pause(work).await?;
+                job.report_waiting(work, "waiting", "its instance does not run yet").await;
+                backoff.pause(work).await?;
             }
             InstanceState::Running { hostname, port, .. } => return Ok(Start::Running(hostname, port)),
             InstanceState::NoCapacity(why) => return Ok(Start::NoCapacity(why)),
@@ -228,7 +228,7 @@ async fn until_running(job: &Job, instance: &str, work: &Work) -> anyhow::Result
 }
 
 /// Why a login has failed. The two usual reasons of a new machine are put in plain words.
-fn login_trouble(error: &rscaler_ssh::Error, source: &MachineSource) -> String {
+fn describe_login_error(error: &rscaler_ssh::Error, source: &MachineSource) -> String {
     if let rscaler_ssh::Error::Unreachable { host, cause, .. } = error
         && let Some((host, port)) = host.rsplit_once(':')
     {

@@ -41,7 +41,7 @@ struct Job {
     /// Whether all peers can read the reports that update `facts`.
     keeps_facts: bool,
     provider: Arc<dyn Provider>,
-    /// What the machine was last said to wait for.
+    /// The last reported reason why the machine waits.
     waiting: Mutex<Option<String>>,
 }
 

@@ -81,7 +81,7 @@ impl MachineExecutor {
         if missed.is_none()
             && let Some((order, _)) = before
         {
-            // This also tells whether the task still belongs to this attempt.
+            // This report also fails if the task no longer belongs to this attempt.
             report(work, MachineReport::Requested { token: order.token.clone() }).await?;
             return Ok(order);
         }
@@ -105,7 +105,7 @@ impl MachineExecutor {
                 {
                     bail!(reason);
                 }
-                job.waits(work, "waiting", &NoCapacity(&reason).to_string()).await;
+                job.report_waiting(work, "waiting", &NoCapacity(&reason).to_string()).await;
                 pause(work, CAPACITY_PAUSE).await.map_err(|why| anyhow!("{why}: {reason}"))?;
             } else if round == 0 {
                 work.output.note(&reason);

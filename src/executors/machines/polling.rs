@@ -13,7 +13,7 @@ use rscaler_cloud::ProviderError;
 const PAUSE_MIN: Duration = Duration::from_secs(1);
 const PAUSE_MAX: Duration = Duration::from_secs(20);
 /// The longest pause between two polls. AWS's own waiters use the same, and all tools of an account share its rate limits.
-const LOOK_PAUSE_MAX: Duration = Duration::from_secs(15);
+const POLL_PAUSE_MAX: Duration = Duration::from_secs(15);
 /// How long before the timeout of its task a wait ends, so that the reason can be reported.
 const MARGIN: Duration = Duration::from_secs(10);
 
@@ -52,38 +52,38 @@ pub(super) async fn pause(work: &Work, time: Duration) -> Result<(), WaitError> 
 
 /// The backoff between polls of a slow operation. The pauses grow, because an operation that has been slow usually takes longer still.
 #[derive(Default)]
-pub(super) struct Looks {
+pub(super) struct PollBackoff {
     /// How many pauses there were.
     pub(super) count: u32,
 }
 
-impl Looks {
-    /// Waits until the next look. The last one comes shortly before the time is over.
+impl PollBackoff {
+    /// Waits until the next poll. The last one comes shortly before the time is over.
     ///
     /// # Errors
     /// As for [`pause`].
     pub(super) async fn pause(&mut self, work: &Work) -> Result<(), WaitError> {
         self.count += 1;
         let left = until(work).saturating_duration_since(Instant::now() + PAUSE_MIN);
-        pause(work, varied_pause(self.count, PAUSE_MIN, LOOK_PAUSE_MAX).min(left.max(PAUSE_MIN))).await
+        pause(work, varied_pause(self.count, PAUSE_MIN, POLL_PAUSE_MAX).min(left.max(PAUSE_MIN))).await
     }
 }
 
 impl Job {
     /// Reports what the machine is waiting for, if that has changed. It goes into the state, and after `label` into the task's output.
-    pub(super) async fn waits(&self, work: &Work, label: &str, reason: &str) {
-        if self.tell(work, Some(reason)).await {
+    pub(super) async fn report_waiting(&self, work: &Work, label: &str, reason: &str) {
+        if self.set_waiting(work, Some(reason)).await {
             work.output.note(&format!("{label}: {reason}"));
         }
     }
 
-    /// Tells people that the machine no longer waits. A new stage does that by itself.
-    pub(super) async fn goes_on(&self, work: &Work) {
-        self.tell(work, None).await;
+    /// Reports that the machine no longer waits. This is not needed before a new stage, which also clears the reason.
+    pub(super) async fn clear_waiting(&self, work: &Work) {
+        self.set_waiting(work, None).await;
     }
 
-    /// Returns whether the reason is new.
-    async fn tell(&self, work: &Work, reason: Option<&str>) -> bool {
+    /// Records why the machine waits, and reports a change to the state. Returns whether the reason has changed.
+    async fn set_waiting(&self, work: &Work, reason: Option<&str>) -> bool {
         let reason = reason.map(str::to_string);
         let before = std::mem::replace(&mut *self.waiting.lock(), reason.clone());
         if before != reason && self.keeps_facts {
@@ -112,7 +112,7 @@ impl Job {
             match timeout_at(until(work), request()).await {
                 Ok(Ok(answer)) => {
                     if failures > 1 {
-                        self.goes_on(work).await;
+                        self.clear_waiting(work).await;
                     }
                     return Ok(answer);
                 }
@@ -129,7 +129,7 @@ impl Job {
             failures += 1;
             // A single failure does not replace what the machine has been waiting for.
             if failures > 1 {
-                self.tell(work, Some(&last)).await;
+                self.set_waiting(work, Some(&last)).await;
             }
             let time = varied_pause(failures, PAUSE_MIN, PAUSE_MAX);
             pause(work, time).await.map_err(|why| anyhow!("could not {what}, and {why}: {last}"))?;

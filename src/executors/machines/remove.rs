@@ -9,7 +9,7 @@ use rscaler_model::{MachineReport, RemoveNodeAction, RemovePart};
 use tokio::time::{Instant, timeout};
 
 use super::balancers::drain;
-use super::polling::Looks;
+use super::polling::PollBackoff;
 use super::{Job, MachineExecutor, report};
 use crate::{Executor, Work, ending, failed_ending};
 use rscaler_cloud::InstanceState;
@@ -17,8 +17,8 @@ use rscaler_cloud::InstanceState;
 /// How long a machine is searched for by the token of its order. A provider may not yet list a machine that it has just started to
 /// create.
 const APPEARS_WITHIN: Duration = Duration::from_secs(90);
-/// After so many looks, a deletion that the provider has accepted counts even if the provider can't show the machine.
-const UNSEEN_LOOKS: u32 = 2;
+/// After this many polls, a deletion that the provider has accepted counts even if the provider can't show the machine.
+const UNCONFIRMED_POLLS_MAX: u32 = 2;
 /// How long the deletion itself may take. The task has much more time, but that is meant for load balancers.
 const DELETED_WITHIN: Duration = Duration::from_secs(900);
 
@@ -53,7 +53,7 @@ impl MachineExecutor {
             );
         }
         drain(&job, instance, work).await?;
-        job.goes_on(work).await;
+        job.clear_waiting(work).await;
         Ok(())
     }
 
@@ -78,11 +78,11 @@ async fn delete(job: &Job, instance: &str, work: &Work) -> anyhow::Result<()> {
     job.ask(work, "delete the machine", || job.provider.terminate(instance)).await?;
     let what = if job.provider.is_pool() { "goes back to its pool" } else { "is being deleted" };
     work.output.note(&format!("{instance} {what}"));
-    let mut looks = Looks::default();
+    let mut backoff = PollBackoff::default();
     loop {
         match job.provider.describe(instance).await {
             // A machine can't be inspected while its zone is down. If it keeps running after all, the sweep reports it.
-            Err(error) if looks.count >= UNSEEN_LOOKS => {
+            Err(error) if backoff.count >= UNCONFIRMED_POLLS_MAX => {
                 work.output.note(&format!("its deletion was accepted, but can't be confirmed: {error}"));
                 return Ok(());
             }
@@ -96,8 +96,8 @@ async fn delete(job: &Job, instance: &str, work: &Work) -> anyhow::Result<()> {
             }
             Ok(InstanceState::Starting | InstanceState::Stopped(_) | InstanceState::Running { .. })
             | Err(_) => {
-                job.waits(work, "waiting", "its instance has not shut down yet").await;
-                looks.pause(work).await?;
+                job.report_waiting(work, "waiting", "its instance has not shut down yet").await;
+                backoff.pause(work).await?;
             }
         }
     }
@@ -110,7 +110,7 @@ async fn instance_of(job: &Job, work: &Work) -> anyhow::Result<Option<String>> {
     }
     let Some(token) = &job.machine.token else { return Ok(None) };
     let begun = Instant::now();
-    let mut looks = Looks::default();
+    let mut backoff = PollBackoff::default();
     loop {
         if let Some(found) = job.ask(work, "look for the machine", || job.provider.find(token)).await? {
             return Ok(Some(found.instance));
@@ -118,7 +118,7 @@ async fn instance_of(job: &Job, work: &Work) -> anyhow::Result<Option<String>> {
         if job.provider.is_pool() || begun.elapsed() > APPEARS_WITHIN {
             return Ok(None);
         }
-        job.waits(work, "waiting", "its order may still lead to an instance").await;
-        looks.pause(work).await?;
+        job.report_waiting(work, "waiting", "its order may still lead to an instance").await;
+        backoff.pause(work).await?;
     }
 }

@@ -46,7 +46,7 @@ enum Times {
 /// Posts the alerts of messages, and makes sure that those that have recovered are over.
 pub(super) async fn send(receiver: &Receiver<'_>, id: &str, messages: &[Message]) -> Result<String, Refusal> {
     let mut all: Vec<Posted<'_>> = messages.iter().flat_map(alerts).collect();
-    // An alert may have begun again while its end is still being told.
+    // An alert may have begun again while its end is still being sent.
     let open: HashSet<Labels> =
         all.iter().filter(|alert| !alert.is_over()).map(|alert| alert.labels.clone()).collect();
     all.retain(|alert| !alert.is_over() || !open.contains(&alert.labels));

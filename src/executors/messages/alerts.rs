@@ -28,14 +28,14 @@ pub(super) struct Alert {
     pub(super) since: Time,
     /// The number of its incident.
     pub(super) incident: Option<u64>,
-    /// When the trouble on its host began, and when it ended.
+    /// When the problem on its host began, and when it ended.
     pub(super) began: Option<Time>,
     pub(super) ended: Option<Time>,
     /// It lasts only because nothing has shown its end since this time.
     pub(super) unmeasured_since: Option<Time>,
     /// The first lines of what was seen on its host when it fired.
     pub(super) evidence: String,
-    /// The labels that tell it from the other alerts of its host.
+    /// The labels that distinguish it from the other alerts of its host.
     #[serde(skip)]
     own_labels: String,
 }

@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn each_alert_of_a_host_is_told_with_its_own_evidence() {
+    fn each_alert_of_a_host_is_sent_with_its_own_evidence() {
         let mut driver = Driver::with_peers(1);
         driver.fleet(&["web01"]);
         driver.put("tell", webhook());

@@ -113,7 +113,7 @@ async fn filled(
     output: &OutputSink,
 ) -> Result<Option<String>, TemplateError> {
     let Some(template) = template else { return Ok(None) };
-    match template::fill_in_apart(template, syntax, message).await.map(Some) {
+    match template::fill_in_child_process(template, syntax, message).await.map(Some) {
         Err(error) if message.status != "info" => {
             output.note(&format!("the usual text is sent, because {error}"));
             Ok(None)

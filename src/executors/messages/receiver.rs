@@ -127,8 +127,8 @@ impl<'a> Receiver<'a> {
         }
         let headers = response.headers().clone();
         let body = beginning(response, READ_BYTES_MAX).await;
-        let said = quoted(&self.output.cleaned(&body));
-        let mut why = format!("{host} answered {status} {said}").trim_end().to_string();
+        let excerpt = quoted(&self.output.cleaned(&body));
+        let mut why = format!("{host} answered {status} {excerpt}").trim_end().to_string();
         if let Some((_, meaning)) = self.properties.meanings.iter().find(|(known, _)| status == *known) {
             why = format!("{why} (usually {meaning})");
         }

@@ -19,7 +19,7 @@ use super::alertmanager;
 use super::message::Message;
 use super::presets::{self, Post};
 use super::receiver::Receiver;
-use super::template::{Syntax, fill_in_apart};
+use super::template::{Syntax, fill_in_child_process};
 use crate::OutputSink;
 
 /// The interval at which alerts are resent. It lets an alert survive the loss of a peer even if `resolve_timeout` is only a minute.
@@ -74,7 +74,7 @@ async fn send_heartbeat(handle: &Handle, action: &Action, output: &OutputSink) -
     let message = handle.read(Message::heartbeat);
     let Post { path, body } = presets::post(webhook, &message, &receiver);
     let body = match &webhook.body {
-        Some(template) => fill_in_apart(template, Syntax::Json, &message).await?,
+        Some(template) => fill_in_child_process(template, Syntax::Json, &message).await?,
         None => body.to_string(),
     };
     receiver.post(&path, &message.id, body).await?;

@@ -51,7 +51,7 @@ pub(super) enum TemplateError {
 }
 
 /// Like [`fill_in`], in a child process.
-pub(super) async fn fill_in_apart(
+pub(super) async fn fill_in_child_process(
     template: &str,
     syntax: Syntax,
     message: &Message,

@@ -30,9 +30,9 @@ const FETCHES_MAX: usize = 4;
 const BUSY: &str = "another task has been waiting for the git server all this time";
 
 /// Lets one task at a time fetch a project.
-type FetchLock = tokio::sync::Mutex<Failed>;
-/// The last run for which a fetch failed, with the reason, for its tasks that waited.
-type Failed = Option<(RunId, String)>;
+type FetchLock = tokio::sync::Mutex<LastFailure>;
+/// The last run whose fetch has failed, and the reason. The run's other tasks get this reason, and do not fetch again.
+type LastFailure = Option<(RunId, String)>;
 
 pub(super) struct ProjectExecutor {
     handle: Handle,
@@ -143,7 +143,7 @@ impl ProjectExecutor {
         &self,
         project: &Name,
         git: &GitSource,
-        failed: &mut Failed,
+        failed: &mut LastFailure,
         work: &Work,
     ) -> anyhow::Result<()> {
         let run = work.task.run;
@@ -154,7 +154,7 @@ impl ProjectExecutor {
             bail!("{why}");
         }
         let fetching = async {
-            let _place = self.fetches.acquire().await?;
+            let _permit = self.fetches.acquire().await?;
             let mut known_hosts = String::new();
             let checkout =
                 git::fetch(&self.handle, project, git, None, &mut known_hosts, &work.output).await?;
@@ -197,12 +197,12 @@ impl ProjectExecutor {
         Ok(NewVersion { project: project.clone(), pieces, files, bytes, commit: Some(commit) })
     }
 
-    /// Fetches a repository unless another task of the run has tried that while this one waited for its turn.
+    /// Fetches a repository unless another task of the run has tried that while this one waited for the lock.
     async fn sync_once(
         &self,
         project: &Name,
         git: &GitSource,
-        failed: &mut Failed,
+        failed: &mut LastFailure,
         until: Instant,
         work: &Work,
     ) -> anyhow::Result<()> {
@@ -228,7 +228,7 @@ impl ProjectExecutor {
         let mut known_hosts = String::new();
         let limit = until.saturating_duration_since(Instant::now());
         let fetching = async {
-            let _place = self.fetches.acquire().await?;
+            let _permit = self.fetches.acquire().await?;
             loop {
                 if let Some(result) = self.fetch(project, git, &mut known_hosts, work).await? {
                     return Ok(result);
@@ -322,7 +322,7 @@ impl Executor<SyncProjectAction> for ProjectExecutor {
             // The rest of the time is for recording a failure.
             let until = Instant::now() + work.deadline.saturating_duration_since(Instant::now()) * 9 / 10;
             let fetch_lock = self.fetch_lock(project);
-            let _turn = timeout_at(until, fetch_lock.lock()).await.map_err(|_| anyhow!(BUSY))?;
+            let _guard = timeout_at(until, fetch_lock.lock()).await.map_err(|_| anyhow!(BUSY))?;
             let git = self
                 .repository(project)?
                 .with_context(|| format!("project `{project}` has no repository"))?;

@@ -28,13 +28,13 @@ pub(super) async fn validate(files: &Workspace, output: &OutputSink) -> anyhow::
     let mut script =
         Script::new(&Confinement { read, write: Vec::new(), offline: true }, &prefix.join("bin/ruby"));
     script.command.args(["-Eutf-8", "-W0", "-e", PROGRAM]).current_dir(files.files());
-    let said = inspection::run(script).await?;
-    let mut mistakes = said.lines();
+    let report = inspection::run(script).await?;
+    let mut mistakes = report.lines();
     let Some(first) = mistakes.next() else {
         output.note("The manifests, templates and data have no syntax errors. No host was contacted.");
         return Ok(());
     };
-    said.lines().for_each(|mistake| output.note(mistake));
+    report.lines().for_each(|mistake| output.note(mistake));
     match mistakes.count() {
         0 => bail!("{first}"),
         more => bail!("{first} (and {more} more)"),

@@ -48,7 +48,7 @@ const HELLO_MAX: usize = 255;
 const DATA_MAX: u32 = 32 * 1024;
 
 /// How long the client may take to receive the last message.
-const FAREWELL_TIMEOUT: Duration = Duration::from_secs(1);
+const DISCONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Why the connection to a client ended.
 #[derive(Debug, thiserror::Error)]
@@ -79,7 +79,7 @@ pub(super) struct Client {
 }
 
 /// Sends the last messages of a connection, also while the client is served.
-pub(super) struct Farewell(Arc<Mutex<Writer>>);
+pub(super) struct Disconnector(Arc<Mutex<Writer>>);
 
 /// What a client wants to open.
 pub(super) enum Target {
@@ -169,8 +169,8 @@ impl Client {
         self.send(Message::new(kind::USERAUTH_FAILURE).bytes("gateway").byte(0)).await
     }
 
-    pub(super) fn farewell(&self) -> Farewell {
-        Farewell(Arc::clone(&self.writer))
+    pub(super) fn disconnector(&self) -> Disconnector {
+        Disconnector(Arc::clone(&self.writer))
     }
 
     /// Waits until the client opens a channel. Channels only work while this runs. Not cancel safe.
@@ -250,17 +250,17 @@ impl Client {
     }
 }
 
-impl Farewell {
+impl Disconnector {
     /// Ends the connection for this reason. OpenSSH shows it.
-    pub(super) async fn say(&self, why: &str) {
+    pub(super) async fn disconnect(&self, why: &str) {
         const BY_APPLICATION: u32 = 11;
         let message = Message::new(kind::DISCONNECT).number(BY_APPLICATION).bytes(why).bytes("");
         // An error means that the client is gone.
-        let _ = timeout(FAREWELL_TIMEOUT, async { self.0.lock().await.send(&message).await }).await;
+        let _ = timeout(DISCONNECT_TIMEOUT, async { self.0.lock().await.send(&message).await }).await;
     }
 
     pub(super) async fn close(self) {
-        let _ = timeout(FAREWELL_TIMEOUT, async { self.0.lock().await.close().await }).await;
+        let _ = timeout(DISCONNECT_TIMEOUT, async { self.0.lock().await.close().await }).await;
     }
 }
 

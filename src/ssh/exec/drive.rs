@@ -25,8 +25,8 @@ const WAITING_PIECES_MAX: usize = 8 * 1024;
 /// How long reading stops for a full buffer, before output is dropped. This blocks everybody on the connection, so it only
 /// helps a caller that is late for a moment, not one that is always slow.
 const TIMEOUT: Duration = Duration::from_millis(200);
-/// Replaces `TIMEOUT` for the first [`Request::patient_bytes`] of the output. It is longer than a change of leader takes.
-const PATIENT_TIMEOUT: Duration = Duration::from_secs(20);
+/// Replaces `TIMEOUT` for the first [`Request::backpressure_bytes`] of the output. It is longer than a change of leader takes.
+const BACKPRESSURE_TIMEOUT: Duration = Duration::from_secs(20);
 /// The maximum size of a piece of output.
 const PIECE_BYTES_MAX: usize = 32 * 1024;
 /// How many pieces fit into the channel to the caller.
@@ -147,8 +147,8 @@ impl Drive {
                 }
             }
             let is_waiting = !self.waiting.is_empty();
-            let is_patient = self.output_bytes < self.request.patient_bytes && self.stop.is_none();
-            let held_up_until = self.waiting.hold_up(if is_patient { PATIENT_TIMEOUT } else { TIMEOUT });
+            let applies_backpressure = self.output_bytes < self.request.backpressure_bytes && self.stop.is_none();
+            let held_up_until = self.waiting.hold_up(if applies_backpressure { BACKPRESSURE_TIMEOUT } else { TIMEOUT });
             tokio::select! {
                 biased;
                 () = self.cancel.cancelled(), if self.stop.is_none() && !is_cancelled => {
@@ -344,7 +344,7 @@ impl OutputBuffer {
     }
 
     /// If the buffer is full: until when to stop reading.
-    fn hold_up(&mut self, patience: Duration) -> Option<Instant> {
+    fn hold_up(&mut self, limit: Duration) -> Option<Instant> {
         if self.pieces.is_empty() {
             self.dropping = false;
         }
@@ -354,7 +354,7 @@ impl OutputBuffer {
             self.full_since = None;
             return None;
         }
-        Some(*self.full_since.get_or_insert_with(Instant::now) + patience)
+        Some(*self.full_since.get_or_insert_with(Instant::now) + limit)
     }
 
     /// Stops waiting for the caller, and drops output that does not fit.

@@ -86,7 +86,7 @@ pub struct Request {
     /// If stdout and stderr together exceed this number of bytes, the script is ended.
     pub output_bytes_max: u64,
     /// This many bytes at the beginning of the output wait longer for a slow caller before they are dropped.
-    pub patient_bytes: u64,
+    pub backpressure_bytes: u64,
     /// Makes sure that the script runs only once.
     pub fence: Option<Fence>,
     /// If set, stdout stays on the node for [`Connection::read_held`].
@@ -108,7 +108,7 @@ impl Request {
             grace: Duration::from_secs(5),
             start_within: Duration::from_secs(30),
             output_bytes_max: 1024 * 1024 * 1024,
-            patient_bytes: 0,
+            backpressure_bytes: 0,
             fence: None,
             hold: None,
         }

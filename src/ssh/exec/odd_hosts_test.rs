@@ -85,7 +85,7 @@ async fn a_login_that_asks_gets_empty_answers() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs sshd"]
-async fn what_a_login_has_printed_is_told_if_it_keeps_waiting() {
+async fn what_a_login_has_printed_is_reported_if_it_keeps_waiting() {
     let node = Node::with(with_login("printf 'Which one? '; cat >/dev/null")).await;
     let request = Request { start_within: Duration::from_secs(5), ..Request::new("true") };
     let error = node.connection.exec(request).await.unwrap_err().to_string();

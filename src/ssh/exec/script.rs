@@ -404,7 +404,7 @@ kill() { echo 'finished 3' >>"$marker"; return 1; }"#;
     }
 
     #[test]
-    fn a_time_limit_without_a_group_of_its_own_is_told_from_one_with_it() {
+    fn a_time_limit_without_a_group_of_its_own_is_distinguished_from_one_with_it() {
         // `timeout --foreground` behaves like busybox's `timeout`. The shell leads a process group, as it does under sshd.
         for (timeout, expected) in [("timeout", 0), ("timeout --foreground", 9), ("env", 9), ("nowhere", 127)]
         {

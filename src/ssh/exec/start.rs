@@ -10,7 +10,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::super::channel::{Event, Session, Writer};
 use super::super::connection::{Connection, Inner};
-use super::super::error::{Error, SAID_CHARS_MAX};
+use super::super::error::{Error, QUOTED_CHARS_MAX};
 use super::super::state::Tools;
 use super::super::{line_endings, quote};
 use super::script::{self, Sweep, Terminal};
@@ -94,7 +94,7 @@ async fn prepare_in(
                 continue;
             }
             Ok(ready) => ready,
-            Err(_) => Err(inner.login_hangs("a command", dialogue.said(), request.start_within)),
+            Err(_) => Err(inner.login_hangs("a command", dialogue.printed(), request.start_within)),
         };
         if let Some(place) = place {
             session.hold(place);
@@ -221,7 +221,7 @@ impl<'a> Dialogue<'a> {
     }
 
     /// What the login or sudo has printed.
-    fn said(&self) -> &[u8] {
+    fn printed(&self) -> &[u8] {
         if self.stderr.trim_ascii().is_empty() { &self.stdout } else { &self.stderr }
     }
 
@@ -230,12 +230,12 @@ impl<'a> Dialogue<'a> {
     }
 
     fn start_error(&self, exit: Option<u32>) -> Error {
-        let said: String = String::from_utf8_lossy(self.said()).trim().chars().take(SAID_CHARS_MAX).collect();
+        let printed: String = String::from_utf8_lossy(self.printed()).trim().chars().take(QUOTED_CHARS_MAX).collect();
         let exit = exit.map_or_else(|| "no exit code".to_owned(), |code| format!("exit code {code}"));
-        let detail = match (said.as_str(), &self.request.sudo) {
+        let detail = match (printed.as_str(), &self.request.sudo) {
             ("", _) => format!("the command could not be started ({exit})"),
-            (said, Some(_)) => format!("sudo ({exit}): {said}"),
-            (said, None) => format!("the command could not be started ({exit}): {said}"),
+            (printed, Some(_)) => format!("sudo ({exit}): {printed}"),
+            (printed, None) => format!("the command could not be started ({exit}): {printed}"),
         };
         if self.sudo_wants_terminal() || self.request.only_asks_sudo {
             // Don't mark the connection as stale: a new login would not help, and sudo's remembered answer would be lost.
@@ -246,9 +246,9 @@ impl<'a> Dialogue<'a> {
 }
 
 /// Whether sudo has said "sorry, you must have a tty to run sudo". Each translation of sudo 1.9.13 has one of these words.
-fn demands_terminal(said: &str) -> bool {
-    let said = said.to_lowercase();
-    let mut from_sudo = said.lines().filter(|line| line.starts_with("sudo:"));
+fn demands_terminal(printed: &str) -> bool {
+    let printed = printed.to_lowercase();
+    let mut from_sudo = printed.lines().filter(|line| line.starts_with("sudo:"));
     from_sudo.any(|line| ["tty", "terminal", "конзол", "终端", "終端"].iter().any(|word| line.contains(word)))
 }
 

@@ -360,16 +360,16 @@ async fn commands_beyond_the_places_wait_and_the_wait_is_bounded() {
     // Checks are not affected, because they have their own limit.
     node.connection.run_check("echo 1", Duration::from_secs(5), Default::default()).await.unwrap();
 
-    let patient = node.connection.exec(Request::new("echo 1"));
+    let waiting = node.connection.exec(Request::new("echo 1"));
     running.pop();
-    let (finished, ..) = patient.await.unwrap().collect(10).await.unwrap();
+    let (finished, ..) = waiting.await.unwrap().collect(10).await.unwrap();
     assert_eq!(finished.outcome, CommandEnd::Exited(0));
     node.end().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs sshd"]
-async fn lost_connection_is_an_unknown_outcome_and_the_marker_tells_the_rest() {
+async fn lost_connection_is_an_unknown_outcome_and_the_marker_shows_the_rest() {
     for mut node in nodes().await {
         let token = token("lost");
         let gate = node.sshd.dir().join("gate");

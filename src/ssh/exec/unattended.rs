@@ -27,7 +27,7 @@ type Accounts = HashMap<(HostPath, String), Arc<Account>>;
 
 #[derive(Default)]
 struct Account {
-    turn: tokio::sync::Mutex<()>,
+    sudo_lock: tokio::sync::Mutex<()>,
     wrong_password: LastVerdict,
 }
 
@@ -92,7 +92,7 @@ impl Connection {
 
 async fn attempt(connection: Connection, request: Request, password: Secret) -> Result<Prepared, NotRoot> {
     let account = Account::of(&connection.inner.endpoint);
-    let Ok(_turn) = tokio::time::timeout(request.start_within, account.turn.lock()).await else {
+    let Ok(_guard) = tokio::time::timeout(request.start_within, account.sudo_lock.lock()).await else {
         let what = "waiting for other uses of sudo on this host (nothing was started)";
         return Err(NotRoot::Failed(connection.inner.took_too_long(what, request.start_within)));
     };

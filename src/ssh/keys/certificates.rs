@@ -49,7 +49,7 @@ pub(crate) fn read_user(text: &str, key: &PrivateKey) -> Result<Certificate, Cer
     Ok(certificate)
 }
 
-/// The likely reason why a server has refused this certificate for `user`. Servers don't tell it.
+/// The likely reason why a server has refused this certificate for `user`. Servers don't report the reason.
 pub(crate) fn why_refused(certificate: &Certificate, user: &str, now: Timestamp) -> String {
     if let Some(why) = out_of_date(certificate, now) {
         return format!("the certificate {why}");

@@ -20,7 +20,7 @@ impl Connection {
     ) -> BoxFuture<'static, Result<CheckOutput, NotRoot>> {
         let CheckLimits { kept_bytes, output_bytes_max } = limits;
         let request =
-            Request { timeout, output_bytes_max, patient_bytes: output_bytes_max, ..Request::new(script) };
+            Request { timeout, output_bytes_max, backpressure_bytes: output_bytes_max, ..Request::new(script) };
         let prepared = self.prepare_unattended(request, password);
         Box::pin(async move {
             let running = prepared.await?.run();

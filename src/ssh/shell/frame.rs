@@ -172,7 +172,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn output_and_end_are_told_apart_however_they_are_cut(
+        fn output_and_end_are_distinguished_however_they_are_cut(
             output in proptest::collection::vec(prop_oneof![Just(MARK), Just(b'0'), Just(b':'), any::<u8>()], 0..200),
             cuts in proptest::collection::vec(1_usize..20, 1..60),
         ) {

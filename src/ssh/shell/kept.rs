@@ -1,4 +1,4 @@
-//! One kept shell: started once, runs one check at a time, and is killed if its state is in doubt.
+//! One kept shell: started once, runs one check at a time, and is killed if its state is uncertain.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -35,7 +35,7 @@ pub(super) struct Kept {
     pub(super) identity: Identity,
     remembered: Remembered,
     /// Whether a check is running, or may have left something behind.
-    in_doubt: bool,
+    is_dirty: bool,
 }
 
 /// The result of starting a shell.
@@ -79,7 +79,7 @@ fn if_silent(
     let polled = pin!(session.next()).poll(&mut Context::from_waker(waker));
     let Poll::Ready(event) = polled else { return Some(session) };
     let mut ended = Kept::new(connection, session, identity);
-    ended.in_doubt = matches!(event, Event::Stdout(_) | Event::Stderr(_));
+    ended.is_dirty = matches!(event, Event::Stdout(_) | Event::Stderr(_));
     None
 }
 
@@ -95,7 +95,7 @@ impl Kept {
             writer,
             identity,
             remembered: Remembered::default(),
-            in_doubt: false,
+            is_dirty: false,
         }
     }
 
@@ -130,14 +130,14 @@ impl Kept {
                 None => Started::NoShell("an invalid answer".to_owned()),
             });
         }
-        let (said, _) = if stdout.total() > 0 { stdout.finish() } else { stderr.finish() };
+        let (printed, _) = if stdout.total() > 0 { stdout.finish() } else { stderr.finish() };
         if !in_time {
-            let error = connection.login_hangs("a shell", &said, START_TIMEOUT);
+            let error = connection.login_hangs("a shell", &printed, START_TIMEOUT);
             connection.wait_for_hung_login(session, error.clone());
             return Err(error);
         }
-        let said: String = String::from_utf8_lossy(&said).trim().to_owned();
-        Ok(Started::NoShell(if said.is_empty() { "nothing".to_owned() } else { said }))
+        let printed: String = String::from_utf8_lossy(&printed).trim().to_owned();
+        Ok(Started::NoShell(if printed.is_empty() { "nothing".to_owned() } else { printed }))
     }
 
     /// Lets the shell wait for its next check. Output is still read, because unread output would stall the session.
@@ -180,7 +180,7 @@ impl Kept {
             session.hold(permit);
         }
         // From here on, dropping this kills the shell.
-        self.in_doubt = true;
+        self.is_dirty = true;
         let session = self.session.insert(session);
 
         let started = Instant::now();
@@ -216,7 +216,7 @@ impl Kept {
             let left = limit.saturating_sub(duration).max(SETTLE_TIMEOUT);
             let settled = timeout(left, settle(session, linger, &mut stdout, &mut stderr)).await;
             left_processes = !matches!(settled, Ok(true));
-            self.in_doubt = left_processes
+            self.is_dirty = left_processes
                 || stdout.has_stray()
                 || stderr.has_stray()
                 || self.identity.isolation == Isolation::None;
@@ -226,7 +226,7 @@ impl Kept {
         let truncated = more_stdout || more_stderr;
         let output =
             CheckOutput { stdout, stderr, end, duration, truncated, left_processes, without_shell: false };
-        if self.in_doubt {
+        if self.is_dirty {
             return (Ok(output), None);
         }
         session.release();
@@ -276,7 +276,7 @@ async fn settle(session: &mut Session, mut linger: Linger, stdout: &mut Frame, s
 
 impl Drop for Kept {
     fn drop(&mut self) {
-        let (true, Some(session)) = (self.in_doubt, self.session.take()) else { return };
+        let (true, Some(session)) = (self.is_dirty, self.session.take()) else { return };
         // Drop the session first: remaining output is then read while the shell is being killed.
         drop(session);
         let Ok(runtime) = Handle::try_current() else { return };

@@ -17,7 +17,7 @@
 //! A check runs in its own subshell of `sh`, with the environment and home directory of the login, and with empty stdin. It
 //! ends when the script ends. Processes that it leaves behind are killed, unless they created their own session (`setsid`). If
 //! such a process continues to write to the check's output, it can spoil the output of one later check; then the shell is
-//! replaced. At the time limit all processes of the check are killed. If the state of a shell is in doubt, it is killed, and
+//! replaced. At the time limit all processes of the check are killed. If the state of a shell is uncertain, it is killed, and
 //! the next check gets a new one.
 
 mod as_root;

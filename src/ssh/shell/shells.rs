@@ -235,9 +235,9 @@ async fn start(
             shells.started.fetch_add(1, Ordering::Relaxed);
             Ok(NewShell::Shell(kept, place))
         }
-        Started::NoShell(said) => {
-            warn!(host = %inner.endpoint.address(), said, "no POSIX shell, each check gets a session of its own");
-            *shells.no_shell.lock() = Some(said);
+        Started::NoShell(printed) => {
+            warn!(host = %inner.endpoint.address(), said = printed, "no POSIX shell, each check gets a session of its own");
+            *shells.no_shell.lock() = Some(printed);
             inner.mark_stale();
             Ok(NewShell::Raw(place))
         }

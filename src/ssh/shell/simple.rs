@@ -154,7 +154,7 @@ mod tests {
     use std::process::{Command, Output};
 
     #[test]
-    fn plain_commands_are_told_from_all_else() {
+    fn plain_commands_are_distinguished_from_all_else() {
         for plain in [
             "cat /proc/loadavg",
             "  uptime\n",

@@ -326,7 +326,7 @@ async fn endless_output_costs_only_its_own_sample() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs sshd"]
-async fn long_output_is_cut_at_the_end_and_said_so() {
+async fn long_output_is_cut_at_the_end_and_marked_as_cut() {
     for node in nodes().await {
         let output = node.run("head -c 1000000 /dev/zero; echo err >&2").await.unwrap();
         assert_eq!(output.end, CheckEnd::Exited(0));

@@ -24,7 +24,7 @@ impl Isolation {
 pub(crate) struct Identity {
     pub(crate) isolation: Isolation,
     pub(crate) pid: u32,
-    /// `None` if the node does not tell it.
+    /// `None` if the node does not report it.
     pub(crate) start: Option<u64>,
 }
 

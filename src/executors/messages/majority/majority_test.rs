@@ -95,9 +95,9 @@ async fn start(
 
 async fn pass(peers: &mut [(MajorityWatch, Progress)], seconds: u64) {
     let capabilities = Capabilities { work: Default::default(), tasks_max: 1, version: String::new() };
-    for _ in 0..seconds / LOOK_EVERY.as_secs() {
+    for _ in 0..seconds / CHECK_INTERVAL.as_secs() {
         tokio::time::pause();
-        join_all(peers.iter_mut().map(|(watch, progress)| watch.look(progress))).await;
+        join_all(peers.iter_mut().map(|(watch, progress)| watch.update_outage(progress))).await;
         tokio::time::resume();
         join_all(peers.iter_mut().map(|(watch, progress)| watch.send_due(progress, &capabilities))).await;
     }

@@ -1,4 +1,4 @@
-//! Tells the default receivers that this peer has lost the majority, and afterwards for how long nothing was watched.
+//! Notifies the default receivers that this peer has lost the majority, and afterwards for how long nothing was watched.
 //!
 //! This is the one effect without a lease and without the log. Survivors that reach each other send in the order of their ids,
 //! and ask each other what has been accepted. A file keeps that across a restart.
@@ -27,10 +27,11 @@ pub use self::outage::Outage;
 use super::{Refusal, direct};
 
 const FILE: &str = "lost-majority.json";
-const LOOK_EVERY: Duration = Duration::from_secs(5);
+const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 const ASK_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long a survivor waits for each one before it. This is longer than a round with a slow receiver.
-const TURN: Duration = Duration::from_secs(40);
+/// Before it sends, a surviving peer waits this long for each survivor with a lower id, so that usually only one of them sends.
+/// This is longer than a round with a slow receiver.
+const DELAY_PER_PEER: Duration = Duration::from_secs(40);
 const RETRY_PAUSE: Duration = Duration::from_secs(15);
 const RETRY_PAUSE_MAX: Duration = Duration::from_secs(600);
 /// The message about the end is given up after this time.
@@ -84,13 +85,13 @@ impl MajorityWatch {
     async fn watch(&self, capabilities: &Capabilities) {
         let mut progress = Progress::new(self.last_outage());
         loop {
-            self.look(&mut progress).await;
+            self.update_outage(&mut progress).await;
             self.send_due(&mut progress, capabilities).await;
         }
     }
 
     /// Notes the beginning or the end of an outage.
-    async fn look(&self, progress: &mut Progress) {
+    async fn update_outage(&self, progress: &mut Progress) {
         let began = Instant::now();
         let has_majority = self.has_majority().await;
         progress.lost_at = if has_majority { None } else { progress.lost_at.or(Some(began)) };
@@ -98,7 +99,7 @@ impl MajorityWatch {
         let changed = match open {
             Some(outage) if has_majority => {
                 // The replicated wall clock catches up only when most peers have reported theirs.
-                sleep(LOOK_EVERY).await;
+                sleep(CHECK_INTERVAL).await;
                 Some(Outage { ended: Some(self.handle.read(|state| state.clock())), ..outage })
             }
             None if progress.lost_at.is_some_and(|at| at.elapsed() >= GRACE) => {
@@ -114,29 +115,29 @@ impl MajorityWatch {
 
     async fn send_due(&self, progress: &mut Progress, capabilities: &Capabilities) {
         let Some(outage) = &mut progress.current else { return };
-        let is_told = self.handle.read(|state| receivers::due(state, outage, capabilities)).is_empty();
+        let all_notified = self.handle.read(|state| receivers::due(state, outage, capabilities)).is_empty();
         let waited = progress.changed_at.elapsed();
-        if outage.ended.is_some() && (is_told || waited > CLOSING_MAX) {
+        if outage.ended.is_some() && (all_notified || waited > CLOSING_MAX) {
             progress.current = None;
             self.delete_file();
-        } else if !is_told && Instant::now() >= progress.send_at {
-            let pause = self.tell(outage, capabilities, waited).await;
+        } else if !all_notified && Instant::now() >= progress.send_at {
+            let pause = self.notify(outage, capabilities, waited).await;
             self.store(outage);
             progress.send_at = Instant::now() + pause;
         }
     }
 
-    /// Checks for a majority, which takes at least [`LOOK_EVERY`]. Newly applied entries prove one, except at the end of an outage: a
+    /// Checks for a majority, which takes at least [`CHECK_INTERVAL`]. Newly applied entries prove one, except at the end of an outage: a
     /// peer that replays its log applies entries too.
     async fn has_majority(&self) -> bool {
         let applied = self.handle.applied();
-        sleep(LOOK_EVERY).await;
+        sleep(CHECK_INTERVAL).await;
         let is_in_outage = self.last_outage().is_some_and(|outage| outage.ended.is_none());
         !is_in_outage && self.handle.applied() > applied || self.handle.linearize().await.is_ok()
     }
 
-    /// Sends the outage's message if it is this peer's turn. Returns the pause before the next call.
-    async fn tell(&self, outage: &mut Outage, capabilities: &Capabilities, waited: Duration) -> Duration {
+    /// Sends the outage's message unless this peer still has to wait for survivors with lower ids. Returns the pause before the next call.
+    async fn notify(&self, outage: &mut Outage, capabilities: &Capabilities, waited: Duration) -> Duration {
         let local = self.handle.local();
         let peers: Vec<(PeerId, String)> =
             self.handle.read(|state| state.peers().map(|(id, peer)| (id, peer.name.clone())).collect());
@@ -144,7 +145,7 @@ impl MajorityWatch {
         let answers = join_all(questions).await;
         let mut own_name = local.to_string();
         let mut silent = Vec::new();
-        let mut turn = Duration::ZERO;
+        let mut delay = Duration::ZERO;
         for ((id, name), answer) in peers.into_iter().zip(answers) {
             match answer {
                 _ if id == local => own_name = name,
@@ -153,12 +154,12 @@ impl MajorityWatch {
                     let is_involved = other.is_some_and(|other| outage.merge(&other));
                     // A survivor may notice the loss a moment later than this one.
                     if id < local && (is_involved || outage.ended.is_none()) {
-                        turn += TURN;
+                        delay += DELAY_PER_PEER;
                     }
                 }
             }
         }
-        if waited < turn {
+        if waited < delay {
             return Duration::ZERO;
         }
         let message = outage.message(&own_name, &silent, wall_clock());

@@ -59,8 +59,8 @@ impl Outage {
     }
 
     pub(super) fn note_notified(&mut self, receiver: Name) {
-        let told = if self.ended.is_some() { &mut self.closed } else { &mut self.opened };
-        told.insert(receiver);
+        let notified = if self.ended.is_some() { &mut self.closed } else { &mut self.opened };
+        notified.insert(receiver);
     }
 
     /// The message of `peer`, which gets no answer from the peers in `silent`.
@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn survivors_tell_each_receiver_once_in_each_outage() {
+    fn survivors_notify_each_receiver_once_in_each_outage() {
         let defaults = BTreeSet::from([name("chat"), name("pager")]);
         let mut first = Outage::default();
         first.note_notified(name("chat"));

@@ -1,4 +1,4 @@
-//! Which receivers a peer tells about a lost majority.
+//! Decides which receivers a peer notifies about a lost majority.
 
 use std::collections::BTreeSet;
 

@@ -12,7 +12,7 @@ use crate::shell::{CheckEnd, CheckLimits, survivors};
 use crate::testing::{SshdExt, pool, quick_options};
 use crate::{Endpoint, Error, Urgency};
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const WAIT_MAX: Duration = Duration::from_secs(30);
 
 #[tokio::test]
 #[ignore = "needs sshd, dash"]
@@ -25,7 +25,7 @@ async fn a_check_is_not_run_again_while_a_process_has_survived_its_timeout() {
         };
         node.shell().await;
         assert_eq!(run("sleep 100", 1).await.unwrap().end, CheckEnd::TimedOut);
-        until("a killed run to hold nothing back", PATIENCE, || run("true", 10)).await;
+        until("a killed run to hold nothing back", WAIT_MAX, || run("true", 10)).await;
 
         // `timeout` makes a process group of its own, so the kill does not reach it.
         let output = run("timeout 100 sh -c 'echo $$; exec sleep 100'; true", 3).await.unwrap();
@@ -36,7 +36,7 @@ async fn a_check_is_not_run_again_while_a_process_has_survived_its_timeout() {
             assert!(reason.starts_with(&format!("process {pid} (sleep) ")), "{}: {reason}", node.sh);
         }
         send_signal(pid, "KILL");
-        until("the check to run again", PATIENCE, || run("true", 10)).await;
+        until("the check to run again", WAIT_MAX, || run("true", 10)).await;
         node.end().await;
     }
 }
@@ -58,14 +58,14 @@ os.posix_spawn("/bin/true", ["true"], {}, file_actions=[(os.POSIX_SPAWN_OPEN, 0,
     let node = Node::start(Setup::default(), "/bin/dash").await;
     let single = survivors::SingleRun::default();
     let run = async |script: &str| {
-        single.run(&node.connection, script, 0, PATIENCE, CheckLimits::default()).await.unwrap()
+        single.run(&node.connection, script, 0, WAIT_MAX, CheckLimits::default()).await.unwrap()
     };
     let pid = text(&run(&script).await.unwrap().stdout);
     let reason = run("true").await.unwrap_err().to_string();
     assert!(reason.starts_with(&format!("process {} (python3) ", pid.trim())), "{reason}");
     assert!(reason.ends_with("It waits for a disk or a mount"), "{reason}");
     fs::write(pipe, "").unwrap();
-    until("the check to run again", PATIENCE, || run("true")).await;
+    until("the check to run again", WAIT_MAX, || run("true")).await;
     node.end().await;
 }
 
@@ -86,11 +86,11 @@ async fn a_check_is_not_run_again_while_a_process_of_its_run_as_root_has_survive
     assert_eq!(output.end, CheckEnd::TimedOut);
     let pid: u32 = text(&output.stdout).trim().parse().unwrap();
 
-    let run = async || single.run(&connection, "true", 0, PATIENCE, CheckLimits::default()).await.unwrap();
+    let run = async || single.run(&connection, "true", 0, WAIT_MAX, CheckLimits::default()).await.unwrap();
     let reason = run().await.unwrap_err().to_string();
     assert!(reason.starts_with(&format!("process {pid} (sleep) ")), "{reason}");
     send_signal(pid, "KILL");
-    until("the check to run again", PATIENCE, run).await;
+    until("the check to run again", WAIT_MAX, run).await;
     pool.shutdown().await;
 }
 
@@ -107,11 +107,11 @@ async fn no_shell_is_started_while_a_login_hangs() {
     let node = Node::start(Setup { config: vec![login], ..Setup::default() }, "/bin/dash").await;
     let count_logins = || fs::read(logins.path()).unwrap().len();
     for _ in 0..3 {
-        let result = node.run_for("echo 1", PATIENCE).await;
+        let result = node.run_for("echo 1", WAIT_MAX).await;
         assert!(matches!(result, Err(Error::Timeout { .. })), "{result:?}");
         assert_eq!(count_logins(), 1);
     }
     drop(hold);
-    until("the checks to resume", PATIENCE, || node.run("echo 1")).await;
+    until("the checks to resume", WAIT_MAX, || node.run("echo 1")).await;
     node.end().await;
 }
