@@ -171,10 +171,10 @@ impl Dispatcher {
         if ids.is_empty() {
             return;
         }
-        let view: Vec<(TaskId, Option<TaskView>)> = self.handle.read(|state| {
+        let views: Vec<(TaskId, Option<TaskView>)> = self.handle.read(|state| {
             ids.into_iter().map(|id| (id, state.task(id).map(|task| view_of(state, task)))).collect()
         });
-        for (id, view) in view {
+        for (id, view) in views {
             self.reconcile(id, view, session, drain, stop);
         }
     }

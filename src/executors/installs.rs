@@ -164,7 +164,9 @@ fn delete_unused(cache: &Path) {
         let mark = target.with_extension("done");
         let size = fs::read_to_string(&mark).ok().and_then(|text| text.parse().ok());
         bytes = bytes.saturating_add(size.unwrap_or(0));
-        if newer >= KEPT_MIN && unused > UNUSED_MAX || bytes > BYTES_MAX && unused > UNUSED_MIN {
+        let is_too_old = newer >= KEPT_MIN && unused > UNUSED_MAX;
+        let needs_its_space = bytes > BYTES_MAX && unused > UNUSED_MIN;
+        if is_too_old || needs_its_space {
             delete_if(&target, || age(&mark).is_some_and(|age| age > UNUSED_MIN));
         }
     }

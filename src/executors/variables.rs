@@ -58,13 +58,13 @@ fn check_required_results(
     given: &BTreeMap<String, String>,
 ) -> anyhow::Result<()> {
     let task = &work.task;
-    let open = Vec::from_iter(
+    let unset = Vec::from_iter(
         work.action
             .parameters
             .iter()
             .filter(|parameter| parameter.is_needed() && !given.contains_key(&parameter.name)),
     );
-    if open.is_empty() {
+    if unset.is_empty() {
         return Ok(());
     }
     let nodes = if task.node.is_some() {
@@ -74,7 +74,7 @@ fn check_required_results(
     };
     for node in nodes.iter().map(Some).chain(nodes.is_empty().then_some(task.node.as_ref())) {
         let mut results = handle.read(|state| state.results_on(task, node)).map_err(anyhow::Error::msg)?;
-        for parameter in &open {
+        for parameter in &unset {
             let Some(result) = results.remove(&parameter.name) else { continue };
             let value = result.map_err(anyhow::Error::msg)?;
             parameter

@@ -27,36 +27,31 @@ impl Gateway {
         let directory = self.path.with_file_name("programs");
         fs::create_dir(&directory)?;
         fs::set_permissions(&directory, fs::Permissions::from_mode(0o755))?;
-        let write = |name: &str, text: &str, mode| {
-            fs::write(directory.join(name), text)?;
-            fs::set_permissions(directory.join(name), fs::Permissions::from_mode(mode))
-        };
-        write("known_hosts", &self.known_hosts(), 0o644)?;
-        write("rscaler_ssh.py", HELPER, 0o644)?;
-        let quoted = |path: &Path| rscaler_ssh::shell_word(&path.display().to_string());
-        let real = |name: &str| {
-            let mut paths = DIRECTORIES.iter().map(|directory| Path::new(directory).join(name));
-            paths.find(|path| path.is_file()).map(|path| quoted(&path.canonicalize().unwrap_or(path)))
-        };
-        let Some(ssh) = real("ssh") else { return Ok(directory) };
+        write_with_mode(&directory.join("known_hosts"), &self.known_hosts(), 0o644)?;
+        write_with_mode(&directory.join("rscaler_ssh.py"), HELPER, 0o644)?;
+        let Some(ssh) = find_program("ssh") else { return Ok(directory) };
         let config = self.path.with_file_name(CONFIG);
         let helper = directory.join("rscaler_ssh.py");
-        let [config, helper, python] = [&*config, &*helper, python].map(quoted);
+        let [config, helper, python] = [&*config, &*helper, python].map(shell_quoted);
         let network = if is_offline { "offline" } else { "online" };
         let script = format!(
             "#!/bin/sh\nexport RSCALER_SSH=1\ncase \"$*\" in *{config}*) exec {ssh} \"$@\";; esac\nexec {python} -IS {helper} ssh {ssh} {network} \"$@\"\n"
         );
-        write("ssh", &script, 0o755)?;
+        write_with_mode(&directory.join("ssh"), &script, 0o755)?;
         // For the sandbox's `/etc/ssh/ssh_config`, which has nothing to do if the script above has started the client.
         let script = format!(
             "#!/bin/sh\nif [ \"$1\" = has ]; then\n  [ -z \"$RSCALER_SSH\" ] || exit 1\n  set -- has {network} \"$2\" \"$3\"\nfi\nexec {python} -IS {helper} \"$@\"\n"
         );
-        write("rscaler-ssh", &script, 0o755)?;
+        write_with_mode(&directory.join("rscaler-ssh"), &script, 0o755)?;
         // These start `ssh` by its absolute path.
         for name in ["scp", "sftp"] {
-            if let Some(program) = real(name) {
-                let own = quoted(&directory.join("ssh"));
-                write(name, &format!("#!/bin/sh\nexec {program} -S {own} \"$@\"\n"), 0o755)?;
+            if let Some(program) = find_program(name) {
+                let own = shell_quoted(&directory.join("ssh"));
+                write_with_mode(
+                    &directory.join(name),
+                    &format!("#!/bin/sh\nexec {program} -S {own} \"$@\"\n"),
+                    0o755,
+                )?;
             }
         }
         Ok(directory)
@@ -77,7 +72,6 @@ impl Gateway {
         let config = self.path.with_file_name(CONFIG);
         let known_hosts = self.path.with_file_name("known_hosts");
         fs::write(&known_hosts, self.known_hosts())?;
-        let quoted = |path: &Path| format!("\"{}\"", path.display().to_string().replace('%', "%%"));
         // It is not this binary, because an upgrade may replace or delete its file while the peer runs.
         let connect = format!(
             "import os, socket, sys; \
@@ -90,8 +84,8 @@ impl Gateway {
             "Host *\n  ProxyCommand {} -ISc \"{connect}\" %h %p\n  ProxyUseFdpass yes\n  \
              User {ANY_USER}\n  HostKeyAlias gateway\n  \
              UserKnownHostsFile {}\n  GlobalKnownHostsFile /dev/null\n  StrictHostKeyChecking yes\n",
-            quoted(python),
-            quoted(&known_hosts)
+            config_quoted(python),
+            config_quoted(&known_hosts)
         );
         fs::write(&config, text)?;
         for path in [&config, &known_hosts] {
@@ -99,4 +93,25 @@ impl Gateway {
         }
         Ok(config)
     }
+}
+
+fn write_with_mode(path: &Path, text: &str, mode: u32) -> io::Result<()> {
+    fs::write(path, text)?;
+    fs::set_permissions(path, fs::Permissions::from_mode(mode))
+}
+
+/// The path of this machine's own program with this name, quoted for a shell.
+fn find_program(name: &str) -> Option<String> {
+    let path =
+        DIRECTORIES.iter().map(|directory| Path::new(directory).join(name)).find(|path| path.is_file())?;
+    Some(shell_quoted(&path.canonicalize().unwrap_or(path)))
+}
+
+fn shell_quoted(path: &Path) -> String {
+    rscaler_ssh::shell_word(&path.display().to_string())
+}
+
+/// Quotes a path for the configuration of OpenSSH, which expands `%` in it.
+fn config_quoted(path: &Path) -> String {
+    format!("\"{}\"", path.display().to_string().replace('%', "%%"))
 }

@@ -22,7 +22,7 @@ use super::passwords::{self, FindPassword};
 use super::server::{self, Client, HostKey};
 use super::{Control, FindEndpoint};
 use rscaler_lease::awake::timeout;
-use rscaler_ssh::{Pool, Secret};
+use rscaler_ssh::{Endpoint, Pool, Secret};
 
 /// The maximum number of connections of one gateway that have shown the token. Further ones wait.
 const CONNECTIONS_MAX: usize = 128;
@@ -94,7 +94,12 @@ impl Shared {
         self.closing.run_until_cancelled(accept).await;
     }
 
-    async fn serve(self: &Arc<Self>, stream: UnixStream, greeting_permit: OwnedSemaphorePermit, places: &Semaphore) {
+    async fn serve(
+        self: &Arc<Self>,
+        stream: UnixStream,
+        greeting_permit: OwnedSemaphorePermit,
+        places: &Semaphore,
+    ) {
         let mut stream = BufReader::new(stream);
         let is_crowded = greeting_permit.semaphore().available_permits() < UNAUTHENTICATED_MAX / 2;
         let limit = if is_crowded { CROWDED_GREETING_TIMEOUT } else { GREETING_TIMEOUT };
@@ -155,20 +160,23 @@ impl Shared {
         let name = found.as_str();
         let endpoint = (self.endpoint)(name).map_err(LoginError::NoEndpoint)?;
         check_user(&endpoint, name, user)?;
-        let node = {
-            let mut nodes = self.nodes.lock();
-            nodes.retain(|(_, node)| node.strong_count() > 0);
-            let known = nodes.iter().rfind(|(known, _)| known == name).and_then(|(_, node)| node.upgrade());
-            let known = known.filter(|node| Arc::ptr_eq(&node.endpoint, &endpoint));
-            known.unwrap_or_else(|| {
-                let node = Arc::new(Node::new(endpoint, self.pool.clone()));
-                nodes.push((name.to_owned(), Arc::downgrade(&node)));
-                node
-            })
-        };
+        let node = self.node_for(name, endpoint);
         let connected = node.connect().await;
         self.logins.lock().entry(name.to_owned()).or_default().record(&connected);
         connected?;
         Ok(node)
+    }
+
+    /// The node that other clients already use, if it has this same endpoint. Otherwise a new one.
+    fn node_for(&self, name: &str, endpoint: Arc<Endpoint>) -> Arc<Node> {
+        let mut nodes = self.nodes.lock();
+        nodes.retain(|(_, node)| node.strong_count() > 0);
+        let known = nodes.iter().rfind(|(known, _)| known == name).and_then(|(_, node)| node.upgrade());
+        let known = known.filter(|node| Arc::ptr_eq(&node.endpoint, &endpoint));
+        known.unwrap_or_else(|| {
+            let node = Arc::new(Node::new(endpoint, self.pool.clone()));
+            nodes.push((name.to_owned(), Arc::downgrade(&node)));
+            node
+        })
     }
 }

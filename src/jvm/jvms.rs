@@ -301,7 +301,8 @@ impl Jvms {
                 }
             };
             let mut secrets = jvm.secrets.lock();
-            browsed.map(|browsed| clean_json(&mut secrets, browsed, false))
+            browsed
+                .map(|browsed| clean_json(&mut secrets, browsed, false))
                 .map_err(|fault| fault.cleaned(&mut secrets))
         })
     }

@@ -56,15 +56,17 @@ impl Home {
         }
     }
 
-    /// Call it when all processes of the script have ended.
+    /// Deletes the directories. Call it when all processes of the script have ended.
     pub(super) fn delete(&self) {
         let Home::Below(directory) = self else { return };
-        let run = |program: &str, options: &[&str], path: &Path| {
-            let ended = Command::new(program).args(options).arg(path).stderr(Stdio::null()).status();
-            ended.is_ok_and(|status| status.success())
-        };
         if !run("rm", &["-rf", "--"], directory) && run("chmod", &["-R", "--", "u+rwX"], directory) {
             run("rm", &["-rf", "--"], directory);
         }
     }
+}
+
+/// Runs a program with `path` as its last argument, and returns whether it has succeeded.
+fn run(program: &str, options: &[&str], path: &Path) -> bool {
+    let ended = Command::new(program).args(options).arg(path).stderr(Stdio::null()).status();
+    ended.is_ok_and(|status| status.success())
 }

@@ -13,7 +13,7 @@ use rustix::fs::statvfs;
 
 /// The disk space of a script if the settings name none.
 const DISK_BYTES: u64 = 8 << 30;
-/// If less than this is free, the peer needs the space more than a script that has more than [`SMALL_BYTES`].
+/// If less than this is free, a script's files are limited to [`SMALL_BYTES`], because the peer itself needs the space.
 const FREE_BYTES_MIN: u64 = 1 << 30;
 const SMALL_BYTES: u64 = 64 << 20;
 /// Files are counted at least this often. In between, the free space of their disk tells whether they can have grown too much.
@@ -85,8 +85,15 @@ pub(super) struct Meter {
     directories: Vec<PathBuf>,
     /// File systems in memory that only the script has.
     in_memory: &'static [&'static str],
-    /// When the files were last counted, their size, and the free space at that time.
-    counted: (Instant, u64, u64),
+    counted: FileCount,
+}
+
+/// The result of the last count of a script's files.
+struct FileCount {
+    at: Instant,
+    bytes: u64,
+    /// The free space of their disk at that time.
+    free_bytes: u64,
 }
 
 impl Meter {
@@ -95,7 +102,7 @@ impl Meter {
         directories: Vec<PathBuf>,
         in_memory: &'static [&'static str],
     ) -> Meter {
-        let counted = (Instant::now(), 0, free_bytes(&directories));
+        let counted = FileCount { at: Instant::now(), bytes: 0, free_bytes: free_bytes(&directories) };
         Meter {
             memory_max: limits.memory_bytes(),
             disk_max: limits.disk_bytes(),
@@ -111,23 +118,19 @@ impl Meter {
     }
 
     fn check_memory(&self) -> Result<(), Exceeded> {
-        let used = |path| statvfs(path).map_or(0, |stats| (stats.f_blocks - stats.f_bfree) * stats.f_frsize);
-        let left = self.memory_max.saturating_sub(self.in_memory.iter().copied().map(used).sum());
+        let left = self.memory_max.saturating_sub(self.in_memory.iter().copied().map(used_bytes).sum());
         let processes = processes();
-        // Forked processes share most of their pages. It takes long to find out how many, so that is done only if it matters.
-        let exactly =
-            |process: &PathBuf| proportional_bytes(process).unwrap_or_else(|| resident_bytes(process));
+        // First check an upper bound that is quick to read. It counts the pages that forked processes share several times, and
+        // all shared memory of the machine in place of the script's files of `memfd_create`.
         let resident: u64 = processes.iter().map(|process| resident_bytes(process)).sum();
-        // The same goes for files of `memfd_create`. They are a part of the machine's shared memory.
         let shared = kilobytes("/proc/meminfo".as_ref(), "Shmem:").unwrap_or(u64::MAX);
         if resident.saturating_add(shared) <= left {
             return Ok(());
         }
-        let is_in_memory = |open: &Path, _: &fs::Metadata| {
-            fs::read_link(open).is_ok_and(|name| name.as_os_str().as_encoded_bytes().starts_with(b"/memfd:"))
-        };
-        let in_files = size_of_unnamed(&processes, is_in_memory);
-        if resident + in_files > left && processes.iter().map(exactly).sum::<u64>() + in_files > left {
+        let in_files = size_of_unnamed(&processes, |open, _| is_memfd(open));
+        if resident + in_files > left
+            && processes.iter().map(|process| exact_bytes(process)).sum::<u64>() + in_files > left
+        {
             return Err(Exceeded::Memory);
         }
         Ok(())
@@ -135,29 +138,42 @@ impl Meter {
 
     fn check_disk(&mut self) -> Result<(), Exceeded> {
         let free = free_bytes(&self.directories);
-        let (at, bytes, free_then) = self.counted;
         let (most, why) = match self.disk_max {
             most if free < FREE_BYTES_MIN && most > SMALL_BYTES => (SMALL_BYTES, Exceeded::FreeSpace),
             most => (most, Exceeded::Disk),
         };
-        if bytes + free_then.saturating_sub(free) <= most && at.elapsed() < COUNT_EVERY {
+        // The estimate assumes that the script has taken all the space that the disk has lost since the last count.
+        let estimate = self.counted.bytes + self.counted.free_bytes.saturating_sub(free);
+        if estimate <= most && self.counted.at.elapsed() < COUNT_EVERY {
             return Ok(());
         }
         let disks: Vec<u64> =
             self.directories.iter().filter_map(|directory| Some(directory.metadata().ok()?.dev())).collect();
         let bytes = size_of_files(self.directories.clone(), most)
             + size_of_unnamed(&processes(), |_, file| disks.contains(&file.dev()));
-        self.counted = (Instant::now(), bytes, free);
+        self.counted = FileCount { at: Instant::now(), bytes, free_bytes: free };
         if bytes > most { Err(why) } else { Ok(()) }
     }
 }
 
-fn free_bytes(directories: &[PathBuf]) -> u64 {
-    let free = |path: &PathBuf| statvfs(path).ok().map(|stats| stats.f_bavail * stats.f_frsize);
-    directories.iter().filter_map(free).min().unwrap_or(u64::MAX)
+/// The used space of the file system at `path`, or 0 if it can't be read.
+fn used_bytes(path: &str) -> u64 {
+    statvfs(path).map_or(0, |stats| (stats.f_blocks - stats.f_bfree) * stats.f_frsize)
 }
 
-/// The size of the files that are open but in no directory, such as those of Python's `TemporaryFile`, and that `count`.
+/// The smallest free space among the file systems of these directories.
+fn free_bytes(directories: &[PathBuf]) -> u64 {
+    let file_systems = directories.iter().filter_map(|path| statvfs(path).ok());
+    file_systems.map(|stats| stats.f_bavail * stats.f_frsize).min().unwrap_or(u64::MAX)
+}
+
+/// Whether this entry of `/proc/PID/fd` is a file of `memfd_create`.
+fn is_memfd(open: &Path) -> bool {
+    fs::read_link(open).is_ok_and(|name| name.as_os_str().as_encoded_bytes().starts_with(b"/memfd:"))
+}
+
+/// The size of the files that are open but in no directory, such as those of Python's `TemporaryFile`. Only those for which `count`
+/// returns true are included.
 fn size_of_unnamed(processes: &[PathBuf], count: impl Fn(&Path, &fs::Metadata) -> bool) -> u64 {
     let open =
         processes.iter().flat_map(|process| fs::read_dir(process.join("fd")).into_iter().flatten().flatten());
@@ -188,7 +204,6 @@ pub fn size_of_files(mut directories: Vec<PathBuf>, most: u64) -> u64 {
 
 /// The directories in `/proc` of all processes of the script.
 fn processes() -> Vec<PathBuf> {
-    let entries = |path: &Path| fs::read_dir(path).into_iter().flatten().flatten();
     if rustix::process::getpid().is_init() {
         let is_other = |name: &str| name.parse::<u32>().is_ok_and(|id| id != 1);
         let others =
@@ -207,12 +222,18 @@ fn processes() -> Vec<PathBuf> {
     found.split_off(1)
 }
 
+/// The entries of a directory that can be read.
+fn entries(directory: &Path) -> impl Iterator<Item = fs::DirEntry> + use<> {
+    fs::read_dir(directory).into_iter().flatten().flatten()
+}
+
 fn resident_bytes(process: &Path) -> u64 {
     let pages = || fs::read_to_string(process.join("statm")).ok()?.split(' ').nth(1)?.parse::<u64>().ok();
     pages().unwrap_or(0) * rustix::param::page_size() as u64
 }
 
-/// The memory of a process, with its share of the pages that others have, too.
-fn proportional_bytes(process: &Path) -> Option<u64> {
-    kilobytes(&process.join("smaps_rollup"), "Pss:")
+/// The memory of a process, in which it has only its share of the pages that others have, too. This is slow to read. If it can't
+/// be read, all resident pages count.
+fn exact_bytes(process: &Path) -> u64 {
+    kilobytes(&process.join("smaps_rollup"), "Pss:").unwrap_or_else(|| resident_bytes(process))
 }

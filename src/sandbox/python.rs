@@ -120,6 +120,14 @@ struct Facts {
     packages: Vec<String>,
 }
 
+impl Facts {
+    fn has_fabric_or_ansible(&self) -> bool {
+        self.packages
+            .iter()
+            .any(|package| ["fabric", "fab_classic", "ansible_core"].contains(&package.as_str()))
+    }
+}
+
 /// An interpreter for a confined script.
 pub struct Runtime {
     /// The program to start.
@@ -129,7 +137,7 @@ pub struct Runtime {
 }
 
 impl Python {
-    /// The interpreter as it is.
+    /// The interpreter itself, without further packages.
     ///
     /// # Errors
     /// It does not work.
@@ -180,10 +188,8 @@ impl Python {
 
     /// Whether it has what it needs to provide Fabric or Ansible: one of them, or the modules that install them.
     pub async fn can_prepare_environments(&self) -> bool {
-        let is_tool =
-            |package: &String| ["fabric", "fab_classic", "ansible_core"].contains(&package.as_str());
-        self.is_named && self.facts().await.is_ok_and(|facts| facts.packages.iter().any(is_tool))
-            || run(Command::new(&self.program).args(["-Ic", "import ensurepip, venv"])).await.is_ok()
+        let has_own_tool = self.is_named && self.facts().await.is_ok_and(Facts::has_fabric_or_ansible);
+        has_own_tool || run(Command::new(&self.program).args(["-Ic", "import ensurepip, venv"])).await.is_ok()
     }
 
     async fn facts(&self) -> Result<&Facts, PythonError> {
@@ -314,7 +320,8 @@ async fn run(command: &mut Command) -> Result<Vec<u8>, ProgramError> {
         String::from_utf8_lossy(if output.stderr.is_empty() { &output.stdout } else { &output.stderr });
     let printed = printed.trim();
     let start = printed.len().saturating_sub(QUOTED_BYTES_MAX);
-    let start = (start..printed.len()).find(|start| printed.is_char_boundary(*start)).unwrap_or(printed.len());
+    let start =
+        (start..printed.len()).find(|start| printed.is_char_boundary(*start)).unwrap_or(printed.len());
     Err(ProgramError::Failed(printed[start..].to_string()))
 }
 
@@ -335,18 +342,21 @@ pub fn create_readable(directory: &Path) -> io::Result<()> {
 /// # Errors
 /// There is no variable that says where it is.
 pub fn home() -> io::Result<PathBuf> {
-    let given = std::env::var_os("CACHE_DIRECTORY");
-    let cache = || match std::env::var_os("XDG_CACHE_HOME") {
-        Some(cache) => Some(PathBuf::from(cache)),
-        None => std::env::var_os("HOME").map(|home| PathBuf::from(home).join(".cache")),
-    };
-    let directory = match given {
+    let directory = match std::env::var_os("CACHE_DIRECTORY") {
         Some(given) => Some(PathBuf::from(given)),
         None if rustix::process::geteuid().is_root() => Some(PathBuf::from("/var/cache/rscaler")),
-        None => cache().map(|cache| cache.join("rscaler")),
+        None => user_cache().map(|cache| cache.join("rscaler")),
     };
     let missing = "there is no cache directory: set CACHE_DIRECTORY";
     Ok(directory.ok_or_else(|| io::Error::new(io::ErrorKind::NotFound, missing))?.join("python"))
+}
+
+/// The directory in which the programs of this process's user keep their caches.
+fn user_cache() -> Option<PathBuf> {
+    match std::env::var_os("XDG_CACHE_HOME") {
+        Some(cache) => Some(PathBuf::from(cache)),
+        None => std::env::var_os("HOME").map(|home| PathBuf::from(home).join(".cache")),
+    }
 }
 
 #[cfg(test)]

@@ -253,7 +253,8 @@ impl Inner {
 
     /// The error for a login that does not get as far as starting `what`. It has printed `printed`.
     pub(super) fn login_hangs(&self, what: &str, printed: &[u8], after: Duration) -> Error {
-        let printed: String = String::from_utf8_lossy(printed).trim().chars().take(QUOTED_CHARS_MAX).collect();
+        let printed: String =
+            String::from_utf8_lossy(printed).trim().chars().take(QUOTED_CHARS_MAX).collect();
         let hint = match printed.as_str() {
             "" => "; the login may wait for a start-up file, or for a dead mount".to_owned(),
             printed => format!("; a start-up file may wait for input, the login printed: {printed}"),

@@ -254,7 +254,10 @@ impl Dialer {
 
     /// Waits until a dial may start: the number of all dials and of dials to one server is limited. sshd drops connections at
     /// random if too many are not logged in (MaxStartups).
-    async fn acquire_permits(&self, endpoint: &Endpoint) -> Result<(OwnedSemaphorePermit, OwnedSemaphorePermit), Error> {
+    async fn acquire_permits(
+        &self,
+        endpoint: &Endpoint,
+    ) -> Result<(OwnedSemaphorePermit, OwnedSemaphorePermit), Error> {
         let host = {
             let mut hosts = self.per_host.lock();
             if hosts.len() >= HOSTS_SWEEP {

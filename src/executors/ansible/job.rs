@@ -32,16 +32,9 @@ impl Job<'_> {
     /// The step has no nodes, or a secret can't be read.
     pub(super) fn describe(&self, handle: &Handle, targets: &Targets) -> anyhow::Result<serde_json::Value> {
         let Job { action, work, tree, .. } = self;
+        let mut variables = self.extra_vars()?;
         // Secrets, files and parameters are passed as `literals`, which Ansible does not treat as templates. A secret may contain
         // `{{` by chance, and parameters come from people who may run the playbook but not change it.
-        let typed = work
-            .action
-            .kind
-            .playbook()
-            .and_then(|playbook| playbook.extra_vars.as_deref())
-            .map(serde_json::from_str)
-            .transpose();
-        let mut variables: Map<_, _> = typed?.unwrap_or_default();
         let mut literals = Map::new();
         for (name, value) in &action.variables {
             let kind = if let Value::Inline(_) = value { &mut variables } else { &mut literals };
@@ -95,6 +88,14 @@ impl Job<'_> {
             "batch": work.action.spread.batch,
             "forks": Some(work.action.spread.parallelism).filter(|most| *most > 0),
         }))
+    }
+
+    /// The action's `extra_vars`. They are stored as JSON, so that their values keep their types.
+    fn extra_vars(&self) -> serde_json::Result<Map<String, serde_json::Value>> {
+        match self.work.action.kind.playbook().and_then(|playbook| playbook.extra_vars.as_deref()) {
+            Some(text) => serde_json::from_str(text),
+            None => Ok(Map::new()),
+        }
     }
 
     fn vault_password(&self, handle: &Handle) -> anyhow::Result<Option<String>> {

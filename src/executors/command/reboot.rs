@@ -207,12 +207,14 @@ mod tests {
             (without_plugin, Some(102), false, "yes"),
         ] {
             // No file and no program of this machine may decide.
-            let mut status_script = STATUS_SCRIPT.replace("/etc/debian_version", if is_debian { "/" } else { "/nowhere" });
+            let mut status_script =
+                STATUS_SCRIPT.replace("/etc/debian_version", if is_debian { "/" } else { "/nowhere" });
             for path in ["/run/", "/boot/", "/lib/modules/", "/sbin"] {
                 status_script = status_script.replace(path, "/nowhere/");
             }
             let zypper = zypper.map(|code| format!("zypper() {{ return {code}; }}")).unwrap_or_default();
-            let script = format!("PATH=/nowhere; cat() {{ echo id; }}; dnf() {{ {dnf}; }}; {zypper}\n{status_script}");
+            let script =
+                format!("PATH=/nowhere; cat() {{ echo id; }}; dnf() {{ {dnf}; }}; {zypper}\n{status_script}");
             let output = Command::new("sh").args(["-c", &script, "sh", "required"]).output().unwrap();
             let printed = String::from_utf8(output.stdout).unwrap();
             assert_eq!(printed.split_whitespace().last(), Some(expected), "{dnf}, {zypper}, {is_debian}");

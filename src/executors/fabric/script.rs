@@ -134,9 +134,9 @@ impl Script {
         let request_writer = tokio::spawn(write_requests(input, to_send)).abort_handle();
         let reading = read_answers(supervisor, answers, Arc::clone(&jobs), request_writer.clone());
         let (exceeded_sender, exceeded) = watch::channel(None);
-        tokio::spawn(
-            async move { exceeded_sender.send_replace(reading.await.and_then(rscaler_sandbox::exceeded)) },
-        );
+        tokio::spawn(async move {
+            exceeded_sender.send_replace(reading.await.and_then(rscaler_sandbox::exceeded))
+        });
         Ok(Script { source, files, requests, jobs, user, interpreter, exceeded, request_writer })
     }
 

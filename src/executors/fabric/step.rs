@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use rscaler_inventory::Reach;
-use rscaler_model::{Fab, Kind, LeftOutFor, Name, Run, RunStep, Target};
+use rscaler_model::{Action, Fab, Kind, LeftOutFor, Name, Run, RunStep, Target};
 use rscaler_state::State;
 use serde::Serialize;
 
@@ -50,6 +50,8 @@ pub(super) struct Step {
 }
 
 impl Step {
+    /// Describes the step of the task of `work`. The result is empty if its run no longer exists.
+    ///
     /// # Errors
     /// The task is for all nodes of its step, and there are none any more.
     pub(super) fn of(state: &State, work: &Work) -> anyhow::Result<Step> {
@@ -81,13 +83,6 @@ impl Step {
             target => *target == Target::Cluster,
         };
         let fab = work.action.kind.fab();
-        let fields = [
-            ("canary", spread.canary > 0),
-            ("batch", spread.batch > 0),
-            ("health", spread.health.is_some()),
-            ("max_failures", spread.tolerates_failures() && spread.parallelism > 0),
-            ("fab: each", fab == Some(Fab::Each)),
-        ];
         let nodes =
             all.unwrap_or_else(|| nodes_of(state, step).filter(|node| state.node(node).is_some()).collect());
         let mut spared = whole_target(state, run, step, batches.as_ref());
@@ -111,7 +106,7 @@ impl Step {
             up_to_date: state.nodes_ahead_of(task),
             purpose,
             is_limited: !is_cluster && step.target != Target::Script,
-            apart_for: fields.into_iter().find_map(|(field, is_set)| is_set.then_some(field)),
+            apart_for: field_that_needs_separate_jobs(&work.action),
             is_canary,
             is_stated: fab.is_some(),
             is_project: work.action.kind.in_project().is_some(),
@@ -120,6 +115,19 @@ impl Step {
             is_together: work.action.is_one_fab() || task.node.is_none(),
         })
     }
+}
+
+/// The first field of the action that works only if each node has a job of its own.
+fn field_that_needs_separate_jobs(action: &Action) -> Option<&'static str> {
+    let spread = &action.spread;
+    let fields = [
+        ("canary", spread.canary > 0),
+        ("batch", spread.batch > 0),
+        ("health", spread.health.is_some()),
+        ("max_failures", spread.tolerates_failures() && spread.parallelism > 0),
+        ("fab: each", action.kind.fab() == Some(Fab::Each)),
+    ];
+    fields.into_iter().find_map(|(field, is_set)| is_set.then_some(field))
 }
 
 fn nodes_of(state: &State, step: &RunStep) -> impl Iterator<Item = Name> {

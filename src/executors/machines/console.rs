@@ -36,8 +36,12 @@ impl MachineExecutor {
             if let Some(keys) = console.as_deref().and_then(keys_on_console) {
                 break keys;
             }
-            job.report_waiting(work, "waiting", &format!("{place} no host keys yet, which `host_key: strict` needs"))
-                .await;
+            job.report_waiting(
+                work,
+                "waiting",
+                &format!("{place} no host keys yet, which `host_key: strict` needs"),
+            )
+            .await;
             // A person who reads what it waits for may change the profile, or record a key.
             let has_key = self.handle.read(|state| !state.host_keys(&job.node).is_empty());
             if has_key || !self.checks_host_key_strictly(&job.node) {

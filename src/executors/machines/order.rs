@@ -100,9 +100,10 @@ impl MachineExecutor {
         report(work, stored).await?;
         let (order, round) = self.stored_order(job, work).await?.context("its order was not stored")?;
         if let Some((_, reason)) = missed {
-            if before.is_some_and(|(_, before)| round > before) {
-                if matches!(&work.action.kind, ActionKind::DeployNode(deploy) if deploy.part == DeployPart::Check)
-                {
+            let has_tried_all_choices = before.is_some_and(|(_, before)| round > before);
+            if has_tried_all_choices {
+                let is_check = matches!(&work.action.kind, ActionKind::DeployNode(deploy) if deploy.part == DeployPart::Check);
+                if is_check {
                     bail!(reason);
                 }
                 job.report_waiting(work, "waiting", &NoCapacity(&reason).to_string()).await;

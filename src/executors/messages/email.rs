@@ -39,7 +39,7 @@ impl MessageExecutor {
         let from = mailbox(&action.from)?.email;
         let all = mail.envelope().to();
         let earlier = work.checkpoint.as_ref();
-        let Left { later: to, mut never } = Left::of(all, earlier);
+        let Undelivered { later: to, mut never } = Undelivered::of(all, earlier);
         let Delivery { answer, refused } =
             self.server(action, &work.output)?.send(&from, &to, &mail.formatted()).await?;
         let mut refusals: Vec<String> =
@@ -57,7 +57,7 @@ impl MessageExecutor {
         }
         // An older peer would send it to all again.
         if !later.is_empty() && self.0.read(|state| state.tracks_deliveries()) {
-            let checkpoint = Left { later, never }.checkpoint(all);
+            let checkpoint = Undelivered { later, never }.checkpoint(all);
             if earlier != Some(&checkpoint) {
                 work.reports.reached(checkpoint).await;
             }
@@ -117,19 +117,21 @@ impl MessageExecutor {
     }
 }
 
-/// The recipients that do not have a mail. The checkpoint of its task has their positions.
-struct Left {
+/// The recipients that have not got the mail yet. The task's checkpoint stores their positions among all recipients.
+struct Undelivered {
+    /// They are tried again.
     later: Vec<Address>,
+    /// The server has refused them permanently.
     never: Vec<Address>,
 }
 
-impl Left {
-    fn of(all: &[Address], checkpoint: Option<&TaskCheckpoint>) -> Left {
+impl Undelivered {
+    fn of(all: &[Address], checkpoint: Option<&TaskCheckpoint>) -> Undelivered {
         match checkpoint {
             Some(TaskCheckpoint::PartlyDelivered { pending, refused }) => {
-                Left { later: at_positions(all, pending), never: at_positions(all, refused) }
+                Undelivered { later: at_positions(all, pending), never: at_positions(all, refused) }
             }
-            _ => Left { later: all.to_vec(), never: Vec::new() },
+            _ => Undelivered { later: all.to_vec(), never: Vec::new() },
         }
     }
 
@@ -168,7 +170,8 @@ async fn compose(
     let from = mailbox(&action.from)?;
     let subject = filled(action.subject.as_deref(), Syntax::Text, &message, output).await?;
     let body = filled(action.body.as_deref(), Syntax::Text, &message, output).await?;
-    (message.title, message.text) = (subject.unwrap_or(message.title), body.unwrap_or(message.text));
+    message.title = subject.unwrap_or(message.title);
+    message.text = body.unwrap_or(message.text);
     let domain = from.email.domain().to_string();
     let mut mail = lettre::Message::builder()
         .message_id(Some(format!("<{}@{domain}>", message.id)))

@@ -82,12 +82,12 @@ async fn send_heartbeat(handle: &Handle, action: &Action, output: &OutputSink) -
 }
 
 async fn round(handle: &Handle) {
-    let ours = || handle.read(|state| state.resendings(handle.local()));
+    let own_resendings = || handle.read(|state| state.resendings(handle.local()));
     // A peer that is cut off from the others does not know what has recovered, nor whether this is still its job.
-    if ours().is_empty() || handle.linearize().await.is_err() {
+    if own_resendings().is_empty() || handle.linearize().await.is_err() {
         return;
     }
-    join_all(ours().into_iter().map(|(action, resending)| resend(handle, action, resending))).await;
+    join_all(own_resendings().into_iter().map(|(action, resending)| resend(handle, action, resending))).await;
 }
 
 async fn resend(handle: &Handle, action: Name, resending: Resending) {

@@ -8,6 +8,7 @@ use rscaler_archive::EntryKind;
 use rscaler_handle::Handle;
 use rscaler_inventory::ValueError;
 use rscaler_model::{Commit, GitSource, Name, Value};
+use tokio::process::Command;
 
 use crate::download::{Download, DownloadError};
 use crate::{OutputSink, temporary};
@@ -79,23 +80,7 @@ pub(super) async fn fetch(
     let command = download.command();
     command.args(["-c", SCRIPT, "sh", &git.repository, git.reference.as_deref().unwrap_or_default()]);
     command.arg(stored.map_or("", |commit| commit.hash.as_str()));
-    command.envs([
-        ("GIT_TERMINAL_PROMPT", "0"),
-        ("GIT_ALLOW_PROTOCOL", "https:http:ssh:git"),
-        ("LC_ALL", "C"),
-    ]);
-    command.envs([
-        ("GIT_CONFIG_NOSYSTEM", "1"),
-        ("GIT_HTTP_LOW_SPEED_LIMIT", "1"),
-        ("GIT_HTTP_LOW_SPEED_TIME", "60"),
-    ]);
-    let checking = if git.known_hosts.is_some() { "yes" } else { "accept-new" };
-    let ssh = format!(
-        "ssh -F /dev/null -o BatchMode=yes -o ConnectTimeout=15 -o LogLevel=ERROR -o HashKnownHosts=no -o UpdateHostKeys=no \
-         -o ServerAliveInterval=15 -o CheckHostIP=no -o StrictHostKeyChecking={checking} -o 'UserKnownHostsFile=\"{}/known_hosts\"'",
-        work.display()
-    );
-    command.env("GIT_SSH_COMMAND", ssh);
+    set_environment(command, git, &work);
     match secret {
         Some(key) if git.is_ssh() => _ = command.env("SSH_KEY", key),
         Some(token) if token.trim().contains('\n') => return Err(FetchError::KeyOverHttp),
@@ -121,6 +106,27 @@ pub(super) async fn fetch(
     let reference = git.reference.clone();
     let commit = Commit { repository, reference, hash: hash.to_string(), subject };
     Ok(Some(Checkout { directory, commit }))
+}
+
+/// Sets the variables that keep git and ssh from prompting, from waiting for ever, and from reading this machine's settings.
+fn set_environment(command: &mut Command, git: &GitSource, work: &Path) {
+    command.envs([
+        ("GIT_TERMINAL_PROMPT", "0"),
+        ("GIT_ALLOW_PROTOCOL", "https:http:ssh:git"),
+        ("LC_ALL", "C"),
+    ]);
+    command.envs([
+        ("GIT_CONFIG_NOSYSTEM", "1"),
+        ("GIT_HTTP_LOW_SPEED_LIMIT", "1"),
+        ("GIT_HTTP_LOW_SPEED_TIME", "60"),
+    ]);
+    let checking = if git.known_hosts.is_some() { "yes" } else { "accept-new" };
+    let ssh = format!(
+        "ssh -F /dev/null -o BatchMode=yes -o ConnectTimeout=15 -o LogLevel=ERROR -o HashKnownHosts=no -o UpdateHostKeys=no \
+         -o ServerAliveInterval=15 -o CheckHostIP=no -o StrictHostKeyChecking={checking} -o 'UserKnownHostsFile=\"{}/known_hosts\"'",
+        work.display()
+    );
+    command.env("GIT_SSH_COMMAND", ssh);
 }
 
 fn recorded_known_hosts(handle: &Handle, project: &Name) -> Option<String> {

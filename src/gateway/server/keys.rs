@@ -108,18 +108,23 @@ pub(super) fn offer(random: &SystemRandom) -> Result<Message, Error> {
 /// The ciphers to use, towards the server and towards the client: the first in the client's list that this server has.
 fn choose(theirs: &[u8]) -> Result<(&'static Algorithm, &'static Algorithm), Error> {
     let mut fields = Fields(theirs.get(17..).ok_or(Error::Malformed)?);
-    let mut next = |ours: &str| {
-        let offered = fields.text()?;
-        let chosen = offered.split(',').find(|name| ours.split(',').any(|our| our == *name));
-        chosen.ok_or_else(|| Error::NothingInCommon { offered: offered.into(), supported: ours.into() })
-    };
-    next(EXCHANGES)?;
-    next(HOST_KEYS)?;
+    choose_from_list(&mut fields, EXCHANGES)?;
+    choose_from_list(&mut fields, HOST_KEYS)?;
     let names = CIPHERS.map(|(name, _)| name).join(",");
-    let to_server = next(&names)?;
-    let to_client = next(&names)?;
-    let find = |name| CIPHERS.iter().find(|(ours, _)| *ours == name).map(|(_, cipher)| *cipher);
-    find(to_server).zip(find(to_client)).ok_or(Error::Malformed)
+    let to_server = choose_from_list(&mut fields, &names)?;
+    let to_client = choose_from_list(&mut fields, &names)?;
+    cipher_named(to_server).zip(cipher_named(to_client)).ok_or(Error::Malformed)
+}
+
+/// Reads the client's next list of algorithms, and returns the first one that is also in `ours`. Both lists are separated by commas.
+fn choose_from_list<'a>(fields: &mut Fields<'a>, ours: &str) -> Result<&'a str, Error> {
+    let offered = fields.text()?;
+    let chosen = offered.split(',').find(|name| ours.split(',').any(|our| our == *name));
+    chosen.ok_or_else(|| Error::NothingInCommon { offered: offered.into(), supported: ours.into() })
+}
+
+fn cipher_named(name: &str) -> Option<&'static Algorithm> {
+    CIPHERS.iter().find(|(ours, _)| *ours == name).map(|(_, cipher)| *cipher)
 }
 
 /// The public key in the client's message.

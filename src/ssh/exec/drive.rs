@@ -147,8 +147,10 @@ impl Drive {
                 }
             }
             let is_waiting = !self.waiting.is_empty();
-            let applies_backpressure = self.output_bytes < self.request.backpressure_bytes && self.stop.is_none();
-            let held_up_until = self.waiting.hold_up(if applies_backpressure { BACKPRESSURE_TIMEOUT } else { TIMEOUT });
+            let applies_backpressure =
+                self.output_bytes < self.request.backpressure_bytes && self.stop.is_none();
+            let held_up_until =
+                self.waiting.hold_up(if applies_backpressure { BACKPRESSURE_TIMEOUT } else { TIMEOUT });
             tokio::select! {
                 biased;
                 () = self.cancel.cancelled(), if self.stop.is_none() && !is_cancelled => {

@@ -230,7 +230,8 @@ impl<'a> Dialogue<'a> {
     }
 
     fn start_error(&self, exit: Option<u32>) -> Error {
-        let printed: String = String::from_utf8_lossy(self.printed()).trim().chars().take(QUOTED_CHARS_MAX).collect();
+        let printed: String =
+            String::from_utf8_lossy(self.printed()).trim().chars().take(QUOTED_CHARS_MAX).collect();
         let exit = exit.map_or_else(|| "no exit code".to_owned(), |code| format!("exit code {code}"));
         let detail = match (printed.as_str(), &self.request.sudo) {
             ("", _) => format!("the command could not be started ({exit})"),

@@ -19,8 +19,12 @@ impl Connection {
         limits: CheckLimits,
     ) -> BoxFuture<'static, Result<CheckOutput, NotRoot>> {
         let CheckLimits { kept_bytes, output_bytes_max } = limits;
-        let request =
-            Request { timeout, output_bytes_max, backpressure_bytes: output_bytes_max, ..Request::new(script) };
+        let request = Request {
+            timeout,
+            output_bytes_max,
+            backpressure_bytes: output_bytes_max,
+            ..Request::new(script)
+        };
         let prepared = self.prepare_unattended(request, password);
         Box::pin(async move {
             let running = prepared.await?.run();
