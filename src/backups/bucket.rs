@@ -109,8 +109,8 @@ impl Bucket {
         if let Some((keys, _)) = kept.as_ref().filter(|(_, found)| found.elapsed() < KEYS_KEPT_FOR) {
             return Ok(keys.clone());
         }
-        let found = rscaler_providers::account_keys(self.bucket.region(), self.credentials.as_deref()).await;
-        let found = found.map_err(anyhow::Error::msg)?;
+        let found =
+            rscaler_providers::account_keys(self.bucket.region(), self.credentials.as_deref()).await?;
         let keys = match found.session_token {
             Some(token) => Credentials::new_with_token(found.access_key_id, found.secret_access_key, token),
             None => Credentials::new(found.access_key_id, found.secret_access_key),

@@ -437,7 +437,7 @@ impl Demo {
                     Err(error) => {
                         if answered {
                             let left = self.peers.all().iter().any(|peer| peer.pid().is_some());
-                            let text = if left { error } else { "no peer is left to monitor the hosts".to_owned() };
+                            let text = if left { format!("{error:#}") } else { "no peer is left to monitor the hosts".to_owned() };
                             screen.line(&Line::now(Tag::Trouble, text))?;
                         }
                         answered = false;

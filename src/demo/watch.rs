@@ -17,7 +17,7 @@ const HOSTS_MANY: usize = 20;
 
 /// Receives the views. Dropping it stops the reading.
 pub(super) struct Watch {
-    views: mpsc::Receiver<Result<View, String>>,
+    views: mpsc::Receiver<anyhow::Result<View>>,
     _looking: AbortOnDropHandle<()>,
 }
 
@@ -30,7 +30,7 @@ impl Watch {
             ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
             loop {
                 ticks.tick().await;
-                let view = viewer.look().await.map_err(|error| format!("{error:#}"));
+                let view = viewer.look().await;
                 if sender.send(view).await.is_err() {
                     return;
                 }
@@ -40,7 +40,7 @@ impl Watch {
     }
 
     /// The next view, or why it could not be read. Cancel safe.
-    pub(super) async fn next(&mut self) -> Result<View, String> {
+    pub(super) async fn next(&mut self) -> anyhow::Result<View> {
         match self.views.recv().await {
             Some(view) => view,
             // The other side only ends when this is dropped, or if it panicked.

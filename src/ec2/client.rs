@@ -115,18 +115,22 @@ async fn with_role(config: SdkConfig, profile: &Ec2Profile) -> Result<SdkConfig,
     Ok(config)
 }
 
-/// The keys in `credentials`, or else those that the SDK finds, for a service that it has no client for.
+/// Returns the keys in `credentials`, or else the keys that the SDK finds. They are for S3, which is used without a client of the SDK.
 ///
 /// # Errors
-/// Why there are none, in words.
-pub async fn account_keys(region: &str, credentials: Option<&str>) -> Result<AccountKeys, String> {
+/// `credentials` has the wrong form, or the SDK finds no keys.
+pub async fn account_keys(region: &str, credentials: Option<&str>) -> Result<AccountKeys, ProviderError> {
     let found = match credentials {
-        Some(text) => keys(text).map_err(|_| format!("`credentials` must be {FORM}"))?,
+        Some(text) => {
+            keys(text).map_err(|_| ProviderError::Refused(format!("`credentials` must be {FORM}")))?
+        }
         None => {
             let config =
                 aws_config::defaults(BehaviorVersion::latest()).region(Region::new(region.to_string()));
             try_credentials(&config.http_client(http::client()).load().await).await.map_err(|why| {
-                format!("this peer finds no credentials for AWS ({why}): give it an IAM role, or `credentials` as {FORM}")
+                ProviderError::Refused(format!(
+                    "this peer finds no credentials for AWS ({why}): give it an IAM role, or `credentials` as {FORM}"
+                ))
             })?
         }
     };
@@ -137,12 +141,23 @@ pub async fn account_keys(region: &str, credentials: Option<&str>) -> Result<Acc
     })
 }
 
-/// Fails with the reason if there are no credentials.
-async fn try_credentials(config: &SdkConfig) -> Result<Credentials, String> {
-    let provider = config.credentials_provider().ok_or("the SDK has no source for them")?;
+/// Why the SDK has provided no credentials.
+#[derive(Debug, thiserror::Error)]
+enum NoCredentials {
+    #[error("the SDK has no source for them")]
+    NoSource,
+    /// Holds the SDK's own message.
+    #[error("{0}")]
+    SourceFailed(String),
+    #[error("no answer within {} s", CREDENTIALS_TIMEOUT.as_secs())]
+    TimedOut,
+}
+
+async fn try_credentials(config: &SdkConfig) -> Result<Credentials, NoCredentials> {
+    let provider = config.credentials_provider().ok_or(NoCredentials::NoSource)?;
     match tokio::time::timeout(CREDENTIALS_TIMEOUT, provider.provide_credentials()).await {
-        Ok(provided) => provided.map_err(|error| root_cause(&error)),
-        Err(_) => Err(format!("no answer within {} s", CREDENTIALS_TIMEOUT.as_secs())),
+        Ok(provided) => provided.map_err(|error| NoCredentials::SourceFailed(root_cause(&error))),
+        Err(_) => Err(NoCredentials::TimedOut),
     }
 }
 

@@ -56,7 +56,9 @@ impl Ec2 {
         }
         let choice = &order.choice;
         let template = self.template().await?;
-        let request = self.request(order, template.as_ref()).map_err(ProviderError::Refused)?;
+        let request = self
+            .request(order, template.as_ref())
+            .map_err(|error| ProviderError::Refused(error.to_string()))?;
         self.clients.rate_limit.launches.take().await;
         let error = match request.send().await {
             Ok(answer) => {

@@ -13,30 +13,47 @@ use base64::prelude::BASE64_STANDARD;
 use ring::digest::{SHA256, digest};
 use rscaler_model::Ec2Disk;
 
-use super::template::{self, Template};
+use super::template::{self, PublicIpConflict, Template};
 use super::{CLUSTER, CONTROL_PLANE, Ec2, NODE, PROFILE, TOKEN};
 use rscaler_cloud::Order;
 
 /// The limit of EC2, before base64.
 const USER_DATA_BYTES_MAX: usize = 16 << 10;
 
+/// Why no request can be built from a profile and its launch template.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum RequestError {
+    #[error(
+        "the launch template asks for spot instances, so none can be on demand: take that out of it, since the \
+         profile has `spot: true`"
+    )]
+    TemplateForcesSpot,
+    #[error(
+        "`user_data` has {bytes} bytes with the names of the host and its cluster, and EC2 accepts {USER_DATA_BYTES_MAX}: \
+         move some of it into the `steps` of the deployment"
+    )]
+    UserDataTooLarge { bytes: usize },
+    #[error(
+        "EC2 does not accept `public_ip`, because the launch template {0}: change the template, or leave it to the subnet"
+    )]
+    PublicIp(#[from] PublicIpConflict),
+}
+
 impl Ec2 {
     /// The request for an instance. It only depends on the profile, its template and the order, as EC2 demands for requests
     /// with the same client token.
     ///
     /// # Errors
-    /// Why EC2 would refuse it, or would do something else than the profile says.
+    /// EC2 would refuse the request, or would launch something other than the profile describes.
     pub(super) fn request(
         &self,
         order: &Order,
         template: Template<'_>,
-    ) -> Result<RunInstancesFluentBuilder, String> {
+    ) -> Result<RunInstancesFluentBuilder, RequestError> {
         let profile = &self.profile;
         let choice = &order.choice;
         if profile.spot && !choice.spot && template::is_spot(template) {
-            let why = "the launch template asks for spot instances, so none can be on demand: take that out of it, since the \
-                       profile has `spot: true`";
-            return Err(why.to_string());
+            return Err(RequestError::TemplateForcesSpot);
         }
         let mut request = self
             .clients
@@ -128,14 +145,10 @@ fn saturating_i32(number: u32) -> i32 {
     i32::try_from(number).unwrap_or(i32::MAX)
 }
 
-fn user_data(text: &str, order: &Order) -> Result<String, String> {
+fn user_data(text: &str, order: &Order) -> Result<String, RequestError> {
     let text = text.replace("{{node}}", order.node.as_str()).replace("{{cluster}}", order.cluster.as_str());
     if text.len() > USER_DATA_BYTES_MAX {
-        return Err(format!(
-            "`user_data` has {} bytes with the names of the host and its cluster, and EC2 accepts {USER_DATA_BYTES_MAX}: \
-             move some of it into the `steps` of the deployment",
-            text.len()
-        ));
+        return Err(RequestError::UserDataTooLarge { bytes: text.len() });
     }
     Ok(BASE64_STANDARD.encode(text))
 }

@@ -25,7 +25,7 @@ impl Ec2 {
         &'a self,
         key: &'a str,
         value: &'a str,
-    ) -> BoxFuture<'a, Result<Vec<Result<Ec2Instance, String>>, ProviderError>> {
+    ) -> BoxFuture<'a, Result<Vec<Result<Ec2Instance, ProviderError>>, ProviderError>> {
         Box::pin(async move {
             let running = InstanceStateName::Running.as_str();
             let request = self.clients.ec2.describe_instances().filters(tag_filter(key, value));
@@ -46,10 +46,7 @@ impl Ec2 {
             let grouped: Vec<String> = grouped.filter_map(|instance| instance.instance_id.clone()).collect();
             let warm = self.in_warm_pool(&grouped).await?;
             running.retain(|instance| !warm.contains(instance.instance_id().unwrap_or_default()));
-            Ok(running
-                .iter()
-                .map(|instance| self.show(instance).map_err(|error| error.to_string()))
-                .collect())
+            Ok(running.iter().map(|instance| self.show(instance)).collect())
         })
     }
 

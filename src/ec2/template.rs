@@ -17,6 +17,15 @@ use rscaler_cloud::ProviderError;
 /// What a launch template says. `None` if the profile has none, or if the credentials may not read it.
 pub(super) type Template<'a> = Option<&'a ResponseLaunchTemplateData>;
 
+/// A setting of a launch template that EC2 does not accept together with a profile's `public_ip`.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum PublicIpConflict {
+    #[error("has several network interfaces")]
+    SeveralInterfaces,
+    #[error("has security groups that are not part of a network interface")]
+    SecurityGroupsOutsideInterface,
+}
+
 impl Ec2 {
     /// Reads the profile's launch template. It is not kept, because its default version can change at any time.
     pub(super) async fn template(&self) -> Result<Option<ResponseLaunchTemplateData>, ProviderError> {
@@ -75,22 +84,23 @@ fn is_primary(interface: &TemplateInterface) -> bool {
 ///
 /// # Errors
 /// The profile has `public_ip`, but EC2 does not accept that together with this template.
-pub(super) fn public_ip(profile: &Ec2Profile, template: Template<'_>) -> Result<Option<bool>, String> {
+pub(super) fn public_ip(
+    profile: &Ec2Profile,
+    template: Template<'_>,
+) -> Result<Option<bool>, PublicIpConflict> {
     let interfaces = template.map_or(0, |template| template.network_interfaces().len());
     let has_groups = template.is_some_and(|template| {
         !template.security_group_ids().is_empty() || !template.security_groups().is_empty()
     });
-    let obstacle = if interfaces > 1 {
-        Some("has several network interfaces")
+    let conflict = if interfaces > 1 {
+        Some(PublicIpConflict::SeveralInterfaces)
     } else {
-        has_groups.then_some("has security groups that are not part of a network interface")
+        has_groups.then_some(PublicIpConflict::SecurityGroupsOutsideInterface)
     };
-    match (profile.options.public_ip, obstacle) {
+    match (profile.options.public_ip, conflict) {
         // EC2 gives such instances no public address anyway.
         (Some(false), _) if interfaces > 1 => Ok(None),
-        (Some(_), Some(obstacle)) => Err(format!(
-            "EC2 does not accept `public_ip`, because the launch template {obstacle}: change the template, or leave it to the subnet"
-        )),
+        (Some(_), Some(conflict)) => Err(conflict),
         (Some(wanted), None) => Ok(Some(wanted)),
         // In the next three cases `public_ip` is not set, and only `address` may imply a public address. None is requested, so that the
         // launch still works if the subnet assigns one, as default subnets do.
@@ -110,7 +120,7 @@ pub(super) fn interfaces(
     profile: &Ec2Profile,
     template: Template<'_>,
     subnet: Option<&str>,
-) -> Result<Vec<Interface>, String> {
+) -> Result<Vec<Interface>, PublicIpConflict> {
     let public_ip = public_ip(profile, template)?;
     if public_ip.is_none() && subnet.is_none() && profile.security_groups.is_empty() {
         return Ok(Vec::new());

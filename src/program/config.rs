@@ -5,6 +5,7 @@
 //! The file is a flat YAML mapping. [`SETTINGS`] lists all settings. (`RSCALER_API` and `RSCALER_TOKEN`, without `SERVER`, are
 //! settings of the client.)
 
+mod error;
 mod peers;
 mod read;
 

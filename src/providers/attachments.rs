@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
-use rscaler_cloud::Provider;
 use rscaler_cloud::targets::call_all;
+use rscaler_cloud::{Provider, ProviderError};
 use rscaler_command::{Attachment, Command};
-use rscaler_handle::Handle;
+use rscaler_handle::{EngineError, Handle, SubmitError};
 use rscaler_model::target_groups::Withdrawals;
 use rscaler_model::{Actor, MachineSource, Name, Scaling};
 use rscaler_planners::target_groups::{Host, HostPlan, Plan, in_call_order, plan};
@@ -17,7 +17,7 @@ use rscaler_state::{State, target_groups};
 use tokio::time::{Instant, timeout};
 use tracing::warn;
 
-use super::Providers;
+use super::{AccessError, Providers};
 use crate::sweep::every;
 
 const TICK: Duration = Duration::from_secs(1);
@@ -73,6 +73,24 @@ fn hosts_by_profile(handle: &Handle) -> BTreeMap<Name, Vec<Host>> {
     handle.read(target_groups::hosts_by_profile)
 }
 
+/// Why a round has not completed.
+#[derive(Debug, thiserror::Error)]
+enum RoundError {
+    #[error(transparent)]
+    Access(#[from] AccessError),
+    #[error(transparent)]
+    Provider(#[from] ProviderError),
+    #[error("AWS has not answered in time")]
+    TimedOut,
+    #[error("Auto Scaling group {group} could not be read")]
+    UnreadableGroup { group: String },
+    #[error(transparent)]
+    Submit(#[from] SubmitError),
+    #[error(transparent)]
+    Engine(#[from] EngineError),
+}
+
+/// One comparison of a profile's hosts with their load balancers, and the calls that follow from it.
 struct Round<'a> {
     handle: &'a Handle,
     profile: Name,
@@ -84,23 +102,22 @@ impl Round<'_> {
     async fn run(self, providers: &Providers) -> Name {
         let failure = match timeout(ROUND_TIMEOUT, self.compare(providers)).await {
             Ok(result) => result.err(),
-            Err(_) => Some("AWS has not answered in time".to_string()),
+            Err(_) => Some(RoundError::TimedOut),
         };
         if let Some(error) = &failure {
             warn!(profile = %self.profile, %error, "load balancers could not be updated");
         }
-        if let Err(error) = self.note_limit_failure(failure).await {
+        if let Err(error) = self.note_limit_failure(failure.as_ref()).await {
             warn!(profile = %self.profile, %error, "the state of the size limits could not be stored");
         }
         self.profile
     }
 
     /// Stores a failure that is caused by a size limit. It goes into the profile's row, because it belongs to no single host.
-    async fn note_limit_failure(&self, mut failure: Option<String>) -> Result<(), String> {
+    async fn note_limit_failure(&self, error: Option<&RoundError>) -> Result<(), SubmitError> {
         let before = self.handle.read(|state| target_groups::withdrawals(state, &self.profile));
-        if before.minimums.is_empty() && before.maximums.is_empty() {
-            failure = None;
-        }
+        let has_changed_limits = !before.minimums.is_empty() || !before.maximums.is_empty();
+        let mut failure = if has_changed_limits { error.map(RoundError::to_string) } else { None };
         if let Some(why) = &mut failure {
             why.truncate(why.floor_char_boundary(Scaling::REASON_BYTES_MAX));
         }
@@ -108,14 +125,14 @@ impl Round<'_> {
         self.store(&Plan { withdrawals, ..Plan::default() }, &before).await
     }
 
-    async fn compare(&self, providers: &Providers) -> Result<(), String> {
+    async fn compare(&self, providers: &Providers) -> Result<(), RoundError> {
         let provider = match providers.of(&MachineSource::Ec2(self.profile.clone())).await {
             Ok(provider) => provider,
-            Err(why) => {
+            Err(error) => {
                 for host in self.hosts.iter().filter(|host| !host.is_settled()) {
-                    self.note(host, Attachment::Changing(Some(why.clone()))).await?;
+                    self.note(host, Attachment::Changing(Some(error.to_string()))).await?;
                 }
-                return Err(why);
+                return Err(error.into());
             }
         };
         let withdrawals = self.handle.read(|state| target_groups::withdrawals(state, &self.profile));
@@ -130,16 +147,16 @@ impl Round<'_> {
                 self.change(&*provider, host, planned).await?;
             }
         }
-        call_all(&*provider, &plan.restorations).await.map_err(|error| error.to_string())?;
+        call_all(&*provider, &plan.restorations).await?;
         let mut moved = withdrawals.minimums.keys().chain(withdrawals.maximums.keys());
         match moved.find(|group| !observed.groups.contains_key(*group)) {
-            Some(group) => Err(format!("Auto Scaling group {group} could not be read")),
+            Some(group) => Err(RoundError::UnreadableGroup { group: group.clone() }),
             None => Ok(()),
         }
     }
 
     /// A row with a history is refused while a peer of 0.4.0 is a member. The round then goes on without storing the history.
-    async fn store(&self, plan: &Plan, before: &Withdrawals) -> Result<(), String> {
+    async fn store(&self, plan: &Plan, before: &Withdrawals) -> Result<(), SubmitError> {
         let stored = self.store_row(plan.withdrawals.clone(), plan, before).await;
         if stored.is_ok() || plan.withdrawals.history == before.history {
             return stored;
@@ -148,7 +165,12 @@ impl Round<'_> {
         self.store_row(row, plan, before).await
     }
 
-    async fn store_row(&self, row: Withdrawals, plan: &Plan, before: &Withdrawals) -> Result<(), String> {
+    async fn store_row(
+        &self,
+        row: Withdrawals,
+        plan: &Plan,
+        before: &Withdrawals,
+    ) -> Result<(), SubmitError> {
         if row == *before && plan.registrations.is_empty() {
             return Ok(());
         }
@@ -160,21 +182,27 @@ impl Round<'_> {
         .await
     }
 
-    async fn change(&self, provider: &dyn Provider, host: &Host, planned: &HostPlan) -> Result<(), String> {
+    async fn change(
+        &self,
+        provider: &dyn Provider,
+        host: &Host,
+        planned: &HostPlan,
+    ) -> Result<(), RoundError> {
         if !planned.calls.is_empty() {
             // From here on, no job relies on the old attachment. One may have done so while AWS was read, hence the second look.
             if !matches!(host.attachment, Attachment::Changing(_)) {
                 self.note(host, Attachment::Changing(None)).await?;
             }
-            self.handle.linearize().await.map_err(|error| error.to_string())?;
+            self.handle.linearize().await?;
             if !self.is_still_wanted(host) {
                 return Ok(());
             }
         }
-        match call_all(provider, &planned.calls).await {
-            Ok(()) => self.note(host, planned.attachment.clone()).await,
-            Err(error) => self.note(host, Attachment::Changing(Some(error.to_string()))).await,
-        }
+        let attachment = match call_all(provider, &planned.calls).await {
+            Ok(()) => planned.attachment.clone(),
+            Err(error) => Attachment::Changing(Some(error.to_string())),
+        };
+        Ok(self.note(host, attachment).await?)
     }
 
     fn is_still_wanted(&self, host: &Host) -> bool {
@@ -185,7 +213,7 @@ impl Round<'_> {
     }
 
     /// Adds an entry to the log only if the attachment is new.
-    async fn note(&self, host: &Host, attachment: Attachment) -> Result<(), String> {
+    async fn note(&self, host: &Host, attachment: Attachment) -> Result<(), SubmitError> {
         let mut attachment = self.handle.read(|state| target_groups::storable(state, attachment));
         if let Attachment::Changing(Some(why)) | Attachment::Withheld(Some(why)) = &mut attachment {
             why.truncate(why.floor_char_boundary(Scaling::REASON_BYTES_MAX));
@@ -201,8 +229,8 @@ impl Round<'_> {
         .await
     }
 
-    async fn submit(&self, command: Command) -> Result<(), String> {
-        self.handle.submit(Actor::System, command).await.map(drop).map_err(|error| error.to_string())
+    async fn submit(&self, command: Command) -> Result<(), SubmitError> {
+        self.handle.submit(Actor::System, command).await.map(drop)
     }
 }
 

@@ -5,14 +5,15 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use rscaler_handle::Handle;
+use rscaler_inventory::ValueError;
 use rscaler_model::{
     ActionKind, Balancer, Cluster, Credential, Ec2Profile, FollowedTag, HostKeyPolicy, Kind, MachineSource,
     Name, Value,
 };
 use rscaler_state::{State, ownership, target_groups};
-use rscaler_types::{Ec2Checked, Ec2Policy};
+use rscaler_types::{Ec2Finding, Ec2Policy};
 
-use crate::known::OwnerIds;
+use crate::known::{AccessError, OwnerIds};
 use rscaler_cloud::Provider;
 use rscaler_ec2::policy::{ClusterUse, InUse, policy};
 use rscaler_ec2::{Ec2, GROUP_TAG, Texts};
@@ -49,7 +50,7 @@ impl Profiles {
     ///
     /// # Errors
     /// There is no such profile, or one of its values can't be read.
-    pub(crate) async fn open(&self, name: &Name) -> Result<Arc<dyn Provider>, String> {
+    pub(crate) async fn open(&self, name: &Name) -> Result<Arc<dyn Provider>, AccessError> {
         Ok(self.get(name).await? as Arc<dyn Provider>)
     }
 
@@ -57,9 +58,9 @@ impl Profiles {
     ///
     /// # Errors
     /// There is no such profile.
-    pub(crate) fn policy(&self, name: &Name) -> Result<Ec2Policy, String> {
+    pub(crate) fn policy(&self, name: &Name) -> Result<Ec2Policy, AccessError> {
         let profile = self.handle.read(|state| state.ec2_profile(name).cloned());
-        let profile = profile.ok_or_else(|| format!("there is no ec2-profile `{name}`"))?;
+        let profile = profile.ok_or_else(|| AccessError::NoEc2Profile(name.clone()))?;
         let source = MachineSource::Ec2(name.clone());
         let mut in_use = self.handle.read(|state| {
             let machines = state.machines().filter(|(_, machine)| machine.source == source);
@@ -71,7 +72,7 @@ impl Profiles {
     }
 
     /// Checks a profile, and what clusters need of it.
-    pub(crate) async fn check(&self, name: &Name) -> Ec2Checked {
+    pub(crate) async fn check(&self, name: &Name) -> Result<Vec<Ec2Finding>, AccessError> {
         let ec2 = self.get(name).await?;
         let used = self.handle.read(|state| cluster_use(state, name));
         if used.is_only_use {
@@ -87,7 +88,7 @@ impl Profiles {
     ///
     /// # Errors
     /// As for [`Profiles::open`].
-    pub(crate) async fn get(&self, name: &Name) -> Result<Arc<Ec2>, String> {
+    pub(crate) async fn get(&self, name: &Name) -> Result<Arc<Ec2>, AccessError> {
         let found = self.handle.read(|state| {
             let profile = state.ec2_profile(name)?.clone();
             let objects = [Some((Kind::Ec2Profile, name.clone())), secret_of(&profile), file_of(&profile)];
@@ -98,25 +99,31 @@ impl Profiles {
                 .collect();
             Some((profile, Origin { versions, owners: (self.owner_ids)(state, &self.control_plane) }))
         });
-        let (profile, origin) = found.ok_or_else(|| format!("there is no ec2-profile `{name}`"))?;
+        let (profile, origin) = found.ok_or_else(|| AccessError::NoEc2Profile(name.clone()))?;
         if let Some((from, provider)) = self.open.lock().get(name)
             && *from == origin
         {
             return Ok(Arc::clone(provider));
         }
-        let named = |why: rscaler_inventory::ValueError| format!("ec2-profile `{name}`: {why}");
+        let texts = self
+            .read_texts(name, &profile)
+            .map_err(|error| AccessError::UnreadableValue(name.clone(), error))?;
+        let provider = Ec2::new(name.clone(), profile, texts, origin.owners.clone()).await;
+        let provider =
+            Arc::new(provider.map_err(|error| AccessError::UnusableCredentials(name.clone(), error))?);
+        self.open.lock().insert(name.clone(), (origin, Arc::clone(&provider)));
+        Ok(provider)
+    }
+
+    /// Reads the profile's user data and decrypts its credentials.
+    fn read_texts(&self, name: &Name, profile: &Ec2Profile) -> Result<Texts, ValueError> {
         let user_data =
             profile.user_data.as_ref().map(|value| rscaler_inventory::text(&self.handle, value, |_| ()));
-        let user_data = user_data.transpose().map_err(named)?;
+        let user_data = user_data.transpose()?;
         let credentials = profile.credentials.as_ref().map(|credential| {
             rscaler_inventory::credential(&self.handle, Kind::Ec2Profile, name, "credentials", credential)
         });
-        let credentials = credentials.transpose().map_err(named)?;
-        let texts = Texts { user_data, credentials };
-        let provider = Ec2::new(name.clone(), profile, texts, origin.owners.clone()).await;
-        let provider = Arc::new(provider.map_err(|why| format!("ec2-profile `{name}`: {why}"))?);
-        self.open.lock().insert(name.clone(), (origin, Arc::clone(&provider)));
-        Ok(provider)
+        Ok(Texts { user_data, credentials: credentials.transpose()? })
     }
 }
 

@@ -8,12 +8,38 @@ use rscaler_model::{MachineSource, Name};
 use rscaler_types::{Ec2Checked, Ec2Instance, Ec2Instances, Ec2Policy};
 
 use crate::profile::{self, Runner};
-use rscaler_cloud::{InstanceState, Provider};
-use rscaler_inventory::Targets;
+use rscaler_cloud::{InstanceState, Provider, ProviderError};
+use rscaler_inventory::{Targets, ValueError};
 use rscaler_ssh::Pool;
 
 /// Finds the ids that mark the machines in question, given the id of this control plane.
 pub(crate) type OwnerIds = fn(&rscaler_state::State, &str) -> Vec<String>;
+
+/// Why this peer can't use a provider, or got no result from it.
+#[derive(Debug, thiserror::Error)]
+pub enum AccessError {
+    /// The state has no EC2 profile with this name.
+    #[error("there is no ec2-profile `{0}`")]
+    NoEc2Profile(Name),
+    /// The state has no machine profile with this name.
+    #[error("there is no machine-profile `{0}`")]
+    NoMachineProfile(Name),
+    /// The user data or the credentials of an EC2 profile can't be read.
+    #[error("ec2-profile `{0}`: {1}")]
+    UnreadableValue(Name, ValueError),
+    /// The credentials of an EC2 profile are missing or malformed, or its role can't be assumed.
+    #[error("ec2-profile `{0}`: {1}")]
+    UnusableCredentials(Name, ProviderError),
+    /// Only the peers of a demo can reach its simulated machines.
+    #[error("this peer does not belong to a demo")]
+    NotInDemo,
+    /// The feature `aws` was off when this program was built.
+    #[error("this peer was built without the SDK for EC2")]
+    BuiltWithoutEc2,
+    /// The provider has failed a request.
+    #[error(transparent)]
+    Request(#[from] ProviderError),
+}
 
 /// The providers that this peer can use.
 pub struct Providers {
@@ -58,16 +84,17 @@ impl Providers {
     /// Why this peer can't use the profile.
     pub async fn check(&self, profile: &Name) -> Ec2Checked {
         #[cfg(feature = "aws")]
-        return self.ec2.check(profile).await;
+        let findings = self.ec2.check(profile).await;
         #[cfg(not(feature = "aws"))]
-        no_ec2(profile)
+        let findings = no_ec2(profile);
+        findings.map_err(|error| error.to_string())
     }
 
     /// The IAM policy that an EC2 profile needs.
     ///
     /// # Errors
     /// There is no such profile.
-    pub fn policy(&self, profile: &Name) -> Result<Ec2Policy, String> {
+    pub fn policy(&self, profile: &Name) -> Result<Ec2Policy, AccessError> {
         #[cfg(feature = "aws")]
         return self.ec2.policy(profile);
         #[cfg(not(feature = "aws"))]
@@ -79,7 +106,8 @@ impl Providers {
     /// # Errors
     /// Why this peer can't list them.
     pub async fn instances(&self, profile: &Name, key: &str, value: &str) -> Ec2Instances {
-        self.tagged(profile, key, value).await?.into_iter().collect()
+        let instances = self.tagged(profile, key, value).await.map_err(|error| error.to_string())?;
+        instances.into_iter().map(|instance| instance.map_err(|error| error.to_string())).collect()
     }
 
     /// As [`Providers::instances`], but an instance that can't become a node does not let the whole list fail.
@@ -88,9 +116,9 @@ impl Providers {
         profile: &Name,
         key: &str,
         value: &str,
-    ) -> Result<Vec<Result<Ec2Instance, String>>, String> {
+    ) -> Result<Vec<Result<Ec2Instance, ProviderError>>, AccessError> {
         #[cfg(feature = "aws")]
-        return self.ec2.get(profile).await?.running(key, value).await.map_err(|error| error.to_string());
+        return Ok(self.ec2.get(profile).await?.running(key, value).await?);
         #[cfg(not(feature = "aws"))]
         no_ec2((profile, key, value))
     }
@@ -103,9 +131,9 @@ impl Providers {
         &self,
         profile: &Name,
         ids: Vec<String>,
-    ) -> Result<BTreeMap<String, InstanceState>, String> {
+    ) -> Result<BTreeMap<String, InstanceState>, AccessError> {
         #[cfg(feature = "aws")]
-        return self.ec2.get(profile).await?.states(ids).await.map_err(|error| error.to_string());
+        return Ok(self.ec2.get(profile).await?.states(ids).await?);
         #[cfg(not(feature = "aws"))]
         no_ec2((profile, ids))
     }
@@ -118,9 +146,9 @@ impl Providers {
         &self,
         profile: &Name,
         ids: &[String],
-    ) -> Result<BTreeSet<String>, String> {
+    ) -> Result<BTreeSet<String>, AccessError> {
         #[cfg(feature = "aws")]
-        return self.ec2.get(profile).await?.in_warm_pool(ids).await.map_err(|error| error.to_string());
+        return Ok(self.ec2.get(profile).await?.in_warm_pool(ids).await?);
         #[cfg(not(feature = "aws"))]
         no_ec2((profile, ids))
     }
@@ -134,17 +162,14 @@ impl Providers {
     ///
     /// # Errors
     /// Why this peer can't use it.
-    pub async fn of(&self, source: &MachineSource) -> Result<Arc<dyn Provider>, String> {
+    pub async fn of(&self, source: &MachineSource) -> Result<Arc<dyn Provider>, AccessError> {
         match source {
             #[cfg(feature = "aws")]
             MachineSource::Ec2(profile) => self.ec2.open(profile).await,
             #[cfg(not(feature = "aws"))]
             MachineSource::Ec2(profile) => no_ec2(profile),
             MachineSource::Profile(profile) => profile::open(&self.profiles, profile),
-            MachineSource::Demo => match &self.demo {
-                Some(demo) => Ok(Arc::clone(demo)),
-                None => Err("this peer does not belong to a demo".to_string()),
-            },
+            MachineSource::Demo => self.demo.clone().ok_or(AccessError::NotInDemo),
         }
     }
 }
@@ -152,18 +177,18 @@ impl Providers {
 /// The keys for AWS in `credentials`, or else those that this peer finds.
 ///
 /// # Errors
-/// Why there are none, in words.
+/// `credentials` has the wrong form, or this peer finds no keys.
 pub fn account_keys<'a>(
     region: &'a str,
     credentials: Option<&'a str>,
-) -> futures::future::BoxFuture<'a, Result<rscaler_cloud::AccountKeys, String>> {
+) -> futures::future::BoxFuture<'a, Result<rscaler_cloud::AccountKeys, AccessError>> {
     #[cfg(feature = "aws")]
-    return Box::pin(rscaler_ec2::account_keys(region, credentials));
+    return Box::pin(async move { Ok(rscaler_ec2::account_keys(region, credentials).await?) });
     #[cfg(not(feature = "aws"))]
     Box::pin(std::future::ready(no_ec2((region, credentials))))
 }
 
 #[cfg(not(feature = "aws"))]
-fn no_ec2<T, A>(_: A) -> Result<T, String> {
-    Err("this peer was built without the SDK for EC2".to_string())
+fn no_ec2<T, A>(_: A) -> Result<T, AccessError> {
+    Err(AccessError::BuiltWithoutEc2)
 }

@@ -15,4 +15,4 @@ pub mod restore;
 mod spot;
 pub mod sweep;
 
-pub use known::{Providers, account_keys};
+pub use known::{AccessError, Providers, account_keys};

@@ -11,8 +11,8 @@ use rscaler_state::State;
 use tokio::time::timeout;
 use tracing::warn;
 
-use super::Providers;
 use super::sweep::{report, saw};
+use super::{AccessError, Providers};
 
 pub(super) const PERIOD: Duration = Duration::from_secs(10);
 
@@ -37,8 +37,8 @@ impl Notices {
         }
         let mut seen: Vec<MachineSeen> = Vec::new();
         for ((source, nodes), answer) in sources.iter().zip(join_all(asked).await) {
-            match answer.unwrap_or_else(|_| Err("no answer in time".to_string())) {
-                Ok(notices) => {
+            match answer {
+                Ok(Ok(notices)) => {
                     self.failing.remove(source);
                     for (instance, why) in notices.iter().filter(|(id, _)| !self.reported.contains(*id)) {
                         seen.extend(
@@ -48,15 +48,19 @@ impl Notices {
                         );
                     }
                 }
-                Err(error) => {
-                    if self.failing.insert(source.clone()) {
-                        warn!(?source, error, "its spot instances will end without being drained");
-                    }
-                }
+                Ok(Err(error)) => self.warn_once(source, &error.to_string()),
+                Err(_) => self.warn_once(source, "no answer in time"),
             }
         }
         if report(handle, &seen).await {
             self.reported.extend(seen.into_iter().map(|seen| seen.instance));
+        }
+    }
+
+    /// Logs a provider's failure, unless the previous request to it has failed, too.
+    fn warn_once(&mut self, source: &MachineSource, error: &str) {
+        if self.failing.insert(source.clone()) {
+            warn!(?source, error, "its spot instances will end without being drained");
         }
     }
 }
@@ -64,8 +68,8 @@ impl Notices {
 async fn notices_of(
     providers: &Providers,
     source: &MachineSource,
-) -> Result<BTreeMap<String, String>, String> {
-    providers.of(source).await?.interrupted().await.map_err(|error| error.to_string())
+) -> Result<BTreeMap<String, String>, AccessError> {
+    Ok(providers.of(source).await?.interrupted().await?)
 }
 
 fn spot_machines(state: &State) -> BTreeMap<MachineSource, Nodes> {

@@ -119,7 +119,7 @@ impl Sweeper {
                     let seen = self.compare(&source, &*provider, now).await;
                     report(&self.handle, &seen).await;
                 }
-                Err(error) => warn!(?source, error, "its machines can't be looked at"),
+                Err(error) => warn!(?source, error = error.to_string(), "its machines can't be looked at"),
             }
         }
     }

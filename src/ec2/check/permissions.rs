@@ -32,7 +32,7 @@ impl Ec2 {
             let token = format!("check+{number}");
             let order = Order { node, cluster, token, choice, is_repeated: false };
             let mut found = match self.request(&order, template) {
-                Err(why) => finding(LAUNCH, Err(why)),
+                Err(error) => finding(LAUNCH, Err(error.to_string())),
                 Ok(_) if !has_dry_runs => {
                     finding(LAUNCH, Ok("not checked: this API has no dry runs".to_string()))
                 }

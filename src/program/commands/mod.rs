@@ -19,6 +19,7 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+use anyhow::{Context as _, bail};
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use clap_complete::Shell;
 use rscaler_cli::{AdminCommand, FleetCommand, complete, grammar, output};
@@ -266,9 +267,9 @@ async fn run(cli: Cli) -> Done {
     }
 }
 
-fn exit_status(text: &str) -> Result<u8, String> {
+fn exit_status(text: &str) -> anyhow::Result<u8> {
     let status = text.parse().ok().filter(|status| *status > 0);
-    status.ok_or_else(|| "it takes a number from 1 to 255, such as 75".to_string())
+    status.context("it takes a number from 1 to 255, such as 75")
 }
 
 async fn dispatch(cli: Cli) -> Done {
@@ -303,10 +304,10 @@ async fn dispatch(cli: Cli) -> Done {
 }
 
 /// Reads the load of a simulated host from the command line.
-fn load_level(text: &str) -> Result<f64, String> {
+fn load_level(text: &str) -> anyhow::Result<f64> {
     match text.parse::<f64>() {
         Ok(level) if (0.0..=1.0).contains(&level) => Ok(level),
-        _ => Err("a load goes from 0 (idle) to 1 (all cores busy), such as 0.9".to_string()),
+        _ => bail!("a load goes from 0 (idle) to 1 (all cores busy), such as 0.9"),
     }
 }
 
@@ -359,7 +360,7 @@ mod tests {
 
     #[test]
     fn a_load_is_a_share_of_the_cores() {
-        assert_eq!(load_level("0.9"), Ok(0.9));
+        assert_eq!(load_level("0.9").unwrap(), 0.9);
         for wrong in ["-0.1", "1.1", "NaN", "inf", "much"] {
             assert!(load_level(wrong).is_err(), "{wrong}");
         }

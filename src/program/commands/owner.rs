@@ -8,6 +8,7 @@ use std::os::unix::fs::{MetadataExt, fchown};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use anyhow::{Context as _, anyhow, bail};
 use rscaler_replication::engine::identity::is_taken;
 use rustix::fs::{Access, access};
 use rustix::process::{DumpableBehavior, Gid, Uid, geteuid, set_dumpable_behavior};
@@ -56,7 +57,7 @@ pub(super) fn act_as_owner(dir: &Path, needs: &Needs) -> Result<Acting, Failure>
         return Ok(Acting { note: Some(note), _handover: None });
     }
     let tried = std::thread::scope(|scope| scope.spawn(|| owner.try_in_this_thread(dir, needs)).join());
-    let acting = match tried.unwrap_or_else(|_| Err("the check has failed".to_string())) {
+    let acting = match tried.unwrap_or_else(|_| Err(anyhow!("the check has failed"))) {
         Ok(()) => {
             owner
                 .take_over_process()
@@ -65,7 +66,7 @@ pub(super) fn act_as_owner(dir: &Path, needs: &Needs) -> Result<Acting, Failure>
         }
         Err(why) => {
             let note = format!(
-                "running as root, because user {user} can't ({why}). That user gets the new files in {shown} at the end"
+                "running as root, because user {user} can't ({why:#}). That user gets the new files in {shown} at the end"
             );
             let roots_own = entries(dir)
                 .filter(|path| path.metadata().is_ok_and(|metadata| metadata.uid() == 0))
@@ -118,13 +119,13 @@ impl Owner {
 
     /// Switches this thread to the owner, and checks that it has the rights that the command needs. The error says which one is
     /// missing. The calling thread must end afterwards, because it is no longer root.
-    fn try_in_this_thread(self, dir: &Path, needs: &Needs) -> Result<(), String> {
+    fn try_in_this_thread(self, dir: &Path, needs: &Needs) -> anyhow::Result<()> {
         let user = Uid::from_raw(self.user);
         let group = Gid::from_raw(self.group);
         set_thread_groups(&[])
             .and_then(|()| set_thread_res_gid(group, group, group))
             .and_then(|()| set_thread_res_uid(user, user, user))
-            .map_err(|error| format!("changing the user: {error}"))?;
+            .context("changing the user")?;
         let own = [
             (dir, Access::READ_OK | Access::WRITE_OK | Access::EXEC_OK),
             (Path::new(rscaler_sandbox::SELF), Access::EXEC_OK),
@@ -132,7 +133,7 @@ impl Owner {
         for (path, rights) in
             own.into_iter().chain(needs.files.iter().map(|file| (file.as_path(), Access::READ_OK)))
         {
-            access(path, rights).map_err(|error| format!("{}: {error}", path.display()))?;
+            access(path, rights).with_context(|| path.display().to_string())?;
         }
         for address in &needs.addresses {
             let port = address.rsplit(':').next().and_then(|port| port.parse::<u16>().ok());
@@ -140,7 +141,7 @@ impl Owner {
                 && TcpListener::bind(address.as_str())
                     .is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied)
             {
-                return Err(format!("only root may listen on {address}"));
+                bail!("only root may listen on {address}");
             }
         }
         Ok(())

@@ -24,7 +24,7 @@ pub(crate) struct ServerArgs {
 pub(crate) async fn run(args: ServerArgs) -> Done {
     let reloader = Reloader::new(args.flags.clone())?;
     let config = Config::read(&args.flags).map_err(|mistakes| Failure::Usage(mistakes.to_string()))?;
-    telemetry::init(config.log_format, &config.log).map_err(Failure::Usage)?;
+    telemetry::init(config.log_format, &config.log).map_err(|error| Failure::Usage(error.to_string()))?;
     let needs = Needs {
         files: config.api_tls.iter().flat_map(|files| [files.cert.clone(), files.key.clone()]).collect(),
         addresses: vec![config.api.to_string(), config.peer.clone()],

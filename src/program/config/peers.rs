@@ -7,10 +7,11 @@ use std::path::{Path, PathBuf};
 use rscaler_replication::peer::declared::Declaration;
 use rscaler_ssh::Secret;
 
+use super::error::InvalidValue;
 use super::read::host_port;
 
 /// The most peers that a control plane can have.
-const PEERS_MAX: usize = 32;
+pub(super) const PEERS_MAX: usize = 32;
 /// Where the package and the image keep the data.
 const SYSTEM_DIR: &str = "/var/lib/rscaler";
 
@@ -80,32 +81,30 @@ fn data_dir_of(user: u32, owner_of_system_dir: Option<u32>, home: Option<PathBuf
 }
 
 /// Parses addresses with commas between them.
-pub(super) fn list(text: &str) -> Result<Vec<String>, String> {
+pub(super) fn list(text: &str) -> Result<Vec<String>, InvalidValue> {
     let mut addrs = Vec::new();
     for item in text.split(',') {
         let addr = host_port(item.trim())?.to_lowercase();
         let (host, port) = split(&addr);
         if ip_of(host).is_some_and(|ip| ip.is_unspecified()) || port.parse::<u16>() == Ok(0) {
-            return Err(format!(
-                "other peers can't connect to `{addr}`: give the machine's name or address, and its port"
-            ));
+            return Err(InvalidValue::WildcardPeer(addr));
         }
         if addrs.contains(&addr) {
-            return Err(format!("`{addr}` is listed twice"));
+            return Err(InvalidValue::DuplicatePeer(addr));
         }
         addrs.push(addr);
     }
     if addrs.len() > PEERS_MAX {
-        return Err(format!("a control plane has at most {PEERS_MAX} peers"));
+        return Err(InvalidValue::TooManyPeers);
     }
     Ok(addrs)
 }
 
 /// Finds this peer among `addrs`. DNS is asked last, because it may not know the names yet.
-pub(super) fn own_address(addrs: &[String], own: &Own<'_>) -> Result<String, String> {
+pub(super) fn own_address(addrs: &[String], own: &Own<'_>) -> Result<String, InvalidValue> {
     if let Some(advertise) = own.advertise {
         return find_listed(addrs, advertise)
-            .ok_or_else(|| format!("it must have this peer's `peer_advertise`, `{advertise}`"));
+            .ok_or_else(|| InvalidValue::AdvertisedAddressNotListed(advertise.to_string()));
     }
     if let Some(addr) = own.listen.and_then(|listen| find_listed(addrs, listen)) {
         return Ok(addr);
@@ -119,11 +118,10 @@ pub(super) fn own_address(addrs: &[String], own: &Own<'_>) -> Result<String, Str
             own.listen.and_then(|listen| ip_of(split(listen).0)).filter(|ip| !ip.is_unspecified());
         found = candidates.into_iter().filter(|addr| leads_here(addr, listen_ip)).collect();
     }
-    let advice = "name this peer's address in the list with --peer-advertise";
     match found.as_slice() {
         [one] => Ok(one.to_string()),
-        [] => Err(format!("none of these addresses is this peer's: {advice}")),
-        many => Err(format!("{} all lead to this machine: {advice}", many.join(", "))),
+        [] => Err(InvalidValue::OwnAddressNotListed),
+        many => Err(InvalidValue::OwnAddressAmbiguous(many.iter().map(ToString::to_string).collect())),
     }
 }
 
@@ -154,10 +152,16 @@ fn short_host(addr: &str) -> &str {
 
 #[cfg(test)]
 mod tests {
+    #![allow(clippy::unwrap_used)]
     use super::*;
 
     /// The own address, the default of `peer` and that of `name`.
-    fn read(text: &str, listen: Option<&str>, advertise: Option<&str>, name: &str) -> Result<String, String> {
+    fn read(
+        text: &str,
+        listen: Option<&str>,
+        advertise: Option<&str>,
+        name: &str,
+    ) -> Result<String, InvalidValue> {
         let addrs = list(text)?;
         let own = own_address(&addrs, &Own { listen, advertise, name })?;
         let peers = Peers { addrs, own, secret: None };
@@ -176,7 +180,7 @@ mod tests {
             ("localhost:1,127.0.0.2:1", Some("127.0.0.1:1"), None, "x", "localhost:1 localhost:1 localhost"),
         ];
         for (text, listen, advertise, name, expected) in table {
-            assert_eq!(read(text, listen, advertise, name).as_deref(), Ok(expected), "{text}");
+            assert_eq!(read(text, listen, advertise, name).unwrap(), expected, "{text}");
         }
     }
 
@@ -203,7 +207,7 @@ mod tests {
             ("127.0.0.1:1,127.0.0.2:1", Some("127.0.0.3:1"), None, "none of these addresses"),
         ];
         for (text, listen, advertise, expected) in table {
-            let told = read(text, listen, advertise, "x").unwrap_err();
+            let told = read(text, listen, advertise, "x").unwrap_err().to_string();
             assert!(told.starts_with(expected), "{text}: {told}");
         }
     }

@@ -8,11 +8,12 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use rscaler_documents::{decode, parse_flag};
-use rscaler_model::Capabilities;
+use rscaler_model::{Capabilities, InvalidName};
 use rscaler_replication::engine::consensus::Timers;
 use rscaler_replication::engine::identity::is_taken;
 use rscaler_types::Span;
 
+use super::error::InvalidValue;
 use super::peers::{self, Own, Peers};
 use super::{Config, ENV_PREFIX, Flags, SETTINGS, Start, TlsFiles};
 use crate::telemetry::{self, LogFormat};
@@ -27,7 +28,8 @@ const FILE_BYTES_MAX: u64 = 1 << 20;
 /// The settings that have several items, with commas between them. A file may also have them as a list or as pairs.
 const LISTS: [&str; 3] = ["labels", "peers", "trusted_proxies"];
 /// The shortest secret of peers, and the shortest given token. That is 128 bits in hexadecimal digits.
-const SECRET_CHARS_MIN: usize = 32;
+pub(super) const SECRET_CHARS_MIN: usize = 32;
+pub(super) const LABELS_MAX: usize = 16;
 
 /// All errors in the settings, one line each.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -188,16 +190,10 @@ impl Layers {
         let second = Duration::from_secs(1);
         let timers = self.timers();
         let renew_every = self.within("renew_every", ms(50), second).unwrap_or(ms(400));
-        let tasks_max = self.parse("tasks_max", |text| match text.parse() {
-            Ok(tasks @ 1..=10_000) => Ok(tasks),
-            _ => Err(format!("`{text}` is not a number from 1 to 10000")),
-        });
+        let tasks_max = self.parse("tasks_max", |text| count_up_to(10_000, text));
         let labels = self.parse("labels", peer_labels);
         let grace = self.within("grace", second, second * 3600).unwrap_or(second * 30);
-        let requests_per_second = self.parse("requests_per_second", |text| match text.parse() {
-            Ok(requests @ 1..=10_000_000) => Ok(requests),
-            _ => Err(format!("`{text}` is not a number from 1 to 10000000")),
-        });
+        let requests_per_second = self.parse("requests_per_second", |text| count_up_to(10_000_000, text));
         let trusted_proxies = self.parse("trusted_proxies", str::parse).unwrap_or_default();
         let ssh = self.ssh_options();
         let java = self.parse("java_home", java).unwrap_or_default();
@@ -268,7 +264,12 @@ impl Layers {
         self.values.remove(name)
     }
 
-    fn parse<T>(&mut self, name: &'static str, parse: impl Fn(&str) -> Result<T, String>) -> Option<T> {
+    /// Takes a setting and parses it. Returns `None` if it is not set, or if it is invalid. In that case, the error is recorded.
+    fn parse<T, E: fmt::Display>(
+        &mut self,
+        name: &'static str,
+        parse: impl Fn(&str) -> Result<T, E>,
+    ) -> Option<T> {
         let (text, source) = self.take(name)?;
         match parse(text.trim()) {
             Ok(value) => Some(value),
@@ -282,8 +283,8 @@ impl Layers {
     fn within(&mut self, name: &'static str, min: Duration, max: Duration) -> Option<Duration> {
         self.parse(name, |text| match text.parse::<Span>().ok().map(Duration::from) {
             Some(time) if (min..=max).contains(&time) => Ok(time),
-            Some(_) => Err(format!("`{text}` is not between {min:?} and {max:?}")),
-            None => Err(format!("`{text}` is not a duration: use a number with ms, s, m or h, such as 90s")),
+            Some(_) => Err(InvalidValue::DurationOutOfRange { text: text.to_string(), min, max }),
+            None => Err(InvalidValue::NotADuration(text.to_string())),
         })
     }
 
@@ -333,7 +334,7 @@ impl Layers {
         let (addrs, own) = self.parse("peers", |text| {
             let addrs = peers::list(text)?;
             let own = peers::own_address(&addrs, &Own { listen, advertise, name: &name })?;
-            Ok((addrs, own))
+            Ok::<_, InvalidValue>((addrs, own))
         })?;
         Some(Peers { addrs, own, secret: secret.flatten() })
     }
@@ -343,13 +344,11 @@ impl Layers {
         &mut self,
         name: &'static str,
         start: &Start,
-        read: fn(&str) -> Result<Secret, String>,
+        read: fn(&str) -> Result<Secret, InvalidValue>,
     ) -> Option<Secret> {
         match start {
             Start::Bootstrap | Start::Declared if !self.has_started => self.parse(name, read),
-            Start::Join { .. } => self.parse(name, |_| {
-                Err("it is only for a new control plane, and this peer joins one".to_string())
-            }),
+            Start::Join { .. } => self.parse(name, |_| Err(InvalidValue::OnlyForNewControlPlane)),
             // Read the file if possible, because it is still needed if the first start was interrupted. It may be gone, which is no
             // error.
             _ => self.take(name).and_then(|(file, _)| read(file.trim()).ok()),
@@ -404,13 +403,13 @@ impl Layers {
 }
 
 /// Reads the join token from a file or from standard input.
-pub(crate) fn join_token_in(file: &str) -> Result<Secret, String> {
+pub(crate) fn join_token_in(file: &str) -> Result<Secret, InvalidValue> {
     let text = match file {
-        "-" => prompt::secret_line("join token").map_err(|error| format!("standard input: {error}"))?,
+        "-" => prompt::secret_line("join token").map_err(InvalidValue::UnreadableInput)?,
         _ => text_in(file)?,
     };
     match text.trim() {
-        "" => Err(format!("there is no token in `{file}`")),
+        "" => Err(InvalidValue::NoJoinToken { file: file.to_string() }),
         token => Ok(Secret::new(token)),
     }
 }
@@ -421,35 +420,33 @@ fn is_of_a_service(name: &str) -> bool {
     name.split('_').any(|word| word == "PORT" || word == "SERVICE")
 }
 
-fn text_in(file: &str) -> Result<String, String> {
-    read_file(Path::new(file)).map_err(|error| format!("`{file}` can't be read: {error}"))
+fn text_in(file: &str) -> Result<String, InvalidValue> {
+    read_file(Path::new(file)).map_err(|error| InvalidValue::UnreadableFile { file: file.to_string(), error })
 }
 
-fn long_secret(file: &str) -> Result<Secret, String> {
+fn long_secret(file: &str) -> Result<Secret, InvalidValue> {
     let text = text_in(file)?;
     let secret = text.trim();
     if secret.chars().count() < SECRET_CHARS_MIN {
-        return Err(format!(
-            "`{file}` must have at least {SECRET_CHARS_MIN} characters, which nobody can guess: use `openssl rand -hex 32`"
-        ));
+        return Err(InvalidValue::SecretTooShort { file: file.to_string() });
     }
     Ok(Secret::new(secret))
 }
 
-fn admin_token(file: &str) -> Result<Secret, String> {
+fn admin_token(file: &str) -> Result<Secret, InvalidValue> {
     let token = long_secret(file)?;
     // The token is sent in an HTTP header, which limits its length and its characters.
     if token.expose().len() > 1024 || !token.expose().chars().all(|c| c.is_ascii_graphic()) {
-        return Err(format!("`{file}` must have one word of at most 1024 ASCII characters"));
+        return Err(InvalidValue::MalformedAdminToken { file: file.to_string() });
     }
     Ok(token)
 }
 
-fn admin_password(file: &str) -> Result<Secret, String> {
+fn admin_password(file: &str) -> Result<Secret, InvalidValue> {
     let text = text_in(file)?;
     let password = text.trim_end_matches(['\r', '\n']);
     if !(8..=1024).contains(&password.len()) || password.contains('\n') {
-        return Err(format!("`{file}` must have one line with a password of 8 to 1024 bytes"));
+        return Err(InvalidValue::MalformedAdminPassword { file: file.to_string() });
     }
     Ok(Secret::new(password))
 }
@@ -491,59 +488,64 @@ fn is_similar(known: &str, name: &str) -> bool {
         || (common * 10 >= known.len() * 9 && known.len().abs_diff(name.len()) <= 2)
 }
 
-fn peer_labels(text: &str) -> Result<Vec<String>, String> {
+fn peer_labels(text: &str) -> Result<Vec<String>, InvalidValue> {
     let labels: Vec<String> = text.split(',').map(|label| label.trim().to_string()).collect();
     match labels.iter().find(|label| !Capabilities::is_label(label)) {
-        Some(wrong) => Err(format!("`{wrong}` is not a label: use NAME=VALUE, such as `zone=eu-1`")),
-        None if labels.len() > 16 => Err("a peer has at most 16 labels".to_string()),
+        Some(wrong) => Err(InvalidValue::NotALabel(wrong.clone())),
+        None if labels.len() > LABELS_MAX => Err(InvalidValue::TooManyLabels),
         None => Ok(labels),
     }
 }
 
-fn boolean(text: &str) -> Result<bool, String> {
-    parse_flag(text).ok_or_else(|| format!("`{text}` is neither true nor false"))
+fn boolean(text: &str) -> Result<bool, InvalidValue> {
+    parse_flag(text).ok_or_else(|| InvalidValue::NotABoolean(text.to_string()))
 }
 
-fn script_size(text: &str) -> Result<u64, String> {
-    match text.parse::<rscaler_types::Size>().map_err(|error| error.to_string())?.0 {
-        bytes if bytes < 16 << 20 => {
-            Err(format!("`{text}` is less than 16MiB, with which no script can start"))
-        }
+fn count_up_to(max: u32, text: &str) -> Result<u32, InvalidValue> {
+    let count = text.parse().ok().filter(|count| (1..=max).contains(count));
+    count.ok_or_else(|| InvalidValue::CountOutOfRange { text: text.to_string(), max })
+}
+
+fn script_size(text: &str) -> Result<u64, InvalidValue> {
+    match text.parse::<rscaler_types::Size>()?.0 {
+        bytes if bytes < 16 << 20 => Err(InvalidValue::ScriptLimitTooSmall(text.to_string())),
         bytes => Ok(bytes),
     }
 }
 
 /// Parses `none` or the path of a Python interpreter.
-fn python_choice(text: &str) -> Result<PythonChoice, String> {
+fn python_choice(text: &str) -> Result<PythonChoice, InvalidValue> {
     if text == "none" {
         return Ok(PythonChoice::None);
     }
     let choice = PythonChoice::Program(PathBuf::from(text));
     let found = python::find(&choice).map(|_| choice);
-    found.ok_or_else(|| format!("there is no program `{text}`"))
+    found.ok_or_else(|| InvalidValue::NoPython(text.to_string()))
 }
 
 /// Parses `none` or the directory of a Java runtime.
-fn java(text: &str) -> Result<JavaChoice, String> {
+fn java(text: &str) -> Result<JavaChoice, InvalidValue> {
     if text == "none" {
         return Ok(JavaChoice::None);
     }
     let choice = JavaChoice::Home(PathBuf::from(text));
     match libjvm(&choice) {
         Some(_) => Ok(choice),
-        None => Err(format!("there is no Java runtime in `{text}`: no lib/server/libjvm.so")),
+        None => Err(InvalidValue::NoJava(text.to_string())),
     }
 }
 
-fn socket_addr(text: &str) -> Result<SocketAddr, String> {
+fn socket_addr(text: &str) -> Result<SocketAddr, InvalidValue> {
     host_port(text)?;
-    let mut found = text.to_socket_addrs().map_err(|error| format!("`{text}`: {error}"))?;
-    found.next().ok_or_else(|| format!("`{text}` has no address"))
+    let mut found = text
+        .to_socket_addrs()
+        .map_err(|error| InvalidValue::LookupFailed { address: text.to_string(), error })?;
+    found.next().ok_or_else(|| InvalidValue::NoIpAddress(text.to_string()))
 }
 
-pub(super) fn host_port(text: &str) -> Result<String, String> {
+pub(super) fn host_port(text: &str) -> Result<String, InvalidValue> {
     if !is_host_port(text) {
-        return Err(format!("`{text}` is not host:port, such as 10.0.0.1:7700"));
+        return Err(InvalidValue::NotHostAndPort(text.to_string()));
     }
     Ok(text.to_string())
 }
@@ -554,18 +556,18 @@ fn is_host_port(text: &str) -> bool {
     !host.is_empty() && !is_bare_v6 && !host.contains(char::is_whitespace) && port.parse::<u16>().is_ok()
 }
 
-fn url(text: &str) -> Result<String, String> {
+fn url(text: &str) -> Result<String, InvalidValue> {
     let rest = text.strip_prefix("https://").or_else(|| text.strip_prefix("http://"));
     match rest {
         Some(rest) if !rest.is_empty() && !rest.contains(char::is_whitespace) => {
             Ok(text.trim_end_matches('/').to_string())
         }
-        _ => Err(format!("`{text}` is not a URL that begins with http:// or https://")),
+        _ => Err(InvalidValue::NotAUrl(text.to_string())),
     }
 }
 
-fn peer_name(text: &str) -> Result<String, String> {
-    rscaler_model::Name::new(text).map(|name| name.to_string()).map_err(|error| error.to_string())
+fn peer_name(text: &str) -> Result<String, InvalidName> {
+    rscaler_model::Name::new(text).map(|name| name.to_string())
 }
 
 /// This machine's host name, in lower case.

@@ -186,7 +186,7 @@ impl Api for Serving {
         nodes: Arc<dyn NodeAccess>,
         forwarder: Forwarder,
         stop: CancellationToken,
-    ) -> Result<(), String> {
+    ) {
         let Serving { bound, backups, space, handle, metrics } = *self;
         let hooks = Hooks {
             backup: Arc::new(StreamedBackups { backups, handle: handle.clone() }),
@@ -203,7 +203,6 @@ impl Api for Serving {
         context.metrics().register(|registry| registry.register_collector(Box::new(metrics)));
         let serving = Server::on(bound.listener, bound.tls, context).behind(bound.proxies).run(stop.clone());
         tokio::join!(serving, stop.run_until_cancelled(storing));
-        Ok(())
     }
 }
 

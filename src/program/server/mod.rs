@@ -66,15 +66,12 @@ pub(crate) trait ControlPlane: Send + 'static {
 pub(crate) trait Api: Send + 'static {
     /// Serves until `stop`, and then completes the running requests, which takes some seconds at most. People reach nodes
     /// through `nodes`.
-    ///
-    /// # Errors
-    /// Why it can't continue.
     async fn serve(
         self: Box<Self>,
         nodes: Arc<dyn NodeAccess>,
         forwarder: Forwarder,
         stop: CancellationToken,
-    ) -> Result<(), String>;
+    );
 }
 
 /// The parts of a peer.
@@ -265,7 +262,7 @@ impl Running {
             pool.clone(),
             Arc::clone(&terminals),
         );
-        services.start("api", api.serve(Arc::new(access), forwarder, stops.requests.clone()));
+        services.start_plain("api", api.serve(Arc::new(access), forwarder, stops.requests.clone()));
 
         let capabilities = Capabilities {
             work: [Capabilities::SSH]

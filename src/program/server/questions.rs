@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use rscaler_forward::Forwarder;
-use rscaler_handle::{Answerer, Handle};
+use rscaler_handle::{Answerer, EngineError, Handle};
 use rscaler_model::{Name, TaskId, Value};
 use rscaler_types::{
     ConnectionQuestion, GivenAnswer, JvmAnswer, JvmQuestion, ListedTasks, Mbeans, PeerQuestion, ReportedStep,
@@ -23,7 +23,7 @@ use rscaler_executors::messages::majority::MajorityWatch;
 use rscaler_executors::{Answer, Prompts, fabric};
 use rscaler_inventory::{JvmTargets, ReplicatedHostKeys, Targets, connection_check, jvm_check};
 use rscaler_jvm::{Fault, FaultKind, Jvms, MbeanList};
-use rscaler_providers::Providers;
+use rscaler_providers::{AccessError, Providers};
 use rscaler_sandbox::python::Python;
 use rscaler_ssh::{Pool, Secret};
 
@@ -55,12 +55,34 @@ struct Inner {
     trials: Trials,
     providers: Arc<Providers>,
     local: LocalServices,
-    places: tokio::sync::Semaphore,
+    /// Limits the number of questions that are answered at once.
+    permits: tokio::sync::Semaphore,
     /// Allows only one script to be parsed at a time.
     parser: tokio::sync::Semaphore,
     /// Answers are computed on this runtime. The threads that receive questions also serve the consensus, and must
     /// not be delayed.
     runtime: Runtime,
+}
+
+/// Why this peer does not answer a question. The peer that asked receives only the message.
+#[derive(Debug, thiserror::Error)]
+enum AnswerError {
+    #[error("this peer answers too many questions already: try again in a moment")]
+    TooManyQuestions,
+    #[error("this peer is reading another script: try again in a moment")]
+    ParserBusy,
+    #[error("too many readings are requested: try again in a moment")]
+    TooManyReadings,
+    #[error("this peer has no settings")]
+    NoSettings,
+    #[error(transparent)]
+    CounterTrial(Box<dyn std::error::Error + Send + Sync>),
+    #[error(transparent)]
+    Provider(#[from] AccessError),
+    #[error(transparent)]
+    Engine(#[from] EngineError),
+    #[error(transparent)]
+    Encode(#[from] serde_json::Error),
 }
 
 /// The answer of the JVM child process.
@@ -83,7 +105,7 @@ impl PeerAnswerer {
         providers: Arc<Providers>,
         local: LocalServices,
     ) -> Arc<PeerAnswerer> {
-        let places = tokio::sync::Semaphore::new(ANSWERS_MAX);
+        let permits = tokio::sync::Semaphore::new(ANSWERS_MAX);
         let jmx = (Arc::clone(&jvm_targets), Arc::clone(&jvms));
         let inner = Inner {
             trials: Trials::new(handle.clone(), Arc::clone(&targets), pool.clone(), jmx),
@@ -96,7 +118,7 @@ impl PeerAnswerer {
             jvms,
             providers,
             local,
-            places,
+            permits,
             parser: tokio::sync::Semaphore::new(1),
             runtime: Runtime::current(),
         };
@@ -128,9 +150,9 @@ fn invalid_question(error: impl ToString) -> Fault {
 }
 
 impl Inner {
-    async fn connection(&self, question: &ConnectionQuestion) -> Result<Vec<ReportedStep>, String> {
+    async fn connection(&self, question: &ConnectionQuestion) -> Result<Vec<ReportedStep>, EngineError> {
         // The profile may have just been saved through another peer.
-        self.handle.linearize().await.map_err(|error| error.to_string())?;
+        self.handle.linearize().await?;
         let record = Arc::new(ReplicatedHostKeys::new(self.handle.clone()));
         Ok(connection_check::run(&self.targets, record, question).await)
     }
@@ -158,79 +180,61 @@ impl Inner {
         self.prompts.answer(TaskId(input.task), input.question, answer)
     }
 
-    async fn answer(&self, about: Subject) -> Result<Vec<u8>, String> {
-        // A person has answered a task, which must not wait for other work.
-        if let Subject::Input(input) = about {
-            return serde_json::to_vec(&self.pass_on(input)).map_err(|error| error.to_string());
-        }
-        if let Subject::Reconnect(node) = about {
-            self.pool.reconnect(node.as_str());
-            return serde_json::to_vec(&()).map_err(|error| error.to_string());
-        }
-        // These are cheap, and needed most when the peer is busy.
-        if let Subject::Incidents = about {
-            return serde_json::to_vec(&self.local.observer.record()).map_err(|error| error.to_string());
-        }
-        if let Subject::Outage = about {
-            return serde_json::to_vec(&self.local.majority.last_outage()).map_err(|error| error.to_string());
-        }
-        if let Subject::Steadiness = about {
-            return serde_json::to_vec(&self.local.observer.judge().await).map_err(|error| error.to_string());
-        }
-        // Fail at once if the parser is busy, so that a waiting question does not use up a slot that other questions need.
-        let _parser = match about {
-            Subject::FabricTasks(_) | Subject::ProjectTasks { .. } => Some(
-                self.parser
-                    .try_acquire()
-                    .map_err(|_| "this peer is reading another script: try again in a moment")?,
-            ),
-            _ => None,
+    async fn answer(&self, about: Subject) -> Result<Vec<u8>, AnswerError> {
+        // Fail at once if the parser is busy, so that a waiting question does not hold a permit that other questions need.
+        let _parser = if needs_parser(&about) {
+            Some(self.parser.try_acquire().map_err(|_| AnswerError::ParserBusy)?)
+        } else {
+            None
         };
-        let _place = self
-            .places
-            .try_acquire()
-            .map_err(|_| "this peer answers too many questions already: try again in a moment")?;
+        let _permit = if needs_permit(&about) {
+            Some(self.permits.try_acquire().map_err(|_| AnswerError::TooManyQuestions)?)
+        } else {
+            None
+        };
         let answer = match about {
+            Subject::Input(input) => serde_json::to_vec(&self.pass_on(input)),
+            Subject::Reconnect(node) => {
+                self.pool.reconnect(node.as_str());
+                serde_json::to_vec(&())
+            }
+            Subject::Incidents => serde_json::to_vec(&self.local.observer.record()),
+            Subject::Outage => serde_json::to_vec(&self.local.majority.last_outage()),
+            Subject::Steadiness => serde_json::to_vec(&self.local.observer.judge().await),
             Subject::Mbeans(question) => serde_json::to_vec(&match self.mbeans(question).await {
                 Ok(mbeans) => JvmAnswer::Mbeans(mbeans),
                 Err(fault) => JvmAnswer::Fault { kind: fault.kind.code().to_string(), text: fault.text },
             }),
             Subject::FabricTasks(file) => {
                 // The file may have just been saved through another peer.
-                self.handle.linearize().await.map_err(|error| error.to_string())?;
+                self.handle.linearize().await?;
                 serde_json::to_vec(&self.fabric_tasks(&file).await)
             }
-            Subject::Input(_)
-            | Subject::Reconnect(_)
-            | Subject::Incidents
-            | Subject::Steadiness
-            | Subject::Outage => {
-                return Err("it was answered above".to_string());
-            }
             Subject::ProjectTasks { project, path } => {
-                self.handle.linearize().await.map_err(|error| error.to_string())?;
+                self.handle.linearize().await?;
                 serde_json::to_vec(&self.project_tasks(&project, &path).await)
             }
             Subject::Connection(question) => serde_json::to_vec(&self.connection(&question).await?),
             Subject::JvmTest(question) => {
                 self.pool.refusals().forget(question.node.as_str());
-                self.handle.linearize().await.map_err(|error| error.to_string())?;
+                self.handle.linearize().await?;
                 let record = Arc::new(ReplicatedHostKeys::new(self.handle.clone()));
                 serde_json::to_vec(&jvm_check::run(&self.jvm_targets, &self.jvms, record, &question).await)
             }
             Subject::CounterTrial(question) => {
-                self.handle.linearize().await.map_err(|error| error.to_string())?;
-                serde_json::to_vec(&self.trials.run(question).await?)
+                self.handle.linearize().await?;
+                let trial = self.trials.run(question).await;
+                serde_json::to_vec(&trial.map_err(|error| AnswerError::CounterTrial(error.into()))?)
             }
             Subject::ReadNow { node, counter } => {
-                self.handle.linearize().await.map_err(|error| error.to_string())?;
+                self.handle.linearize().await?;
                 if !self.local.readings.read_now(node, counter) {
-                    return Err("too many readings are requested: try again in a moment".to_string());
+                    return Err(AnswerError::TooManyReadings);
                 }
                 serde_json::to_vec(&())
             }
             Subject::Diagnosis => {
-                let machine = self.local.machine.as_ref().ok_or("this peer has no settings")?;
+                let machine = self.local.machine.as_ref().ok_or(AnswerError::NoSettings)?;
                 let mut diagnosis = machine.diagnose().await;
                 diagnosis.findings.extend(self.handle.read(|state| machine.check_declared(state)));
                 diagnosis.findings.push(self.handle.read(MemoryDemand::of).check());
@@ -238,19 +242,36 @@ impl Inner {
                 serde_json::to_vec(&diagnosis)
             }
             Subject::Ec2Check(profile) => {
-                self.handle.linearize().await.map_err(|error| error.to_string())?;
+                self.handle.linearize().await?;
                 serde_json::to_vec(&self.providers.check(&profile).await)
             }
             Subject::Ec2Policy(profile) => {
-                self.handle.linearize().await.map_err(|error| error.to_string())?;
+                self.handle.linearize().await?;
                 serde_json::to_vec(&self.providers.policy(&profile)?)
             }
             Subject::Ec2Instances { profile, key, value } => {
                 serde_json::to_vec(&self.providers.instances(&profile, &key, &value).await)
             }
         };
-        answer.map_err(|error| error.to_string())
+        Ok(answer?)
     }
+}
+
+fn needs_parser(about: &Subject) -> bool {
+    matches!(about, Subject::FabricTasks(_) | Subject::ProjectTasks { .. })
+}
+
+/// Whether a question counts against [`ANSWERS_MAX`]. A person's input for a task must not wait for other work. The other exceptions
+/// are cheap, and are needed most when the peer is busy.
+fn needs_permit(about: &Subject) -> bool {
+    !matches!(
+        about,
+        Subject::Input(_)
+            | Subject::Reconnect(_)
+            | Subject::Incidents
+            | Subject::Outage
+            | Subject::Steadiness
+    )
 }
 
 #[async_trait]
@@ -261,14 +282,15 @@ impl Answerer for PeerAnswerer {
         if question.version != PeerQuestion::VERSION {
             return Err("the question is of a newer version: upgrade this peer".to_string());
         }
-        self.spawn(question.about).await.map_err(|error| error.to_string())?
+        let answer = self.spawn(question.about).await.map_err(|error| error.to_string())?;
+        answer.map_err(|error| error.to_string())
     }
 }
 
 impl PeerAnswerer {
     /// Computes an answer on the answerer's runtime. This is a separate function because, inside the trait's method, the compiler takes
     /// seconds to prove that the future is `Send`.
-    fn spawn(&self, about: Subject) -> JoinHandle<Result<Vec<u8>, String>> {
+    fn spawn(&self, about: Subject) -> JoinHandle<Result<Vec<u8>, AnswerError>> {
         let inner = self.0.clone();
         self.0.runtime.spawn(async move { inner.answer(about).await })
     }

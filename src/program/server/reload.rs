@@ -35,7 +35,7 @@ impl Reloader {
     fn reload(&self, certificate: &ShownCertificate, handle: &Handle) -> anyhow::Result<()> {
         let config = Config::read(&Flags { resume: true, ..self.flags.clone() })?;
         certificate.read_again(config.api_tls.as_ref(), &handle.keyring())?;
-        telemetry::set_filter(&config.log).map_err(anyhow::Error::msg)?;
+        telemetry::set_filter(&config.log)?;
         config.warnings().iter().for_each(|warning| warn!("{warning}"));
         Ok(())
     }

@@ -36,9 +36,8 @@ impl Api for NoApi {
         _: Arc<dyn NodeAccess>,
         _: rscaler_forward::Forwarder,
         stop: CancellationToken,
-    ) -> Result<(), String> {
+    ) {
         stop.cancelled().await;
-        Ok(())
     }
 }
 

@@ -1,8 +1,8 @@
 //! The futures that run as long as the process, with their names.
 
 use std::collections::HashMap;
-use std::thread;
 use std::time::Duration;
+use std::{io, thread};
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -16,21 +16,32 @@ use tracing::{debug, warn};
 /// Running services. Each has its own signal to end. They are boxed, so that the code that runs one is compiled once.
 #[derive(Default)]
 pub(super) struct Services {
-    running: JoinSet<Result<(), String>>,
+    running: JoinSet<Result<(), ThreadError>>,
     names: HashMap<Id, &'static str>,
 }
 
-type Ended = Result<(Id, Result<(), String>), JoinError>;
+/// Why a service that needs its own thread has failed.
+#[derive(Debug, thiserror::Error)]
+enum ThreadError {
+    #[error("no thread: {0}")]
+    Spawn(io::Error),
+    #[error("no runtime: {0}")]
+    Runtime(io::Error),
+    #[error("its thread panicked")]
+    Panicked,
+}
+
+type Ended = Result<(Id, Result<(), ThreadError>), JoinError>;
 
 impl Services {
-    pub(super) fn start(&mut self, name: &'static str, service: BoxFuture<'static, Result<(), String>>) {
+    fn spawn(&mut self, name: &'static str, service: BoxFuture<'static, Result<(), ThreadError>>) {
         let id = self.running.spawn(service).id();
         self.names.insert(id, name);
     }
 
-    /// Starts a service that returns nothing.
+    /// Starts a service on the current runtime.
     pub(super) fn start_plain(&mut self, name: &'static str, service: BoxFuture<'static, ()>) {
-        self.start(name, service.map(Ok).boxed());
+        self.spawn(name, service.map(Ok).boxed());
     }
 
     /// Starts a service on its own thread with a higher priority. For services that must act in time, or other peers
@@ -42,7 +53,7 @@ impl Services {
             let runtime = match Builder::new_current_thread().enable_all().build() {
                 Ok(runtime) => runtime,
                 Err(error) => {
-                    let _ = end.send(Err(format!("no runtime: {error}")));
+                    let _ = end.send(Err(ThreadError::Runtime(error)));
                     return;
                 }
             };
@@ -57,10 +68,10 @@ impl Services {
             let _ = end.send(Ok(()));
         });
         let waiting = async move {
-            spawned.map_err(|error| format!("no thread: {error}"))?;
-            ended.await.unwrap_or(Err("its thread panicked".to_string()))
+            spawned.map_err(ThreadError::Spawn)?;
+            ended.await.unwrap_or(Err(ThreadError::Panicked))
         };
-        self.start(name, waiting.boxed());
+        self.spawn(name, waiting.boxed());
     }
 
     /// Waits until a service ends that was not told to, and returns the reason. Cancel safe.

@@ -7,8 +7,10 @@ use std::io::IsTerminal;
 use std::str::FromStr;
 use std::sync::OnceLock;
 
+use anyhow::Context as _;
 use tracing::Subscriber;
 use tracing::level_filters::LevelFilter;
+use tracing_subscriber::filter::ParseError;
 use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::registry::LookupSpan;
@@ -28,13 +30,22 @@ pub(crate) enum LogFormat {
     Json,
 }
 
+/// Why a setting of the log is invalid.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum LogSettingError {
+    #[error("`{0}` is not a log format: use `text` or `json`")]
+    UnknownFormat(String),
+    #[error("`{filter}` is not a log filter: {error}")]
+    InvalidFilter { filter: String, error: ParseError },
+}
+
 impl FromStr for LogFormat {
-    type Err = String;
-    fn from_str(text: &str) -> Result<LogFormat, String> {
+    type Err = LogSettingError;
+    fn from_str(text: &str) -> Result<LogFormat, LogSettingError> {
         match text {
             "text" => Ok(LogFormat::Text),
             "json" => Ok(LogFormat::Json),
-            other => Err(format!("`{other}` is not a log format: use `text` or `json`")),
+            other => Err(LogSettingError::UnknownFormat(other.to_string())),
         }
     }
 }
@@ -71,8 +82,10 @@ static FILTER: OnceLock<reload::Handle<EnvFilter, Registry>> = OnceLock::new();
 ///
 /// # Errors
 /// Why it is invalid.
-pub(crate) fn check_filter(filter: &str) -> Result<(), String> {
-    EnvFilter::try_new(filter).map(drop).map_err(|error| format!("`{filter}` is not a log filter: {error}"))
+pub(crate) fn check_filter(filter: &str) -> Result<(), LogSettingError> {
+    EnvFilter::try_new(filter)
+        .map(drop)
+        .map_err(|error| LogSettingError::InvalidFilter { filter: filter.to_string(), error })
 }
 
 /// Adds the level `warn` to a filter that has no level, but has a word that may be a misspelled one. tracing takes such a word for the
@@ -102,16 +115,16 @@ fn is_unknown_level(word: &str) -> bool {
 ///
 /// # Errors
 /// The log was not started with [`init`].
-pub(crate) fn set_filter(filter: &str) -> Result<(), String> {
-    let handle = FILTER.get().ok_or("the log has no filter")?;
-    handle.reload(EnvFilter::new(targets::with_module_paths(filter))).map_err(|error| error.to_string())
+pub(crate) fn set_filter(filter: &str) -> anyhow::Result<()> {
+    let handle = FILTER.get().context("the log has no filter")?;
+    Ok(handle.reload(EnvFilter::new(targets::with_module_paths(filter)))?)
 }
 
 /// Starts to log to stderr. Uses colours only on a terminal, and not if `NO_COLOR` is set. Further calls do nothing.
 ///
 /// # Errors
 /// Why `filter` is invalid.
-pub(crate) fn init(format: LogFormat, filter: &str) -> Result<(), String> {
+pub(crate) fn init(format: LogFormat, filter: &str) -> Result<(), LogSettingError> {
     check_filter(filter)?;
     let (filter, handle) = reload::Layer::new(EnvFilter::new(targets::with_module_paths(filter)));
     let _ = FILTER.set(handle);

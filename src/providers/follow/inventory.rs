@@ -1,36 +1,60 @@
 //! Fetches a cluster's inventory from its URL or script, and updates the cluster's hosts to match it.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use rscaler_host_lists::followed::{self, Choice};
+use rscaler_inventory::ValueError;
 use rscaler_model::{Credential, FollowReport, FollowedInventory, InventorySource, Kind, Name, Value};
-use rscaler_scrape::{BODY_BYTES_MAX, Credentials, Direct, Error, Target, Trust};
+use rscaler_scrape::{BODY_BYTES_MAX, Credentials, Direct, Target, Trust};
 use rscaler_ssh::exec::Request;
 use rscaler_ssh::mask::Secrets;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
 use super::compare::{Fleet, Plan, compare};
-use super::{Round, singly};
-use crate::profile::Runner;
+use super::{Round, failure_report, singly};
+use crate::profile::{Runner, ScriptError, ScriptOutput};
 
 /// Without it, `ansible-inventory` only warns of a source that has failed, prints the others, and exits with 0.
 const STRICT_ANSIBLE: &str = "ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED";
 
+/// Why an inventory could not be read. The message may repeat a secret, so it must be masked before it is stored.
+#[derive(Debug, thiserror::Error)]
+enum ReadError {
+    #[error(transparent)]
+    Value(#[from] ValueError),
+    #[error("{}", describe_http_error(.0))]
+    Http(#[from] rscaler_scrape::Error),
+    #[error("it took longer than its `timeout` of {} s", .0.as_secs())]
+    TimedOut(Duration),
+    #[error(transparent)]
+    Script(#[from] ScriptError),
+    #[error("{}", reason_of_ansible(stderr).unwrap_or_else(|| Runner::reason(*code, stderr)))]
+    ScriptFailed { code: i32, stderr: String },
+    #[error("reading the answer was interrupted")]
+    Interrupted,
+    #[error("the answer is no list of hosts: {0}")]
+    NotAHostList(Box<dyn std::error::Error + Send + Sync>),
+}
+
+/// Reads the inventory, changes the cluster's hosts to match it, and returns the report to store.
 pub(super) async fn follow(
     round: &Round<'_>,
     inventory: &FollowedInventory,
     before: &FollowReport,
-) -> Result<FollowReport, String> {
+) -> FollowReport {
     let mut reader = Reader { round, inventory, secrets: Secrets::default() };
-    let planned = reader.plan(before).await;
-    let Plan { deletions, others, mut report } = planned.map_err(|why| reader.secrets.clean_text(&why))?;
+    let Plan { deletions, others, mut report } = match reader.plan(before).await {
+        Ok(plan) => plan,
+        Err(error) => return failure_report(before, reader.secrets.clean_text(&error.to_string())),
+    };
     for remark in &mut report.remarks {
         *remark = reader.secrets.clean_text(remark);
     }
     report.refused = round.change(&singly(deletions)).await;
     report.refused.extend(round.change(&others).await);
-    Ok(report)
+    report
 }
 
 struct Reader<'a> {
@@ -41,7 +65,7 @@ struct Reader<'a> {
 }
 
 impl Reader<'_> {
-    async fn plan(&mut self, before: &FollowReport) -> Result<Plan, String> {
+    async fn plan(&mut self, before: &FollowReport) -> Result<Plan, ReadError> {
         let bytes = self.read().await?;
         let inventory = self.inventory.clone();
         let before = before.clone();
@@ -55,11 +79,11 @@ impl Reader<'_> {
             let answer = followed::read(&bytes, &choice);
             answer.map(|answer| compare(&fleet, &inventory, &answer, &before))
         });
-        let planned = planned.await.map_err(|_| "reading the answer was interrupted".to_string())?;
-        planned.map_err(|why| format!("the answer is no list of hosts: {why}"))
+        let planned = planned.await.map_err(|_| ReadError::Interrupted)?;
+        planned.map_err(|error| ReadError::NotAHostList(error.into()))
     }
 
-    async fn read(&mut self) -> Result<Vec<u8>, String> {
+    async fn read(&mut self) -> Result<Vec<u8>, ReadError> {
         let inventory = self.inventory;
         match &inventory.source {
             InventorySource::Url { url, username, password, token, headers, ca } => {
@@ -71,7 +95,7 @@ impl Reader<'_> {
                 };
                 let ca = ca.as_ref().map(|ca| self.text(ca)).transpose()?;
                 let trust = ca.map_or(Trust::System, |pem| Trust::Authority(pem.into_bytes()));
-                let target = Target::new(url, credentials, &trust, inventory.timeout).map_err(explain)?;
+                let target = Target::new(url, credentials, &trust, inventory.timeout)?;
                 self.fetch(target, headers).await
             }
             InventorySource::Script { script, env, node } => self.run(script, env, node.as_ref()).await,
@@ -82,18 +106,16 @@ impl Reader<'_> {
         &mut self,
         mut target: Target,
         headers: &BTreeMap<String, Value>,
-    ) -> Result<Vec<u8>, String> {
+    ) -> Result<Vec<u8>, ReadError> {
         let interval = self.inventory.interval.as_secs().to_string();
-        target.set_header("accept", "application/json, */*;q=0.5").map_err(explain)?;
-        target.set_header("x-prometheus-refresh-interval-seconds", &interval).map_err(explain)?;
+        target.set_header("accept", "application/json, */*;q=0.5")?;
+        target.set_header("x-prometheus-refresh-interval-seconds", &interval)?;
         for (name, value) in headers {
-            target.set_header(name, without_line_end(&self.text(value)?)).map_err(explain)?;
+            target.set_header(name, without_line_end(&self.text(value)?))?;
         }
         let limit = self.inventory.timeout;
         let fetched = timeout(limit, target.fetch(&Direct)).await;
-        fetched
-            .map_err(|_| format!("it took longer than its `timeout` of {} s", limit.as_secs()))?
-            .map_err(explain)
+        Ok(fetched.map_err(|_| ReadError::TimedOut(limit))??)
     }
 
     async fn run(
@@ -101,7 +123,7 @@ impl Reader<'_> {
         script: &Value,
         env: &BTreeMap<String, Value>,
         node: Option<&Name>,
-    ) -> Result<Vec<u8>, String> {
+    ) -> Result<Vec<u8>, ReadError> {
         let mut request = Request::new(self.text(script)?);
         request.args = vec!["--list".to_string()];
         request.timeout = self.inventory.timeout;
@@ -111,21 +133,25 @@ impl Reader<'_> {
         for (name, value) in env {
             request.env.push((name.clone(), self.text(value)?));
         }
-        let (code, stdout, stderr) = self.round.providers.runner().execute(request, node, false).await?;
+        let ScriptOutput { code, stdout, stderr } =
+            self.round.providers.runner().execute(request, node, false).await?;
         if code == 0 {
             return Ok(stdout);
         }
         // Quote only stderr. Every viewer can read the reason, and stdout may contain an inventory with passwords.
-        let said = self.secrets.clean_text(&String::from_utf8_lossy(&stderr));
-        Err(reason_of_ansible(&said).unwrap_or_else(|| Runner::reason(code, &said)))
+        let stderr = self.secrets.clean_text(&String::from_utf8_lossy(&stderr));
+        Err(ReadError::ScriptFailed { code, stderr })
     }
 
-    fn text(&mut self, value: &Value) -> Result<String, String> {
-        let text = rscaler_inventory::text(self.round.handle, value, |secret| self.secrets.add(secret));
-        text.map_err(|error| error.to_string())
+    fn text(&mut self, value: &Value) -> Result<String, ValueError> {
+        rscaler_inventory::text(self.round.handle, value, |secret| self.secrets.add(secret))
     }
 
-    fn credential(&mut self, field: &str, credential: Option<&Credential>) -> Result<Option<String>, String> {
+    fn credential(
+        &mut self,
+        field: &str,
+        credential: Option<&Credential>,
+    ) -> Result<Option<String>, ValueError> {
         let Some(credential) = credential else { return Ok(None) };
         let text = rscaler_inventory::credential(
             self.round.handle,
@@ -133,8 +159,8 @@ impl Reader<'_> {
             self.round.name,
             field,
             credential,
-        );
-        let text = without_line_end(&text.map_err(|error| error.to_string())?).to_string();
+        )?;
+        let text = without_line_end(&text).to_string();
         self.secrets.add(text.as_bytes());
         Ok(Some(text))
     }
@@ -155,10 +181,14 @@ fn without_line_end(text: &str) -> &str {
 }
 
 /// Describes an error of the HTTP client. Some of the client's own advice applies only to exporters.
-fn explain(error: Error) -> String {
+fn describe_http_error(error: &rscaler_scrape::Error) -> String {
     match error {
-        Error::Status(404) => "the answer has the HTTP status 404: check the path of the URL".to_string(),
-        Error::TooLarge(_) => format!("the answer is larger than {} MiB", BODY_BYTES_MAX >> 20),
+        rscaler_scrape::Error::Status(404) => {
+            "the answer has the HTTP status 404: check the path of the URL".to_string()
+        }
+        rscaler_scrape::Error::TooLarge(_) => {
+            format!("the answer is larger than {} MiB", BODY_BYTES_MAX >> 20)
+        }
         other => other.to_string(),
     }
 }

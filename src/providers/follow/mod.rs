@@ -144,23 +144,15 @@ impl Round<'_> {
     async fn run(&self) {
         let Some(cluster) = self.object.spec.get::<Cluster>() else { return };
         let before = self.handle.read(|state| state.follow_report(self.name).cloned()).unwrap_or_default();
-        let found = match (&cluster.inventory, &cluster.follow) {
+        let mut report = match (&cluster.inventory, &cluster.follow) {
             (Some(inventory), _) => inventory::follow(self, inventory, &before).await,
             (None, Some(tag)) => match timeout(TAG_PERIOD, tag::follow(self, tag)).await {
-                Ok(found) => found,
-                Err(_) => Err("EC2 has not answered within a minute".to_string()),
+                Ok(Ok(report)) => report,
+                Ok(Err(error)) => failure_report(&before, error.to_string()),
+                Err(_) => failure_report(&before, "EC2 has not answered within a minute".to_string()),
             },
             (None, None) => return,
         };
-        let mut report = found.unwrap_or_else(|why| FollowReport {
-            listed: before.listed,
-            failure: Some(why),
-            label_keys: before.label_keys.clone(),
-            ssh_profile: before.ssh_profile.clone(),
-            earlier_sizes: before.earlier_sizes.clone(),
-            launched: before.launched.clone(),
-            ..FollowReport::default()
-        });
         shorten(&mut report);
         if report != *before
             || self.handle.read(|state| rscaler_state::ownership::ends_wait(state, self.name, &report))
@@ -219,6 +211,19 @@ impl Round<'_> {
         if let Err(error) = self.handle.submit(Actor::System, note).await {
             debug!(cluster = %self.name, %error, "what a cluster follows could not be noted");
         }
+    }
+}
+
+/// The report of a round that could not read the inventory or the tag. It keeps the facts that the next round needs from `before`.
+fn failure_report(before: &FollowReport, failure: String) -> FollowReport {
+    FollowReport {
+        listed: before.listed,
+        failure: Some(failure),
+        label_keys: before.label_keys.clone(),
+        ssh_profile: before.ssh_profile.clone(),
+        earlier_sizes: before.earlier_sizes.clone(),
+        launched: before.launched.clone(),
+        ..FollowReport::default()
     }
 }
 

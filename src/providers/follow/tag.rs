@@ -13,17 +13,18 @@ use rscaler_state::{State, ownership};
 use rscaler_types::Ec2Instance;
 
 use super::{Round, jvms_of, singly};
+use crate::AccessError;
 use crate::judge::is_lent;
 use rscaler_cloud::InstanceState;
 
 /// Compares a cluster with the instances that have its tag.
-pub(super) async fn follow(round: &Round<'_>, tag: &FollowedTag) -> Result<FollowReport, String> {
+pub(super) async fn follow(round: &Round<'_>, tag: &FollowedTag) -> Result<FollowReport, AccessError> {
     let mut report = FollowReport::default();
     let mut running = Vec::new();
     for instance in round.providers.tagged(&tag.ec2_profile, &tag.key, &tag.value).await? {
         match instance {
             Ok(instance) => running.push(instance),
-            Err(why) => report.remarks.push(why),
+            Err(error) => report.remarks.push(error.to_string()),
         }
     }
     report.listed = u32::try_from(running.len()).ok();

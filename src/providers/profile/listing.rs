@@ -63,6 +63,49 @@ const STATES: [(ListedState, &[&str]); 4] = [
     ),
 ];
 
+/// Why the output of `list` can't be used.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ListingError {
+    #[error("`list` has printed nothing: print `[]` if there are no machines")]
+    NoOutput,
+    #[error(
+        "`list` must print a JSON or YAML list of objects with `id`, `token`, `address` and `state`: {0}"
+    )]
+    Syntax(SyntaxError),
+    /// The first entry has the number 1.
+    #[error("entry {number} of `list`: {error}")]
+    Entry { number: usize, error: EntryError },
+}
+
+#[derive(Debug, thiserror::Error)]
+pub(super) enum SyntaxError {
+    /// Holds only the position, because the parser's message may quote a secret.
+    #[error("see line {line}, column {column}")]
+    Json { line: usize, column: usize },
+    #[error(transparent)]
+    Yaml(#[from] rscaler_documents::Error),
+    #[error("it has printed only text")]
+    OnlyText,
+}
+
+#[derive(Debug, thiserror::Error)]
+pub(super) enum EntryError {
+    #[error("it must be an object")]
+    NotAnObject,
+    #[error("it needs an `id` of 1 to {ID_BYTES_MAX} bytes")]
+    InvalidId,
+    #[error("each machine needs an `id` of its own")]
+    DuplicateId,
+    #[error("the field `token` is missing: give `null` for a machine that has none")]
+    MissingToken,
+    #[error("`port` must be a number up to 65535")]
+    InvalidPort,
+    #[error("`host_keys` must be a list of texts")]
+    InvalidHostKeys,
+    #[error("`{field}` must be a text or a number")]
+    NotAScalar { field: &'static str },
+}
+
 /// One machine. Further fields are allowed, so that a script can pass on what its tool prints.
 #[derive(Clone)]
 pub(super) struct Listed {
@@ -169,18 +212,22 @@ pub(crate) fn is_token(text: &str) -> bool {
     text.len() == 32 && text.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
+/// Parses the output of `list`.
+///
 /// # Errors
-/// What is wrong with the output. No output is an error, too: in a pipeline such as `tool | jq`, that is how a failure looks.
-pub(super) fn read(printed: &[u8]) -> Result<Vec<Listed>, String> {
+/// The output is not a list of machines. Empty output is an error, too, because a pipeline such as `tool | jq` prints nothing if the
+/// tool fails.
+pub(super) fn read(printed: &[u8]) -> Result<Vec<Listed>, ListingError> {
     if printed.trim_ascii().is_empty() {
-        return Err("`list` has printed nothing: print `[]` if there are no machines".to_string());
+        return Err(ListingError::NoOutput);
     }
+    let entries = entries(&String::from_utf8_lossy(printed)).map_err(ListingError::Syntax)?;
     let mut ids = BTreeSet::new();
     let mut machines = Vec::new();
-    for (entry, number) in entries(&String::from_utf8_lossy(printed))?.into_iter().zip(1_usize..) {
-        let machine = machine(&entry).map_err(|why| format!("entry {number} of `list`: {why}"))?;
+    for (entry, number) in entries.into_iter().zip(1_usize..) {
+        let machine = machine(&entry).map_err(|error| ListingError::Entry { number, error })?;
         if !ids.insert(machine.id.clone()) {
-            return Err(format!("entry {number} of `list`: each machine needs an `id` of its own"));
+            return Err(ListingError::Entry { number, error: EntryError::DuplicateId });
         }
         machines.push(machine);
     }
@@ -188,16 +235,15 @@ pub(super) fn read(printed: &[u8]) -> Result<Vec<Listed>, String> {
 }
 
 /// The items of a list, or the objects that follow each other, in JSON or YAML. A tool may print a notice first.
-fn entries(printed: &str) -> Result<Vec<Value>, String> {
+fn entries(printed: &str) -> Result<Vec<Value>, SyntaxError> {
     let printed = printed.trim_start_matches('\u{feff}');
     let values = match behind_notice(printed, begins_json) {
-        Some(json) => json_values(&json).or_else(|why| yaml_values(&json).map_err(|_| why)),
-        None => yaml_values(printed).or_else(|why| {
-            behind_notice(printed, |line| line.starts_with('-')).map_or(Err(why), |yaml| yaml_values(&yaml))
+        Some(json) => json_values(&json).or_else(|json_error| yaml_values(&json).map_err(|_| json_error)),
+        None => yaml_values(printed).or_else(|error| {
+            behind_notice(printed, |line| line.starts_with('-')).map_or(Err(error), |yaml| yaml_values(&yaml))
         }),
     };
-    let needed = "`list` must print a JSON or YAML list of objects with `id`, `token`, `address` and `state`";
-    Ok(values.map_err(|why| format!("{needed}: {why}"))?.into_iter().flat_map(items).collect())
+    Ok(values?.into_iter().flat_map(items).collect())
 }
 
 fn begins_json(line: &str) -> bool {
@@ -221,18 +267,18 @@ fn has_id_key(line: &str) -> bool {
     key.is_some_and(|(key, _)| bare(key).eq_ignore_ascii_case("id"))
 }
 
-fn json_values(json: &str) -> Result<Vec<Value>, String> {
+fn json_values(json: &str) -> Result<Vec<Value>, SyntaxError> {
     let values = Deserializer::from_str(json).into_iter().collect::<Result<_, _>>();
-    values.map_err(|error| format!("see line {}, column {}", error.line(), error.column()))
+    values.map_err(|error| SyntaxError::Json { line: error.line(), column: error.column() })
 }
 
 /// Scalars stay as they were printed, so an id such as `007` keeps its form.
-fn yaml_values(yaml: &str) -> Result<Vec<Value>, String> {
-    let documents = rscaler_documents::parse(yaml).map_err(|error| error.to_string())?;
+fn yaml_values(yaml: &str) -> Result<Vec<Value>, SyntaxError> {
+    let documents = rscaler_documents::parse(yaml)?;
     let values: Vec<Value> = documents.iter().map(rscaler_documents::Node::to_texts).collect();
     // Comments alone, or the start of a document, must not pass for an empty list.
     let has_list = values.iter().any(Value::is_object) || yaml.lines().any(|line| line.trim() == "--- []");
-    if has_list { Ok(values) } else { Err("it has printed only text".to_string()) }
+    if has_list { Ok(values) } else { Err(SyntaxError::OnlyText) }
 }
 
 /// The machines in one value: an array of them, a single one, or an object around the array, as in `{"servers": [...]}`.
@@ -253,23 +299,21 @@ fn items(value: Value) -> Vec<Value> {
     }
 }
 
-fn machine(entry: &Value) -> Result<Listed, String> {
-    let fields = entry.as_object().ok_or("it must be an object")?;
-    let id = text(fields, &["id"])?
+fn machine(entry: &Value) -> Result<Listed, EntryError> {
+    let fields = entry.as_object().ok_or(EntryError::NotAnObject)?;
+    let id = text(fields, "id")?
         .filter(|id| (1..=ID_BYTES_MAX).contains(&id.len()))
-        .ok_or("it needs an `id` of 1 to 200 bytes")?;
-    field(fields, &["token"])
-        .ok_or("the field `token` is missing: give `null` for a machine that has none")?;
-    let state_word = word(fields, &["state"])?;
+        .ok_or(EntryError::InvalidId)?;
+    field(fields, &["token"]).ok_or(EntryError::MissingToken)?;
+    let state_word = word(fields, "state")?;
     let state = state_word.as_deref().and_then(state_named);
     let unknown_state = if state.is_none() { state_word } else { None };
-    let port = word(fields, &["port"])?
-        .map(|port| port.parse().map_err(|_| "`port` must be a number up to 65535"))
-        .transpose()?;
+    let port =
+        word(fields, "port")?.map(|port| port.parse().map_err(|_| EntryError::InvalidPort)).transpose()?;
     // Earlier releases ignored fields with other names, so a wrong value in such a field is not an error.
-    let status = word(fields, &["status"]).ok().flatten().and_then(|status| state_named(&status));
+    let status = word(fields, "status").ok().flatten().and_then(|status| state_named(&status));
     let state = state.or(status.filter(|status| *status != ListedState::Starting && unknown_state.is_none()));
-    let address = word(fields, &["address"])?.or_else(|| {
+    let address = word(fields, "address")?.or_else(|| {
         let other = field(fields, &["ip", "ip_address", "ipv4"])?;
         Some(bare(other.get(0).unwrap_or(other).as_str()?).to_string())
     });
@@ -279,15 +323,13 @@ fn machine(entry: &Value) -> Result<Listed, String> {
     let host_keys = match field(fields, &["host_keys"]) {
         None | Some(Value::Null) => None,
         Some(Value::String(lines)) => Some(vec![lines.trim().to_string()]),
-        Some(list) => {
-            Some(serde_json::from_value(list.clone()).map_err(|_| "`host_keys` must be a list of texts")?)
-        }
+        Some(list) => Some(serde_json::from_value(list.clone()).map_err(|_| EntryError::InvalidHostKeys)?),
     };
     Ok(Listed {
         id,
-        token: word(fields, &["token"])?.unwrap_or_default().to_lowercase(),
+        token: word(fields, "token")?.unwrap_or_default().to_lowercase(),
         owner: String::new(),
-        name: word(fields, &["name"]).ok().flatten().and_then(|name| Name::new(&name).ok()),
+        name: word(fields, "name").ok().flatten().and_then(|name| Name::new(&name).ok()),
         state,
         unknown_state,
         address: address.map(|(hostname, _)| hostname.to_string()),
@@ -297,10 +339,10 @@ fn machine(entry: &Value) -> Result<Listed, String> {
     })
 }
 
-/// The bare text of the first of these fields, or `None` if it has no value.
-fn word(fields: &Map<String, Value>, names: &[&str]) -> Result<Option<String>, String> {
+/// The text of a field without surrounding white space and quotes, or `None` if the field has no value.
+fn word(fields: &Map<String, Value>, name: &'static str) -> Result<Option<String>, EntryError> {
     // Python prints `None` for a missing value, which YAML takes for a text.
-    Ok(text(fields, names)?
+    Ok(text(fields, name)?
         .map(|raw| bare(&raw).to_string())
         .filter(|word| !word.is_empty() && word != "None"))
 }
@@ -318,12 +360,12 @@ fn field_in_any_case<'a>(fields: &'a Map<String, Value>, name: &str) -> Option<&
     fields.iter().find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value)
 }
 
-fn text(fields: &Map<String, Value>, names: &[&str]) -> Result<Option<String>, String> {
-    match field(fields, names) {
+fn text(fields: &Map<String, Value>, name: &'static str) -> Result<Option<String>, EntryError> {
+    match field(fields, &[name]) {
         None | Some(Value::Null) => Ok(None),
         Some(Value::String(text)) => Ok(Some(text.clone())),
         Some(Value::Number(number)) => Ok(Some(number.to_string())),
-        Some(_) => Err(format!("`{}` must be a text or a number", names[0])),
+        Some(_) => Err(EntryError::NotAScalar { field: name }),
     }
 }
 
@@ -422,7 +464,7 @@ mod tests {
             (r#"[{"id": 1, "token": "a", "address": ["hunter2"]}]"#, "`address`"),
             (r#"[{"id": 1, "token": "a"}, {"id": "1", "token": "b"}]"#, "of its own"),
         ] {
-            let error = read(printed.as_bytes()).err().unwrap();
+            let error = read(printed.as_bytes()).err().unwrap().to_string();
             assert!(error.contains(why) && !error.contains("hunter2"), "{printed}: {error}");
         }
     }

@@ -16,8 +16,9 @@ use rscaler_util::encodings::StrayMachine;
 
 use self::listing::Listed;
 pub(crate) use self::listing::is_token;
-pub(crate) use self::runner::Runner;
 use self::runner::{Call, Failure};
+pub(crate) use self::runner::{Runner, ScriptError, ScriptOutput};
+use crate::AccessError;
 use rscaler_cloud::survey::{MachineStatus, Survey, Watched};
 use rscaler_cloud::{InstanceState, LaunchResult, Launched, Order, OwnInstance, Provider, ProviderError};
 
@@ -36,9 +37,9 @@ struct Profile {
 }
 
 /// The provider of a profile as it is now.
-pub(crate) fn open(runner: &Arc<Runner>, name: &Name) -> Result<Arc<dyn Provider>, String> {
+pub(crate) fn open(runner: &Arc<Runner>, name: &Name) -> Result<Arc<dyn Provider>, AccessError> {
     let profile = runner.handle.read(|state| state.machine_profile(name).cloned());
-    let profile = profile.ok_or_else(|| format!("there is no machine-profile `{name}`"))?;
+    let profile = profile.ok_or_else(|| AccessError::NoMachineProfile(name.clone()))?;
     Ok(Arc::new(Profile {
         name: name.clone(),
         profile,
@@ -68,21 +69,24 @@ impl Profile {
         let Supply::Scripts { list, .. } = &self.profile.supply else {
             return Ok(self.runner.handle.read(|state| self.held_hosts(state)));
         };
-        let ask = async {
-            let mut all: Vec<Listed> = Vec::new();
-            for owner in self.runner.owners(&self.name) {
-                let call =
-                    Call { field: "list", script: list, owner: &owner, variables: Vec::new(), once: None };
-                let mut listed = listing::read(&self.call(call).await.map_err(|failure| failure.why)?)?;
-                // A script may print all machines, whoever their owner is.
-                let known: BTreeSet<String> = all.iter().map(Listed::instance).collect();
-                listed.retain(|machine| !known.contains(&machine.instance()));
-                listed.iter_mut().for_each(|machine| machine.owner.clone_from(&owner));
-                all.append(&mut listed);
-            }
-            Ok::<_, String>(all)
-        };
-        self.runner.lists.get(&self.name, ask).await.map_err(ProviderError::Busy)
+        self.runner.lists.get(&self.name, self.run_list(list)).await
+    }
+
+    /// Runs the script `list` once for each owner id, and joins the results.
+    async fn run_list(&self, script: &Value) -> Result<Vec<Listed>, ProviderError> {
+        let mut all: Vec<Listed> = Vec::new();
+        for owner in self.runner.owners(&self.name) {
+            let call = Call { field: "list", script, owner: &owner, variables: Vec::new(), once: None };
+            let printed = self.call(call).await.map_err(|failure| ProviderError::Busy(failure.why))?;
+            let mut listed =
+                listing::read(&printed).map_err(|error| ProviderError::Busy(error.to_string()))?;
+            // A script may ignore the owner id and print all machines each time, so skip those that an earlier run has printed.
+            let known: BTreeSet<String> = all.iter().map(Listed::instance).collect();
+            listed.retain(|machine| !known.contains(&machine.instance()));
+            listed.iter_mut().for_each(|machine| machine.owner.clone_from(&owner));
+            all.append(&mut listed);
+        }
+        Ok(all)
     }
 
     fn machines<'a>(

@@ -1,6 +1,7 @@
 //! Runs a script of a machine profile or an inventory: over SSH on its node, or else confined on this peer.
 
-use std::fmt::Write as _;
+use std::fmt::{Display, Write as _};
+use std::io;
 use std::process::Stdio;
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,7 +15,8 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use super::listing::Listed;
 use super::shared::Shared;
 use crate::known::OwnerIds;
-use rscaler_inventory::Targets;
+use rscaler_cloud::ProviderError;
+use rscaler_inventory::{TargetError, Targets, ValueError};
 use rscaler_sandbox::{Confinement, Process, Script};
 use rscaler_ssh::exec::{CommandEnd, Fence, Request, Sudo};
 use rscaler_ssh::mask::Secrets;
@@ -32,7 +34,7 @@ pub(crate) struct Runner {
     owner_ids: OwnerIds,
     targets: Arc<Targets>,
     pool: Pool,
-    pub(super) lists: Shared<Result<Vec<Listed>, String>>,
+    pub(super) lists: Shared<Result<Vec<Listed>, ProviderError>>,
 }
 
 /// One run of a script.
@@ -54,8 +56,56 @@ pub(super) struct Failure {
     pub(super) why: String,
 }
 
-/// The exit code of a script with its standard output and error, or why it has none.
-type Ended = Result<(i32, Vec<u8>, Vec<u8>), String>;
+impl Failure {
+    /// Starts the message with the profile and the field that contain the script.
+    fn new(profile: &Name, field: &str, code: Option<i32>, reason: impl Display) -> Failure {
+        Failure { code, why: format!("`{field}` of machine-profile `{profile}`: {reason}") }
+    }
+}
+
+/// The result of a script that has exited.
+pub(crate) struct ScriptOutput {
+    pub(crate) code: i32,
+    pub(crate) stdout: Vec<u8>,
+    pub(crate) stderr: Vec<u8>,
+}
+
+/// Why a script has no exit code.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ScriptError {
+    #[error(transparent)]
+    Target(#[from] TargetError),
+    #[error("host `{node}`: {error}")]
+    StartOnNode { node: Name, error: Box<rscaler_ssh::Error> },
+    #[error(transparent)]
+    Ssh(#[from] rscaler_ssh::Error),
+    #[error("an earlier attempt still runs")]
+    EarlierAttemptRunning,
+    #[error("this peer can't confine scripts: name a `node` for it")]
+    NoSandbox,
+    #[error("it can't be started: {0}")]
+    StartInSandbox(io::Error),
+    #[error("it has no pipes")]
+    NoPipes,
+    #[error(transparent)]
+    Io(#[from] io::Error),
+    #[error("it took longer than its `timeout` of {} s", .0.as_secs())]
+    TimedOut(Duration),
+    #[error("it has printed more than {} MiB", OUTPUT_BYTES_MAX / MIB)]
+    TooMuchOutput,
+    #[error("it was ended by {signal}")]
+    Signalled { signal: String },
+    #[error("it was killed")]
+    Killed,
+    #[error("it was cancelled")]
+    Cancelled,
+}
+
+impl ScriptError {
+    fn start_on_node(node: &Name, error: rscaler_ssh::Error) -> ScriptError {
+        ScriptError::StartOnNode { node: node.clone(), error: Box::new(error) }
+    }
+}
 
 impl Runner {
     pub(crate) fn new(
@@ -97,32 +147,46 @@ impl Runner {
     ) -> Result<Vec<u8>, Failure> {
         let field = call.field;
         let mut secrets = Secrets::default();
-        let unknown = |why: String| Failure {
-            code: None,
-            why: format!("`{field}` of machine-profile `{name}`: {why}"),
-        };
+        let request = self.request(profile, call, &mut secrets);
+        let request = request.map_err(|error| Failure::new(name, field, None, error))?;
+        let output = self.execute(request, profile.node.as_ref(), profile.sudo).await;
+        let ScriptOutput { code, stdout, stderr } =
+            output.map_err(|error| Failure::new(name, field, None, error))?;
+        if code == 0 {
+            return Ok(stdout);
+        }
+        let printed =
+            secrets.clean_text(&String::from_utf8_lossy(if stderr.is_empty() { &stdout } else { &stderr }));
+        Err(Failure::new(name, field, Some(code), Runner::reason(code, &printed)))
+    }
+
+    /// Builds the request for a call. The secrets that it contains are added to `secrets`, so that they can be masked in the output.
+    fn request(
+        &self,
+        profile: &MachineProfile,
+        call: Call<'_>,
+        secrets: &mut Secrets,
+    ) -> Result<Request, ValueError> {
         let mut text = |value| rscaler_inventory::text(&self.handle, value, |secret| secrets.add(secret));
-        let mut request = Request::new(text(call.script).map_err(|error| unknown(error.to_string()))?);
+        let mut request = Request::new(text(call.script)?);
         for (variable, value) in &profile.env {
-            request.env.push((variable.clone(), text(value).map_err(|error| unknown(error.to_string()))?));
+            request.env.push((variable.clone(), text(value)?));
         }
         let variables = call.variables.into_iter().chain([("RSCALER_OWNER", call.owner.to_string())]);
         request.env.extend(variables.map(|(variable, value)| (variable.to_string(), value)));
         request.timeout = profile.timeout;
         request.fence =
             call.once.map(|token| Fence { token: format!("machines/{token}"), epoch: 1, known: None });
-        let (code, stdout, stderr) =
-            self.execute(request, profile.node.as_ref(), profile.sudo).await.map_err(unknown)?;
-        if code == 0 {
-            return Ok(stdout);
-        }
-        let printed =
-            secrets.clean_text(&String::from_utf8_lossy(if stderr.is_empty() { &stdout } else { &stderr }));
-        Err(Failure { code: Some(code), ..unknown(Runner::reason(code, &printed)) })
+        Ok(request)
     }
 
     /// Runs any script.
-    pub(crate) async fn execute(&self, mut request: Request, node: Option<&Name>, sudo: bool) -> Ended {
+    pub(crate) async fn execute(
+        &self,
+        mut request: Request,
+        node: Option<&Name>,
+        sudo: bool,
+    ) -> Result<ScriptOutput, ScriptError> {
         request.output_bytes_max = OUTPUT_BYTES_MAX as u64;
         match node {
             Some(node) => self.on_node(node, sudo, request).await,
@@ -147,74 +211,73 @@ impl Runner {
             .collect()
     }
 
-    async fn on_node(&self, node: &Name, sudo: bool, mut request: Request) -> Ended {
-        let endpoint = self.targets.endpoint(node).map_err(|error| error.to_string())?;
+    async fn on_node(
+        &self,
+        node: &Name,
+        sudo: bool,
+        mut request: Request,
+    ) -> Result<ScriptOutput, ScriptError> {
+        let endpoint = self.targets.endpoint(node)?;
         if sudo {
-            request.sudo =
-                Some(Sudo::root(self.targets.sudo_password(node).map_err(|error| error.to_string())?));
+            request.sudo = Some(Sudo::root(self.targets.sudo_password(node)?));
         }
         request.patient_bytes = request.output_bytes_max;
         let fence = request.fence.clone();
         let timeout = request.timeout;
         let connection = self.pool.connection(node.as_str(), &endpoint, rscaler_ssh::Urgency::Now).await;
-        let connection = connection.map_err(|error| format!("host `{node}`: {error}"))?;
+        let connection = connection.map_err(|error| ScriptError::start_on_node(node, error))?;
         let running = match (connection.exec(request).await, fence) {
             (Err(rscaler_ssh::Error::Fenced { .. }), Some(fence)) => {
-                let earlier = b"an earlier attempt has run it".to_vec();
-                return match connection.probe(&fence.token).await.map_err(|error| error.to_string())? {
-                    Probe::Finished { code, .. } => Ok((code, Vec::new(), earlier)),
-                    Probe::Unknown { .. } => Ok((1, Vec::new(), b"it was interrupted".to_vec())),
-                    Probe::Running { .. } | Probe::NeverStarted => {
-                        Err("an earlier attempt still runs".to_string())
-                    }
-                };
+                return earlier_output(connection.probe(&fence.token).await?);
             }
-            (running, _) => running.map_err(|error| format!("host `{node}`: {error}"))?,
+            (running, _) => running.map_err(|error| ScriptError::start_on_node(node, error))?,
         };
-        let (finished, stdout, stderr) =
-            running.collect(OUTPUT_BYTES_MAX).await.map_err(|error| error.to_string())?;
+        let (finished, stdout, stderr) = running.collect(OUTPUT_BYTES_MAX).await?;
         match finished.outcome {
-            CommandEnd::Exited(code) => Ok((code, stdout, stderr)),
-            CommandEnd::TimedOut => Err(too_slow(timeout)),
-            CommandEnd::TooMuchOutput => Err(TOO_MUCH.to_string()),
-            CommandEnd::Signalled(signal) => Err(format!("it was ended by {signal}")),
-            CommandEnd::Cancelled => Err("it was cancelled".to_string()),
+            CommandEnd::Exited(code) => Ok(ScriptOutput { code, stdout, stderr }),
+            CommandEnd::TimedOut => Err(ScriptError::TimedOut(timeout)),
+            CommandEnd::TooMuchOutput => Err(ScriptError::TooMuchOutput),
+            CommandEnd::Signalled(signal) => Err(ScriptError::Signalled { signal }),
+            CommandEnd::Cancelled => Err(ScriptError::Cancelled),
         }
     }
+}
+
+/// The result of a script that an earlier attempt has started. Its output is not available, so a note replaces its standard error.
+fn earlier_output(probe: Probe) -> Result<ScriptOutput, ScriptError> {
+    let (code, note) = match probe {
+        Probe::Finished { code, .. } => (code, "an earlier attempt has run it"),
+        Probe::Unknown { .. } => (1, "it was interrupted"),
+        Probe::Running { .. } | Probe::NeverStarted => return Err(ScriptError::EarlierAttemptRunning),
+    };
+    Ok(ScriptOutput { code, stdout: Vec::new(), stderr: note.into() })
 }
 
 fn owner_hash(id: &str, profile: &Name) -> String {
     hex::encode(&digest(&SHA256, format!("{id} {profile}").as_bytes()).as_ref()[..16])
 }
 
-const TOO_MUCH: &str = "it has printed more than 8 MiB";
-
-fn too_slow(timeout: Duration) -> String {
-    format!("it took longer than its `timeout` of {} s", timeout.as_secs())
-}
-
 /// The script and its variables go through standard input. Arguments would show to other users, and variables would also reach the
 /// supervisor, which is not confined.
-async fn confined(request: &Request) -> Ended {
+async fn confined(request: &Request) -> Result<ScriptOutput, ScriptError> {
     if !rscaler_sandbox::is_allowed() {
-        return Err("this peer can't confine scripts: name a `node` for it".to_string());
+        return Err(ScriptError::NoSandbox);
     }
     let starter = starter(request);
     let mut script = Script::new(&Confinement::default(), "/bin/sh".as_ref());
     script.command.args(["-c", r#"eval "$(head -c "$0")""#]).arg(starter.len().to_string());
     script.command.stdout(Stdio::piped()).stderr(Stdio::piped());
     // All its processes are killed when `input` is dropped.
-    let Process { mut supervisor, mut input, .. } =
-        script.start().map_err(|error| format!("it can't be started: {error}"))?;
+    let Process { mut supervisor, mut input, .. } = script.start().map_err(ScriptError::StartInSandbox)?;
     let ended = async {
         // If it ends before it has read this, its exit code says why.
         let _ = input.write_all(starter.as_bytes()).await;
         let (stdout, stderr) =
             tokio::try_join!(read_all(supervisor.stdout.take()), read_all(supervisor.stderr.take()))?;
-        let status = supervisor.wait().await.map_err(|error| error.to_string())?;
-        Ok((status.code().ok_or("it was killed")?, stdout, stderr))
+        let status = supervisor.wait().await?;
+        Ok(ScriptOutput { code: status.code().ok_or(ScriptError::Killed)?, stdout, stderr })
     };
-    tokio::time::timeout(request.timeout, ended).await.map_err(|_| too_slow(request.timeout))?
+    tokio::time::timeout(request.timeout, ended).await.map_err(|_| ScriptError::TimedOut(request.timeout))?
 }
 
 /// Returns shell code that sets the variables and then executes the script.
@@ -231,9 +294,9 @@ fn starter(request: &Request) -> String {
     code + &format!("cd && printf %s {script} >script && exec {program} ./script {args} </dev/null")
 }
 
-async fn read_all(pipe: Option<impl AsyncRead + Unpin>) -> Result<Vec<u8>, String> {
+async fn read_all(pipe: Option<impl AsyncRead + Unpin>) -> Result<Vec<u8>, ScriptError> {
     let mut bytes = Vec::new();
-    let mut pipe = pipe.ok_or("it has no pipes")?.take(OUTPUT_BYTES_MAX as u64 + 1);
-    pipe.read_to_end(&mut bytes).await.map_err(|error| error.to_string())?;
-    if bytes.len() > OUTPUT_BYTES_MAX { Err(TOO_MUCH.to_string()) } else { Ok(bytes) }
+    let mut pipe = pipe.ok_or(ScriptError::NoPipes)?.take(OUTPUT_BYTES_MAX as u64 + 1);
+    pipe.read_to_end(&mut bytes).await?;
+    if bytes.len() > OUTPUT_BYTES_MAX { Err(ScriptError::TooMuchOutput) } else { Ok(bytes) }
 }

@@ -7,6 +7,7 @@ use rscaler_command::restore::{Comparison, Difference, LaunchedMachine, Provider
 use rscaler_model::{ActionKind, Kind, Machine, MachineSource, MachineStage, Name, ReplaceReason, Timestamp};
 use rscaler_state::{State, ownership};
 
+use super::QueryError;
 use crate::judge::{follows_list, is_lent};
 
 /// A machine that its provider lists.
@@ -20,15 +21,17 @@ pub(super) struct Existing {
 pub(super) struct Listings {
     /// The lists say nothing about a machine that came into service after this time.
     pub(super) asked: Timestamp,
-    pub(super) lists: BTreeMap<MachineSource, Result<Vec<Existing>, String>>,
+    pub(super) lists: BTreeMap<MachineSource, Result<Vec<Existing>, QueryError>>,
 }
 
 /// Returns the next comparison to store for a provider, or `None` if the state is up to date.
 pub(super) fn compare(state: &State, source: &MachineSource, listings: &Listings) -> Option<Comparison> {
     let inquiry = ownership::inquiries(state).remove(source)?;
     let differences = match listings.lists.get(source)? {
-        Ok(list) => Comparer { state, source, listings, list }.differences(),
-        Err(why) => Err(why.clone()),
+        Ok(list) => {
+            Comparer { state, source, listings, list }.differences().map_err(|error| error.to_string())
+        }
+        Err(error) => Err(error.to_string()),
     };
     match differences {
         Ok(found) if !found.is_empty() => Some(Comparison::Differs(found)),
@@ -37,6 +40,23 @@ pub(super) fn compare(state: &State, source: &MachineSource, listings: &Listings
         Err(why) if inquiry.failure.as_ref() == Some(&why) => None,
         Err(why) => Some(Comparison::Failed(why)),
     }
+}
+
+/// Why the state can't be brought up to date with a provider's list. A person must resolve it.
+#[derive(Debug, thiserror::Error)]
+enum CompareError {
+    #[error(
+        "it lists no machine, but `{node}` answered its last check: are its credentials those of another account?"
+    )]
+    EmptyList { node: Name },
+    #[error(
+        "the cluster of the machine at {hostname} is not known: add it as a host, or let `list` print its `name`"
+    )]
+    AmbiguousCluster { hostname: String },
+    #[error("the name of cluster `{cluster}` is too long for names of hosts")]
+    ClusterNameTooLong { cluster: Name },
+    #[error("it has new machines, but no deploy-node action says how to log in to them: create one")]
+    NoDeployAction,
 }
 
 struct Comparer<'a> {
@@ -48,7 +68,7 @@ struct Comparer<'a> {
 
 impl Comparer<'_> {
     /// Deleted machines go first, in a command of their own. Their names and addresses are then free, and their host keys are gone.
-    fn differences(&self) -> Result<Vec<Difference>, String> {
+    fn differences(&self) -> Result<Vec<Difference>, CompareError> {
         let mut changed = self.changed()?;
         changed.truncate(ProviderAnswer::DIFFERENCES_MAX);
         if changed.is_empty() { self.launched() } else { Ok(changed) }
@@ -58,7 +78,7 @@ impl Comparer<'_> {
         matches!(self.source, MachineSource::Profile(_))
     }
 
-    fn changed(&self) -> Result<Vec<Difference>, String> {
+    fn changed(&self) -> Result<Vec<Difference>, CompareError> {
         let state = self.state;
         let listed: BTreeMap<&String, &Existing> =
             self.list.iter().map(|existing| (&existing.own.instance, existing)).collect();
@@ -77,9 +97,7 @@ impl Comparer<'_> {
                 // A provider may not list a machine that people have stopped.
                 None if state.cordon(node).is_some() => {}
                 None if listed.is_empty() && state.is_reached(node) => {
-                    return Err(format!(
-                        "it lists no machine, but `{node}` answered its last check: are its credentials those of another account?"
-                    ));
+                    return Err(CompareError::EmptyList { node: node.clone() });
                 }
                 None => gone.push(Difference::Gone(instance.clone())),
                 // Scripts don't tell whether a machine has served.
@@ -104,7 +122,7 @@ impl Comparer<'_> {
     }
 
     /// The sweep deals with new machines that never served or don't run, once they are reclaimed.
-    fn launched(&self) -> Result<Vec<Difference>, String> {
+    fn launched(&self) -> Result<Vec<Difference>, CompareError> {
         let state = self.state;
         let tokens: BTreeSet<&String> =
             ownership::known_machines(state).filter_map(|(_, machine)| machine.token.as_ref()).collect();
@@ -172,7 +190,7 @@ impl Comparer<'_> {
         own: &OwnInstance,
         hostname: &str,
         host: Option<&Name>,
-    ) -> Result<Option<Name>, String> {
+    ) -> Result<Option<Name>, CompareError> {
         if !self.is_script() {
             return Ok(Name::new(&own.cluster)
                 .ok()
@@ -190,9 +208,7 @@ impl Comparer<'_> {
         let of_name = possible.iter().copied().find(|cluster| is_name_in(&own.node, cluster));
         let cluster = match of_host.or(of_name) {
             None if possible.len() > 1 => {
-                return Err(format!(
-                    "the cluster of the machine at {hostname} is not known: add it as a host, or let `list` print its `name`"
-                ));
+                return Err(CompareError::AmbiguousCluster { hostname: hostname.to_string() });
             }
             known => known.or(possible.first().copied()),
         };
@@ -202,16 +218,21 @@ impl Comparer<'_> {
     }
 
     /// Returns a free name for a machine. It prefers the name that the original control plane gave it, if that is known.
-    fn free_name(&self, own: &OwnInstance, cluster: &Name, taken: &BTreeSet<Name>) -> Result<Name, String> {
+    fn free_name(
+        &self,
+        own: &OwnInstance,
+        cluster: &Name,
+        taken: &BTreeSet<Name>,
+    ) -> Result<Name, CompareError> {
         let original = Name::new(&own.node).ok().filter(|name| is_name_in(name.as_str(), cluster));
         let numbered = (1_u32..).map_while(|number| Name::new(&format!("{cluster}-{number}")).ok());
         let mut names = original.into_iter().chain(numbered);
         names
             .find(|name| !taken.contains(name) && !ownership::is_name_used(self.state, name))
-            .ok_or_else(|| format!("the name of cluster `{cluster}` is too long for names of hosts"))
+            .ok_or_else(|| CompareError::ClusterNameTooLong { cluster: cluster.clone() })
     }
 
-    fn deploy_action(&self, cluster: &Name) -> Result<Name, String> {
+    fn deploy_action(&self, cluster: &Name) -> Result<Name, CompareError> {
         let state = self.state;
         let of_policy = state.policy_of(cluster).map(|(_, policy)| &policy.deploy);
         let mut actions = of_policy.into_iter().chain(state.objects_of(Kind::Action).map(|(name, _)| name));
@@ -219,8 +240,7 @@ impl Comparer<'_> {
             let kind = state.action(name).map(|action| &action.kind);
             matches!(kind, Some(ActionKind::DeployNode(deploy)) if deploy.source == *self.source)
         });
-        let missing = "it has new machines, but no deploy-node action says how to log in to them: create one";
-        fitting.or(of_policy).cloned().ok_or_else(|| missing.to_string())
+        fitting.or(of_policy).cloned().ok_or(CompareError::NoDeployAction)
     }
 }
 

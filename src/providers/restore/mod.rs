@@ -24,8 +24,8 @@ use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
 use self::compare::{Existing, Listings, compare};
-use crate::Providers;
 use crate::sweep::every;
+use crate::{AccessError, Providers};
 
 const TICK: Duration = Duration::from_secs(1);
 /// The pause between two rounds while a cluster waits, and while none does.
@@ -34,6 +34,17 @@ const PERIOD: Duration = Duration::from_secs(60);
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(300);
 /// The most commands for one list. They can replace 10,000 machines.
 const PARTS_MAX: usize = 1000;
+
+/// Why a provider has not answered a query about its machines.
+#[derive(Debug, thiserror::Error)]
+enum QueryError {
+    #[error(transparent)]
+    Access(#[from] AccessError),
+    #[error(transparent)]
+    Provider(#[from] ProviderError),
+    #[error("it has not answered within {} s", ANSWER_TIMEOUT.as_secs())]
+    TimedOut,
+}
 
 /// Asks until `stop`. A paused control plane asks only once a person has reclaimed its machines.
 pub fn run(handle: Handle, providers: Arc<Providers>, stop: CancellationToken) -> BoxFuture<'static, ()> {
@@ -127,7 +138,7 @@ async fn ask_all(handle: &Handle, providers: &Providers, sources: Vec<MachineSou
             let Some(comparison) = next.filter(|comparison| last.as_ref() != Some(comparison)) else { break };
             last = Some(comparison.clone());
             let completed = in_time(with_details(handle, &providers, source, comparison)).await;
-            let comparison = completed.unwrap_or_else(Comparison::Failed);
+            let comparison = completed.unwrap_or_else(|error| Comparison::Failed(error.to_string()));
             let answer = ProviderAnswer { source: source.clone(), comparison };
             if let Err(error) = handle.submit(Actor::System, Command::NoteProvider(answer)).await {
                 warn!(?source, %error, "the machines of a provider could not be stored");
@@ -137,18 +148,15 @@ async fn ask_all(handle: &Handle, providers: &Providers, sources: Vec<MachineSou
     }
 }
 
-async fn in_time<T>(question: impl Future<Output = Result<T, ProviderError>>) -> Result<T, String> {
-    match timeout(ANSWER_TIMEOUT, question).await {
-        Ok(answer) => answer.map_err(|error| error.to_string()),
-        Err(_) => Err(format!("it has not answered within {} s", ANSWER_TIMEOUT.as_secs())),
-    }
+async fn in_time<T>(query: impl Future<Output = Result<T, QueryError>>) -> Result<T, QueryError> {
+    timeout(ANSWER_TIMEOUT, query).await.map_err(|_| QueryError::TimedOut)?
 }
 
 async fn existing(
     handle: &Handle,
     providers: &Providers,
     source: &MachineSource,
-) -> Result<Vec<Existing>, String> {
+) -> Result<Vec<Existing>, QueryError> {
     let provider = providers.of(source).await?;
     let known = handle.read(|state| known_instances(state, source));
     in_time(describe_all(&*provider, source, known)).await
@@ -175,7 +183,7 @@ async fn describe_all(
     provider: &dyn Provider,
     source: &MachineSource,
     known: Vec<OwnInstance>,
-) -> Result<Vec<Existing>, ProviderError> {
+) -> Result<Vec<Existing>, QueryError> {
     let is_ec2 = matches!(source, MachineSource::Ec2(_));
     let mut machines = provider.own_instances().await?;
     let listed: BTreeSet<String> = machines.iter().map(|machine| machine.instance.clone()).collect();
@@ -210,9 +218,9 @@ async fn with_details(
     providers: &Providers,
     source: &MachineSource,
     mut comparison: Comparison,
-) -> Result<Comparison, ProviderError> {
+) -> Result<Comparison, QueryError> {
     if let Comparison::Differs(differences) = &mut comparison {
-        let provider = providers.of(source).await.map_err(ProviderError::Refused)?;
+        let provider = providers.of(source).await?;
         let mut questions = Vec::new();
         for difference in differences {
             if let Difference::Launched(machine) = difference {

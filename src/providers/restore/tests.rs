@@ -13,6 +13,7 @@ use rscaler_model::{
 use rscaler_state::ownership::{self, Wait};
 use rscaler_state::testing::{Driver, cluster, command, founder, name, node, secs, step};
 
+use super::QueryError;
 use super::compare::{Existing, Listings, compare};
 
 fn scripts() -> MachineSource {
@@ -117,7 +118,7 @@ impl Site {
         self.driver.apply(Command::ReclaimMachines { forget: true }).unwrap();
     }
 
-    fn answer(&mut self, list: Result<Vec<Existing>, String>) {
+    fn answer(&mut self, list: Result<Vec<Existing>, QueryError>) {
         let asked = self.driver.state.clock().wall;
         let listings = Listings { asked, lists: [(self.source.clone(), list)].into() };
         for _ in 0..10 {
@@ -223,12 +224,12 @@ fn a_failing_provider_is_still_asked_after_a_person_has_ended_the_wait() {
     let mut site = Site::new(scripts());
     site.restore();
     site.driver.apply(Command::Resume).unwrap();
-    site.answer(Err("exit code 1".to_string()));
+    site.answer(Err(rscaler_cloud::ProviderError::Busy("exit code 1".to_string()).into()));
     assert_eq!(site.wait(), Some(Wait::Provider(&scripts(), Some("exit code 1"))));
     site.driver.apply(Command::Resume).unwrap();
     assert_eq!((site.wait(), site.hosts("web").len()), (None, 2));
     site.reclaim();
-    site.answer(Err("exit code 1".to_string()));
+    site.answer(Err(rscaler_cloud::ProviderError::Busy("exit code 1".to_string()).into()));
     assert_eq!((site.wait(), site.owned()), (None, 2));
     site.answer(Ok(vec![vm(1, "web-1"), vm(2, "web-2"), vm(3, "web-3")]));
     assert_eq!((site.wait(), site.owned()), (None, 3));

@@ -61,7 +61,7 @@ async fn check_service() -> Finding {
     let (state, status) =
         match tokio::try_join!(service::property("ActiveState"), service::property("StatusText")) {
             Ok(answers) => answers,
-            Err(why) => return Finding::skipped(CHECK, format!("not checked: {why}")),
+            Err(why) => return Finding::skipped(CHECK, format!("not checked: {why:#}")),
         };
     if state == "active" {
         return Finding::ok(CHECK, format!("rscaler.service runs: {status}"));
@@ -83,6 +83,6 @@ async fn check_clock() -> Finding {
             "this machine's clock is not synchronised",
             "`sudo timedatectl set-ntp true`",
         ),
-        Err(why) => Finding::skipped(CHECK, format!("not checked: {why}")),
+        Err(why) => Finding::skipped(CHECK, format!("not checked: {why:#}")),
     }
 }

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use anyhow::Context as _;
 use tokio::process::Command;
 
 use super::service;
@@ -21,14 +22,14 @@ pub(super) async fn save(context: &Context, replace: bool) {
     for user in users {
         if let Err(why) = save_for(user.as_deref(), context, replace).await {
             let whose = user.map_or_else(String::new, |id| format!(" for user {id}"));
-            eprintln!("the context could not be saved{whose}: {why}");
+            eprintln!("the context could not be saved{whose}: {why:#}");
         }
     }
 }
 
 /// Saves the context for one user. A child process that runs as this user writes the file, so that root never follows links in a user's
 /// home.
-async fn save_for(user: Option<&str>, context: &Context, replace: bool) -> Result<(), String> {
+async fn save_for(user: Option<&str>, context: &Context, replace: bool) -> anyhow::Result<()> {
     let account = match user {
         Some(id) => Some(account(id).await?),
         None => None,
@@ -38,21 +39,27 @@ async fn save_for(user: Option<&str>, context: &Context, replace: bool) -> Resul
     command.current_dir("/").env("RSCALER_API", &context.api);
     command.env("RSCALER_TOKEN", context.token.as_deref().unwrap_or_default());
     command.env("RSCALER_CA", context.ca.as_deref().unwrap_or_default());
-    if let Some((user, group, home)) = &account {
-        command.uid(*user).gid(*group).env("HOME", home).env_remove("XDG_CONFIG_HOME");
+    if let Some(account) = &account {
+        command.uid(account.uid).gid(account.gid).env("HOME", &account.home).env_remove("XDG_CONFIG_HOME");
     }
     service::output(&mut command).await?;
     Ok(())
 }
 
-/// The user id, the group id and the home directory of a user.
-async fn account(id: &str) -> Result<(u32, u32, String), String> {
+/// An entry of the system's user database.
+struct Account {
+    uid: u32,
+    gid: u32,
+    home: String,
+}
+
+async fn account(id: &str) -> anyhow::Result<Account> {
     let entry = service::run("getent", &["passwd", id]).await?;
-    let parsed = match entry.split(':').collect::<Vec<_>>()[..] {
-        [_, _, user, group, _, home, ..] => {
-            user.parse().ok().zip(group.parse().ok()).map(|(user, group)| (user, group, home.to_string()))
-        }
-        _ => None,
-    };
-    parsed.ok_or_else(|| format!("`{entry}` is not an account"))
+    parse_passwd_entry(&entry).with_context(|| format!("`{entry}` is not an account"))
+}
+
+fn parse_passwd_entry(entry: &str) -> Option<Account> {
+    let fields: Vec<&str> = entry.split(':').collect();
+    let [_, _, uid, gid, _, home, ..] = fields[..] else { return None };
+    Some(Account { uid: uid.parse().ok()?, gid: gid.parse().ok()?, home: home.to_string() })
 }

@@ -151,7 +151,7 @@ pub(crate) async fn join(at: &Where, format: Format, args: JoinArgs) -> Done {
     })?;
     let text =
         settings::complete(&installation.text, own.name.as_deref(), own.address.as_deref(), || Ok(source))?;
-    let token = join_token_in(&join_token_file).map_err(Failure::Usage)?;
+    let token = join_token_in(&join_token_file).map_err(|error| Failure::Usage(error.to_string()))?;
     let token = token.expose().parse::<JoinToken>().map_err(|error| Failure::Usage(error.to_string()))?;
     let first_start = [("JOIN", peer), ("JOIN_TOKEN", token.to_string())];
     installation.set_up(at, &text, &first_start).await?.show(format, "Joined the control plane.")
@@ -181,7 +181,7 @@ impl Installation {
         match service::property("LoadState").await {
             Ok(state) if state == "loaded" => {}
             Ok(state) => return Err(Failure::Failed(format!("{} is {state}. {by_hand}", service::UNIT))),
-            Err(why) => return Err(Failure::Failed(format!("{why}\n  {by_hand}"))),
+            Err(why) => return Err(Failure::Failed(format!("{why:#}\n  {by_hand}"))),
         }
         let mut installation = Installation { root: root.to_path_buf(), text: String::new() };
         installation.text = match fs::read_to_string(installation.path(SETTINGS_FILE)) {
@@ -232,7 +232,7 @@ impl Installation {
         let _ = fs::remove_file(self.path(FIRST_START_FILE));
         // Stop the service only if the peer has no data. A peer with data keeps running, because other peers may be waiting for it.
         if !is_taken(&config.data_dir) {
-            service::systemctl(&["stop"]).await.map_err(Failure::Failed)?;
+            service::systemctl(&["stop"]).await?;
         }
         // Check again, because the peer may have got its data just before it was stopped.
         if is_taken(&config.data_dir) {
@@ -242,7 +242,7 @@ impl Installation {
             });
         }
         self.write(SETTINGS_FILE, &self.text)?;
-        service::systemctl(&["disable"]).await.map_err(Failure::Failed)?;
+        service::systemctl(&["disable"]).await?;
         done
     }
 
@@ -253,10 +253,10 @@ impl Installation {
             first_start.iter().map(|(name, value)| format!("{ENV_PREFIX}{name}={value}\n")).collect();
         durable::write(&file, variables.as_bytes())
             .with_context(|| format!("cannot write {}", file.display()))?;
-        service::systemctl(&["enable"]).await.map_err(Failure::Failed)?;
+        service::systemctl(&["enable"]).await?;
         // A peer without data is restarted, because its unit may be waiting between two failed starts.
         let verb = if first_start.is_empty() { "start" } else { "restart" };
-        service::systemctl(&[verb, "--no-block"]).await.map_err(Failure::Failed)?;
+        service::systemctl(&[verb, "--no-block"]).await?;
         wait_for("the service to start", has_started).await??;
         Ok(fs::remove_file(&file)?)
     }
@@ -337,10 +337,10 @@ fn parse(text: &str) -> Result<Config, Failure> {
 
 /// Returns an error while systemd is still starting the unit. After that, returns `Ok` with the result of the start.
 async fn has_started() -> Result<Done, Failure> {
-    if !service_property("Job").await?.is_empty() {
-        return Err(Failure::Failed(service_property("StatusText").await?));
+    if !service::property("Job").await?.is_empty() {
+        return Err(Failure::Failed(service::property("StatusText").await?));
     }
-    Ok(match service_property("ActiveState").await?.as_str() {
+    Ok(match service::property("ActiveState").await?.as_str() {
         "active" => Ok(()),
         _ => {
             let log = service::last_log_lines().await.replace('\n', "\n  ");
@@ -349,10 +349,6 @@ async fn has_started() -> Result<Done, Failure> {
             )))
         }
     })
-}
-
-async fn service_property(name: &str) -> Result<String, Failure> {
-    service::property(name).await.map_err(Failure::Failed)
 }
 
 /// Repeats `look` until it succeeds, and says from time to time why it does not.

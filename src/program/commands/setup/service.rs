@@ -3,6 +3,7 @@
 use std::process::Stdio;
 use std::time::Duration;
 
+use anyhow::{Context as _, anyhow, ensure};
 use tokio::process::Command;
 use tokio::time::timeout;
 
@@ -13,29 +14,27 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 /// Runs a program, and returns what it has printed.
 ///
 /// # Errors
-/// What it said when it failed.
-pub(crate) async fn run(program: &str, arguments: &[&str]) -> Result<String, String> {
+/// The program can't be started, takes too long, or fails. If it fails, the error contains its standard error.
+pub(crate) async fn run(program: &str, arguments: &[&str]) -> anyhow::Result<String> {
     let mut command = Command::new(program);
-    output(command.args(arguments)).await.map_err(|why| format!("{program}: {why}"))
+    output(command.args(arguments)).await.with_context(|| program.to_string())
 }
 
 /// Like [`run`], for a prepared command.
-pub(super) async fn output(command: &mut Command) -> Result<String, String> {
+pub(super) async fn output(command: &mut Command) -> anyhow::Result<String> {
     let ended = timeout(TIMEOUT, command.stdin(Stdio::null()).kill_on_drop(true).output()).await;
-    let output = ended.map_err(|_| "it takes too long".to_string())?.map_err(|error| error.to_string())?;
-    let is_success = output.status.success();
-    let printed = if is_success { &output.stdout } else { &output.stderr };
-    let text = String::from_utf8_lossy(printed).trim().to_string();
-    if is_success { Ok(text) } else { Err(text) }
+    let output = ended.map_err(|_| anyhow!("it takes too long"))??;
+    ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr).trim());
+    Ok(String::from_utf8_lossy(&output.stdout).trim().to_string())
 }
 
 /// Runs a command of `systemctl` on the unit.
-pub(super) async fn systemctl(arguments: &[&str]) -> Result<String, String> {
+pub(super) async fn systemctl(arguments: &[&str]) -> anyhow::Result<String> {
     run("systemctl", &[arguments, &[UNIT]].concat()).await
 }
 
 /// A property of the unit, such as `ActiveState`.
-pub(crate) async fn property(name: &str) -> Result<String, String> {
+pub(crate) async fn property(name: &str) -> anyhow::Result<String> {
     systemctl(&["show", "--value", "--property", name]).await
 }
 
