@@ -7,7 +7,7 @@ use aws_sdk_ec2::operation::run_instances::RunInstancesError;
 use aws_sdk_ec2::types::{Instance, InstanceLifecycleType, InstanceType};
 
 use super::error::{failure, is_busy, reason};
-use super::look::is_over;
+use super::instance_state::is_over;
 use super::{Ec2, TOKEN, tag_filter};
 use rscaler_cloud::{LaunchResult, Launched, Order, ProviderError};
 

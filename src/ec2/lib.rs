@@ -2,7 +2,7 @@
 //!
 //! - `launch`: launches exactly one instance for each order. `choices`: in which zones it can do that.
 //! - `request` and `template`: what a launch asks for.
-//! - `look`: what has become of an instance. `survey`: of all of them. `reads` and `batch`: with few requests.
+//! - `instance_state`: the state of one instance. `survey`: of all of them. `reads` and `batch`: with few requests.
 //! - `balancers`: classic load balancers and target groups. `health`: how they find their targets.
 //! - `targets`: what they and the Auto Scaling groups say about all hosts. `auto_scaling`: standby and size limits.
 //! - `check`: what is wrong with a profile or its permissions, before anything is launched. `policy`: which
@@ -18,8 +18,8 @@ mod client;
 mod error;
 mod health;
 mod http;
+mod instance_state;
 mod launch;
-mod look;
 mod missing;
 pub mod policy;
 mod rate_limit;

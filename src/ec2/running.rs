@@ -9,7 +9,7 @@ use rscaler_types::Ec2Instance;
 use super::auto_scaling::GROUP_TAG;
 use super::error::failure;
 use super::launch::launched;
-use super::look::address;
+use super::instance_state::address;
 use super::{Ec2, PAGE_SIZE, tag, tag_filter, tags};
 use rscaler_cloud::{InstanceState, ProviderError};
 
